@@ -132,6 +132,18 @@ export const NAMED_EXCEPTIONS = [
   },
 ];
 
+/**
+ * Returns the package and subpath that an `index.ts` is imported as, such as `patterns/time`. The folders that group the
+ * backends and integrations of `engines` are not part of the subpath.
+ *
+ * @param {string} path
+ */
+export function subpathOf(path) {
+  const [, name, folder = ''] = /^packages\/([^/]+)\/src\/(?:(.+)\/)?index\.ts$/.exec(path) ?? [];
+  if (name === undefined) return undefined;
+  return { name, subpath: name === 'engines' ? folder.replace(/^(backends|integrations)\//, '') : folder };
+}
+
 /** @param {string} path */
 export const packageOf = (path) => /^packages\/([^/]+)\//.exec(path)?.[1];
 

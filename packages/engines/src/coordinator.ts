@@ -1,48 +1,40 @@
-import { checkFrom, checkKnown, checkName, type Names, warnOfSurplus } from './runtime/validation/arguments.ts';
+import { checkOptions } from './api/known-options.ts';
 import { Cache } from './features/cache/cache.ts';
 import type { CacheLoader, CacheOptions } from './features/cache/options.ts';
-import { quietWhenClosed } from './runtime/shutdown.ts';
-import { type Engine, withCurrentNames, withFormerNames } from './ports/deprecated.ts';
-import { EngineError } from './runtime/errors/engine-error.ts';
-import { Holdings } from './runtime/async/pending-set.ts';
-import { Ids, type IdsOptions } from './features/ids/ids.ts';
 import { type JobStatus, listJobs } from './features/cron/history.ts';
 import { Job, type JobHandler, type JobOptions } from './features/cron/job.ts';
 import { Running } from './features/cron/running.ts';
-import { RateLimiter, type RateLimiterOptions } from './features/rate-limit/limit.ts';
-import type { LimitLine } from './features/rate-limit/limit-line.ts';
-import { Limits } from './features/rate-limit/limits.ts';
-import { Questions } from './features/rate-limit/questions.ts';
-import { Semaphore, type SemaphoreOptions } from './features/semaphore/semaphore.ts';
+import { Ids, type IdsOptions } from './features/ids/ids.ts';
 import { type HeldLock, heldLocks } from './features/inspection/locks.ts';
 import { type ListOptions, timeOfList } from './features/inspection/options.ts';
 import { listOutboxes } from './features/inspection/outboxes.ts';
 import { listSagas, type SagaStatus } from './features/inspection/sagas.ts';
 import { Election } from './features/lock/election.ts';
-import type { LockHandle } from './features/lock/lock-handle.ts';
-import { Holds } from './features/lock/holds.ts';
+import { Lock, type LockOptions } from './features/lock/lock.ts';
 import { MultiLock } from './features/lock/multi-lock.ts';
-import { Lines } from './features/lock/wait-queues.ts';
-import { Lock, type LockOptions, type Place } from './features/lock/lock.ts';
-import { settleOwed } from './features/lock/pending-releases.ts';
+import { PendingReleases } from './features/lock/pending-releases.ts';
 import { ReadWriteLock, type ReadWriteLockOptions } from './features/lock/read-write-lock.ts';
 import type { Claim } from './features/once/claims.ts';
 import { beginOnce, type OnceOptions, once } from './features/once/once.ts';
 import { OpenClaims } from './features/once/open-claims.ts';
-import { checkOptions } from './api/known-options.ts';
-import { tellingOutages } from './runtime/health/health-monitor.ts';
 import { Outbox } from './features/outbox/outbox.ts';
-import type { OutboxStatus } from './ports/outbox-store.ts';
-import { Pace } from './runtime/limiter/concurrency-limiter.ts';
-import { paceOfPool } from './runtime/limiter/request-limiters.ts';
-import type { Backend, Guarantees } from './ports/backend.ts';
+import { RateLimiter, type RateLimiterOptions } from './features/rate-limit/limit.ts';
 import { Instances, type InstancesOptions } from './features/registry/instances.ts';
 import { type RegisterOptions, Registration } from './features/registry/registration.ts';
 import { Settings, type SettingsOptions } from './features/registry/settings.ts';
 import { type SagaOptions, Sagas } from './features/saga/sagas.ts';
 import type { Step } from './features/saga/steps.ts';
-import { brakeIn, holdingsIn } from './runtime/process/signals.ts';
-import { type EngineEnv, limited } from './runtime/async/time.ts';
+import { Semaphore, type SemaphoreOptions } from './features/semaphore/semaphore.ts';
+import type { Backend, Guarantees } from './ports/backend.ts';
+import { type Engine, withCurrentNames, withFormerNames } from './ports/deprecated.ts';
+import type { OutboxStatus } from './ports/outbox-store.ts';
+import { PendingSet } from './runtime/async/pending-set.ts';
+import { type EngineEnv, withTimeout } from './runtime/async/time.ts';
+import { Context } from './runtime/context.ts';
+import { EngineError } from './runtime/errors/engine-error.ts';
+import type { CoordinatorOptions } from './runtime/options.ts';
+import { quietWhenClosed } from './runtime/shutdown.ts';
+import { checkFrom, checkKnown, checkName, type Names, warnOfIgnored } from './runtime/validation/arguments.ts';
 
 /** Options of {@link Coordinator.close}. */
 export interface CloseOptions {
@@ -62,9 +54,9 @@ export interface CloseOptions {
 }
 
 const CLOSE: Names<CloseOptions> = { timeoutMs: true, requestsMs: true, jobsMs: true };
-/** How long `close` waits for the engine to hear that waiters have gone, and for releases that were owed. */
-const LEAVING_MS = 1000;
-/** And that leases are free, whatever their own `timeoutMs`. */
+/** How long `close` waits for waiters to leave the backend's queues, and for pending releases. */
+const CLEANUP_MS = 1000;
+/** How long `close` waits for locks to be released, whatever their own `timeoutMs`. */
 const RELEASING_MS = 5000;
 
 /**
@@ -83,17 +75,11 @@ const RELEASING_MS = 5000;
 export class Coordinator<Tx = never> implements AsyncDisposable {
   /** The underlying backend, for low-level access. */
   readonly backend: Backend<Tx>;
-  /** The same, for all that asks again by itself. */
-  readonly #followed: Backend<Tx>;
-  readonly #env: EngineEnv;
-  readonly #lines: Lines;
-  readonly #limits: Limits<LimitLine>;
-  readonly #running: Running;
-  readonly #holdings: Holds<LockHandle<Tx>>;
-  /** Calls of `once` that need no lease. */
-  readonly #transactions = new Holdings<Promise<unknown>>();
+  readonly #context: Context<Tx>;
+  /** Calls of `once` that run in a transaction, and so hold no lease. */
+  readonly #transactions = new PendingSet<Promise<unknown>>();
   readonly #claims = new OpenClaims();
-  /** The waits for those and for jobs, which later calls of `close` share. */
+  /** The grace periods for requests and for jobs, which later calls of `close` share. */
   #requests: Promise<void> | undefined;
   #jobs: Promise<void> | undefined;
   readonly #own: Disposable | undefined;
@@ -104,27 +90,15 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * @param env The clock, timers and random source, such as the result of `createNodeEnv()`.
    * @param own A resource to dispose of when the coordinator is closed.
    */
-  constructor(backend: Backend<Tx> | Engine<Tx>, env: EngineEnv, own?: Disposable) {
-    const engine = withCurrentNames(backend);
-    this.backend = engine;
-    this.#followed = engine.name === 'memory' ? engine : tellingOutages(env, engine);
-    this.#env = env;
+  constructor(backend: Backend<Tx> | Engine<Tx>, env: EngineEnv, own?: Disposable, options?: CoordinatorOptions) {
+    this.backend = withCurrentNames(backend);
+    this.#context = new Context(this.backend, env, options);
     this.#own = own;
-    this.#running = new Running(new Pace(paceOfPool(env, engine, 'job')));
-    this.#lines = new Lines(brakeIn(env));
-    this.#limits = new Limits(this.#lines, Questions.to(env, engine.meters?.pool));
-    // What is in memory ends with the process, and keeps nobody waiting.
-    this.#holdings = engine.name === 'memory' ? new Holds() : holdingsIn(env, () => this.#stop());
   }
 
   /** @deprecated Use {@link Coordinator.backend}. This is the same backend with the former method names. */
   get engine(): Engine<Tx> {
     return withFormerNames(this.backend);
-  }
-
-  get #place(): Place<Tx> {
-    const [lines, running, holdings] = [this.#lines, this.#running, this.#holdings];
-    return { engine: this.#followed, env: this.#env, lines, running, holdings };
   }
 
   /** What the backend guarantees about fencing, failover and fairness. */
@@ -139,7 +113,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
 
   /** Creates missing tables or other resources. Idempotent: call it on deployment or on every start. */
   async prepare(): Promise<void> {
-    await this.#followed.prepare?.();
+    await this.#context.backend.prepare?.();
   }
 
   /**
@@ -152,7 +126,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   lock(name: string, options?: LockOptions): Lock<Tx> {
     checkOptions('lock', options);
-    return new Lock(this.#place, checkName(name), options);
+    return new Lock(this.#context, checkName(name), options);
   }
 
   /**
@@ -160,7 +134,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * sagas use internally.
    */
   async locks(prefix: string = '', options?: ListOptions): Promise<readonly HeldLock[]> {
-    return heldLocks(this.#env, this.backend, checkName(prefix, 'prefix'), timeOfList('locks', options));
+    return heldLocks(this.#context.env, this.backend, checkName(prefix, 'prefix'), timeOfList('locks', options));
   }
 
   /**
@@ -171,7 +145,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   lockAll(names: readonly string[], options?: LockOptions): MultiLock<Tx> {
     checkOptions('lockAll', options);
-    return new MultiLock(this.#place, names, options);
+    return new MultiLock(this.#context, names, options);
   }
 
   /**
@@ -182,7 +156,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   readWriteLock(name: string, options?: ReadWriteLockOptions): ReadWriteLock<Tx> {
     checkOptions('readWriteLock', options);
-    return new ReadWriteLock(this.#place, checkName(name), options);
+    return new ReadWriteLock(this.#context, checkName(name), options);
   }
 
   /**
@@ -192,7 +166,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await shared.election('indexer').run(({ signal }) => runIndexer(signal));
    */
   election(name: string, options?: LockOptions): Election<Tx> {
-    return new Election(this.lock(name, options), this.#env);
+    return new Election(this.lock(name, options), this.#context.env);
   }
 
   /**
@@ -203,7 +177,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   semaphore(name: string, options: SemaphoreOptions): Semaphore<Tx> {
     checkOptions('semaphore', options);
-    return new Semaphore(this.#place, checkName(name), options);
+    return new Semaphore(this.#context, checkName(name), options);
   }
 
   /**
@@ -216,7 +190,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   limit(name: string, options: RateLimiterOptions): RateLimiter {
     checkOptions('limit', options);
-    return new RateLimiter(this.#followed, this.#env, this.#limits, checkName(name), options);
+    return new RateLimiter(this.#context, checkName(name), options);
   }
 
   /**
@@ -227,14 +201,14 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await shared.job('cleanup', { cron: '0 3 * * *' }, ({ signal }) => deleteOldRows(signal));
    */
   job(name: string, options: JobOptions, work: JobHandler<Tx>): Promise<Job<Tx>> {
-    // biome-ignore lint/complexity/noArguments: the types are to go on refusing it
-    warnOfSurplus(arguments[3], 'job() takes its options together with the schedule, before the handler');
-    return this.#begin('job', options, () => Job.start(this.#place, name, options, work));
+    // biome-ignore lint/complexity/noArguments: the declared signature must keep rejecting this argument
+    warnOfIgnored(arguments[3], 'job() takes its options together with the schedule, before the handler');
+    return this.#begin('job', options, () => Job.start(this.#context, name, options, work));
   }
 
   /** Lists every job that any instance has declared, with its recent runs. */
   async jobs(options?: ListOptions): Promise<readonly JobStatus[]> {
-    return listJobs(this.#env, this.backend, timeOfList('jobs', options));
+    return listJobs(this.#context.env, this.backend, timeOfList('jobs', options));
   }
 
   /**
@@ -252,7 +226,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   async once<T>(key: string, fn: (tx: Tx) => T | Promise<T>, options: OnceOptions<Tx> = {}): Promise<T> {
     checkOptions('once', options);
-    const answer = once(this.#place, key, fn, options);
+    const answer = once(this.#context, key, fn, options);
     if (this.backend.joined === undefined) return answer;
     this.#transactions.add(answer);
     return answer.finally(() => this.#transactions.delete(answer));
@@ -267,7 +241,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   cache<V>(name: string, load: CacheLoader<V>, options: CacheOptions): Cache<V> {
     checkOptions('cache', options);
-    return new Cache(this.#place, name, load, options);
+    return new Cache(this.#context, name, load, options);
   }
 
   /**
@@ -278,7 +252,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await flags.set({ newCheckout: true });
    */
   settings<T extends object>(name: string, defaults: T, options?: SettingsOptions<T>): Promise<Settings<T>> {
-    return this.#begin('settings', options, () => Settings.open(this.#place, name, defaults, options));
+    return this.#begin('settings', options, () => Settings.open(this.#context, name, defaults, options));
   }
 
   /**
@@ -292,7 +266,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     return this.#begin(
       'ids',
       options,
-      () => Ids.open(this.#place, name, options),
+      () => Ids.open(this.#context, name, options),
       (ids) => void ids.close(),
     );
   }
@@ -304,7 +278,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await shared.register('api', { url: 'http://10.0.0.7:3000' });
    */
   register<V>(service: string, value: V, options?: RegisterOptions): Promise<Registration<V>> {
-    return this.#begin('register', options, () => Registration.open(this.#place, service, value, options));
+    return this.#begin('register', options, () => Registration.open(this.#context, service, value, options));
   }
 
   /**
@@ -315,7 +289,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * const urls = api.all.map(({ value }) => value.url);
    */
   instances<V = unknown>(service: string, options?: InstancesOptions<V>): Promise<Instances<V>> {
-    return this.#begin('instances', options, () => Instances.open(this.#place, service, options));
+    return this.#begin('instances', options, () => Instances.open(this.#context, service, options));
   }
 
   /**
@@ -328,14 +302,14 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * void outbox.relay(({ body }) => publish(body));
    */
   outbox<M = unknown>(name: string = 'outbox'): Outbox<Tx, M> {
-    // biome-ignore lint/complexity/noArguments: the types are to go on refusing it
-    warnOfSurplus(arguments[1], 'outbox() takes only a name; pass options to relay()');
-    return new Outbox(this.#place, name);
+    // biome-ignore lint/complexity/noArguments: the declared signature must keep rejecting this argument
+    warnOfIgnored(arguments[1], 'outbox() takes only a name; pass options to relay()');
+    return new Outbox(this.#context, name);
   }
 
   /** Lists the outboxes that contain messages. */
   async outboxes(options?: ListOptions): Promise<readonly OutboxStatus[]> {
-    return listOutboxes(this.#env, this.backend, timeOfList('outboxes', options));
+    return listOutboxes(this.#context.env, this.backend, timeOfList('outboxes', options));
   }
 
   /**
@@ -351,18 +325,18 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   sagas<I = unknown, R = unknown>(
     name: string,
-    // Steps give different things: what `R` is, only the caller knows.
+    // Steps return different types, so only the caller can declare `R`.
     steps: readonly Step<Tx, I, NoInfer<R>>[],
     options: SagaOptions<Tx, I, NoInfer<R>> = {},
   ): Sagas<Tx, I, R> {
     checkOptions('sagas', options);
-    return new Sagas(this.#place, name, steps, options);
+    return new Sagas(this.#context, name, steps, options);
   }
 
   /** Lists the sagas that are running or stuck, optionally only those defined under `name`. */
   async openSagas(name?: string, options?: ListOptions): Promise<readonly SagaStatus[]> {
     return listSagas(
-      this.#env,
+      this.#context.env,
       this.backend,
       name === undefined ? undefined : checkName(name),
       timeOfList('openSagas', options),
@@ -382,7 +356,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     unfinished?: string,
   ): Promise<string | Claim> {
     const request = { key, fingerprint, keepMs, unfinished };
-    return this.#claims.follow(beginOnce(this.#place, request, ttlMs === undefined ? {} : { ttlMs }));
+    return this.#claims.follow(beginOnce(this.#context, request, ttlMs === undefined ? {} : { ttlMs }));
   }
 
   /**
@@ -399,28 +373,30 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     checkFrom('timeoutMs', timeoutMs, 0);
     checkFrom('requestsMs', requestsMs, 0);
     checkFrom('jobsMs', jobsMs, 0);
-    this.#running.isEnding = true;
-    if (requestsMs > 0) this.#requests ??= limited(this.#env, requestsMs, 'requests', () => this.#claims.emptied());
-    if (jobsMs > 0) this.#jobs ??= limited(this.#env, jobsMs, 'jobs', () => this.#running.runs.emptied());
+    const { env, shutdown, holdings } = this.#context;
+    const { runs } = this.#context.state(Running);
+    shutdown.drain();
+    if (requestsMs > 0) this.#requests ??= withTimeout(env, requestsMs, 'requests', () => this.#claims.emptied());
+    if (jobsMs > 0) this.#jobs ??= withTimeout(env, jobsMs, 'jobs', () => runs.emptied());
     const { grace } = this;
     if (grace !== undefined) await grace;
-    this.#stop();
-    const open = [this.#holdings, this.#transactions, this.#running.runs];
+    shutdown.stop();
+    const open = [holdings, this.#transactions, runs];
     const isBusy = (): boolean => open.some(({ size }) => size > 0);
     const ended = async (): Promise<void> => {
       // A `once` may begin meanwhile.
       while (isBusy()) await Promise.all(open.map((each) => each.emptied()));
     };
-    if (isBusy()) await limited(this.#env, timeoutMs, 'closing', ended).catch(() => {});
-    // The process may end right after this, and a waiter's place would keep those behind it waiting for a lease.
-    const left = limited(this.#env, LEAVING_MS, 'leaving', () => this.#lines.left());
+    if (isBusy()) await withTimeout(env, timeoutMs, 'closing', ended).catch(() => {});
+    // The process may exit right after this, and an abandoned queue position would block later waiters for a TTL.
+    const cleanedUp = withTimeout(env, CLEANUP_MS, 'leaving', () => shutdown.cleanedUp());
     const release = async (): Promise<void> => {
-      await Promise.allSettled([left, ...[...this.#holdings].map((held) => held.release())]);
-      const owed = settleOwed(this.#followed.leases);
-      if (owed !== undefined) await limited(this.#env, LEAVING_MS, 'releasing', () => owed);
+      await Promise.allSettled([cleanedUp, ...[...holdings].map((held) => held.release())]);
+      const pending = this.#context.state(PendingReleases).flush();
+      if (pending !== undefined) await withTimeout(env, CLEANUP_MS, 'releasing', () => pending);
     };
-    await Promise.allSettled([left, limited(this.#env, RELEASING_MS, 'releasing', release)]);
-    this.#lines.endClosing();
+    await Promise.allSettled([cleanedUp, withTimeout(env, RELEASING_MS, 'releasing', release)]);
+    shutdown.finish();
     this.backend.disconnect?.();
     this.#own?.[Symbol.dispose]();
   }
@@ -434,30 +410,29 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     return waits.length === 0 ? undefined : Promise.allSettled(waits);
   }
 
-  #stop(): void {
-    const reason = new EngineError('closed', 'the coordinator is closing or has been closed');
-    this.#lines.close(reason);
-    for (const held of this.#holdings) held.interrupt(reason);
-  }
-
-  /** What lasts until `close` cannot begin after it. `end`: for what `close` would leave, and its caller does not get. */
+  /**
+   * Opens something that lasts until `close()`, unless the coordinator is closing.
+   *
+   * @param end Disposes of a result that `close()` would miss and that the caller will never receive.
+   */
   #begin<T>(
     call: Parameters<typeof checkOptions>[0],
     options: object | undefined,
     open: () => Promise<T>,
     end?: (begun: T) => void,
   ): Promise<T> {
-    const { closing } = this.#lines;
+    const { shutdown } = this.#context;
+    const { closing } = shutdown;
     const begin = async (): Promise<T> => {
       checkOptions(call, options);
-      if (closing.aborted) await this.#lines.refuse();
+      if (closing.aborted) await shutdown.refuse();
       let begun: T | undefined;
       try {
         begun = await open();
         return begun;
       } finally {
         if (closing.aborted && begun !== undefined) end?.(begun);
-        // Whatever else went wrong meanwhile.
+        // Being closed takes precedence over any other error.
         closing.throwIfAborted();
       }
     };

@@ -1,6 +1,3 @@
-export type { Cache } from './features/cache/cache.ts';
-export type { CacheGetOptions, CacheLoader, CacheOptions } from './features/cache/options.ts';
-export { type CloseOptions, Coordinator } from './coordinator.ts';
 export type {
   Ended,
   EndOptions,
@@ -20,42 +17,24 @@ export type {
   TakeOptions,
   Verdict,
 } from './api/deprecated.ts';
-export type {
-  Engine,
-  Joined,
-  Leases,
-  Logs,
-  MeterLimit,
-  Meters,
-  PoolUse,
-  Records,
-  Spent,
-  Stored,
-  Taken,
-  TakeRequest,
-} from './ports/deprecated.ts';
-export { EngineError, type EngineErrorCode, type EngineErrorReason } from './runtime/errors/engine-error.ts';
-export { type IdempotencyMiddleware, idempotency } from './integrations/http/idempotency.ts';
-export type { IdempotencyOptions } from './integrations/http/requests.ts';
-export type { Ids, IdsOptions } from './features/ids/ids.ts';
+export type { TypedCoordinator } from './api/typed-coordinator.ts';
+export { type CloseOptions, Coordinator } from './coordinator.ts';
+export type { Cache } from './features/cache/cache.ts';
+export type { CacheGetOptions, CacheLoader, CacheOptions } from './features/cache/options.ts';
 export type { ScheduleOptions } from './features/cron/calendar.ts';
 export type { JobRun, JobStatus } from './features/cron/history.ts';
 export type { Job, JobContext, JobHandler, JobOptions } from './features/cron/job.ts';
 export type { JobOutcome, MissedRunPolicy } from './features/cron/job-record.ts';
-export type { ConsumeOptions, RateLimiter, RateLimiterOptions, RateLimitResult, WaitOptions } from './features/rate-limit/limit.ts';
-export { limitDispatch } from './features/rate-limit/limit-dispatch.ts';
-export { type Fetch, limitFetch } from './features/rate-limit/limit-fetch.ts';
-export type { Semaphore, SemaphoreOptions } from './features/semaphore/semaphore.ts';
+export type { Ids, IdsOptions } from './features/ids/ids.ts';
 export type { HeldLock } from './features/inspection/locks.ts';
 export type { ListOptions } from './features/inspection/options.ts';
 export type { SagaStatus } from './features/inspection/sagas.ts';
 export type { Election } from './features/lock/election.ts';
+export type { AcquireOptions, Lock, LockAcquireOptions, LockOptions, TokenOption } from './features/lock/lock.ts';
 export type { LockHandle } from './features/lock/lock-handle.ts';
 export type { MultiLock, MultiLockHandle } from './features/lock/multi-lock.ts';
-export type { AcquireOptions, Lock, LockAcquireOptions, LockOptions, TokenOption } from './features/lock/lock.ts';
 export type { Access, ReadWriteLock, ReadWriteLockOptions } from './features/lock/read-write-lock.ts';
 export type { OnceOptions } from './features/once/once.ts';
-export type { OperationCall, OperationDetails, OperationKind } from './runtime/tracing/operation.ts';
 export type {
   DeadLetter,
   DeadLetterOptions,
@@ -66,7 +45,31 @@ export type {
   RelayOptions,
   TxOf,
 } from './features/outbox/outbox.ts';
-export type { OutboxStatus } from './ports/outbox-store.ts';
+export type {
+  ConsumeOptions,
+  RateLimiter,
+  RateLimiterOptions,
+  RateLimitResult,
+  WaitOptions,
+} from './features/rate-limit/limit.ts';
+export { limitDispatch } from './features/rate-limit/limit-dispatch.ts';
+export { type Fetch, limitFetch } from './features/rate-limit/limit-fetch.ts';
+export type { Instance, Instances, InstancesOptions } from './features/registry/instances.ts';
+export type { RegisterOptions, Registration } from './features/registry/registration.ts';
+export type { Settings, SettingsOptions } from './features/registry/settings.ts';
+export type {
+  RecoverOptions,
+  SagaOptions,
+  SagaRunOptions,
+  Sagas,
+  StepVerdict,
+  StuckSaga,
+} from './features/saga/sagas.ts';
+export type { Step, StepCall, StepTools, StepUndo } from './features/saga/steps.ts';
+export type { SagaResult } from './features/saga/worker.ts';
+export type { Semaphore, SemaphoreOptions } from './features/semaphore/semaphore.ts';
+export { type IdempotencyMiddleware, idempotency } from './integrations/http/idempotency.ts';
+export type { IdempotencyOptions } from './integrations/http/requests.ts';
 export type {
   AcquireRequest,
   AcquireResult,
@@ -85,12 +88,21 @@ export type {
   TokenBucket,
   TransactionalStore,
 } from './ports/backend.ts';
-export type { Instance, Instances, InstancesOptions } from './features/registry/instances.ts';
-export type { RegisterOptions, Registration } from './features/registry/registration.ts';
-export type { Settings, SettingsOptions } from './features/registry/settings.ts';
-export type { RecoverOptions, SagaOptions, SagaRunOptions, Sagas, StepVerdict, StuckSaga } from './features/saga/sagas.ts';
-export type { Step, StepCall, StepTools, StepUndo } from './features/saga/steps.ts';
-export type { SagaResult } from './features/saga/worker.ts';
+export type {
+  Engine,
+  Joined,
+  Leases,
+  Logs,
+  MeterLimit,
+  Meters,
+  PoolUse,
+  Records,
+  Spent,
+  Stored,
+  Taken,
+  TakeRequest,
+} from './ports/deprecated.ts';
+export type { OutboxStatus } from './ports/outbox-store.ts';
 export type {
   ExpiryOptions,
   SessionOption,
@@ -110,5 +122,8 @@ export type {
   Sharing,
   WatchableStore,
 } from './ports/sharing.ts';
-export type { TypedCoordinator } from './api/typed-coordinator.ts';
 export type { EngineEnv } from './runtime/async/time.ts';
+export { EngineError, type EngineErrorCode, type EngineErrorReason } from './runtime/errors/engine-error.ts';
+export type { BackendOptions, CoordinatorOptions } from './runtime/options.ts';
+export type { OperationCall, OperationDetails, OperationKind } from './runtime/tracing/operation.ts';
+export type { Logger, Warning, WarningCode, WarningOptions } from './runtime/warnings.ts';

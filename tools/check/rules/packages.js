@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { MAY_IMPORT, packageOf, WITHOUT_DEPENDENCIES } from '../layout.js';
+import { MAY_IMPORT, packageOf, subpathOf, WITHOUT_DEPENDENCIES } from '../layout.js';
 import { missingIn } from '../lockfile.js';
 
 /** @import { Lockfile } from '../lockfile.js' */
@@ -56,8 +56,8 @@ function wrongRoot(repo, manifests) {
 function missingSubpaths(repo) {
   if (!repo.hasPath('packages/quorate/src')) return [];
   const entryPoints = repo.paths.flatMap((path) => {
-    const [, name, subpath] = /^packages\/([^/]+)\/src\/(.+\/)?index\.ts$/.exec(path) ?? [];
-    return name === undefined || name === 'quorate' ? [] : [`${name}/${subpath ?? ''}`.slice(0, -1)];
+    const { name, subpath } = subpathOf(path) ?? {};
+    return name === undefined || name === 'quorate' ? [] : [subpath === '' ? name : `${name}/${subpath}`];
   });
   return entryPoints.flatMap((name) => {
     const path = `packages/quorate/src/by-name/${name}.ts`;

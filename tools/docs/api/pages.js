@@ -1,4 +1,4 @@
-import { MAY_IMPORT } from '../../check/layout.js';
+import { MAY_IMPORT, subpathOf } from '../../check/layout.js';
 import { surfacesOf } from './surface.js';
 
 /** @import { Repo } from '../../check/types.ts' */
@@ -34,12 +34,13 @@ export function pagesOf(repo, read) {
 export function entriesOf(repo, name) {
   const whole = name === 'quorate' ? name : `@quorate/${name}`;
   return repo.paths.flatMap((path) => {
-    const subpath = new RegExp(`^packages/${name}/src/(?:(.+)/)?index\\.ts$`).exec(path);
-    if (subpath === null) return [];
+    const entry = subpathOf(path);
+    if (entry?.name !== name) return [];
+    const { subpath } = entry;
     return {
-      specifier: subpath[1] === undefined ? whole : `${whole}/${subpath[1]}`,
+      specifier: subpath === '' ? whole : `${whole}/${subpath}`,
       types: path.replace('/src/', '/dist/').replace(/\.ts$/, '.d.ts'),
-      page: `${FOLDER}${name}/${subpath[1] ?? 'index'}.md`,
+      page: `${FOLDER}${name}/${subpath || 'index'}.md`,
     };
   });
 }

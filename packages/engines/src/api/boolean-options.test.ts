@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import { idempotency } from '../integrations/http/idempotency.ts';
 import { memory } from '../backends/memory/index.ts';
 import { type PostgresClient, postgres } from '../backends/postgres/index.ts';
+import { idempotency } from '../integrations/http/idempotency.ts';
 
 test('a switch that does the opposite of what its text says is a warning', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});

@@ -1,10 +1,10 @@
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { expect, test, vi } from 'vitest';
-import { Coordinator } from '../coordinator.ts';
 import { MemoryBackend } from '../backends/memory/index.ts';
 import { LossyLink } from '../backends/memory/lossy-link.fixture.ts';
-import { pause } from '../runtime/async/time.ts';
+import { Coordinator } from '../coordinator.ts';
+import { sleep } from '../runtime/async/time.ts';
 
 const KEYS = Array.from({ length: 1000 }, (_, i) => `k${i}`);
 
@@ -37,8 +37,8 @@ test('a thousand jobs that are due together all run, once', () =>
     const ran: string[] = [];
     const options = { everyMs: 180_000, ttlMs: 3000 };
     await Promise.all(KEYS.map((name) => shared.job(name, options, () => ran.push(name))));
-    while (ran.length === 0) await pause(env, 10_000);
-    await pause(env, 90_000);
+    while (ran.length === 0) await sleep(env, 10_000);
+    await sleep(env, 90_000);
     expect(ran.toSorted()).toEqual(KEYS.toSorted());
     await shared.close();
   }));
@@ -68,7 +68,7 @@ test.each([
 
 test('who waits behind other keys is not told that nobody could fetch his', () =>
   behindOneConnection(1, async (env, ...instances) => {
-    const load = (key: string): Promise<string> => pause(env, 300).then(() => key);
+    const load = (key: string): Promise<string> => sleep(env, 300).then(() => key);
     const caches = instances.map((shared) => shared.cache('c', load, { freshMs: 600_000, loadMs: 400 }));
     const all = await Promise.all(caches.map((cache) => Promise.all(KEYS.map((key) => cache.get(key)))));
     expect(all).toEqual([KEYS, KEYS]);
@@ -78,9 +78,9 @@ test('after close a cache has no lease, and takes none, whatever was under way',
   behindOneConnection(1, async (env, leaving, staying) => {
     const options = { freshMs: 600_000 };
     const keys = KEYS.slice(0, 200);
-    const slow = leaving.cache('c', (key) => pause(env, 5000).then(() => key), options);
+    const slow = leaving.cache('c', (key) => sleep(env, 5000).then(() => key), options);
     const asked = Promise.all(keys.map((key) => slow.get(key)));
-    await pause(env, 10);
+    await sleep(env, 10);
     await leaving.close();
     const asks = vi.spyOn(leaving.backend.leases, 'acquire');
     const releases = vi.spyOn(leaving.backend.leases, 'release');
@@ -97,16 +97,16 @@ test('jobs wait while runningMax run, miss nothing by that, and wait no longer a
     let [running, most, ran] = [0, 0, 0];
     const work = async (): Promise<void> => {
       most = Math.max(most, ++running);
-      await pause(env, 30_000);
+      await sleep(env, 30_000);
       running -= 1;
       ran += 1;
     };
     const options = { everyMs: 600_000, missed: 'none', runningMax: 3 } as const;
     const jobs = await Promise.all(KEYS.slice(0, 20).map((name) => shared.job(name, options, work)));
-    while (ran === 0) await pause(env, 1000);
-    await pause(env, 300_000);
+    while (ran === 0) await sleep(env, 1000);
+    await sleep(env, 300_000);
     expect([most, ran]).toEqual([3, 20]);
-    while (running === 0) await pause(env, 1000);
+    while (running === 0) await sleep(env, 1000);
     await shared.close({ timeoutMs: 40_000 });
     await Promise.all(jobs.map((job) => job.stop()));
     expect(ran).toBe(23);
@@ -117,17 +117,17 @@ test('jobs that wait are not taken for missed by an instance that comes later, a
     const ran: string[] = [];
     const start = (shared: Coordinator, names: readonly string[], runningMax: number) => {
       const options = { everyMs: 3_000_000, missed: 'none', runningMax } as const;
-      return Promise.all(names.map((name) => shared.job(name, options, () => pause(env, 60_000 + ran.push(name)))));
+      return Promise.all(names.map((name) => shared.job(name, options, () => sleep(env, 60_000 + ran.push(name)))));
     };
     const names = KEYS.slice(0, 10);
     await start(first, names, 2);
     await start(first, ['other'], 1);
-    while (ran.length === 0) await pause(env, 5000);
-    await pause(env, 1000);
+    while (ran.length === 0) await sleep(env, 5000);
+    await sleep(env, 1000);
     expect(ran).toContain('other');
-    await pause(env, 90_000);
+    await sleep(env, 90_000);
     await start(later, names, 2);
-    await pause(env, 300_000);
+    await sleep(env, 300_000);
     expect(ran.toSorted()).toEqual([...names, 'other']);
     await Promise.all([first.close(), later.close()]);
   }));

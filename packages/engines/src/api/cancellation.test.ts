@@ -1,12 +1,12 @@
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
-import type { Coordinator } from '../coordinator.ts';
-import type { LockHandle } from '../features/lock/lock-handle.ts';
-import type { AcquireOptions } from '../features/lock/lock.ts';
 import { memory } from '../backends/memory/index.ts';
+import type { Coordinator } from '../coordinator.ts';
+import type { AcquireOptions } from '../features/lock/lock.ts';
+import type { LockHandle } from '../features/lock/lock-handle.ts';
+import { sleep } from '../runtime/async/time.ts';
 import { simulated } from './simulated.fixture.ts';
-import { pause } from '../runtime/async/time.ts';
 
 const untilTold = ({ signal }: { readonly signal: AbortSignal }): Promise<unknown> =>
   new Promise((resolve) => (signal.aborted ? resolve(0) : signal.addEventListener('abort', resolve)));
@@ -32,7 +32,7 @@ test.each(Object.keys(calls))('%s ends at whichever moment its signal aborts', a
       const shared = memory(env);
       await shared.readWriteLock('read').read.acquire();
       await shared.limit('used', QUOTA).acquire();
-      await pause(env, 1);
+      await sleep(env, 1);
       const controller = new AbortController();
       const ended = calls[name]!(shared, controller.signal).catch(() => {});
       for (let turn = 0; turn < turns; turn++) await undefined;
@@ -61,7 +61,7 @@ test.each(Object.keys(takes))('%s is held or is not, at whichever moment its sig
       for (let turn = 0; turn < turns; turn++) await undefined;
       controller.abort();
       const held = await taking;
-      await pause(env, 1000);
+      await sleep(env, 1000);
       const tokens = (await shared.backend.leases.held!('')).map(({ token }) => token);
       expect(tokens, `after ${turns} turns`).toEqual(held === undefined ? [] : [held.token]);
       await shared.close({ timeoutMs: 0 });

@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest';
 import { PortLink } from '../conformance/port-link.ts';
 import { Coordinator } from '../coordinator.ts';
+import { sleep } from '../runtime/async/time.ts';
 import { simulated } from './simulated.fixture.ts';
-import { pause } from '../runtime/async/time.ts';
 
 type Call = (shared: Coordinator, work: () => Promise<string>) => Promise<unknown>;
 
@@ -24,12 +24,12 @@ test.each<[string, Call]>([
   simulated(async (other, env, engine) => {
     const link = new PortLink();
     const shared = new Coordinator<never>(link.before(engine), env);
-    const work = vi.fn(() => pause(env, 1000).then(() => 'completed'));
+    const work = vi.fn(() => sleep(env, 1000).then(() => 'completed'));
     const first = call(shared, work);
-    await pause(env, 500);
+    await sleep(env, 500);
     link.set('cut');
-    await Promise.allSettled([first, shared.close(), pause(env, 2000).then(() => link.set('pass'))]);
-    await pause(env, 20_000);
+    await Promise.allSettled([first, shared.close(), sleep(env, 2000).then(() => link.set('pass'))]);
+    await sleep(env, 20_000);
     expect(await call(other, work)).toBe('completed');
     expect(work).toHaveBeenCalledOnce();
   }),

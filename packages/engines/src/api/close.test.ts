@@ -1,9 +1,9 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setTimeout as delay } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { Coordinator } from '../coordinator.ts';
 import { memory } from '../backends/memory/index.ts';
+import type { Coordinator } from '../coordinator.ts';
+import { sleep } from '../runtime/async/time.ts';
 import { simulated as inSimulation } from './simulated.fixture.ts';
-import { pause } from '../runtime/async/time.ts';
 
 /** Rejections that nobody handles while `act` runs, and in the turns after it. */
 async function unhandled(act: () => Promise<void>): Promise<unknown[]> {
@@ -29,7 +29,7 @@ test('who leads, who waits for that, and what is begun are ended by close withou
       new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
     void shared.election('leader').run(({ signal }) => untilTold(signal));
     void shared.election('leader').run(({ signal }) => untilTold(signal));
-    void shared.election('sleeper').run(({ signal }) => sleep(60_000, undefined, { signal }));
+    void shared.election('sleeper').run(({ signal }) => delay(60_000, undefined, { signal }));
     await new Promise((resolve) => setImmediate(resolve));
     await shared.close();
     void shared.job('nightly', { everyMs: 1000 }, () => {});
@@ -56,9 +56,9 @@ test.each([
 ])('%s', (_what, answerMs, left) =>
   simulated(async (shared, env, { leases }) => {
     const acquire = leases.acquire.bind(leases);
-    leases.acquire = (request) => acquire(request).finally(() => pause(env, answerMs));
+    leases.acquire = (request) => acquire(request).finally(() => sleep(env, answerMs));
     const waiting = Promise.allSettled([shared.lock('x').acquire()]);
-    await pause(env, 10);
+    await sleep(env, 10);
     await shared.close();
     expect(await leases.held!('x')).toHaveLength(left);
     expect(await waiting).toMatchObject([{ reason: { code: 'closed' } }]);
@@ -105,8 +105,8 @@ test('who waits for a silent engine to know of a job, or for the end of a saga, 
     const sagas = shared.sagas('order', [{ name: 'pay', run: () => {} }]);
     for (const call of [shared.job('j', { everyMs: 1000 }, () => {}), sagas.run('1', 0)])
       call.catch(({ code }) => codes.push(code));
-    await pause(env, 100);
+    await sleep(env, 100);
     await shared.close();
-    await pause(env, 1);
+    await sleep(env, 1);
     expect(codes).toEqual(['closed', 'closed']);
   }));

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
+import { MemoryBackend, MemoryEngine, memory } from '../backends/memory/index.ts';
 import { PortLink } from '../conformance/index.ts';
-import { withCurrentNames } from '../ports/deprecated.ts';
 import {
   Coordinator,
   type Engine,
@@ -14,8 +14,8 @@ import {
   type TakeRequest,
   type Verdict,
 } from '../index.ts';
-import { MemoryBackend, MemoryEngine, memory } from '../backends/memory/index.ts';
-import { ownEnv } from '../runtime/process/process-env.ts';
+import { withCurrentNames } from '../ports/deprecated.ts';
+import { processEnv } from '../runtime/process/process-env.ts';
 
 const REQUEST: TakeRequest = { name: 'a', attempt: '0'.repeat(24), ttlMs: 10_000, waits: false };
 
@@ -83,7 +83,7 @@ class FormerLeases implements Leases {
 }
 
 function formerEngine(pool: PoolUse = { questionsMin: 2, questionsMax: () => 4 }): Engine {
-  const { guarantees, logs } = new MemoryBackend(ownEnv());
+  const { guarantees, logs } = new MemoryBackend(processEnv());
   return Object.freeze<Engine>({
     name: 'custom',
     guarantees,
@@ -100,7 +100,7 @@ function formerEngine(pool: PoolUse = { questionsMin: 2, questionsMax: () => 4 }
 
 test('a custom backend with the former names runs locks and rate limits', async () => {
   const engine = formerEngine();
-  await using shared = new Coordinator(engine, ownEnv());
+  await using shared = new Coordinator(engine, processEnv());
   expect(shared.engine).toBe(engine);
   expect(await shared.lock('a').run(({ token }) => token)).toBe(1n);
   expect(await shared.lock('a').run(({ token }) => token)).toBe(2n);
@@ -125,14 +125,14 @@ test('the optional members and results of such a backend are translated', async 
 
 test.each<[string, () => Engine]>([
   ['Coordinator.engine', () => memory().engine],
-  ['a deprecated class', () => new MemoryEngine(ownEnv())],
+  ['a deprecated class', () => new MemoryEngine(processEnv())],
   ['a PortLink', () => new PortLink().before(memory().engine)],
 ])('a built-in backend has the former names through %s', async (_, make) => {
   const engine = make();
   expect(await engine.leases.take(REQUEST)).toMatchObject({ kind: 'taken' });
   expect(await engine.meters?.spend('m', 1, { perSecond: 1, burst: 1 })).toEqual({ waitMs: 0 });
   expect(await engine.meters?.spendWithin?.('q', 1, { max: 1, windowMs: 1000 })).toEqual({ waitMs: 0 });
-  await using shared = new Coordinator(engine, ownEnv());
+  await using shared = new Coordinator(engine, processEnv());
   expect(await shared.lock('a').tryAcquire()).toBeUndefined();
   expect(await shared.once('k', () => 1, { keepMs: 1000 })).toBe(1);
 });
@@ -148,7 +148,7 @@ test('a former method that overrides one of a built-in backend is used', async (
   const { engine } = inner;
   const take = vi.fn(engine.leases.take);
   const leases = new Proxy(engine.leases, { get: (store, key) => (key === 'take' ? take : Reflect.get(store, key)) });
-  await using wrapped = new Coordinator({ ...engine, leases }, ownEnv());
+  await using wrapped = new Coordinator({ ...engine, leases }, processEnv());
   await wrapped.lock('a').run(() => {});
   expect(take).toHaveBeenCalledTimes(1);
 

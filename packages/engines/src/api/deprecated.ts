@@ -3,11 +3,11 @@
 import type { CacheLoader } from '../features/cache/options.ts';
 import type { JobContext, JobHandler } from '../features/cron/job.ts';
 import type { MissedRunPolicy } from '../features/cron/job-record.ts';
-import type { ConsumeOptions, RateLimiter, RateLimiterOptions, RateLimitResult } from '../features/rate-limit/limit.ts';
+import type { AcquireOptions, LockAcquireOptions } from '../features/lock/lock.ts';
 import type { LockHandle } from '../features/lock/lock-handle.ts';
 import type { MultiLock, MultiLockHandle } from '../features/lock/multi-lock.ts';
-import type { AcquireOptions, LockAcquireOptions } from '../features/lock/lock.ts';
 import type { DeadLetter } from '../features/outbox/outbox.ts';
+import type { ConsumeOptions, RateLimiter, RateLimiterOptions, RateLimitResult } from '../features/rate-limit/limit.ts';
 import type { SagaResult } from '../features/saga/worker.ts';
 import type { ExpiryOptions, WatchableStore } from '../ports/sharing.ts';
 

@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest';
 import { etcd } from '../backends/etcd/index.ts';
 import { limitFetch } from '../features/rate-limit/limit-fetch.ts';
+import { sleep } from '../runtime/async/time.ts';
 import { simulated } from './simulated.fixture.ts';
-import { pause } from '../runtime/async/time.ts';
 
 test('options count that are inherited, as the getters of a class are', () =>
   simulated(async (shared, env) => {
@@ -14,7 +14,7 @@ test('options count that are inherited, as the getters of a class are', () =>
     const outbox = shared.outbox('orders');
     await outbox.send(undefined, { key: 'a', body: 1 });
     void outbox.relay(() => Promise.reject(new Error('no')), Object.create({ attemptsMax: 1 }));
-    await pause(env, 2000);
+    await sleep(env, 2000);
     expect(await outbox.deadLetters()).toHaveLength(1);
   }));
 
@@ -34,7 +34,7 @@ test('listeners among options are called as their methods', () =>
     await shared.instances('web', ofInstances);
     await shared.job('j', ofJob, () => Promise.reject(new Error('no')));
     const cache = shared.cache('c', vi.fn().mockResolvedValueOnce(1).mockRejectedValue(new Error('no')), ofCache);
-    for (let i = 0; i < 2; i++) await cache.get('a').then(() => pause(env, 2000));
+    for (let i = 0; i < 2; i++) await cache.get('a').then(() => sleep(env, 2000));
     for (const each of [ofSettings, ofInstances]) expect(each.onChange.mock.contexts[0]).toBe(each);
     for (const each of [ofJob, ofCache]) expect(each.onError.mock.contexts[0]).toBe(each);
   }));

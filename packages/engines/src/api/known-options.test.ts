@@ -1,15 +1,15 @@
 import { expect, test, vi } from 'vitest';
 import { consul } from '../backends/consul/index.ts';
 import { etcd } from '../backends/etcd/index.ts';
-import { idempotency, limitDispatch, limitFetch } from '../index.ts';
-import { kafkaTarget } from '../integrations/kafka/index.ts';
 import { memory } from '../backends/memory/index.ts';
 import { mysql } from '../backends/mysql/index.ts';
-import { traceOperations } from '../integrations/opentelemetry/index.ts';
 import { postgres } from '../backends/postgres/index.ts';
 import { quorate } from '../backends/quorate/index.ts';
 import { redis } from '../backends/redis/index.ts';
 import { zookeeper } from '../backends/zookeeper/index.ts';
+import { idempotency, limitDispatch, limitFetch } from '../index.ts';
+import { kafkaTarget } from '../integrations/kafka/index.ts';
+import { traceOperations } from '../integrations/opentelemetry/index.ts';
 
 type Shared = ReturnType<typeof memory>;
 
@@ -81,8 +81,8 @@ test.each(Object.entries(CALLS))('%s refuses what is no option, and proposes wha
   await shared.close();
 });
 
-test('memory() says that it takes no options', () => {
-  expect(() => memory({ ttlMs: 1 } as never)).toThrow('memory() takes no options, only an env');
+test('memory() refuses an unknown option', () => {
+  expect(() => memory({ ttlMs: 1 } as never)).toThrow('memory: unknown "ttlMs"');
 });
 
 test('what an options object inherits or leaves undefined is no unknown option', async () => {

@@ -1,16 +1,16 @@
-import { checkKnown, type Names } from '../runtime/validation/arguments.ts';
 import type { CacheOptions } from '../features/cache/options.ts';
-import type { IdsOptions } from '../features/ids/ids.ts';
 import type { JobOptions } from '../features/cron/job.ts';
-import type { RateLimiterOptions } from '../features/rate-limit/limit.ts';
-import type { SemaphoreOptions } from '../features/semaphore/semaphore.ts';
+import type { IdsOptions } from '../features/ids/ids.ts';
 import type { LockOptions } from '../features/lock/lock.ts';
 import { READ_WRITE_LOCK, type ReadWriteLockOptions } from '../features/lock/read-write-lock.ts';
 import type { OnceOptions } from '../features/once/once.ts';
+import type { RateLimiterOptions } from '../features/rate-limit/limit.ts';
 import type { InstancesOptions } from '../features/registry/instances.ts';
 import type { RegisterOptions } from '../features/registry/registration.ts';
 import type { SettingsOptions } from '../features/registry/settings.ts';
 import type { SagaOptions } from '../features/saga/sagas.ts';
+import type { SemaphoreOptions } from '../features/semaphore/semaphore.ts';
+import { checkKnown, type Names } from '../runtime/validation/arguments.ts';
 
 /** What each thing that is shared can be told. */
 interface Known {

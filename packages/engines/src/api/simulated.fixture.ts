@@ -1,7 +1,7 @@
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
-import { Coordinator } from '../coordinator.ts';
 import { MemoryBackend } from '../backends/memory/index.ts';
+import { Coordinator } from '../coordinator.ts';
 
 /** In one process, simulated. */
 export async function simulated<T>(

@@ -1,5 +1,5 @@
 /** Cases for failures: lost responses, unresponsive backends, restarts and cancellation. */
-import { pause } from '../runtime/async/time.ts';
+import { sleep } from '../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, withClients } from './subject.ts';
 
@@ -54,11 +54,11 @@ export const failureCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const held = await client!.shared.lock('cut', { ttlMs: subject.ttlMs }).acquire();
-        await pause(subject.env, subject.ttlMs * 0.3);
+        await sleep(subject.env, subject.ttlMs * 0.3);
         client!.link.set('cut');
-        await pause(subject.env, subject.ttlMs * 0.3);
+        await sleep(subject.env, subject.ttlMs * 0.3);
         client!.link.set('pass');
-        await pause(subject.env, subject.ttlMs * 1.5);
+        await sleep(subject.env, subject.ttlMs * 1.5);
         expectEqual(held.signal.aborted, false, 'lock lost');
         await held.release();
       }),
@@ -93,10 +93,10 @@ export const failureCases: readonly EngineCase[] = [
           terms.push(token);
           if (terms.length > 1) return 'again';
           first!.link.set('hold');
-          while (!signal.aborted) await pause(subject.env, subject.ttlMs / 20);
+          while (!signal.aborted) await sleep(subject.env, subject.ttlMs / 20);
           return 'lost';
         });
-        await pause(subject.env, subject.ttlMs / 3);
+        await sleep(subject.env, subject.ttlMs / 3);
         await second!.shared.election('office', options).run(({ token }) => {
           terms.push(token);
           first!.link.set('pass');
@@ -118,7 +118,7 @@ export const failureCases: readonly EngineCase[] = [
           return { taken, abort: () => controller.abort(reason), code: reason.code };
         });
         const next = third!.shared.lock('given up', options).acquire();
-        await pause(subject.env, subject.ttlMs / 3);
+        await sleep(subject.env, subject.ttlMs / 3);
         for (const { taken, abort, code } of waiting) {
           abort();
           await expectCode(() => taken, code, 'error of the cancelled acquire');
@@ -138,7 +138,7 @@ export const failureCases: readonly EngineCase[] = [
         const controller = new AbortController();
         const dying = second!.shared.lock('dead waiter', options).acquire({ signal: controller.signal });
         dying.catch(() => {});
-        await pause(subject.env, subject.ttlMs / 3);
+        await sleep(subject.env, subject.ttlMs / 3);
         let isTaken = false;
         const next = third!.shared
           .lock('dead waiter', options)
@@ -148,7 +148,7 @@ export const failureCases: readonly EngineCase[] = [
             return taken;
           });
         second!.link.set('cut');
-        await pause(subject.env, subject.ttlMs * 1.5);
+        await sleep(subject.env, subject.ttlMs * 1.5);
         expectEqual(isTaken, false, 'lock acquired while the first client holds it');
         await held.release();
         await (await next).release();
@@ -165,7 +165,7 @@ export const failureCases: readonly EngineCase[] = [
         const served: Promise<unknown>[] = [];
         for (const [i, client] of waiting.entries()) {
           served.push(client.shared.lock('in order').run(() => order.push(i)));
-          await pause(subject.env, subject.ttlMs / 3);
+          await sleep(subject.env, subject.ttlMs / 3);
         }
         await held.release();
         await Promise.all(served);
@@ -181,7 +181,7 @@ export const failureCases: readonly EngineCase[] = [
         const { signal } = controller;
         const waiting = Array.from({ length: 50 }, () => second!.shared.lock('crowd').acquire({ signal }));
         const ended = Promise.allSettled(waiting);
-        await pause(subject.env, 100);
+        await sleep(subject.env, 100);
         for (let i = 0; i < 5; i++) await (second!.ask?.() ?? second!.shared.backend.records.get('crowd'));
         controller.abort(new Error('enough'));
         expectEqual(
@@ -198,10 +198,10 @@ export const failureCases: readonly EngineCase[] = [
       withClients(subject, 2, async (first, second) => {
         const held = await first!.shared.lock('lost hint', { ttlMs: subject.ttlMs }).acquire();
         const next = second!.shared.lock('lost hint', { ttlMs: subject.ttlMs }).acquire();
-        await pause(subject.env, subject.ttlMs / 3);
+        await sleep(subject.env, subject.ttlMs / 3);
         second!.link.set('cut');
         await held.release();
-        await pause(subject.env, subject.ttlMs / 3);
+        await sleep(subject.env, subject.ttlMs / 3);
         second!.link.set('pass');
         await (await next).release();
       }),
@@ -228,7 +228,7 @@ export const failureCases: readonly EngineCase[] = [
           expectThat(tookMs < 5000, `${mode}: the acquire must fail within 5 s, took ${tookMs} ms`);
         }
         first!.link.set('pass');
-        await pause(subject.env, subject.ttlMs);
+        await sleep(subject.env, subject.ttlMs);
         const before = subject.env.clock.monotonic();
         await (await second!.shared.lock('down').acquire()).release();
         const tookMs = subject.env.clock.monotonic() - before;
@@ -247,7 +247,7 @@ export const failureCases: readonly EngineCase[] = [
           'error of the stalled acquire',
         );
         first!.link.set('pass');
-        await pause(subject.env, subject.ttlMs / 3);
+        await sleep(subject.env, subject.ttlMs / 3);
         await held.release();
         const before = subject.env.clock.monotonic();
         await (await second!.shared.lock('late place').acquire()).release();

@@ -1,5 +1,5 @@
 /** Cases for scheduled jobs. */
-import { pause } from '../runtime/async/time.ts';
+import { sleep } from '../runtime/async/time.ts';
 import { expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, type EngineClient, withClients } from './subject.ts';
 
@@ -18,7 +18,7 @@ export const jobCases: readonly EngineCase[] = [
         const options = { everyMs: 500, ttlMs: subject.ttlMs, missed: 'all' } as const;
         const work = ({ scheduledAt }: { readonly scheduledAt: Date }): void => void begun.push(scheduledAt.getTime());
         const jobs = await Promise.all(clients.map(({ shared }) => shared.job('each time', options, work)));
-        while (begun.length < 5) await pause(subject.env, 100);
+        while (begun.length < 5) await sleep(subject.env, 100);
         await Promise.all(jobs.map((job) => job.stop()));
         const now = (await engine.now?.()) ?? subject.env.clock.wall();
         expectThat(begun.at(-1)! <= now, `the run scheduled for ${begun.at(-1)} started early: the time is ${now}`);
@@ -54,15 +54,15 @@ export const jobCases: readonly EngineCase[] = [
         const former = await first!.shared.job('taken over', options, async ({ attempt, signal }) => {
           attempts.push(`first ${attempt}`);
           first!.link.set('hold');
-          while (!signal.aborted || !isOver) await pause(subject.env, 50);
+          while (!signal.aborted || !isOver) await sleep(subject.env, 50);
         });
-        while (attempts.length === 0) await pause(subject.env, 50);
+        while (attempts.length === 0) await sleep(subject.env, 50);
         const latter = await second!.shared.job('taken over', options, ({ attempt }) => {
           attempts.push(`second ${attempt}`);
         });
-        while (attempts.length === 1) await pause(subject.env, 50);
+        while (attempts.length === 1) await sleep(subject.env, 50);
         expectEqual(attempts, ['first 1', 'second 2'], 'workers and attempt numbers');
-        while ((await latter.history())[0]!.outcome === 'running') await pause(subject.env, 50);
+        while ((await latter.history())[0]!.outcome === 'running') await sleep(subject.env, 50);
         first!.link.set('pass');
         isOver = true;
         await Promise.all([former.stop(), latter.stop()]);

@@ -1,5 +1,7 @@
 /** Cases for semaphores, read-write locks and rate limits. */
-import { drawId, pause } from '../runtime/async/time.ts';
+
+import { sleep } from '../runtime/async/time.ts';
+import { randomId } from '../runtime/random-id.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, withClients } from './subject.ts';
 
@@ -13,7 +15,7 @@ export const limitCases: readonly EngineCase[] = [
         const work = async (): Promise<void> => {
           present += 1;
           most = Math.max(most, present);
-          await pause(subject.env, 50);
+          await sleep(subject.env, 50);
           present -= 1;
         };
         const semaphores = clients.map(({ shared }) => shared.semaphore('three', { size: 3, timeoutMs: 20_000 }));
@@ -52,7 +54,7 @@ export const limitCases: readonly EngineCase[] = [
         const held = await first!.shared.semaphore('given up permit', { size: 1 }).acquire();
         const controller = new AbortController();
         const waiting = second!.shared.semaphore('given up permit', { size: 1 }).acquire({ signal: controller.signal });
-        await pause(subject.env, 100);
+        await sleep(subject.env, 100);
         controller.abort(Object.assign(new Error('enough'), { code: 'enough' }));
         await expectCode(() => waiting, 'enough', 'error of the cancelled acquire');
         await held.release();
@@ -73,7 +75,7 @@ export const limitCases: readonly EngineCase[] = [
           present[how] += 1;
           most[how] = Math.max(most[how], present[how]);
           if (present.write > 0) most.both = Math.max(most.both, present.read);
-          await pause(subject.env, 100);
+          await sleep(subject.env, 100);
           present[how] -= 1;
         };
         const tokens: bigint[] = [];
@@ -92,7 +94,7 @@ export const limitCases: readonly EngineCase[] = [
         const held = await Promise.all(locks.map((lock) => lock.read.acquire()));
         const controller = new AbortController();
         const waiting = locks[1]!.write.acquire({ signal: controller.signal });
-        await pause(subject.env, 100);
+        await sleep(subject.env, 100);
         controller.abort(Object.assign(new Error('enough'), { code: 'enough' }));
         await expectCode(() => waiting, 'enough', 'error of the cancelled writer');
         await held[0]!.release();
@@ -186,7 +188,7 @@ export const limitCases: readonly EngineCase[] = [
         await meters.consumeWithin('shortened', 9, { max: 10, windowMs: 86_400_000 });
         const quota = { max: 10, windowMs: 500 };
         for (let i = 0; i < 20; i++) if ((await meters.consumeWithin('shortened', 1, quota)).waitMs > 0) break;
-        await pause(subject.env, 700);
+        await sleep(subject.env, 700);
         expectEqual((await meters.consumeWithin('shortened', 10, quota)).waitMs, 0, 'wait for the full quota');
       }),
   },
@@ -206,7 +208,7 @@ export const limitCases: readonly EngineCase[] = [
         const others = [1, 2, 3].map(async () => {
           while (!isServed) await small!.acquire();
         });
-        await pause(subject.env, 300);
+        await sleep(subject.env, 300);
         const before = subject.env.clock.monotonic();
         await greedy!.acquire({ amount: 10 });
         const tookMs = subject.env.clock.monotonic() - before;
@@ -240,7 +242,7 @@ export const limitCases: readonly EngineCase[] = [
             [10, true],
             'remaining capacity and admission after reset()',
           );
-          await pause(subject.env, 1000);
+          await sleep(subject.env, 1000);
           expectEqual(
             (await there!.tryAcquire({ amount: 9 })).taken,
             true,
@@ -265,7 +267,7 @@ export const limitCases: readonly EngineCase[] = [
         const asked: number[] = [];
         const answered: number[] = [];
         const call = async (i: number): Promise<void> => {
-          await pause(subject.env, 20 * i);
+          await sleep(subject.env, 20 * i);
           for (;;) {
             const askedAt = subject.env.clock.monotonic();
             const { taken, retryAfterMs } = await limits[i % 2]!.tryAcquire();
@@ -278,7 +280,7 @@ export const limitCases: readonly EngineCase[] = [
               retryAfterMs > 0 && retryAfterMs <= 500,
               `retryAfterMs must be within the 500 ms window, got ${retryAfterMs} ms`,
             );
-            await pause(subject.env, retryAfterMs);
+            await sleep(subject.env, retryAfterMs);
           }
         };
         await Promise.all(Array.from({ length: 35 }, (_, i) => call(i)));
@@ -304,7 +306,7 @@ export const limitCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const { shared } = client!;
-        const [name, errors] = [`endless ${drawId(subject.env)}`, [] as string[]];
+        const [name, errors] = [`endless ${randomId(subject.env)}`, [] as string[]];
         const onError = (_key: string, error: unknown): void => void errors.push(String(error));
         await shared.cache(name, () => 1, { freshMs: Number.MAX_VALUE, onError }).get('k');
         expectEqual(errors, [], 'cache errors');

@@ -1,7 +1,7 @@
 /** Cases for the listings of locks, outboxes and sagas. */
 
 import type { OutboxEngine } from '../ports/outbox-store.ts';
-import { pause } from '../runtime/async/time.ts';
+import { sleep } from '../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, withClients } from './subject.ts';
 
@@ -43,7 +43,7 @@ export const listCases: readonly EngineCase[] = [
           'locks matching a prefix that contains wildcard characters',
         );
         await held[1]!.release();
-        await pause(env, 1);
+        await sleep(env, 1);
         expectEqual(
           (await second!.shared.locks('lists/a')).map(({ name }) => name),
           ['lists/a/b'],

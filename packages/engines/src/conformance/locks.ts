@@ -1,6 +1,6 @@
 /** Cases for lock ownership: mutual exclusion, fencing tokens and guarded transactions. */
 import type { LockHandle } from '../features/lock/lock-handle.ts';
-import { pause } from '../runtime/async/time.ts';
+import { sleep } from '../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, type EngineClient, type EngineSubject, withClients } from './subject.ts';
 
@@ -177,9 +177,9 @@ export const lockCases: readonly EngineCase[] = [
         const { leases } = client!.shared.backend;
         const request = { name: 'asked again', attempt: ID(1), ttlMs: subject.ttlMs, waits: false };
         const first = await leases.acquire(request);
-        await pause(subject.env, subject.ttlMs * 0.55);
+        await sleep(subject.env, subject.ttlMs * 0.55);
         expectEqual(await leases.acquire(request), first, 'result of the retry');
-        await pause(subject.env, subject.ttlMs * 0.55);
+        await sleep(subject.env, subject.ttlMs * 0.55);
         const other = await leases.acquire({ ...request, attempt: ID(2) });
         expectEqual(other.kind, 'busy', 'result for another attempt');
         const { token, holder = token } = { ...first, ...other } as { token: bigint; holder?: bigint };
@@ -233,7 +233,7 @@ export const lockCases: readonly EngineCase[] = [
               undefined,
               'tryAcquire() by another client',
             );
-          await pause(subject.env, subject.ttlMs * 1.5);
+          await sleep(subject.env, subject.ttlMs * 1.5);
           expectEqual(held.signal.aborted, false, 'lock lost despite renewal');
           await held.release();
           for (const other of others) await (await other.shared.lock(name, options).acquire()).release();
@@ -306,7 +306,7 @@ export const lockCases: readonly EngineCase[] = [
         const other = { name: 'guarded', attempt: ID(2), ttlMs: 60_000, waits: false };
         await first!.transaction(async (tx) => {
           await guard(tx);
-          await pause(subject.env, subject.ttlMs * 1.5);
+          await sleep(subject.env, subject.ttlMs * 1.5);
           expectEqual(
             (await second!.shared.backend.leases.acquire(other)).kind,
             'busy',

@@ -1,7 +1,8 @@
 /** Cases for idempotency keys: the work runs once, and every caller receives its result. */
 import type { Claim } from '../features/once/claims.ts';
 import type { RecordStore } from '../ports/backend.ts';
-import { drawId, pause } from '../runtime/async/time.ts';
+import { sleep } from '../runtime/async/time.ts';
+import { randomId } from '../runtime/random-id.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, type EngineClient, type EngineSubject, withClients } from './subject.ts';
 
@@ -29,7 +30,7 @@ async function retryWhileInProgress({ env }: EngineSubject, ask: () => Promise<u
         'in-progress',
         'error code while the work is running',
       );
-      await pause(env, 20);
+      await sleep(env, 20);
     }
   }
 }
@@ -184,12 +185,12 @@ export const onceCases: readonly EngineCase[] = [
           return expectCode(() => shared.once('kept', () => 1, { keepMs: 1 }), 'unsupported', 'keepMs');
         expectEqual(await shared.once('kept 1', () => 1, { keepMs: 1 }), 1, 'result with a short keepMs');
         expectEqual(await shared.once('kept 2', () => 2, { keepMs: 3_600_000 }), 2, 'result with a long keepMs');
-        await pause(subject.env, 10);
+        await sleep(subject.env, 10);
         for (let i = 0; i < 40; i++) await shared.once(`later ${i}`, () => i, { keepMs: 3_600_000 });
         // Some backends have a minimum TTL of a few seconds.
         const until = subject.env.clock.monotonic() + 2 * subject.ttlMs;
         const isThere = async (): Promise<boolean> => (await records.get('once/kept 1')) !== undefined;
-        while (subject.env.clock.monotonic() < until && (await isThere())) await pause(subject.env, 100);
+        while (subject.env.clock.monotonic() < until && (await isThere())) await sleep(subject.env, 100);
         expectEqual(await shared.once('kept 1', () => 'anew'), 'anew', 'result for the expired key');
         expectEqual(await shared.once('kept 2', () => 'anew'), 2, 'result for the unexpired key');
       }),
@@ -208,7 +209,7 @@ export const onceCases: readonly EngineCase[] = [
         let meanwhile: unknown[] = [];
         // On a slow server the calls can take longer than keepMs, which proves nothing. Try again in that case.
         for (let attempt = 0; attempt < 3; attempt++) {
-          [id, count] = [drawId(subject.env), 0];
+          [id, count] = [randomId(subject.env), 0];
           const began = subject.env.clock.monotonic();
           await ((await begin()) as Claim).keep('reply');
           meanwhile = [await ask(), await ask(), await begin()];
@@ -217,7 +218,7 @@ export const onceCases: readonly EngineCase[] = [
         }
         expectEqual(meanwhile, [1, 1, 'reply'], 'results before expiry');
         // Some backends round expiry to seconds and check it only periodically.
-        await pause(subject.env, 2 * subject.ttlMs);
+        await sleep(subject.env, 2 * subject.ttlMs);
         const claim = (await begin()) as Claim;
         expectEqual(typeof claim, 'object', 'type of the claim after expiry');
         await claim.drop();
@@ -231,7 +232,7 @@ export const onceCases: readonly EngineCase[] = [
         const { shared } = client!;
         const { records } = shared.backend;
         if (records.expire === undefined) return;
-        const key = `payment ${drawId(subject.env)}`;
+        const key = `payment ${randomId(subject.env)}`;
         let count = 0;
         const pay = (options?: { keepMs: number }): Promise<number> => shared.once(key, () => ++count, options);
         await pay({ keepMs: subject.ttlMs });
@@ -240,7 +241,7 @@ export const onceCases: readonly EngineCase[] = [
         // Simulates a result that is deleted before its expiry is recorded.
         await records.expire(`once/${key}`, subject.ttlMs);
         expectEqual(await pay(), 2, 'result of the second call');
-        await pause(subject.env, 1.5 * subject.ttlMs);
+        await sleep(subject.env, 1.5 * subject.ttlMs);
         for (let i = 0; i < 40; i++) await shared.once(`after ${key} ${i}`, () => i, { keepMs: 3_600_000 });
         expectEqual(await pay(), 2, 'second result after the earlier expiry time');
         expectEqual(await pay({ keepMs: 1 }), 2, 'second result for a call that sets keepMs');
@@ -251,7 +252,7 @@ export const onceCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const { records } = client!.shared.backend;
-        const [brief, lasting, value] = [drawId(subject.env), drawId(subject.env), Uint8Array.of(1)];
+        const [brief, lasting, value] = [randomId(subject.env), randomId(subject.env), Uint8Array.of(1)];
         const { revision, ttlApplied } = await records.put(brief, value, 0n, undefined, 3_600_000);
         if (ttlApplied === undefined) return;
         await records.put(lasting, value, 0n, undefined, 3_600_000);
@@ -262,7 +263,7 @@ export const onceCases: readonly EngineCase[] = [
         const isThere = async (key: string): Promise<boolean> =>
           (await records.removeIfOver?.(key)) !== true && (await records.get(key)) !== undefined;
         const until = subject.env.clock.monotonic() + 4 * subject.ttlMs;
-        while (subject.env.clock.monotonic() < until && (await isThere(brief))) await pause(subject.env, 100);
+        while (subject.env.clock.monotonic() < until && (await isThere(brief))) await sleep(subject.env, 100);
         expectEqual(
           [await isThere(brief), await isThere(lasting)],
           [false, true],
@@ -275,10 +276,10 @@ export const onceCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 2, async (...clients) => {
         if (clients[0]!.shared.backend.records.removeIfOver === undefined) return;
-        const key = `report ${drawId(subject.env)}`;
+        const key = `report ${randomId(subject.env)}`;
         await clients[0]!.shared.once(key, () => 'old', { keepMs: 1 });
-        await pause(subject.env, 50);
-        const work = (): Promise<string> => pause(subject.env, 100).then(() => 'new');
+        await sleep(subject.env, 50);
+        const work = (): Promise<string> => sleep(subject.env, 100).then(() => 'new');
         const calls = [...clients, ...clients].map(({ shared }) => shared.once(key, work, { keepMs: 3_600_000 }));
         const answers = (await Promise.allSettled(calls)).flatMap((end) => ('value' in end ? [end.value] : []));
         expectEqual([...new Set(answers)], ['new'], 'distinct results');
@@ -290,7 +291,7 @@ export const onceCases: readonly EngineCase[] = [
       withClients(subject, 1, async (client) => {
         const { shared } = client!;
         if (shared.backend.records.expire === undefined) return;
-        const [key, options] = [`deed ${drawId(subject.env)}`, { keepMs: Number.MAX_SAFE_INTEGER }];
+        const [key, options] = [`deed ${randomId(subject.env)}`, { keepMs: Number.MAX_SAFE_INTEGER }];
         for (const answer of [1, 2]) expectEqual(await shared.once(key, () => answer, options), 1, 'result');
       }),
   },

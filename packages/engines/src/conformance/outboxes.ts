@@ -1,7 +1,7 @@
 /** Cases for the transactional outbox. */
 import type { Delivery, Outbox } from '../features/outbox/outbox.ts';
 import type { OutboxEngine } from '../ports/outbox-store.ts';
-import { pause } from '../runtime/async/time.ts';
+import { sleep } from '../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, type EngineClient, type EngineSubject, withClients } from './subject.ts';
 
@@ -48,7 +48,7 @@ const shown = ({ key, body }: Pick<Delivery<number>, 'key' | 'body'>): string =>
 async function until({ env, ttlMs }: EngineSubject, what: string, condition: () => boolean): Promise<void> {
   for (let waitedMs = 0; !condition(); waitedMs += 10) {
     expectThat(waitedMs < 20 * ttlMs, `timed out waiting for ${what}`);
-    await pause(env, 10);
+    await sleep(env, 10);
   }
 }
 
@@ -115,7 +115,7 @@ export const outboxCases: readonly EngineCase[] = [
       const again = outbox.relay(() => expectThat(false, 'a delivered message must not be delivered again'), {
         signal: rest.signal,
       });
-      await pause(subject.env, 200);
+      await sleep(subject.env, 200);
       rest.abort();
       await again;
       expectEqual(await outbox.deadLetters(), [], 'dead letters');
@@ -165,7 +165,7 @@ export const outboxCases: readonly EngineCase[] = [
       const relaying = outbox.relay(deliver, options);
       await send(client!, outbox, 'a1', 'a2', 'b1', 'c1');
       await until(subject, 'the first message with key c', () => seen.length === 1);
-      for (let parked = 0; parked < 2; parked = (await outbox.deadLetters()).length) await pause(subject.env, 10);
+      for (let parked = 0; parked < 2; parked = (await outbox.deadLetters()).length) await sleep(subject.env, 10);
       await send(client!, outbox, 'a3', 'b2', 'c2');
       await until(subject, 'the second message with key c', () => seen.length === 2);
       const parked = await outbox.deadLetters();
@@ -257,7 +257,7 @@ export const outboxCases: readonly EngineCase[] = [
         const controller = new AbortController();
         const relaying = outbox.relay(deliver, { signal: controller.signal, pollMs: 50 });
         if (when === 'after') {
-          for (let i = 0; i < 400 && (await outbox.deadLetters()).length === 0; i++) await pause(subject.env, 50);
+          for (let i = 0; i < 400 && (await outbox.deadLetters()).length === 0; i++) await sleep(subject.env, 50);
           await store.remove(outbox.name, [refused!]);
           expectEqual(await outbox.drop('a'), 1, 'number of dropped dead letters');
         }
@@ -290,7 +290,7 @@ export const outboxCases: readonly EngineCase[] = [
               () => false,
             ))
           )
-            await pause(subject.env, 50);
+            await sleep(subject.env, 50);
         }
         await restarting;
         await until(subject, 'the last message', () => seen.includes(wanted.at(-1)!));

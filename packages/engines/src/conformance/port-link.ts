@@ -1,14 +1,14 @@
-import { Bells } from '../runtime/async/notifier.ts';
-import { type Engine, withCurrentNames, withFormerNames } from '../ports/deprecated.ts';
-import { EngineError } from '../runtime/errors/engine-error.ts';
-import { AT_ONCE } from '../runtime/intercept.ts';
-import type { OutboxEngine } from '../ports/outbox-store.ts';
 import type { Backend } from '../ports/backend.ts';
+import { type Engine, withCurrentNames, withFormerNames } from '../ports/deprecated.ts';
+import type { OutboxEngine } from '../ports/outbox-store.ts';
+import { Notifier } from '../runtime/async/notifier.ts';
+import { EngineError } from '../runtime/errors/engine-error.ts';
+import { LOCAL_METHODS } from '../runtime/intercept.ts';
 import type { Link, LinkMode } from './subject.ts';
 
 /** Injects faults between a coordinator and a backend in the same process, without a network. */
 export class PortLink implements Link {
-  readonly #bells = new Bells();
+  readonly #bells = new Notifier();
   #mode: LinkMode = 'pass';
 
   /** Switches the fault mode. */
@@ -50,7 +50,7 @@ export class PortLink implements Link {
         if (name === 'released' || name === 'watch')
           return (what: string, signal: AbortSignal, ...more: unknown[]) =>
             this.#follow(method.call(port, what, signal, ...more), signal, name === 'watch');
-        if (AT_ONCE.includes(name)) return method.bind(port);
+        if (LOCAL_METHODS.includes(name)) return method.bind(port);
         return (...parameters: unknown[]) => this.#ask(() => method.apply(port, parameters));
       },
     });

@@ -1,12 +1,12 @@
 /** Cases for shared settings, service discovery and id generation. */
-import { pause } from '../runtime/async/time.ts';
+import { sleep } from '../runtime/async/time.ts';
 import { expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, type EngineSubject, withClients } from './subject.ts';
 
 async function until({ env, ttlMs }: EngineSubject, what: string, condition: () => boolean): Promise<void> {
   for (let waitedMs = 0; !condition(); waitedMs += 20) {
     expectThat(waitedMs < 20 * ttlMs, `timed out waiting for ${what}`);
-    await pause(env, 20);
+    await sleep(env, 20);
   }
 }
 
@@ -36,7 +36,7 @@ export const registryCases: readonly EngineCase[] = [
         const registration = await first!.shared.register('registry', { port: 1 }, options);
         const instances = await second!.shared.instances('registry', { pollMs: 100 });
         expectEqual(instances.all, [{ id: 'a', value: { port: 1 } }], 'listed instances');
-        await pause(subject.env, 2 * subject.ttlMs);
+        await sleep(subject.env, 2 * subject.ttlMs);
         expectEqual(instances.all.length, 1, 'number of instances after twice the TTL');
         first!.link.set('hold');
         await until(subject, 'the registration to expire', () => instances.all.length === 0);
@@ -47,7 +47,7 @@ export const registryCases: readonly EngineCase[] = [
         // The old lease may still exist and expire just before the instance acquires a new one, so check twice.
         for (let left = 100; !((await hasId()) && (await hasId())); left--) {
           expectThat(left > 0, 'the instance must reacquire the lease on its id');
-          await pause(subject.env, subject.ttlMs / 10);
+          await sleep(subject.env, subject.ttlMs / 10);
         }
         await registration.deregister();
         await until(subject, 'the instance to be deregistered', () => instances.all.length === 0);

@@ -1,7 +1,7 @@
 /** Cases for sagas. */
 import type { Step } from '../features/saga/steps.ts';
 import type { SagaResult } from '../features/saga/worker.ts';
-import { pause } from '../runtime/async/time.ts';
+import { sleep } from '../runtime/async/time.ts';
 import { expectEqual } from './expect.ts';
 import { type EngineCase, type EngineClient, withClients } from './subject.ts';
 
@@ -74,7 +74,7 @@ export const sagaCases: readonly EngineCase[] = [
               if (client === first && !isCut) {
                 isCut = true;
                 client.link.set('hold');
-                await pause(subject.env, 2 * subject.ttlMs);
+                await sleep(subject.env, 2 * subject.ttlMs);
                 client.link.set('pass');
               }
               return once((tx) => add(client, tx, 'saga account', 1));

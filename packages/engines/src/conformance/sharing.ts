@@ -4,7 +4,7 @@
 import type { ConformanceCase } from '@quorate/env/conformance';
 import { decodeCrdt, encodeCrdt, text } from '@quorate/patterns/crdt';
 import type { SharedExpiring, Sharing } from '../ports/sharing.ts';
-import { type EngineEnv, pause } from '../runtime/async/time.ts';
+import { type EngineEnv, sleep } from '../runtime/async/time.ts';
 import { expectEqual, expectThat } from './expect.ts';
 
 /** One application process in the shared data conformance suite. */
@@ -39,7 +39,7 @@ async function eventually(
   const wanted = JSON.stringify(expected);
   for (let waitedMs = 0; waitedMs < TIMEOUT_MS; waitedMs += POLL_MS) {
     if (JSON.stringify(await read()) === wanted) return;
-    await pause(env, POLL_MS);
+    await sleep(env, POLL_MS);
   }
   expectEqual(await read(), expected, what);
 }

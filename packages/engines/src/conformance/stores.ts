@@ -1,5 +1,5 @@
 /** Cases for records, logs, meters and the cache. */
-import { pause } from '../runtime/async/time.ts';
+import { sleep } from '../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, withClients } from './subject.ts';
 
@@ -82,7 +82,7 @@ export const storeCases: readonly EngineCase[] = [
           for await (const change of records.watch!('w/', controller.signal)) told.push(change);
         })();
         const until = async (count: number): Promise<void> => {
-          while (told.length < count) await pause(subject.env, 10);
+          while (told.length < count) await sleep(subject.env, 10);
         };
         await until(1);
         const write = second!.shared.backend.records;
@@ -163,7 +163,7 @@ export const storeCases: readonly EngineCase[] = [
             else
               expectThat(waitMs > 0 && waitMs <= 101, `the wait for one unit must be at most 100 ms, got ${waitMs} ms`);
           }
-          await pause(subject.env, 10);
+          await sleep(subject.env, 10);
           tookMs = subject.env.clock.monotonic() - before;
         }
         // The number of calls depends on the machine, so only the upper bound is checked.
@@ -180,7 +180,7 @@ export const storeCases: readonly EngineCase[] = [
         const load = async (key: string): Promise<string> => {
           loads += 1;
           const value = `${key}${loads}`;
-          await pause(subject.env, 100);
+          await sleep(subject.env, 100);
           return value;
         };
         const options = { freshMs: subject.ttlMs };
@@ -188,7 +188,7 @@ export const storeCases: readonly EngineCase[] = [
         const all = (): Promise<string[]> => Promise.all([...caches, ...caches].map((cache) => cache.get('a')));
         expectEqual(await all(), Array(4).fill('a1'), 'values after the first load');
         for (let attempt = 1; ; attempt++) {
-          await pause(subject.env, 1.5 * subject.ttlMs);
+          await sleep(subject.env, 1.5 * subject.ttlMs);
           const [next, askedAt] = [loads + 1, subject.env.clock.monotonic()];
           const values = await all();
           // On a very slow machine, the new value can be stale before all callers have it, and another load is correct.
@@ -207,11 +207,11 @@ export const storeCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const options = { freshMs: 100 * subject.ttlMs };
-        const load = (): Promise<string> => pause(subject.env, 20).then(() => 'value');
+        const load = (): Promise<string> => sleep(subject.env, 20).then(() => 'value');
         const [one, other] = [first!, second!].map(({ shared }) => shared.cache('forgotten', load, options));
         for (let afterMs = 20; afterMs < 44; afterMs += 3) {
           const key = String(afterMs);
-          await Promise.all([one!.get(key), pause(subject.env, afterMs).then(() => other!.invalidate(key))]);
+          await Promise.all([one!.get(key), sleep(subject.env, afterMs).then(() => other!.invalidate(key))]);
           expectEqual(await other!.get(key), 'value', 'value after the invalidation');
         }
       }),
@@ -229,9 +229,9 @@ export const storeCases: readonly EngineCase[] = [
         };
         const [one, other] = [first!, second!].map(({ shared }) => shared.cache('long', () => ++loads, options));
         await one!.get('a');
-        await pause(subject.env, 1.5 * subject.ttlMs);
+        await sleep(subject.env, 1.5 * subject.ttlMs);
         expectEqual([await other!.get('a'), errors], [1, []], 'value and errors after loadMs');
-        await pause(subject.env, 0.5 * subject.ttlMs);
+        await sleep(subject.env, 0.5 * subject.ttlMs);
         expectEqual([await other!.get('a'), errors], [1, []], 'value and errors after twice loadMs');
       }),
   },

@@ -285,6 +285,11 @@ export interface Backend<Tx = never> {
   readonly name: string;
   /** What this backend guarantees. */
   readonly guarantees: Guarantees;
+  /**
+   * True if the backend's state lives in this process and ends with it. No other process can then be waiting for its
+   * leases, so the coordinator neither handles SIGTERM nor yields to the event loop for renewals.
+   */
+  readonly isInProcess?: boolean;
   /** Leases with fencing tokens. */
   readonly leases: LeaseStore;
   /** A key-value store with compare-and-set. */

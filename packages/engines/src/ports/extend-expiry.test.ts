@@ -1,9 +1,9 @@
 import { World } from '@quorate/sim/world';
 import { expect, test, vi } from 'vitest';
-import type { Coordinator } from '../coordinator.ts';
 import { memory } from '../backends/memory/index.ts';
+import type { Coordinator } from '../coordinator.ts';
+import { sleep } from '../runtime/async/time.ts';
 import type { RecordStore } from './backend.ts';
-import { pause } from '../runtime/async/time.ts';
 
 /** On an engine where somebody sweeps right after each write. */
 function swept(run: (shared: Coordinator, minute: () => Promise<void>) => Promise<void>): Promise<void> {
@@ -15,7 +15,7 @@ function swept(run: (shared: Coordinator, minute: () => Promise<void>) => Promis
     const { records } = shared.backend;
     const put = records.put.bind(records);
     records.put = (key, ...rest) => put(key, ...rest).finally(() => records.removeIfOver!(key));
-    return run(shared, () => pause(env, 60_000));
+    return run(shared, () => sleep(env, 60_000));
   });
   return world.settle(called, 600_000);
 }

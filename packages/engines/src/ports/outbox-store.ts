@@ -97,3 +97,18 @@ export interface OutboxStore<Tx> {
 export interface OutboxEngine<Tx> extends Backend<Tx> {
   readonly outboxes?: OutboxStore<Tx>;
 }
+
+/** Returns how many of the first `sizes` fit into `sizeMax`. The first one always counts. */
+export function countFitting(sizes: readonly number[], sizeMax: number): number {
+  let sum = 0;
+  for (const [at, size] of sizes.entries()) {
+    sum += size;
+    if (sum > sizeMax && at > 0) return at;
+  }
+  return sizes.length;
+}
+
+/** Returns the first `count` messages, marked as the result of a read that had no room for more. */
+export function cutAt(messages: readonly NumberedMessage[], count: number): readonly NumberedMessage[] {
+  return messages.slice(0, count).map((each, at) => (at === count - 1 ? { ...each, isLastThatFits: true } : each));
+}

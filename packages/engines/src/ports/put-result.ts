@@ -1,7 +1,7 @@
 import type { RecordStore } from './backend.ts';
 
-export type PutAnswer = Awaited<ReturnType<RecordStore['put']>>;
+export type PutResult = Awaited<ReturnType<RecordStore['put']>>;
 
 /** Of an engine that writes a record and its end in one step. `expiry`: as `put` was given it. */
-export const putAnswer = (stored: boolean, revision: bigint, expiry: 'kept' | number | undefined): PutAnswer =>
+export const putResult = (stored: boolean, revision: bigint, expiry: 'kept' | number | undefined): PutResult =>
   typeof expiry === 'number' ? { stored, revision, ttlApplied: true } : { stored, revision };

@@ -1,31 +1,45 @@
-import type { OutboxStore } from '../ports/outbox-store.ts';
 import type { LeaseStore, LogStore, RecordStore } from '../ports/backend.ts';
-import { type EngineEnv, limited } from './async/time.ts';
+import type { OutboxStore } from '../ports/outbox-store.ts';
+import { type EngineEnv, withTimeout } from './async/time.ts';
 
-export const ANSWER_MS = 5000;
+/** The default timeout of one request to a backend. */
+export const REQUEST_TIMEOUT_MS = 5000;
 
-/** Methods of ports that ask nobody, and give no promise: what stands before a port leaves them as they are. */
-export const AT_ONCE: readonly PropertyKey[] = ['hadWaiters', 'renewalLagMs'] satisfies (keyof LeaseStore)[];
+/** Port methods that return a value synchronously, without a request. */
+export const LOCAL_METHODS: readonly PropertyKey[] = ['hadWaiters', 'renewalLagMs'] satisfies (keyof LeaseStore)[];
 
-/** No questions: they last, or ask nobody. */
-const OTHERS: readonly PropertyKey[] = ['released', 'watch', ...AT_ONCE];
+/** Port methods that return a stream. */
+const STREAMS: readonly PropertyKey[] = ['released', 'watch'] satisfies (keyof LeaseStore | keyof RecordStore)[];
 
-/** The same port, none of whose questions waits for ever: a connection may die without a word. What has not been answered in time rejects with `timed-out`. */
-export function inTime<Port extends LeaseStore | RecordStore | LogStore | OutboxStore<never>>(
+/** Wraps one request. `subject` is its first argument: a name or key, or an object with a name. */
+export type Interceptor = (method: string, subject: unknown, send: () => Promise<unknown>) => Promise<unknown>;
+
+/** Returns a live view of `port` whose requests pass through `interceptor`. Optional methods stay optional. */
+export function intercept<Port extends object>(port: Port, interceptor: Interceptor): Port {
+  return viewOf(port, (name) => {
+    const member: unknown = Reflect.get(port, name);
+    if (typeof member !== 'function') return member;
+    if (LOCAL_METHODS.includes(name) || STREAMS.includes(name)) return member.bind(port);
+    return (...args: unknown[]) => interceptor(name as string, args[0], () => member.apply(port, args));
+  });
+}
+
+/** Returns an object whose properties are read with `get`. It wraps an empty one, because `target` may be frozen. */
+export function viewOf<T extends object>(target: T, get: (name: PropertyKey) => unknown): T {
+  return new Proxy({}, { get: (_, name) => get(name), has: (_, name) => name in target }) as T;
+}
+
+/** The name or key that a request concerns. */
+export const nameOfSubject = (subject: unknown): string | undefined =>
+  typeof subject === 'string' ? subject : (subject as { readonly name?: string } | undefined)?.name;
+
+/** Returns a view of `port` whose requests reject with `timed-out` after `timeoutMs`. A connection can die silently. */
+export function withTimeouts<Port extends LeaseStore | RecordStore | LogStore | OutboxStore<never>>(
   env: EngineEnv,
   port: Port,
-  limitMs: number = ANSWER_MS,
+  timeoutMs: number = REQUEST_TIMEOUT_MS,
 ): Port {
-  return new Proxy(port, {
-    get(_target, name) {
-      const method = Reflect.get(port, name) as unknown;
-      if (typeof method !== 'function') return method;
-      if (OTHERS.includes(name)) return method.bind(port);
-      return (subject: string | { readonly name: string }, ...more: unknown[]) => {
-        const name = typeof subject === 'string' ? subject : subject.name;
-        const what = name === '' ? 'request for all entries' : `request for ${name}`;
-        return limited(env, limitMs, what, () => method.call(port, subject, ...more));
-      };
-    },
-  });
+  return intercept(port, (_method, subject, send) =>
+    withTimeout(env, timeoutMs, `request for ${nameOfSubject(subject) || 'all entries'}`, send),
+  );
 }

@@ -1,48 +1,77 @@
 import type { Instant } from '@quorate/patterns/base';
 import type { Backend } from '../ports/backend.ts';
-import { type EngineEnv, limited } from './async/time.ts';
+import { type EngineEnv, withTimeout } from './async/time.ts';
 
-/** Clocks of machines drift apart by some milliseconds in that time. */
-const AGAIN_MS = 60_000;
-const ANSWER_MS = 2000;
+/** The clocks of two machines drift apart by a few milliseconds in this time. */
+const REFRESH_MS = 60_000;
+const REFRESH_TIMEOUT_MS = 2000;
+/** Reads within this time share one request. An older request may be stuck on a dead connection. */
+const SHARED_MS = 20;
+/** A slower response says little about the offset: it was correct at some unknown moment during the request. */
+const PROMPT_MS = 500;
 
-/** The time that all instances have in common: the engine's, asked for now and then. Where it has none, each goes by its own. */
-export class EngineClock {
+/**
+ * The time that all instances agree on: that of the backend's server, in milliseconds since the Unix epoch. If the
+ * backend has no clock, each instance uses its own.
+ */
+export class ServerClock {
   readonly #env: EngineEnv;
-  readonly #engine: Pick<Backend<unknown>, 'now'>;
-  #known: { readonly wall: number; readonly at: Instant } | undefined;
-  #asking: Promise<void> | undefined;
+  readonly #backend: Pick<Backend<unknown>, 'now'>;
+  /** The last usable response: the server's time, when it arrived, and its round trip. */
+  #sample: { readonly time: number; readonly at: Instant; readonly tookMs: number } | undefined;
+  #request: { readonly at: Instant; readonly response: Promise<number> } | undefined;
+  #refresh: Promise<void> | undefined;
 
-  constructor(env: EngineEnv, engine: Pick<Backend<unknown>, 'now'>) {
+  constructor(env: EngineEnv, backend: Pick<Backend<unknown>, 'now'>) {
     this.#env = env;
-    this.#engine = engine;
+    this.#backend = backend;
   }
 
-  /** Milliseconds since 1970. */
+  /** Estimates the server's time from the last response, without a request. */
   now(): number {
     const { clock } = this.#env;
-    return this.#known === undefined ? clock.wall() : this.#known.wall + (clock.monotonic() - this.#known.at);
+    const sample = this.#sample;
+    return sample === undefined ? clock.wall() : sample.time + sample.tookMs / 2 + (clock.monotonic() - sample.at);
   }
 
-  /** Asks, if that was long ago. Never rejects: without an answer, what was known before goes on. */
-  async look(): Promise<void> {
-    const isKnown = this.#known !== undefined && this.#env.clock.monotonic() - this.#known.at < AGAIN_MS;
-    if (this.#engine.now === undefined || isKnown) return;
-    this.#asking ??= this.#ask().finally(() => {
-      this.#asking = undefined;
-    });
-    await this.#asking;
+  /** Updates the estimate if it is old. Never rejects: without a response, the old estimate stays in use. */
+  async refresh(): Promise<void> {
+    const isFresh = this.#sample !== undefined && this.#env.clock.monotonic() - this.#sample.at < REFRESH_MS;
+    if (this.#backend.now === undefined || isFresh) return;
+    const done = (): void => {
+      this.#refresh = undefined;
+    };
+    this.#refresh ??= withTimeout(this.#env, REFRESH_TIMEOUT_MS, 'reading the server time', () => this.read()).then(
+      done,
+      done,
+    );
+    await this.#refresh;
   }
 
-  async #ask(): Promise<void> {
+  /** Asks the server. The result is never ahead of its clock. The caller sets the timeout. */
+  read(): Promise<number> {
     const { clock } = this.#env;
-    const engine = this.#engine;
-    const asked = clock.monotonic();
-    try {
-      const wall = await limited(this.#env, ANSWER_MS, 'reading the server time', () => engine.now!());
-      // It was that late somewhere on the way, which says little when the process has stood still.
-      const at = clock.monotonic();
-      if (at - asked <= ANSWER_MS) this.#known = { wall: wall + (at - asked) / 2, at };
-    } catch {}
+    if (this.#backend.now === undefined) return Promise.resolve(clock.wall());
+    const at = clock.monotonic();
+    if (this.#request !== undefined && at - this.#request.at < SHARED_MS) return this.#request.response;
+    const response: Promise<number> = this.#backend
+      .now()
+      .then((time) => this.#received(time, at))
+      .finally(() => {
+        if (this.#request?.response === response) this.#request = undefined;
+      });
+    this.#request = { at, response };
+    return response;
+  }
+
+  #received(time: number, sentAt: Instant): number {
+    const at = this.#env.clock.monotonic();
+    const [tookMs, earlier] = [at - sentAt, this.#sample];
+    const isPrompt = tookMs <= PROMPT_MS;
+    const hasBetter = earlier !== undefined && earlier.tookMs <= PROMPT_MS && at - earlier.at < REFRESH_MS;
+    if (isPrompt || (tookMs <= REFRESH_TIMEOUT_MS && !hasBetter)) this.#sample = { time, at, tookMs };
+    if (isPrompt || earlier === undefined) return time;
+    // Use the earlier sample to place this response within its round trip.
+    return Math.max(time, Math.floor(Math.min(earlier.time + (at - earlier.at), time + tookMs)));
   }
 }

@@ -29,6 +29,7 @@ export { isPassingStatus, type WhyLast } from './deprecated.ts';
 export type { EventChannel, PolicyOptions, ResilienceEvent } from './events.ts';
 export { FailedAnswer, type FailureIn } from './failed-answer.ts';
 export { Fallback, type FallbackOptions } from './fallback.ts';
+export { Gate, type GateOptions, GateWaiter } from './gate.ts';
 export { Hedge, type HedgeOptions } from './hedge.ts';
 export { failedResponse, isTransientStatus, retryAfterMs, statusOf } from './http-failure.ts';
 export { LimitConcurrency, type LimitConcurrencyOptions } from './limit-concurrency.ts';

@@ -1,8 +1,8 @@
 /** The few calls of Consul's HTTP interface that an engine needs. Whatever reads or writes keys is a transaction: names need not fit into a path then. */
 import type { ConnectionOptions } from 'node:tls';
-import { reasonOfHttpRefusal } from '../../runtime/errors/classify.ts';
+import { EngineError, type EngineErrorReason, invalid, truncate } from '../../runtime/errors/engine-error.ts';
 import { type Answer, Endpoints, type Question } from '../net/endpoints.ts';
-import { cutTo, EngineError, type EngineErrorReason, invalid } from '../../runtime/errors/engine-error.ts';
+import { reasonOfHttpRefusal } from '../support/server-refusals.ts';
 
 /** Of a key in an answer. Indexes are one count for the whole store. */
 export interface ConsulKey {
@@ -180,7 +180,7 @@ const isOfProxy = (status: number): boolean => status < 400 || status === 404;
 const LATER: readonly number[] = [408, 429];
 
 export function refusal({ status, text }: Answer): EngineError {
-  const said = `Consul: ${cutTo(text.trim(), 200) || `status ${status}`}`;
+  const said = `Consul: ${truncate(text.trim(), 200) || `status ${status}`}`;
   if (/Session TTL/.test(text))
     return new EngineError(
       'refused',

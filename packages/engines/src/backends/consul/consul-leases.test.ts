@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { ownEnv } from '../../runtime/process/process-env.ts';
+import { processEnv } from '../../runtime/process/process-env.ts';
 import type { ConsulClient } from './client.ts';
 import { ConsulLeases } from './consul-leases.ts';
 
@@ -17,7 +17,7 @@ test.each([
     renewSession: async () => 10_000,
     transact: async () => ({}),
   };
-  const leases = new ConsulLeases(client as unknown as ConsulClient, 'quorate', ownEnv());
+  const leases = new ConsulLeases(client as unknown as ConsulClient, 'quorate', processEnv());
   expect(await leases.acquire({ name: 'x', attempt: 'mine', ttlMs: 10_000, waits: false })).toMatchObject({ kind });
 });
 
@@ -29,13 +29,13 @@ test.each([
     read: async () => ({ Session: 'a', Value: btoa(holder), ModifyIndex: 7 }),
     renewSession: async () => 10_000,
   };
-  const leases = new ConsulLeases(client as unknown as ConsulClient, 'quorate', ownEnv());
+  const leases = new ConsulLeases(client as unknown as ConsulClient, 'quorate', processEnv());
   expect(await leases.renew('x', 7n, 10_000, false, 'mine')).toBe(isAlive);
 });
 
 test('writes to other keys do not keep waking those who wait for an empty name', async () => {
   const change = () => new Promise((resolve) => setImmediate(resolve, { isThere: false, index: '1' }));
-  const leases = new ConsulLeases({ change } as unknown as ConsulClient, 'quorate', ownEnv());
+  const leases = new ConsulLeases({ change } as unknown as ConsulClient, 'quorate', processEnv());
   let woken = 0;
   for await (const _ of leases.released('x', AbortSignal.timeout(200))) woken += 1;
   expect(woken).toBeGreaterThan(0);
@@ -73,7 +73,7 @@ test('who has won listens no more', async () => {
     read: async () => ({ Session: 'a', Value: btoa('mine'), ModifyIndex: 7 }),
     renewSession: async () => 10_000,
   };
-  const leases = new ConsulLeases(client as never, 'quorate', ownEnv());
+  const leases = new ConsulLeases(client as never, 'quorate', processEnv());
   const hints = leases.released('x', new AbortController().signal, 'mine');
   expect((await hints.next()).done).toBe(false);
   await leases.acquire({ name: 'x', attempt: 'mine', ttlMs: 10_000, waits: true });

@@ -4,10 +4,11 @@
  *
  * Consul also ends a session before its time, when its agent leaves. So the name stays empty for as long as the holder could still believe in it (the lock delay), unless that gave it back.
  */
-import { EngineError } from '../../runtime/errors/engine-error.ts';
+
 import type { AcquireRequest, AcquireResult, HeldLease, LeaseStore } from '../../ports/backend.ts';
+import { type EngineEnv, sleepUnlessAborted } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { RENEWAL_PATIENCE } from '../support/renewal-timeout.ts';
-import { type EngineEnv, rest } from '../../runtime/async/time.ts';
 import { type ConsulClient, type ConsulKey, WAIT_MAX_MS } from './client.ts';
 
 /** Each takes a connection of its own. Further waiters ask now and then. */
@@ -99,11 +100,11 @@ export class ConsulLeases implements LeaseStore {
       for (let index = '0', absences = 0; waits(); ) {
         const now = await this.#change(name, index, signal);
         if (!now.isThere) yield;
-        else if (now.index === index) await rest(this.#env, UNCHANGED_MS, signal);
+        else if (now.index === index) await sleepUnlessAborted(this.#env, UNCHANGED_MS, signal);
         index = now.index;
         // Who waits for a key that is not there is answered at each write to any other.
         absences = now.isThere ? 0 : absences + 1;
-        if (absences > 1) await rest(this.#env, Math.min(4 ** absences, ABSENT_MS), signal);
+        if (absences > 1) await sleepUnlessAborted(this.#env, Math.min(4 ** absences, ABSENT_MS), signal);
       }
     } finally {
       this.#listening -= 1;

@@ -1,6 +1,7 @@
 /** Records and logs. A write under a lease is one transaction with the question whether its key is still as that lease has left it. */
-import { EngineError, leaseLost } from '../../runtime/errors/engine-error.ts';
+
 import type { Fence, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
+import { EngineError, leaseLost } from '../../runtime/errors/engine-error.ts';
 import { type ConsulClient, type ConsulKey, lastOf, type Operation } from './client.ts';
 import type { ConsulLeases } from './consul-leases.ts';
 

@@ -1,10 +1,10 @@
 import type { ConnectionOptions } from 'node:tls';
-import { checkAbove, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
 import { Coordinator } from '../../coordinator.ts';
-import { invalid } from '../../runtime/errors/engine-error.ts';
-import { ownEnv } from '../../runtime/process/process-env.ts';
 import type { Backend, Guarantees, LeaseStore, LogStore, RecordStore } from '../../ports/backend.ts';
-import type { EngineEnv } from '../../runtime/async/time.ts';
+import { invalid } from '../../runtime/errors/engine-error.ts';
+import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
+import { processEnv } from '../../runtime/process/process-env.ts';
+import { checkAbove, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
 import { ConsulClient } from './client.ts';
 import { ConsulLeases } from './consul-leases.ts';
 import { ConsulLogs, ConsulRecords } from './consul-store.ts';
@@ -15,11 +15,11 @@ const OPTIONS: Names<ConsulOptions> = {
   tls: true,
   prefix: true,
   ttlMinMs: true,
-  env: true,
+  ...BACKEND_OPTIONS,
 };
 
 /** Options of {@link consul}. */
-export interface ConsulOptions {
+export interface ConsulOptions extends BackendOptions {
   /**
    * HTTP addresses of agents, such as `http://127.0.0.1:8500`. If one does not respond, the next is tried. Required.
    */
@@ -32,8 +32,6 @@ export interface ConsulOptions {
   readonly prefix?: string;
   /** The servers' `session_ttl_min`, in milliseconds. Default 10,000. */
   readonly ttlMinMs?: number;
-  /** Clock, timers and random source, for simulations and tests. Defaults to those of the process. */
-  readonly env?: EngineEnv;
 }
 
 /** The backend behind {@link consul}. It has no rate limits, because every call would need a quorum write. */
@@ -53,7 +51,7 @@ export class ConsulBackend implements Backend {
     checkAbove('ttlMinMs', ttlMinMs, 0);
     this.guarantees = { guard: 'same-store', afterFailover: 'kept', waiters: 'unfair', watch: 'hint', ttlMinMs };
     const client = new ConsulClient({ endpoints, token, tls });
-    const leases = new ConsulLeases(client, prefix, options.env ?? ownEnv());
+    const leases = new ConsulLeases(client, prefix, options.env ?? processEnv());
     const place = { client, leases, prefix };
     this.#client = client;
     this.leases = leases;
@@ -75,5 +73,5 @@ export class ConsulBackend implements Backend {
 export function consul(options: ConsulOptions): Coordinator {
   if (typeof options !== 'object' || options === null)
     throw invalid("consul() needs an options object: consul({ endpoints: ['http://127.0.0.1:8500'] })");
-  return new Coordinator(new ConsulBackend(options), options.env ?? ownEnv());
+  return new Coordinator(new ConsulBackend(options), options.env ?? processEnv(), undefined, options);
 }

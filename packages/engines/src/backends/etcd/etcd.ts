@@ -1,9 +1,10 @@
 import type { ConnectionOptions } from 'node:tls';
-import { checkKnown, type Names, warnIfInherited } from '../../runtime/validation/arguments.ts';
 import { Coordinator } from '../../coordinator.ts';
 import { invalid } from '../../runtime/errors/engine-error.ts';
+import { BACKEND_OPTIONS } from '../../runtime/options.ts';
+import { processEnv } from '../../runtime/process/process-env.ts';
+import { checkKnown, type Names, warnIfInherited } from '../../runtime/validation/arguments.ts';
 import { KeyspaceEngine, type KeyspaceOptions } from '../keyspace/keyspace-engine.ts';
-import { ownEnv } from '../../runtime/process/process-env.ts';
 import { JsonKeyspace } from './json-keyspace.ts';
 
 const OPTIONS: Names<EtcdOptions> = {
@@ -12,7 +13,7 @@ const OPTIONS: Names<EtcdOptions> = {
   password: true,
   tls: true,
   prefix: true,
-  env: true,
+  ...BACKEND_OPTIONS,
 };
 
 /** etcd makes a shorter lease longer: with its usual heartbeats, to 2 seconds. */
@@ -39,7 +40,7 @@ export class EtcdBackend extends KeyspaceEngine {
   constructor(options: EtcdOptions) {
     checkKnown('etcd', options, OPTIONS);
     warnIfInherited(options, 'prefix');
-    const { endpoints, username, password, tls, env = ownEnv(), ...keyspace } = options;
+    const { endpoints, username, password, tls, env = processEnv(), ...keyspace } = options;
     if ((username === undefined) !== (password === undefined))
       throw invalid('username and password must be set together');
     const credentials = username === undefined ? undefined : { username, password: password! };
@@ -63,5 +64,5 @@ export class EtcdBackend extends KeyspaceEngine {
 export function etcd(options: EtcdOptions): Coordinator {
   if (typeof options !== 'object' || options === null)
     throw invalid("etcd() needs an options object: etcd({ endpoints: ['http://127.0.0.1:2379'] })");
-  return new Coordinator(new EtcdBackend(options), options.env ?? ownEnv());
+  return new Coordinator(new EtcdBackend(options), options.env ?? processEnv(), undefined, options);
 }

@@ -1,8 +1,8 @@
 /** Calls of etcd's JSON gateway: which member, who asks, and what a refusal means. */
 import type { ConnectionOptions } from 'node:tls';
-import { reasonInServerText, reasonOfHttpRefusal } from '../../runtime/errors/classify.ts';
+import { EngineError, truncate } from '../../runtime/errors/engine-error.ts';
 import { type Answer, Endpoints, type Question } from '../net/endpoints.ts';
-import { cutTo, EngineError } from '../../runtime/errors/engine-error.ts';
+import { reasonInServerText, reasonOfHttpRefusal } from '../support/server-refusals.ts';
 
 /** The name and password of an etcd user. */
 export interface EtcdCredentials {
@@ -169,7 +169,7 @@ function answerIn({ status, text }: Answer, hasAnswered: boolean): unknown {
   const { message = String(answer.error), code = 0, grpc_code = code } = told;
   // Gateways put their status there.
   if (grpc_code >= 1 && grpc_code <= Code.unauthenticated) throw new Refusal(grpc_code, message);
-  const said = `etcd: HTTP status ${status} with body '${cutTo(text.trim(), 80)}'`;
+  const said = `etcd: HTTP status ${status} with body '${truncate(text.trim(), 80)}'`;
   if (isOfProxy(status, hasAnswered)) throw new EngineError('unavailable', said);
   if (status === 413)
     throw new EngineError('refused', `${said}: store less data per record, or raise the proxy's size limit`, {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import { ExpiryLeases } from './expiry-leases.ts';
 
 test('records share a lease, and stay for their time and at most a hundredth more', () =>
@@ -14,7 +14,7 @@ test('records share a lease, and stay for their time and at most a hundredth mor
     const records: { id: bigint; at: number }[] = [];
     for (let i = 0; i < 100; i++) {
       records.push({ at: env.clock.monotonic(), id: await next() });
-      await pause(env, 1001);
+      await sleep(env, 1001);
     }
     expect(beganAt.size).toBe(10);
     const longer = records.map(({ id, at }) => beganAt.get(id)! - at);

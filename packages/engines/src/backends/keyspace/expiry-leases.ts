@@ -3,7 +3,8 @@
  * syncs its disk for each while everything else waits.
  */
 import { LruMap } from '@quorate/patterns/resilience';
-import { drawId, type EngineEnv } from '../../runtime/async/time.ts';
+import type { EngineEnv } from '../../runtime/async/time.ts';
+import { randomId } from '../../runtime/random-id.ts';
 import type { Keyspace } from './keyspace.ts';
 import { leaseOf } from './keyspace-leases.ts';
 
@@ -35,7 +36,7 @@ export class ExpiryLeases {
   }
 
   /** One that ends no sooner than that. `id`: for a new one. */
-  async ending(afterMs: number, id: bigint = leaseOf(drawId(this.#env))): Promise<bigint> {
+  async ending(afterMs: number, id: bigint = leaseOf(randomId(this.#env))): Promise<bigint> {
     const seconds = Math.min(Math.ceil(afterMs / 1000), SECONDS_MAX);
     const now = this.#env.clock.monotonic();
     const open = this.#open.get(String(seconds));

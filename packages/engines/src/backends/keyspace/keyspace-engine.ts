@@ -1,7 +1,8 @@
-import { checkName } from '../../runtime/validation/arguments.ts';
-import { invalid } from '../../runtime/errors/engine-error.ts';
 import type { Backend, Guarantees, LogStore, RecordStore } from '../../ports/backend.ts';
-import { type EngineEnv, pause } from '../../runtime/async/time.ts';
+import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
+import { invalid } from '../../runtime/errors/engine-error.ts';
+import type { BackendOptions } from '../../runtime/options.ts';
+import { checkName } from '../../runtime/validation/arguments.ts';
 import { ExpiryLeases } from './expiry-leases.ts';
 import type { Keyspace } from './keyspace.ts';
 import { KeyspaceLeases } from './keyspace-leases.ts';
@@ -11,11 +12,9 @@ import { KeyspaceLogs, KeyspaceRecords } from './keyspace-store.ts';
 const WATCH_AGAIN_MS = 250;
 
 /** Options shared by the etcd and Quorate backends. */
-export interface KeyspaceOptions {
+export interface KeyspaceOptions extends BackendOptions {
   /** Prefix of all keys. Default `quorate`. */
   readonly prefix?: string;
-  /** Clock, timers and random source, for simulations and tests. Defaults to those of the process. */
-  readonly env?: EngineEnv;
 }
 
 /**
@@ -41,7 +40,7 @@ export class KeyspaceEngine implements Backend {
     this.guarantees = { guard: 'same-store', afterFailover: 'kept', waiters: 'fair', watch: 'ordered', ttlMinMs };
     this.leases = new KeyspaceLeases(keyspace, prefix);
     const place = { keyspace, leases: this.leases, expiries: new ExpiryLeases(keyspace, env), prefix };
-    this.records = new KeyspaceRecords(place, () => pause(env, WATCH_AGAIN_MS));
+    this.records = new KeyspaceRecords(place, () => sleep(env, WATCH_AGAIN_MS));
     this.logs = new KeyspaceLogs(place);
   }
 }

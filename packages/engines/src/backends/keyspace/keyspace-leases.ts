@@ -5,8 +5,8 @@
  */
 import { createHash } from 'node:crypto';
 import { LruMap } from '@quorate/patterns/resilience';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { AcquireRequest, AcquireResult, Fence, HeldLease, LeaseStore } from '../../ports/backend.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { RENEWAL_PATIENCE } from '../support/renewal-timeout.ts';
 import { type Keyspace, type KeyValue, NOTHING, one, type Range } from './keyspace.ts';
 

@@ -1,7 +1,8 @@
 /** Records and logs. A write under a lease is one transaction with the question whether that lease's key is still there. */
-import { leaseLost } from '../../runtime/errors/engine-error.ts';
+
 import type { Fence, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
-import { type PutAnswer, putAnswer } from '../../ports/put-result.ts';
+import { type PutResult, putResult } from '../../ports/put-result.ts';
+import { leaseLost } from '../../runtime/errors/engine-error.ts';
 import type { ExpiryLeases } from './expiry-leases.ts';
 import { type Change, type Condition, type Keyspace, type KeyValue, one, type Step } from './keyspace.ts';
 import { type KeyspaceLeases, leaseOf } from './keyspace-leases.ts';
@@ -65,7 +66,7 @@ export class KeyspaceRecords implements RecordStore {
     ifRevision: bigint,
     under?: Fence,
     expiry?: 'kept' | number,
-  ): Promise<PutAnswer> {
+  ): Promise<PutResult> {
     const own = this.#prefix + key;
     const condition = { key: own, target: 'mod', result: 'equal', revision: ifRevision } as const;
     const put = { kind: 'put', key: own, keepsLease: expiry === 'kept' && ifRevision !== 0n } as const;
@@ -74,8 +75,8 @@ export class KeyspaceRecords implements RecordStore {
     const step = value === undefined ? ({ kind: 'delete', key: own } as const) : { ...put, ...end, value };
     const { succeeded, revision, present } = await write(this.#place, [condition], step, under);
     const exact = Number(expiry) >= BRIEF_MS ? expiry : undefined;
-    if (succeeded) return putAnswer(true, value === undefined ? 0n : revision, exact);
-    return putAnswer(false, present?.modRevision ?? 0n, exact);
+    if (succeeded) return putResult(true, value === undefined ? 0n : revision, exact);
+    return putResult(false, present?.modRevision ?? 0n, exact);
   }
 
   /** By a lease. The record gets another revision by that. */

@@ -1,9 +1,9 @@
 import { test } from 'vitest';
 import { cacheInTrouble } from '../../features/cache/stampede.fixture.ts';
 import { idsInTrouble } from '../../features/ids/twins.fixture.ts';
-import { quotaInTrouble, rateInTrouble } from '../../features/rate-limit/calls.fixture.ts';
 import { electionInTrouble, readWriteLockInTrouble, semaphoreInTrouble } from '../../features/lock/spans.fixture.ts';
 import { onceInTrouble } from '../../features/once/answers.fixture.ts';
+import { quotaInTrouble, rateInTrouble } from '../../features/rate-limit/calls.fixture.ts';
 import { registryInTrouble, settingsInTrouble } from '../../features/registry/agreement.fixture.ts';
 
 test.each<[string, (seed: bigint) => Promise<unknown>]>([

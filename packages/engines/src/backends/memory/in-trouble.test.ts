@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { quotaInTrouble, rateInTrouble } from '../../features/rate-limit/calls.fixture.ts';
 import { electionInTrouble, readWriteLockInTrouble, semaphoreInTrouble } from '../../features/lock/spans.fixture.ts';
 import { onceInTrouble } from '../../features/once/answers.fixture.ts';
+import { quotaInTrouble, rateInTrouble } from '../../features/rate-limit/calls.fixture.ts';
 
 // The last number is what some run must reach: one in which nothing happens keeps every promise.
 test.each([

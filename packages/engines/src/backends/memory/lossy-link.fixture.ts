@@ -1,8 +1,8 @@
 import type { Env } from '@quorate/env';
 import type { SimNode } from '@quorate/sim/world';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Backend } from '../../ports/backend.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { MemoryBackend } from './memory-engine.ts';
 
 /** Requests and answers take their time, each in the process that it reaches, and some never arrive. */
@@ -21,17 +21,17 @@ export class LossyLink {
 
   async ask<T>(call: () => Promise<T>): Promise<T> {
     const broken = async (): Promise<never> => {
-      await pause(this.#env, 20);
+      await sleep(this.#env, 20);
       throw new EngineError('unavailable', 'the connection broke');
     };
     if (this.#isLost()) return broken();
-    await pause(this.#server.env, this.#delayMs());
+    await sleep(this.#server.env, this.#delayMs());
     const answer = await call().then(
       (value) => ({ value }),
       (error: unknown) => ({ error }),
     );
     if (this.#isLost()) return broken();
-    await pause(this.#env, this.#delayMs());
+    await sleep(this.#env, this.#delayMs());
     if ('error' in answer) throw answer.error;
     return answer.value;
   }

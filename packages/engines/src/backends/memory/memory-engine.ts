@@ -1,6 +1,6 @@
 import type { Clock } from '@quorate/env';
-import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
 import type { Fence, Guarantees, LogStore, RateLimitStore, RecordStore } from '../../ports/backend.ts';
+import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
 import { MemoryLeases } from './memory-leases.ts';
 import { MemoryMeters } from './memory-meters.ts';
 import { MemoryOutboxes } from './memory-outboxes.ts';
@@ -37,6 +37,7 @@ class MemoryLogs implements LogStore {
 /** The backend behind `memory()`. Its data lives in this process and is lost when it exits. */
 export class MemoryBackend implements OutboxEngine<never> {
   readonly name = 'memory';
+  readonly isInProcess: boolean = true;
   readonly guarantees: Guarantees = {
     guard: 'same-store',
     afterFailover: 'may-forget',

@@ -1,8 +1,8 @@
 import type { Clock } from '@quorate/env';
 import { LockTable, type LockTableEffect } from '@quorate/patterns/leases';
-import { Bells } from '../../runtime/async/notifier.ts';
-import { EngineError, leaseLost } from '../../runtime/errors/engine-error.ts';
 import type { AcquireRequest, AcquireResult, Fence, HeldLease, LeaseStore } from '../../ports/backend.ts';
+import { Notifier } from '../../runtime/async/notifier.ts';
+import { EngineError, leaseLost } from '../../runtime/errors/engine-error.ts';
 
 interface Lease {
   readonly attempt: string;
@@ -17,7 +17,7 @@ const SWEEP_MIN = 1024;
 /** Leases of one process, timed by its own clock. */
 export class MemoryLeases implements LeaseStore {
   readonly #clock: Clock;
-  readonly #bells = new Bells();
+  readonly #bells = new Notifier();
   readonly #leases = new Map<string, Lease>();
   #locks = new LockTable();
   #sweepAt = SWEEP_MIN;

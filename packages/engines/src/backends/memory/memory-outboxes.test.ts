@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
 
 test('memory has room for any number of parked messages, as a table has', () =>
   simulated(async (shared, env) => {
@@ -8,7 +8,7 @@ test('memory has room for any number of parked messages, as a table has', () =>
     for (let body = 0; body < 10_050; body++) await outbox.send(undefined as never, { key: `to ${body}`, body });
     const refusal = Object.assign(new Error('never'), { retryable: false });
     void outbox.relay(() => Promise.reject(refusal));
-    await pause(env, 60_000);
+    await sleep(env, 60_000);
     expect((await outbox.deadLetters({ limit: 20_000 })).length).toBe(10_050);
     await shared.close();
   }));

@@ -1,5 +1,5 @@
 import { Outbox } from '@quorate/patterns/transactions';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
+import type { Fence } from '../../ports/backend.ts';
 import type {
   AsideMessage,
   NumberedMessage,
@@ -7,8 +7,8 @@ import type {
   OutboxStatus,
   OutboxStore,
 } from '../../ports/outbox-store.ts';
-import { countFitting, cutAt } from '../../features/outbox/read-size.ts';
-import type { Fence } from '../../ports/backend.ts';
+import { countFitting, cutAt } from '../../ports/outbox-store.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { MemoryLeases } from './memory-leases.ts';
 
 /** Outboxes of one process. There are no transactions: what is sent is there at once. */

@@ -1,6 +1,6 @@
 import type { Clock } from '@quorate/env';
 import type { Fence, RecordStore, StoredRecord } from '../../ports/backend.ts';
-import { type PutAnswer, putAnswer } from '../../ports/put-result.ts';
+import { type PutResult, putResult } from '../../ports/put-result.ts';
 import type { MemoryLeases } from './memory-leases.ts';
 import { type RecordChange, RecordChanges } from './record-changes.ts';
 
@@ -66,13 +66,13 @@ export class MemoryRecords implements RecordStore {
     ifRevision: bigint,
     under?: Fence,
     expiry?: 'kept' | number,
-  ): Promise<PutAnswer> {
+  ): Promise<PutResult> {
     this.#leases.check(under);
     const present = this.#records.get(key)?.revision ?? 0n;
-    if (present !== ifRevision) return putAnswer(false, present, expiry);
+    if (present !== ifRevision) return putResult(false, present, expiry);
     if (value === undefined) {
       this.#delete(key);
-      return putAnswer(true, 0n, expiry);
+      return putResult(true, 0n, expiry);
     }
     // An end may have been noted after the record before was removed.
     if (present === 0n) this.#ends.delete(key);
@@ -81,7 +81,7 @@ export class MemoryRecords implements RecordStore {
     this.#records.set(key, { value: new Uint8Array(value), revision: this.#revision });
     this.#changes.add({ key, revision: this.#revision });
     if (typeof expiry === 'number') this.#setEnd(key, expiry);
-    return putAnswer(true, this.#revision, expiry);
+    return putResult(true, this.#revision, expiry);
   }
 
   async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {

@@ -1,8 +1,8 @@
 import { World } from '@quorate/sim/world';
 import { describe, expect, test } from 'vitest';
-import { engineConformance } from '../../conformance/index.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { engineConformance } from '../../conformance/index.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import { memory } from './index.ts';
 import { MemorySubject } from './subject.fixture.ts';
 
@@ -55,7 +55,7 @@ describe('the engine in memory', () => {
 test('what a burst has left is removed by one write, once it is over', () =>
   simulated(async (shared, env, { records }) => {
     for (let i = 0; i < 70; i++) await shared.once(`${i}`, () => i, { keepMs: 1000 });
-    await pause(env, 60_000);
+    await sleep(env, 60_000);
     await shared.once('later', () => 0, { keepMs: 1000 });
     expect(await records.list('')).toMatchObject([{ key: 'once/later' }]);
   }));

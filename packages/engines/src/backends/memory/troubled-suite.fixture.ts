@@ -5,9 +5,9 @@
 import type { Env } from '@quorate/env';
 import { type SimNode, World } from '@quorate/sim/world';
 import type { EngineCase } from '../../conformance/index.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { AcquireRequest, Backend } from '../../ports/backend.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { MemoryBackend } from './memory-engine.ts';
 import { MemorySubject } from './subject.fixture.ts';
 
@@ -72,9 +72,9 @@ function disturb(world: World, node: SimNode, dice: Dice, troubles: Troubles, af
 function carrier({ client, server, delayMaxMs }: Way, dice: Dice, troubles: Troubles): Carry {
   let wasLost = false;
   return async (method, [request], call) => {
-    await pause(server, 1 + dice.below(delayMaxMs));
+    await sleep(server, 1 + dice.below(delayMaxMs));
     const [answer] = await Promise.allSettled([call()]);
-    await pause(client, 1 + dice.below(delayMaxMs));
+    await sleep(client, 1 + dice.below(delayMaxMs));
     if (answer.status === 'rejected') throw answer.reason;
     const mayBeLost =
       method === 'acquire' ? (request as AcquireRequest).waits : method === 'renew' && answer.value === true;

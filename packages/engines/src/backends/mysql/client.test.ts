@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import { type MysqlClient, mysql } from './index.ts';
 
 test.each([
@@ -161,14 +161,14 @@ test('a reset outlasts a deadlock for each row that another one moves', async ()
 test('once rejects before a slow rollback is answered, and its connection goes back only then', () =>
   simulated(async (_shared, env) => {
     const query = async ({ sql }: { sql: string }) => {
-      if (sql.startsWith('rollback')) await pause(env, 50_000);
+      if (sql.startsWith('rollback')) await sleep(env, 50_000);
       return [{ affectedRows: 1 }];
     };
     const [destroy, release] = [vi.fn(), vi.fn()];
     const shared = mysql({ query, getConnection: async () => ({ query, destroy, release }) } as never, { env });
     await expect(shared.once('k', () => Promise.reject(new Error('too slow')))).rejects.toThrow('too slow');
     expect(release).not.toHaveBeenCalled();
-    await pause(env, 50_000);
+    await sleep(env, 50_000);
     expect(release).toHaveBeenCalledOnce();
     expect(destroy).not.toHaveBeenCalled();
   }));
@@ -191,6 +191,6 @@ test('a connection is ended whose rollback comes to wait for the reader of a str
     const shared = mysql({ query, getConnection: async () => ({ query, connection }) } as never, { env });
     await expect(shared.once('k', () => Promise.reject(new Error('no file')))).rejects.toThrow('no file');
     connection._paused = true;
-    await pause(env, 20_000);
+    await sleep(env, 20_000);
     expect(destroy).toHaveBeenCalledOnce();
   }));

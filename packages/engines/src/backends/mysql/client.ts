@@ -1,9 +1,10 @@
 /** The application's own client as one function. Recognised by its shape: nothing of `mysql2` is imported. */
-import { certificateFault } from '../net/certificates.ts';
-import { reasonInServerText } from '../../runtime/errors/classify.ts';
+
 import { EngineError, type EngineErrorReason, invalid, messageOf, shown } from '../../runtime/errors/engine-error.ts';
+import { certificateFault } from '../net/certificates.ts';
 import { OF_AN_ORM, refusalOf } from '../sql/foreign-clients.ts';
 import { has } from '../sql/pool.ts';
+import { reasonInServerText } from '../support/server-refusals.ts';
 
 /** A pool or connection of `mysql2/promise`. */
 export interface MysqlPromiseClient {

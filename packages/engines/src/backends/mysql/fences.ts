@@ -1,6 +1,7 @@
 /** How a write, or a transaction of the application, depends on a lease. */
-import { leaseLost, ROLL_BACK } from '../../runtime/errors/engine-error.ts';
+
 import type { Fence } from '../../ports/backend.ts';
+import { leaseLost, ROLL_BACK } from '../../runtime/errors/engine-error.ts';
 import type { Query } from './client.ts';
 import { bytes } from './expressions.ts';
 

@@ -3,7 +3,8 @@
  * finds would wait for transactions that have not ended. For the same reason rows are changed only through `#each`. A relay opens no transaction: should it stand
  * still within one, the server would keep its locks for hours, and nobody could take over.
  */
-import type { Transactions } from '../../features/once/transactions.ts';
+
+import type { Fence } from '../../ports/backend.ts';
 import type {
   AsideMessage,
   NumberedMessage,
@@ -11,8 +12,8 @@ import type {
   OutboxStatus,
   OutboxStore,
 } from '../../ports/outbox-store.ts';
-import { countFitting, cutAt } from '../../features/outbox/read-size.ts';
-import type { Fence } from '../../ports/backend.ts';
+import { countFitting, cutAt } from '../../ports/outbox-store.ts';
+import type { Transactions } from '../../ports/transactions.ts';
 import { untilDone } from './client.ts';
 import { ALL, bytes, INSERT, SELECT_BY_KEYS, unchecked } from './expressions.ts';
 import { ZERO_IF_WITHIN } from './within.ts';

@@ -5,13 +5,8 @@
  * - `last_insert_id(…)` brings back what a statement wrote, where PostgreSQL has `returning`.
  */
 
-import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import type { TypedCoordinator } from '../../api/typed-coordinator.ts';
 import { Coordinator } from '../../coordinator.ts';
-import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
-import type { TransactionalEngine, Transactions } from '../../features/once/transactions.ts';
-import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
-import { ownEnv } from '../../runtime/process/process-env.ts';
-import { has, metered, obstacleOf, takesMaxOn } from '../sql/pool.ts';
 import type {
   AcquireRequest,
   AcquireResult,
@@ -25,10 +20,15 @@ import type {
   StoredRecord,
   TransactionalStore,
 } from '../../ports/backend.ts';
-import type { TypedCoordinator } from '../../api/typed-coordinator.ts';
-import { hearErrors } from '../support/error-listener.ts';
+import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
+import type { TransactionalEngine, Transactions } from '../../ports/transactions.ts';
+import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
+import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
+import { processEnv } from '../../runtime/process/process-env.ts';
+import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { has, metered, obstacleOf, takesMaxOn } from '../sql/pool.ts';
 import { LOOK_AT, UNUSED_MS, UnusedNames } from '../sql/unused-names.ts';
-import type { EngineEnv } from '../../runtime/async/time.ts';
+import { hearErrors } from '../support/error-listener.ts';
 import {
   broughtBack,
   type MysqlClient,
@@ -51,14 +51,12 @@ import { storedIn } from './stored.ts';
 import { CLAIMS, MysqlTransactions, poolOf } from './transactions.ts';
 import { queryWithin, writeWithin } from './within.ts';
 
-const OPTIONS: Names<MysqlOptions> = { database: true, env: true };
+const OPTIONS: Names<MysqlOptions> = { database: true, ...BACKEND_OPTIONS };
 
 /** Options of {@link mysql}. */
-export interface MysqlOptions {
+export interface MysqlOptions extends BackendOptions {
   /** The database that holds Quorate's tables. Defaults to that of the connection. */
   readonly database?: string;
-  /** Clock, timers and random source, for simulations and tests. Defaults to those of the process. */
-  readonly env?: EngineEnv;
 }
 
 type Tables = Readonly<
@@ -356,7 +354,7 @@ export class MysqlBackend implements TransactionalEngine<MysqlClient>, OutboxEng
     this.logs = new MysqlLogs(query, tables);
     const limits = metered(client, query);
     this.meters = new MysqlMeters(limits.query, tables, limits.pool);
-    this.transactions = new MysqlTransactions(options.env ?? ownEnv(), client, tables);
+    this.transactions = new MysqlTransactions(options.env ?? processEnv(), client, tables);
     this.outboxes = new MysqlOutboxes({
       tables,
       ask: query,
@@ -432,7 +430,8 @@ export function mysql(given: MysqlClient, options: MysqlOptions = {}): Coordinat
   const client = unwrapped(given);
   return new Coordinator(
     new MysqlBackend(client, options),
-    options.env ?? ownEnv(),
+    options.env ?? processEnv(),
     hearErrors(has(client, 'getConnection') ? client : undefined),
+    options,
   );
 }

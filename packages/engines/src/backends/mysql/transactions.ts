@@ -2,11 +2,12 @@
  * Transactions on the application's own pool. MySQL ends one by itself, as for a deadlock, and would then commit each statement that follows, also those that wait in the
  * connection already. So they run with autocommit off, and a savepoint shows at the end whether it still is the transaction that was begun.
  */
+
+import type { StoredRecord } from '../../ports/backend.ts';
+import { anotherTransaction, type Claimed, type Pinned, type Transactions, undoing } from '../../ports/transactions.ts';
+import type { EngineEnv } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { Loan, lend } from '../sql/transaction-scope.ts';
-import { anotherTransaction, type Claimed, type Pinned, type Transactions, undoing } from '../../features/once/transactions.ts';
-import type { StoredRecord } from '../../ports/backend.ts';
-import type { EngineEnv } from '../../runtime/async/time.ts';
 import {
   asked,
   type MysqlCallbackClient,

@@ -1,9 +1,9 @@
 /** Statements that mean something only in a transaction of the application: outside, each would be one of its own, and what it writes would stay. */
 
+import { settle } from '../../runtime/async/settled.ts';
 import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
-import { isControl } from '../sql/transaction-scope.ts';
 import { has } from '../sql/pool.ts';
-import { endOf } from '../../runtime/async/settled.ts';
+import { isControl } from '../sql/transaction-scope.ts';
 import { type MysqlClient, type Query, queryOf } from './client.ts';
 import { either } from './expressions.ts';
 
@@ -44,9 +44,9 @@ export const ZERO_IF_WITHIN: string = `(~0 + (${either('@@autocommit > @@in_tran
 export async function writeWithin(tx: MysqlClient, sql: string, values: readonly unknown[]): Promise<void> {
   const query = queryOn(tx);
   const [set, released, written] = await Promise.all([
-    endOf(query(either('do 0', 'savepoint quorate_within'))),
-    endOf(query(either('do 0', 'release savepoint quorate_within'))),
-    endOf(query(sql, values)),
+    settle(query(either('do 0', 'savepoint quorate_within'))),
+    settle(query(either('do 0', 'release savepoint quorate_within'))),
+    settle(query(sql, values)),
   ]);
   if (written.status === 'fulfilled') {
     if (!isOutside(written.value)) return;

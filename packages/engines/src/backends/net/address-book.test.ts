@@ -5,10 +5,10 @@ import { syncBuiltinESMExports } from 'node:module';
 import { type AddressInfo, createServer } from 'node:net';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { AddressBook } from './address-book.ts';
 import { consul } from '../consul/consul.ts';
 import { etcd } from '../etcd/etcd.ts';
 import { zookeeper } from '../zookeeper/zookeeper.ts';
+import { AddressBook } from './address-book.ts';
 
 function answerWith(addresses: () => Promise<string[]>): void {
   const lookup = async (

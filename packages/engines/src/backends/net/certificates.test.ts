@@ -1,9 +1,9 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
-import { certificateFault, parsedOnce } from './certificates.ts';
 import { etcd } from '../etcd/index.ts';
 import { zookeeper } from '../zookeeper/index.ts';
+import { certificateFault, parsedOnce } from './certificates.ts';
 
 test('a server that does not speak TLS is told from one whose certificate is wrong', async () => {
   const server = createServer((_request, response) => response.end('{}'));

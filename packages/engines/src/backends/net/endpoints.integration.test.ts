@@ -5,9 +5,9 @@ import { promisify } from 'node:util';
 import { expect, test, vi } from 'vitest';
 import { ConsulClient } from '../consul/client.ts';
 import { consul } from '../consul/consul.ts';
-import { Endpoints } from './endpoints.ts';
 import { etcd } from '../etcd/etcd.ts';
 import { JsonCalls } from '../etcd/json-calls.ts';
+import { Endpoints } from './endpoints.ts';
 
 test('what waits for a connection to a silent address goes to the next one, and is not sent there later', async () => {
   let unanswered = 0;

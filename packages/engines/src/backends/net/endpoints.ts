@@ -9,10 +9,10 @@ import {
 import { request as secureRequest, Agent as TlsAgent } from 'node:https';
 import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
+import { EngineError, invalid, messageOf, shownAddress } from '../../runtime/errors/engine-error.ts';
 import { AddressBook } from './address-book.ts';
 import { certificateFault, parsedOnce } from './certificates.ts';
 import { ConnectionQueue } from './connection-queue.ts';
-import { EngineError, invalid, messageOf, shownAddress } from '../../runtime/errors/engine-error.ts';
 
 export interface Question {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';

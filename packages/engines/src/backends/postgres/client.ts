@@ -1,10 +1,10 @@
 /** The application's own client, whichever it is, as one function. Recognised by its shape: nothing of `pg` or `postgres` is imported. */
 import { createHash } from 'node:crypto';
-import { certificateFault } from '../net/certificates.ts';
-import { reasonInServerText } from '../../runtime/errors/classify.ts';
 import { EngineError, type EngineErrorReason, invalid, messageOf, shown } from '../../runtime/errors/engine-error.ts';
+import { certificateFault } from '../net/certificates.ts';
 import { OF_AN_ORM, refusalOf } from '../sql/foreign-clients.ts';
 import { has } from '../sql/pool.ts';
+import { reasonInServerText } from '../support/server-refusals.ts';
 import { watchCancels } from './cancelled-waits.ts';
 import { warnOfVersion3 } from './unsafe-clients.ts';
 
@@ -360,6 +360,8 @@ export function translated(error: unknown): EngineError {
   return new EngineError('refused', `PostgreSQL: ${message} (${state})${ADVICE[state] ?? ''}`, {
     ...details,
     reason: reasonOfRefusal(state, error),
+    // Poolers also use this SQLSTATE for a fatal error when they lose the server in the middle of a statement.
+    outcome: state === 'XX000' && reasonOfRefusal(state, error) === 'login-rejected' ? 'unknown' : 'not-applied',
   });
 }
 

@@ -1,8 +1,8 @@
 /** A transaction of postgres.js. Before its version 4, that sends on the connection whatever it is asked, also when the transaction is over and somebody else has it. */
 
+import { settleAll } from '../../runtime/async/settled.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { type Ask, Loan } from '../sql/transaction-scope.ts';
-import { settled } from '../../runtime/async/settled.ts';
 import { watchCancels } from './cancelled-waits.ts';
 import { asked, expectCommitted, IS_WITHIN, type PostgresClient, type PostgresJsClient } from './client.ts';
 import { ownTransactions } from './unsafe-clients.ts';
@@ -93,7 +93,7 @@ async function endStray(sql: PostgresJs): Promise<never> {
     return (await sql.unsafe(`${IS_WITHIN}; commit`)).flat().some((row) => Object.values(row).includes(true));
   };
   for (let round = 0; round < STRAY_ROUNDS; round++) {
-    const ends = await settled(Array.from({ length: sql.options?.max ?? 1 }, wasOpen));
+    const ends = await settleAll(Array.from({ length: sql.options?.max ?? 1 }, wasOpen));
     if (ends.some((end) => end.status === 'fulfilled' && end.value)) break;
     hasFailed ||= ends.some((end) => end.status === 'rejected' && end.reason?.code === '25P02');
   }

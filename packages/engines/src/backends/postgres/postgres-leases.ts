@@ -8,9 +8,9 @@
  * - `clock_timestamp()`, since `now()` stands still within a transaction.
  */
 import { LruMap } from '@quorate/patterns/resilience';
+import type { AcquireRequest, AcquireResult, Fence, HeldLease, LeaseStore } from '../../ports/backend.ts';
 import { type EngineError, leaseLost, messageOf, ROLL_BACK } from '../../runtime/errors/engine-error.ts';
 import { obstacleOf, takesMaxOn } from '../sql/pool.ts';
-import type { AcquireRequest, AcquireResult, Fence, HeldLease, LeaseStore } from '../../ports/backend.ts';
 import { LOOK_AT, UNUSED_MS, UnusedNames } from '../sql/unused-names.ts';
 import { codeOf, isInTransaction, type PostgresClient, type Query, queryWithin } from './client.ts';
 import { beginning, END, GROWN, LEFT } from './expressions.ts';

@@ -2,8 +2,9 @@
  * Who waits for a lease and can be told stands in a table; whoever gives the lease back hands it to the first of them, and tells that one alone. Nobody is told when nobody waits:
  * a notification keeps all others waiting that commit at the same moment.
  */
-import { Awaited } from '../support/contended-leases.ts';
+
 import type { AcquireRequest } from '../../ports/backend.ts';
+import { Awaited } from '../support/contended-leases.ts';
 import { TURN_MS, type Turns } from '../support/release-subscription.ts';
 import { isNull, type Query, type Row } from './client.ts';
 import { END, GROWN, LEFT } from './expressions.ts';

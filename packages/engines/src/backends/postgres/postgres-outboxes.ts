@@ -2,7 +2,8 @@
  * Messages in a table, of which one relay at a time numbers what has been committed: a transaction may commit long after it has written, and what is read by the order
  * of writing passes it by. Lists go as JSON, which `pg` and postgres.js send alike.
  */
-import { EngineError, leaseLost } from '../../runtime/errors/engine-error.ts';
+
+import type { Fence } from '../../ports/backend.ts';
 import type {
   AsideMessage,
   NumberedMessage,
@@ -10,8 +11,8 @@ import type {
   OutboxStatus,
   OutboxStore,
 } from '../../ports/outbox-store.ts';
-import { cutAt } from '../../features/outbox/read-size.ts';
-import type { Fence } from '../../ports/backend.ts';
+import { cutAt } from '../../ports/outbox-store.ts';
+import { EngineError, leaseLost } from '../../runtime/errors/engine-error.ts';
 import { codeOf, type PostgresClient, type Query, queryWithin, type Row } from './client.ts';
 import { MICROSECONDS } from './expressions.ts';
 import type { Tables } from './schema.ts';

@@ -1,8 +1,8 @@
 /** Records and logs in tables. A write `under` a lease locks that lease's row in the same statement, as the guard of a transaction does. */
-import { leaseLost } from '../../runtime/errors/engine-error.ts';
-import { inProgress } from '../../features/once/answers.ts';
+
 import type { Fence, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
-import { type PutAnswer, putAnswer } from '../../ports/put-result.ts';
+import { type PutResult, putResult } from '../../ports/put-result.ts';
+import { inProgress, leaseLost } from '../../runtime/errors/engine-error.ts';
 import { bytesOf, digitsOf, isNull, type Query, type Row } from './client.ts';
 import { BEGUN, beginning, END, GROWN } from './expressions.ts';
 import type { Tables } from './schema.ts';
@@ -163,7 +163,7 @@ select exists (select from removed) as done, not exists (select from due)
     ifRevision: bigint,
     under?: Fence,
     expiry?: 'kept' | number,
-  ): Promise<PutAnswer> {
+  ): Promise<PutResult> {
     const isNew = ifRevision === 0n;
     // Within a transaction the two are one step anyway.
     const mayEnd = typeof expiry === 'number' && value !== undefined && this.#outside === undefined;
@@ -173,10 +173,10 @@ select exists (select from removed) as done, not exists (select from due)
       const statement = end.length > 0 ? this.#ending(isNew) : await this.#writing(value, isNew);
       const parameters = [key, value ? digitsOf(value) : null, String(ifRevision), ...fenceOf(under), ...end];
       const { rev } = checked(await this.#query(statement, parameters), under);
-      if (typeof rev === 'string') return putAnswer(true, value === undefined ? 0n : BigInt(rev), end[0]);
+      if (typeof rev === 'string') return putResult(true, value === undefined ? 0n : BigInt(rev), end[0]);
     }
     const revision = (await this.get(key))?.revision ?? 0n;
-    return putAnswer(isNew && value === undefined && revision === 0n, revision, end[0]);
+    return putResult(isNew && value === undefined && revision === 0n, revision, end[0]);
   }
 
   async #writing(value: Uint8Array | undefined, isNew: boolean): Promise<string> {

@@ -1,15 +1,15 @@
-import { checkKnown, type Names, warnIfInherited, warnIfMisread } from '../../runtime/validation/arguments.ts';
-import { Coordinator } from '../../coordinator.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { warnOfForgetting } from '../sql/durability-warning.ts';
-import type { TransactionalEngine, Transactions } from '../../features/once/transactions.ts';
-import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
-import { ownEnv } from '../../runtime/process/process-env.ts';
-import { has, hasOnlyOne, metered } from '../sql/pool.ts';
-import type { Guarantees, LogStore, RateLimitStore, RecordStore, TransactionalStore } from '../../ports/backend.ts';
 import type { TypedCoordinator } from '../../api/typed-coordinator.ts';
+import { Coordinator } from '../../coordinator.ts';
+import type { Guarantees, LogStore, RateLimitStore, RecordStore, TransactionalStore } from '../../ports/backend.ts';
+import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
+import type { TransactionalEngine, Transactions } from '../../ports/transactions.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
+import { processEnv } from '../../runtime/process/process-env.ts';
+import { checkKnown, type Names, warnIfInherited, warnIfMisread } from '../../runtime/validation/arguments.ts';
+import { warnOfForgetting } from '../sql/durability-warning.ts';
+import { has, hasOnlyOne, metered } from '../sql/pool.ts';
 import { hearErrors } from '../support/error-listener.ts';
-import type { EngineEnv } from '../../runtime/async/time.ts';
 import {
   isShared,
   KEYS_ADVICE,
@@ -34,10 +34,10 @@ import { owning, type PostgresSubscriber, turnsOn } from './subscriber.ts';
 import { PostgresTransactions } from './transactions.ts';
 import { warnOfBinary, warnOfOpenTransactions } from './unsafe-clients.ts';
 
-const OPTIONS: Names<PostgresOptions> = { schema: true, prepares: true, subscriber: true, env: true };
+const OPTIONS: Names<PostgresOptions> = { schema: true, prepares: true, subscriber: true, ...BACKEND_OPTIONS };
 
 /** Options of {@link postgres}. */
-export interface PostgresOptions {
+export interface PostgresOptions extends BackendOptions {
   /** The schema that holds Quorate's tables. By default, the connection's `search_path` decides. */
   readonly schema?: string;
   /**
@@ -53,8 +53,6 @@ export interface PostgresOptions {
    * lost connection is replaced, and `close()` ends it.
    */
   readonly subscriber?: PostgresSubscriber;
-  /** Clock, timers and random source, for simulations and tests. Defaults to those of the process. */
-  readonly env?: EngineEnv;
 }
 
 /** The backend behind {@link postgres}. */
@@ -81,7 +79,7 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
 
   constructor(client: PostgresClient, options: PostgresOptions = {}) {
     checkKnown('postgres', options, OPTIONS);
-    const { schema, prepares = false, subscriber, env = ownEnv() } = options;
+    const { schema, prepares = false, subscriber, env = processEnv() } = options;
     warnIfMisread('prepares', prepares, Boolean(prepares));
     const query = queryOf(client, 'client', prepares);
     warnOfOpenTransactions(client);
@@ -171,10 +169,15 @@ export function postgres(given: PostgresClient, options: PostgresOptions = {}): 
   // A single connection that has ended never comes back: whether the process goes on without is for the application to say.
   const pool = has(client, 'totalCount') ? client : undefined;
   const ears = hearErrors(pool, options.subscriber);
-  return new Coordinator(engine, options.env ?? ownEnv(), {
-    [Symbol.dispose]() {
-      own?.[Symbol.dispose]();
-      ears[Symbol.dispose]();
+  return new Coordinator(
+    engine,
+    options.env ?? processEnv(),
+    {
+      [Symbol.dispose]() {
+        own?.[Symbol.dispose]();
+        ears[Symbol.dispose]();
+      },
     },
-  });
+    options,
+  );
 }

@@ -1,9 +1,9 @@
 import { EventEmitter } from 'node:events';
 import { expect, test, vi } from 'vitest';
-import { ownEnv } from '../../runtime/process/process-env.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { processEnv } from '../../runtime/process/process-env.ts';
 import { Turns } from '../support/release-subscription.ts';
-import { pause } from '../../runtime/async/time.ts';
 import { owning, subscribeBy, turnsOn } from './subscriber.ts';
 
 class Connection extends EventEmitter {
@@ -46,7 +46,7 @@ test('what the application has connected itself stays its own', () => {
 
 test('engines that come and go on one subscriber leave one listener, on one channel', () => {
   const made = new Connection();
-  const all = [1, 2, 3].map(() => turnsOn(made, ownEnv()));
+  const all = [1, 2, 3].map(() => turnsOn(made, processEnv()));
   for (const [turns] of all) void turns.of('a', signal).next();
   expect([made.listenerCount('notification'), new Set(all.map(([, channel]) => channel)).size]).toEqual([1, 1]);
 });
@@ -75,7 +75,7 @@ test('one that fails is made twice a second, however many wait', () =>
   simulated(async (_shared, env) => {
     const make = vi.fn(() => Promise.reject(new Error('role "ann" does not exist')));
     const [turns] = turnsOn(make, env);
-    for (let i = 0; i < 200; i++) await Promise.allSettled([turns.of(`${i}`, signal).next(), pause(env, 10)]);
+    for (let i = 0; i < 200; i++) await Promise.allSettled([turns.of(`${i}`, signal).next(), sleep(env, 10)]);
     expect(make).toHaveBeenCalledTimes(4);
   }));
 

@@ -1,7 +1,9 @@
 /** The connections over which waiters hear of their turn, by their shapes. */
+
+import type { EngineEnv } from '../../runtime/async/time.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { randomId } from '../../runtime/random-id.ts';
 import { type Subscribe, Turns } from '../support/release-subscription.ts';
-import { drawId, type EngineEnv } from '../../runtime/async/time.ts';
 import { isUnconnected } from './client.ts';
 
 /** A connected `pg.Client` that is used for nothing else. */
@@ -33,7 +35,7 @@ const hearings = new WeakMap<PostgresSubscriber, Hearing>();
 
 /** One channel for each subscriber: so none hears what is for another, and engines that come and go leave no more than one listener. */
 export function turnsOn(subscriber: PostgresSubscriber, env: EngineEnv): Hearing {
-  const channel = `quorate_${drawId(env)}`;
+  const channel = `quorate_${randomId(env)}`;
   const hearing = hearings.get(subscriber) ?? [new Turns(subscribeBy(subscriber, channel), env.clock), channel];
   hearings.set(subscriber, hearing);
   return hearing;

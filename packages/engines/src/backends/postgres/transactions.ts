@@ -1,10 +1,10 @@
 /** Transactions on the application's own client. */
 import { reasonOf } from '@quorate/patterns/base';
+import { anotherTransaction, type Pinned, ROLLBACK_MS, type Transactions, undoing } from '../../ports/transactions.ts';
+import { type EngineEnv, withTimeout } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { Loan, lend } from '../sql/transaction-scope.ts';
-import { anotherTransaction, type Pinned, ROLLBACK_MS, type Transactions, undoing } from '../../features/once/transactions.ts';
 import { has } from '../sql/pool.ts';
-import { type EngineEnv, limited } from '../../runtime/async/time.ts';
+import { Loan, lend } from '../sql/transaction-scope.ts';
 import {
   asked,
   codeOf,
@@ -159,7 +159,7 @@ async function withPool<T>(env: EngineEnv, pool: PgPool, work: (tx: PostgresClie
   } catch (error) {
     // A connection that only reads, or cannot even roll back, is of no use to the next one. One that is only slow keeps its place: its session would wait on beside a new one.
     const rollBack = (): Promise<unknown> => query('rollback');
-    const rolledBack = loan.hadCursor ? limited(env, ROLLBACK_MS, 'rolling back', rollBack) : rollBack();
+    const rolledBack = loan.hadCursor ? withTimeout(env, ROLLBACK_MS, 'rolling back', rollBack) : rollBack();
     await undoing(env, () => rolledBack.then(() => giveBack(saysReadOnly(error) ? error : undefined), giveBack));
     if (ending !== undefined && error instanceof Error && error.message.endsWith('is not queryable'))
       error.message += `: ${reasonOf(ending)}`;

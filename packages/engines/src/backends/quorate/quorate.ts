@@ -1,10 +1,11 @@
-import { checkKnown, type Names, warnIfInherited } from '../../runtime/validation/arguments.ts';
 import { Coordinator } from '../../coordinator.ts';
+import { BACKEND_OPTIONS } from '../../runtime/options.ts';
+import { processEnv } from '../../runtime/process/process-env.ts';
+import { checkKnown, type Names, warnIfInherited } from '../../runtime/validation/arguments.ts';
 import { KeyspaceEngine, type KeyspaceOptions } from '../keyspace/keyspace-engine.ts';
-import { ownEnv } from '../../runtime/process/process-env.ts';
 import { ClientKeyspace, type QuorateClient } from './client.ts';
 
-const OPTIONS: Names<KeyspaceOptions> = { prefix: true, env: true };
+const OPTIONS: Names<KeyspaceOptions> = { prefix: true, ...BACKEND_OPTIONS };
 
 /** Leases have whole seconds. */
 const TTL_MIN_MS = 1000;
@@ -14,7 +15,7 @@ export class QuorateBackend extends KeyspaceEngine {
   constructor(client: QuorateClient, options: KeyspaceOptions = {}) {
     checkKnown('quorate', options, OPTIONS);
     warnIfInherited(options, 'prefix');
-    super('quorate', new ClientKeyspace(client), { ...options, env: options.env ?? ownEnv() }, TTL_MIN_MS);
+    super('quorate', new ClientKeyspace(client), { ...options, env: options.env ?? processEnv() }, TTL_MIN_MS);
   }
 }
 
@@ -26,5 +27,5 @@ export class QuorateBackend extends KeyspaceEngine {
  * const shared = quorate(node.client());
  */
 export function quorate(client: QuorateClient, options: KeyspaceOptions = {}): Coordinator {
-  return new Coordinator(new QuorateBackend(client, options), options.env ?? ownEnv());
+  return new Coordinator(new QuorateBackend(client, options), options.env ?? processEnv(), undefined, options);
 }

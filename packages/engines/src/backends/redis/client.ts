@@ -1,7 +1,14 @@
 /** The application's own client, whichever it is, as one function. Recognised by its shape: nothing of `ioredis` or `redis` is imported. */
 import { createHash } from 'node:crypto';
-import { reasonInServerText } from '../../runtime/errors/classify.ts';
-import { asUnknown, EngineError, type EngineErrorReason, invalid, messageOf, shown } from '../../runtime/errors/engine-error.ts';
+import {
+  asUnknown,
+  EngineError,
+  type EngineErrorReason,
+  invalid,
+  messageOf,
+  shown,
+} from '../../runtime/errors/engine-error.ts';
+import { reasonInServerText } from '../support/server-refusals.ts';
 import { Faults } from './faults.ts';
 
 /** A `Redis` or `Cluster` of ioredis. */

@@ -1,7 +1,7 @@
 /** What keeps the application's client from its server: it tells that only to those who listen, and what is asked of it meanwhile ends late, with less to say. */
 import { errorMonitor } from 'node:events';
-import { certificateFault } from '../net/certificates.ts';
 import { asUnknown, EngineError, messageOf } from '../../runtime/errors/engine-error.ts';
+import { certificateFault } from '../net/certificates.ts';
 
 interface Listening {
   on?(event: string | symbol, listener: (error: unknown) => void): unknown;

@@ -1,6 +1,7 @@
 /** What the engine keeps, and under which keys. */
-import { checkName } from '../../runtime/validation/arguments.ts';
+
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { checkName } from '../../runtime/validation/arguments.ts';
 
 export interface Keys {
   /** The last token or revision that was given to anybody. One for all, so that names which nobody uses any more leave nothing behind. */

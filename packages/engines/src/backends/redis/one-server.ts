@@ -1,6 +1,6 @@
 /** A proxy sends a script where its first key leads. One that does not go by the braces lets a record be written on one server, and sought on another. */
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { fingerprintOf } from '../../features/once/fingerprint.ts';
+import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import { type Run, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';
 

@@ -1,7 +1,8 @@
 /** A lease is a key that the server deletes when its time is up. */
-import { Awaited } from '../support/contended-leases.ts';
-import { allHeld } from '../../features/inspection/all-held.ts';
+
+import { allHeld } from '../../ports/all-held.ts';
 import type { AcquireRequest, AcquireResult, HeldLease, LeaseStore } from '../../ports/backend.ts';
+import { Awaited } from '../support/contended-leases.ts';
 import { TURN_MISSED_MS, TURN_MS, type Turns } from '../support/release-subscription.ts';
 import { type Run, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';

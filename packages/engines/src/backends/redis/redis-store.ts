@@ -2,9 +2,10 @@
  * Records and logs. Each write carries an id that is stored with it: ioredis sends a command again when the connection broke before the answer, and the
  * second run must not say that somebody else was faster.
  */
-import { leaseLost } from '../../runtime/errors/engine-error.ts';
+
 import type { Fence, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
-import { type PutAnswer, putAnswer } from '../../ports/put-result.ts';
+import { type PutResult, putResult } from '../../ports/put-result.ts';
+import { leaseLost } from '../../runtime/errors/engine-error.ts';
 import { type Run, saysFull, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';
 import { GROWN } from './redis-leases.ts';
@@ -161,7 +162,7 @@ export class RedisRecords implements RecordStore {
     ifRevision: bigint,
     under?: Fence,
     expiry?: 'kept' | number,
-  ): Promise<PutAnswer> {
+  ): Promise<PutResult> {
     const { last, revisions, values, index, lease, removal, expiry: ends } = this.#keys;
     const id = this.#drawId();
     const keys = [lease(under?.name ?? ''), last, revisions, values, index, removal(id), ends];
@@ -169,7 +170,7 @@ export class RedisRecords implements RecordStore {
     if (typeof expiry === 'number') args.push(String(expiry));
     const [result, revision] = (await this.#run(PUT, keys, args)) as [unknown, unknown];
     checkHeld(result, under);
-    return putAnswer(Number(result) === 1, BigInt(String(revision)), expiry);
+    return putResult(Number(result) === 1, BigInt(String(revision)), expiry);
   }
 
   async expire(key: string, afterMs: number): Promise<void> {

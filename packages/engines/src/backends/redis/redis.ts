@@ -1,12 +1,14 @@
 import type { Json } from '@quorate/patterns/crdt';
-import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';
 import { type CloseOptions, Coordinator } from '../../coordinator.ts';
-import { invalid, shown } from '../../runtime/errors/engine-error.ts';
-import { ownEnv } from '../../runtime/process/process-env.ts';
 import type { Backend, Guarantees, LeaseStore, LogStore, RateLimitStore, RecordStore } from '../../ports/backend.ts';
 import type { SharedChannel, SharedPresence, SharedSession, SharedTypes, Sharing } from '../../ports/sharing.ts';
+import type { EngineEnv } from '../../runtime/async/time.ts';
+import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
+import { processEnv } from '../../runtime/process/process-env.ts';
+import { randomId } from '../../runtime/random-id.ts';
+import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';
 import { hearErrors } from '../support/error-listener.ts';
-import { drawId, type EngineEnv } from '../../runtime/async/time.ts';
 import { type RedisClient, type Run, runOf, scriptOf, stretchOf } from './client.ts';
 import { checkEviction, type OnEviction } from './eviction.ts';
 import { type Keys, keysIn } from './keys.ts';
@@ -17,10 +19,10 @@ import { makingRoom, RedisLogs, RedisRecords } from './redis-store.ts';
 import { RedisSharing } from './sharing/redis-sharing.ts';
 import { type RedisSubscriber, turnsOn } from './subscriber.ts';
 
-const OPTIONS: Names<RedisOptions> = { prefix: true, eviction: true, subscriber: true, env: true };
+const OPTIONS: Names<RedisOptions> = { prefix: true, eviction: true, subscriber: true, ...BACKEND_OPTIONS };
 
 /** Options of {@link redis}. */
-export interface RedisOptions {
+export interface RedisOptions extends BackendOptions {
   /**
    * Prefix of all keys. Default `quorate`. In Redis Cluster, all locks, records and logs of a prefix are on one node,
    * so use several prefixes to spread a large load.
@@ -36,8 +38,6 @@ export interface RedisOptions {
    * Its user needs access to the channel `{<prefix>}:turns`. None by default.
    */
   readonly subscriber?: RedisSubscriber;
-  /** Clock, timers and random source, for simulations and tests. Defaults to those of the process. */
-  readonly env?: EngineEnv;
 }
 
 /** In milliseconds. KEYS any: in a cluster, the node that has it. */
@@ -69,7 +69,7 @@ export class RedisBackend implements Backend {
 
   constructor(client: RedisClient, options: RedisOptions = {}) {
     checkKnown('redis', options, OPTIONS);
-    const { prefix = 'quorate', eviction, subscriber, env = ownEnv() } = options;
+    const { prefix = 'quorate', eviction, subscriber, env = processEnv() } = options;
     if (eviction !== undefined && !['refuse', 'warn', 'accept'].includes(eviction))
       throw invalid(`eviction must be 'refuse', 'warn' or 'accept', not ${shown(eviction)}`);
     const keys = keysIn(prefix);
@@ -83,7 +83,7 @@ export class RedisBackend implements Backend {
     this.#asksInfo = eviction !== 'accept';
     this.#run = run;
     this.#keys = keys;
-    const draw = (): string => drawId(env);
+    const draw = (): string => randomId(env);
     const write = makingRoom(run, keys);
     this.leases = new RedisLeases(write, keys, subscriber && turnsOn(subscriber, keys.turns));
     this.records = new RedisRecords(write, keys, draw);
@@ -119,8 +119,8 @@ function onceDone(work: () => Promise<void>): () => Promise<void> {
 export class RedisCoordinator extends Coordinator implements Sharing {
   readonly #sharing: RedisSharing;
 
-  constructor(engine: RedisBackend, env: EngineEnv, own?: Disposable) {
-    super(engine, env, own);
+  constructor(engine: RedisBackend, env: EngineEnv, own?: Disposable, options?: BackendOptions) {
+    super(engine, env, own, options);
     this.#sharing = engine.sharing;
   }
 
@@ -166,5 +166,5 @@ export function redis(client: RedisClient, options: RedisOptions = {}): RedisCoo
   const engine = new RedisBackend(client, options);
   // Errors of ioredis that nobody hears end no process, and it prints them itself.
   const clients = [client, options.subscriber].filter((each) => each && !('call' in each));
-  return new RedisCoordinator(engine, options.env ?? ownEnv(), hearErrors(...clients));
+  return new RedisCoordinator(engine, options.env ?? processEnv(), hearErrors(...clients), options);
 }

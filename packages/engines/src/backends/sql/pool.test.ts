@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest';
-import type { LockHandle } from '../../features/lock/lock-handle.ts';
-import { obstacleOf, takesMaxOn, warnOfOnly } from './pool.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import type { LockHandle } from '../../features/lock/lock-handle.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { obstacleOf, takesMaxOn, warnOfOnly } from './pool.ts';
 
 const pg = (idleCount: number, waitingCount: number, max = 2) => ({ idleCount, waitingCount, options: { max } });
 const mysql2 = (free: number, waiting: number, connectionLimit = 2) => ({
@@ -37,11 +37,11 @@ test('a job that loses its lease while the pool has no connection is one warning
   simulated(async (shared, env, { leases }) => {
     const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     Object.assign(leases, { unavailableReason: 'no connection is free' });
-    await shared.job('report', { everyMs: 60_000 }, () => pause(env, 20_000));
-    await pause(env, 180_000);
+    await shared.job('report', { everyMs: 60_000 }, () => sleep(env, 20_000));
+    await sleep(env, 180_000);
     expect(warnings).not.toHaveBeenCalled();
     vi.spyOn(leases, 'renew').mockReturnValue(new Promise(() => {}));
-    await pause(env, 180_000);
+    await sleep(env, 180_000);
     expect(warnings.mock.calls).toEqual([[expect.stringContaining('runningMax'), { code: 'QUORATE_POOL' }]]);
     await shared.close();
     warnings.mockRestore();

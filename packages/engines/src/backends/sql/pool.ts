@@ -1,5 +1,4 @@
 /** What pools of the application say of their connections, by their shapes. A lock is renewed over one of them: so one must be free now and then. */
-import type { LockHandle } from '../../features/lock/lock-handle.ts';
 import type { PoolLimits } from '../../ports/backend.ts';
 
 interface PgPool {
@@ -89,10 +88,10 @@ export function obstacleOf(client: unknown): string | undefined {
 const warned = new WeakSet<object>();
 
 /** Of a transaction on the only connection there is: a short one does no harm, and a long one costs the locks of this process. */
-export function warnOfOnly(client: object, holdings: ReadonlySet<LockHandle<never>>): void {
+export function warnOfOnly(client: object, holdings: ReadonlySet<{ readonly name: string }>): void {
   if (holdings.size === 0 || !hasOnlyOne(client) || warned.has(client)) return;
   warned.add(client);
-  const [{ name }] = [...holdings] as [LockHandle<never>];
+  const [{ name }] = [...holdings] as [{ readonly name: string }];
   const message = `once() is using the pool's only connection while this process holds ${name}, which cannot be renewed meanwhile and is lost after its ttlMs: use a pool with two connections or more, or start the work with held.guard(tx)`;
   process.emitWarning(message, { code: 'QUORATE_POOL' });
 }

@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
-import type { MemoryBackend } from '../memory/index.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { type EngineEnv, pause } from '../../runtime/async/time.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
+import type { MemoryBackend } from '../memory/index.ts';
 
 /** One that gets through a question in 50 ms; where it `pipelines`, through any number. */
 function behindPool(env: EngineEnv, engine: MemoryBackend, pipelines = false): Coordinator {
@@ -11,7 +11,7 @@ function behindPool(env: EngineEnv, engine: MemoryBackend, pipelines = false): C
     for (const method of methods) {
       const ask = (port[method] as (...given: unknown[]) => unknown).bind(port);
       Reflect.set(port, method, (...given: unknown[]) => {
-        line = pipelines ? pause(env, 50) : line.then(() => pause(env, 50));
+        line = pipelines ? sleep(env, 50) : line.then(() => sleep(env, 50));
         return line.then(() => ask(...given));
       });
     }
@@ -39,7 +39,7 @@ test.each(Object.keys(kinds))('%s of many names on a small pool all end, and cos
     const shared = behindPool(env, engine);
     const held = await shared.lock('other').acquire();
     await Promise.all(names(6).flatMap((name) => names(60).map(kinds[kind]!(shared, name))));
-    await pause(env, 10_000);
+    await sleep(env, 10_000);
     expect(held.signal.aborted).toBe(false);
     await held.release();
     await shared.close();
@@ -91,7 +91,7 @@ test.each(Object.keys(kinds))('%s are not held to the size of a pool that pipeli
 
 test('steps that go on together take turns with their once', () =>
   simulated(async (_shared, env, engine) => {
-    const [shared, back] = [behindPool(env, engine), pause(env, 200_000)];
+    const [shared, back] = [behindPool(env, engine), sleep(env, 200_000)];
     const sagas = shared.sagas('orders', [{ name: 'pay', run: (_, { once }) => back.then(() => once(() => 1)) }]);
     const held = await shared.lock('other').acquire();
     await Promise.all(names(300).map((id) => sagas.run(id, {})));
@@ -102,7 +102,7 @@ test('steps that go on together take turns with their once', () =>
 
 test('steps that wait for their turn at close use up no attempt', () =>
   simulated(async (next, env, engine) => {
-    const [shared, work] = [behindPool(env, engine, true), vi.fn(() => pause(env, 3000))];
+    const [shared, work] = [behindPool(env, engine, true), vi.fn(() => sleep(env, 3000))];
     const runAll = (on: Coordinator) => {
       const sagas = on.sagas('orders', [
         { name: 'pay', attemptsMax: 1, compensate() {}, run: (_, { once }) => once(work) },
@@ -111,7 +111,7 @@ test('steps that wait for their turn at close use up no attempt', () =>
       return Promise.all(names(100).map(async (id) => (await sagas.run(id, {})).kind));
     };
     runAll(shared).catch(() => {});
-    await pause(env, 3000);
+    await sleep(env, 3000);
     await shared.close();
     expect(work).toHaveBeenCalledTimes(16);
     expect(new Set(await runAll(next))).toEqual(new Set(['completed']));
@@ -120,11 +120,11 @@ test('steps that wait for their turn at close use up no attempt', () =>
 
 test('on a pool without a bound, no step waits for the transactions of others', () =>
   simulated(async (_shared, env, engine) => {
-    const [shared, work] = [behindPool(env, engine, true), vi.fn(() => pause(env, 20_000))];
+    const [shared, work] = [behindPool(env, engine, true), vi.fn(() => sleep(env, 20_000))];
     Object.assign(engine.meters.pool!, { connectionsMax: undefined });
     const sagas = shared.sagas('orders', [{ name: 'pay', run: (_, { once }) => once(work) }]);
     const ends = Promise.all(names(50).map((id) => sagas.run(id, {})));
-    await pause(env, 10_000);
+    await sleep(env, 10_000);
     expect(work).toHaveBeenCalledTimes(50);
     await ends;
   }));

@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest';
-import { Loan, lend } from './transaction-scope.ts';
+import { processEnv } from '../../runtime/process/process-env.ts';
 import { mysql } from '../mysql/index.ts';
-import { ownEnv } from '../../runtime/process/process-env.ts';
 import { PostgresTransactions } from '../postgres/transactions.ts';
+import { Loan, lend } from './transaction-scope.ts';
 
 /** A pool of one connection, as `pg` has it. */
 const poolOf = (asked: string[]) => {
@@ -20,7 +20,7 @@ const poolOf = (asked: string[]) => {
 
 test('a query that nobody awaited is refused once its transaction has ended, since the connection is somebody else’s by then', async () => {
   const asked: string[] = [];
-  const transactions = new PostgresTransactions(ownEnv(), poolOf(asked), 'record', () =>
+  const transactions = new PostgresTransactions(processEnv(), poolOf(asked), 'record', () =>
     expect.fail('nothing is stored'),
   );
   const tx = await transactions.run(async (own) => {

@@ -1,7 +1,7 @@
 /** Who waits for a lease is told when it is its turn, over a connection that only listens. */
 import { reasonOf } from '@quorate/patterns/base';
 import { LruMap } from '@quorate/patterns/resilience';
-import { Bells } from '../../runtime/async/notifier.ts';
+import { Notifier } from '../../runtime/async/notifier.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 
 /**
@@ -26,7 +26,7 @@ const AGAIN_MS = 500;
 const FAILURES_TOLD = 20;
 
 export class Turns {
-  readonly #bells = new Bells();
+  readonly #bells = new Notifier();
   readonly #subscribe: Subscribe;
   readonly #clock: EngineEnv['clock'] | undefined;
   readonly #early = new LruMap<true>(EARLY_MAX);

@@ -1,10 +1,10 @@
 /** One connection to one server, for one session. Answers come in the order of the requests: one that does not ends it. */
 import { connect, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectSecurely } from 'node:tls';
-import type { AddressBook } from '../net/address-book.ts';
-import { Bells } from '../../runtime/async/notifier.ts';
-import { certificateFault, namedFor } from '../net/certificates.ts';
+import { Notifier } from '../../runtime/async/notifier.ts';
 import { EngineError, type EngineErrorReason, messageOf } from '../../runtime/errors/engine-error.ts';
+import type { AddressBook } from '../net/address-book.ts';
+import { certificateFault, namedFor } from '../net/certificates.ts';
 import { nextXid, Op, WireReader, WireWriter } from './wire.ts';
 
 export interface Address {
@@ -56,7 +56,7 @@ export const CONNECT_MS = 1500;
 
 export class Connection {
   /** Rings with the path of a node whose watch was triggered, once. */
-  readonly events: Bells = new Bells();
+  readonly events: Notifier = new Notifier();
   readonly #socket: Socket;
   readonly #waiting: Waiting[] = [];
   /** Joined only when a frame is whole: a list of names may have many megabytes. */

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import { ZooKeeperLeases } from './zookeeper-leases.ts';
 
 test.each([
@@ -15,7 +15,7 @@ test.each([
     const leases = new ZooKeeperLeases(sessions as never, '/q', env.clock, 1_000_000);
     for (let i = 0; i < 4; i++) {
       await leases.acquire({ name: 'x', attempt: 'now', ttlMs: 1000, waits: false });
-      await pause(env, 600);
+      await sleep(env, 600);
     }
     expect(remove.mock.calls).toEqual(removals);
   }),

@@ -2,8 +2,9 @@
  * A session outlives its connections, and ends when the servers have heard nothing of it for its time. Nobody pings: it lives for as long as somebody asks
  * something by it, which is what a lease needs.
  */
-import { certificateFault } from '../net/certificates.ts';
+
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { certificateFault } from '../net/certificates.ts';
 import { type Access, CONNECT_MS, Connection, type Ticket, ZooKeeperRefusal } from './connection.ts';
 import { Hearing, type Timing } from './hearing.ts';
 import {

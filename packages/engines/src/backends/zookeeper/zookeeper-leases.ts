@@ -4,10 +4,10 @@
  */
 import type { Clock } from '@quorate/env';
 import { LruMap } from '@quorate/patterns/resilience';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { readEach } from '../../features/inspection/read-each.ts';
-import { nameOf, pathPart } from './path-segment.ts';
 import type { AcquireRequest, AcquireResult, Fence, HeldLease, LeaseStore } from '../../ports/backend.ts';
+import { readEach } from '../../runtime/async/read-each.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { nameOf, pathPart } from './path-segment.ts';
 import { codeOf, type Session, type Sessions } from './session.ts';
 import { Stragglers } from './stragglers.ts';
 import { UnderWay } from './under-way.ts';

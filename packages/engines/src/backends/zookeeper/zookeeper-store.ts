@@ -2,10 +2,11 @@
  * Records and logs. A node's version begins again when it was removed and created anew, so that a late write would pass. Hence each record has a child with a name of
  * its own, drawn when the record is created: a write asks for both.
  */
-import { leaseLost } from '../../runtime/errors/engine-error.ts';
-import { readEach } from '../../features/inspection/read-each.ts';
-import { nameOf, pathPart } from './path-segment.ts';
+
 import type { Fence, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
+import { readEach } from '../../runtime/async/read-each.ts';
+import { leaseLost } from '../../runtime/errors/engine-error.ts';
+import { nameOf, pathPart } from './path-segment.ts';
 import type { Session, Sessions } from './session.ts';
 import { type Change, Refused } from './wire.ts';
 import type { ZooKeeperLeases } from './zookeeper-leases.ts';

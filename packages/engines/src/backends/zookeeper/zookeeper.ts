@@ -1,11 +1,12 @@
 import type { ConnectionOptions } from 'node:tls';
-import { AddressBook } from '../net/address-book.ts';
-import { checkAbove, checkFrom, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
 import { Coordinator } from '../../coordinator.ts';
-import { invalid, shown, shownAddress } from '../../runtime/errors/engine-error.ts';
-import { ownEnv } from '../../runtime/process/process-env.ts';
 import type { Backend, Guarantees, LeaseStore, LogStore, RecordStore } from '../../ports/backend.ts';
-import { drawId, type EngineEnv } from '../../runtime/async/time.ts';
+import { invalid, shown, shownAddress } from '../../runtime/errors/engine-error.ts';
+import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
+import { processEnv } from '../../runtime/process/process-env.ts';
+import { randomId } from '../../runtime/random-id.ts';
+import { checkAbove, checkFrom, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import { AddressBook } from '../net/address-book.ts';
 import type { Address } from './connection.ts';
 import { Sessions } from './session.ts';
 import { ZooKeeperLeases } from './zookeeper-leases.ts';
@@ -26,11 +27,11 @@ const OPTIONS: Names<ZooKeeperOptions> = {
   prefix: true,
   ttlMinMs: true,
   requestMaxBytes: true,
-  env: true,
+  ...BACKEND_OPTIONS,
 };
 
 /** Options of {@link zookeeper}. */
-export interface ZooKeeperOptions {
+export interface ZooKeeperOptions extends BackendOptions {
   /** The servers as `host:port`. If one does not respond, the next is tried. Required. */
   readonly endpoints: readonly string[];
   /** Digest credentials as `name:password`. Nodes that Quorate creates then belong to that user. None by default. */
@@ -46,8 +47,6 @@ export interface ZooKeeperOptions {
   readonly ttlMinMs?: number;
   /** The servers' `jute.maxbuffer`, in bytes, at least 65,535. Default 1,048,575. */
   readonly requestMaxBytes?: number;
-  /** Clock, timers and random source, for simulations and tests. Defaults to those of the process. */
-  readonly env?: EngineEnv;
 }
 
 /** The backend behind {@link zookeeper}. It has no rate limits, because every call would need a quorum write. */
@@ -61,7 +60,7 @@ export class ZooKeeperBackend implements Backend {
 
   constructor(options: ZooKeeperOptions) {
     checkKnown('zookeeper', options, OPTIONS);
-    const { endpoints, digest, tls, prefix = '/quorate', ttlMinMs = 4000, env = ownEnv() } = options;
+    const { endpoints, digest, tls, prefix = '/quorate', ttlMinMs = 4000, env = processEnv() } = options;
     if (typeof prefix !== 'string' || !/^(?:\/[\w=%-]+)+$/.test(prefix))
       throw invalid(`prefix must be a path such as /quorate, of letters, digits, _ and -, not ${shown(prefix)}`);
     if (digest !== undefined && !/^[^:]+:./.test(digest)) throw invalid('digest must be name:password');
@@ -88,7 +87,7 @@ export class ZooKeeperBackend implements Backend {
     ];
     this.#sessions = [ofLeases, ofData, ofLarge];
     const leases = new ZooKeeperLeases(ofLeases, prefix, env.clock, largeBytes);
-    const place = { sessions: ofData, ofLarge, largeBytes, leases, prefix, drawId: () => drawId(env) };
+    const place = { sessions: ofData, ofLarge, largeBytes, leases, prefix, drawId: () => randomId(env) };
     this.leases = leases;
     this.records = new ZooKeeperRecords(place);
     this.logs = new ZooKeeperLogs(place);
@@ -109,7 +108,7 @@ export class ZooKeeperBackend implements Backend {
 export function zookeeper(options: ZooKeeperOptions): Coordinator {
   if (typeof options !== 'object' || options === null)
     throw invalid("zookeeper() needs an options object: zookeeper({ endpoints: ['127.0.0.1:2181'] })");
-  return new Coordinator(new ZooKeeperBackend(options), options.env ?? ownEnv());
+  return new Coordinator(new ZooKeeperBackend(options), options.env ?? processEnv(), undefined, options);
 }
 
 function addressesIn(endpoints: readonly string[]): readonly Address[] {

@@ -1,10 +1,10 @@
 import type { Env } from '@quorate/env';
 import { WallTime } from '@quorate/patterns/base';
 import { describe, expect, test } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { MemoryBackend, memory } from '../../backends/memory/index.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { simulated } from './instances.fixture.ts';
 import { cacheInTrouble } from './stampede.fixture.ts';
 
@@ -13,10 +13,10 @@ describe('a cache', () => {
     simulated(0, async (env) => {
       const engine = new MemoryBackend(env);
       const renew = engine.leases.renew.bind(engine.leases);
-      engine.leases.renew = (...lease) => pause(env, 100).then(() => renew(...lease));
+      engine.leases.renew = (...lease) => sleep(env, 100).then(() => renew(...lease));
       const [a, b] = [1, 2].map((n) => new Coordinator(engine, env).cache('c', () => n, { freshMs: 18_000 }));
-      await Promise.all([a!.get('a'), pause(env, 50).then(() => b!.get('a'))]);
-      await pause(env, 11_000);
+      await Promise.all([a!.get('a'), sleep(env, 50).then(() => b!.get('a'))]);
+      await sleep(env, 11_000);
       const askedAt = env.clock.monotonic();
       expect([await b!.get('a'), env.clock.monotonic() - askedAt < 100]).toEqual([1, true]);
     }));
@@ -28,7 +28,7 @@ describe('a cache', () => {
       const engine = new MemoryBackend({ ...env, clock: { wall, monotonic } as Env['clock'] });
       const get = (value: string) => new Coordinator(engine, env).cache('c', () => value, { freshMs: 500 }).get('a');
       expect(await get('old')).toBe('old');
-      await pause(env, 100);
+      await sleep(env, 100);
       aheadMs = 0;
       expect([await get('new'), await get('newer')]).toEqual(['new', 'new']);
     }));
@@ -39,13 +39,13 @@ describe('a cache', () => {
       let loads = 0;
       const cache = shared.cache('c', () => lock.run(() => ++loads), { freshMs: 1000, staleMs: 60_000 });
       await cache.get('a');
-      await pause(env, 2000);
+      await sleep(env, 2000);
       await lock.run(async () => {
         expect(await cache.get('a')).toBe(1);
         await expect(cache.get('b')).rejects.toThrow('already holds the lock');
-        await pause(env, 500);
+        await sleep(env, 500);
       });
-      await pause(env, 800);
+      await sleep(env, 800);
       expect(loads).toBe(2);
     }));
 
@@ -54,9 +54,9 @@ describe('a cache', () => {
       let count = 0;
       await before.shared.cache('rates', () => ++count, { freshMs: 86_400_000 }).get('EUR');
       const rates = after.shared.cache('rates', () => ++count, { freshMs: 1000 });
-      await pause(env, 700);
+      await sleep(env, 700);
       expect(await rates.get('EUR')).toBe(1);
-      await pause(env, 400);
+      await sleep(env, 400);
       expect(await rates.get('EUR')).toBe(2);
     }));
 
@@ -72,8 +72,8 @@ describe('a cache', () => {
       let loads = 0;
       const get = () => new Coordinator(engine, env).cache('x', () => ++loads, { freshMs: 60_000 }).get('a');
       await get();
-      await pause(env, 30_000);
-      expect([await get(), await pause(env, 100), loads]).toEqual([1, undefined, 1]);
+      await sleep(env, 30_000);
+      expect([await get(), await sleep(env, 100), loads]).toEqual([1, undefined, 1]);
     }));
 
   test('tells its load to stop at close, and another instance that waits for the value fetches it at once', () =>
@@ -83,9 +83,9 @@ describe('a cache', () => {
       const untilTold = (_key: string, { signal }: { signal: AbortSignal }): Promise<string> =>
         new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
       const cutOff = Promise.allSettled([leaving.shared.cache('rates', untilTold, options).get('EUR')]);
-      await pause(env, 100);
+      await sleep(env, 100);
       const waiting = staying.shared.cache('rates', () => 'fetched', options).get('EUR');
-      await pause(env, 100);
+      await sleep(env, 100);
       const closedAt = env.clock.monotonic();
       await leaving.shared.close();
       expect(await cutOff).toMatchObject([{ reason: { code: 'closed' } }]);
@@ -97,9 +97,9 @@ describe('a cache', () => {
   test('keeps nobody waiting for a load that begins after close', () =>
     simulated(2, async (env, leaving, staying) => {
       const options = { freshMs: 1000 };
-      void Promise.allSettled([leaving.shared.cache('rates', () => pause(env, 20_000), options).get('EUR')]);
+      void Promise.allSettled([leaving.shared.cache('rates', () => sleep(env, 20_000), options).get('EUR')]);
       await leaving.shared.close();
-      await pause(env, 100);
+      await sleep(env, 100);
       const askedAt = env.clock.monotonic();
       expect(await staying.shared.cache('rates', () => 'fetched', options).get('EUR')).toBe('fetched');
       expect(env.clock.monotonic() - askedAt).toBeLessThan(300);
@@ -107,10 +107,10 @@ describe('a cache', () => {
 
   test('still answers who finishes its work while everything is closed', () =>
     simulated(1, async (env, { shared }) => {
-      const load = (_key: string, { signal }: { signal: AbortSignal }) => pause(env, 500).then(() => signal.aborted);
+      const load = (_key: string, { signal }: { signal: AbortSignal }) => sleep(env, 500).then(() => signal.aborted);
       const cache = shared.cache('told', load, { freshMs: 1000 });
       const before = cache.get('before');
-      await pause(env, 100);
+      await sleep(env, 100);
       await shared.close();
       expect([await before, await cache.get('after')]).toEqual([true, false]);
     }));
@@ -121,7 +121,7 @@ describe('a cache', () => {
       const load = async (key: string): Promise<string> => {
         loads += 1;
         const value = `${key}${loads}`;
-        await pause(env, 1000);
+        await sleep(env, 1000);
         return value;
       };
       const caches = instances.map(({ shared }) => shared.cache('rates', load, { freshMs: 10_000, staleMs: 10_000 }));
@@ -131,12 +131,12 @@ describe('a cache', () => {
       };
       const startedAt = env.clock.monotonic();
       expect([await all(), loads]).toEqual([['EUR1'], 1]);
-      await pause(env, 8000);
+      await sleep(env, 8000);
       expect([await all(), loads]).toEqual([['EUR1'], 1]);
-      await pause(env, 4000);
+      await sleep(env, 4000);
       const before = env.clock.monotonic();
       expect([await all(), env.clock.monotonic()]).toEqual([['EUR1'], before]);
-      await pause(env, 1500);
+      await sleep(env, 1500);
       expect([await all(), loads]).toEqual([['EUR2'], 2]);
       expect(before - startedAt).toBeGreaterThan(12_000);
     }));
@@ -149,7 +149,7 @@ describe('a cache', () => {
       let loads = 0;
       const get = () => shared.cache('x', () => ++loads, { freshMs: 7 * 86_400_000 }).get('a');
       const values = [await get(), await get()];
-      await pause(env, 1000);
+      await sleep(env, 1000);
       expect([values, loads]).toEqual([[1, 1], 1]);
     }));
 
@@ -157,12 +157,12 @@ describe('a cache', () => {
     simulated(1, async (env, { shared }) => {
       Object.assign(shared.backend.leases, { isTimeFixed: true });
       let loads = 0;
-      const load = (): Promise<number> => pause(env, 45_000).then(() => ++loads);
+      const load = (): Promise<number> => sleep(env, 45_000).then(() => ++loads);
       const get = () => shared.cache('x', load, { freshMs: 600_000, loadMs: 60_000 }).get('a');
       expect(await Promise.all([get(), get(), get()])).toEqual([1, 1, 1]);
-      await pause(env, 500_000);
+      await sleep(env, 500_000);
       expect([await get(), await shared.backend.leases.held!('')]).toEqual([1, []]);
-      await pause(env, 101_000);
+      await sleep(env, 101_000);
       expect(await get()).toBe(2);
     }));
 
@@ -189,11 +189,11 @@ describe('a cache', () => {
 
   test('answers all, though it is forgotten faster than it can be fetched', () =>
     simulated(10, async (env, ...instances) => {
-      const load = (): Promise<number> => pause(env, 3000).then(() => 1);
+      const load = (): Promise<number> => sleep(env, 3000).then(() => 1);
       const caches = instances.map(({ shared }) => shared.cache('x', load, { freshMs: 60_000 }));
       const other = instances[0]!.shared.cache('x', load, { freshMs: 60_000 });
       const values = Promise.all(caches.map((cache) => cache.get('a')));
-      for (let left = 15; left > 0; left--) await pause(env, 2000).then(() => other.invalidate('a'));
+      for (let left = 15; left > 0; left--) await sleep(env, 2000).then(() => other.invalidate('a'));
       expect(await values).toEqual(Array(10).fill(1));
     }));
 
@@ -213,21 +213,21 @@ describe('a cache', () => {
       };
       const [right, slow, fast] = [at(0), at(-3_600_000), at(3_600_000)];
       expect(await right.get('a')).toBe(1);
-      await pause(env, 900);
+      await sleep(env, 900);
       expect([await slow.get('a'), await fast.get('a')]).toEqual([1, 1]);
-      await pause(env, 200);
+      await sleep(env, 200);
       expect(await slow.get('a')).toBe(2);
     }));
 
   test('an instance that has just started gets the old value while another fetches', () =>
     simulated(2, async (env, first, second) => {
       const load = async (): Promise<number> => {
-        await pause(env, 500);
+        await sleep(env, 500);
         return env.clock.monotonic();
       };
       const options = { freshMs: 1000, staleMs: 60_000 };
       const old = await first!.shared.cache('a', load, options).get('x');
-      await pause(env, 5000);
+      await sleep(env, 5000);
       const before = env.clock.monotonic();
       expect(await second!.shared.cache('a', load, options).get('x')).toBe(old);
       expect(env.clock.monotonic()).toBe(before);
@@ -273,7 +273,7 @@ describe('a cache', () => {
         let takesMs = 0;
         const load = async (): Promise<string> => {
           const read = price;
-          await pause(env, takesMs);
+          await sleep(env, takesMs);
           return read;
         };
         const options = { freshMs: 2000, staleMs: 60_000 };
@@ -284,15 +284,15 @@ describe('a cache', () => {
           price = 'old';
           takesMs = 0;
           if (known) await own!.get(key);
-          await pause(env, 2100);
+          await sleep(env, 2100);
           takesMs = 300;
           const fetching = own!.get(key);
-          await pause(env, 50);
+          await sleep(env, 50);
           price = 'new';
           await forgetting.invalidate(key);
           expect(await forgetting.get(key)).toBe('new');
           expect(await fetching).toBe('old');
-          await pause(env, 1000);
+          await sleep(env, 1000);
           expect(await forgetting.get(key)).toBe('new');
         }
         expect(await first!.shared.backend.records.list('cache/')).toHaveLength(2);
@@ -328,7 +328,7 @@ describe('a cache', () => {
         };
         const caches = instances.map(({ shared }) => shared.cache('a', load, { freshMs: 2000, loadMs }));
         await caches[0]!.get('x');
-        await pause(env, 3_000_000);
+        await sleep(env, 3_000_000);
         isDown = true;
         for (const cache of [...caches, ...caches]) await expect(cache.get('x')).rejects.toThrow('down');
       }),
@@ -338,15 +338,15 @@ describe('a cache', () => {
     simulated(2, async (env, first, second) => {
       let loads = 0;
       const load = async (): Promise<number> => {
-        await pause(env, 300);
+        await sleep(env, 300);
         return ++loads;
       };
       const slow = first!.shared.cache('a', load, { freshMs: 2000, loadMs: 10_000 });
       const fast = second!.shared.cache('a', load, { freshMs: 2000, loadMs: 500 });
       await slow.get('x');
-      await pause(env, 60_000);
+      await sleep(env, 60_000);
       const fetching = slow.get('x');
-      await pause(env, 100);
+      await sleep(env, 100);
       expect([await fast.get('x'), await fetching]).toEqual([2, 2]);
     }));
 

@@ -4,19 +4,27 @@
  */
 
 import { StaleWhileRevalidate } from '@quorate/patterns/resilience';
-import { boundIn, checkAbove, checkFrom, checkFunction, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
-import { Calls } from '../../runtime/limiter/calls.ts';
-import { EngineClock } from '../../runtime/server-clock.ts';
-import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
-import { inTime } from '../../runtime/intercept.ts';
-import { checkResult, warnOfResponse } from '../../runtime/validation/json.ts';
-import type { Place } from '../lock/lock.ts';
-import { whileAwaited } from '../lock/scopes.ts';
-import { Pace } from '../../runtime/limiter/concurrency-limiter.ts';
 import type { AcquireResult, LeaseStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
-import { endOf } from '../../runtime/async/settled.ts';
-import { whileQueued } from '../../runtime/process/signals.ts';
-import { drawId, limited, orAborted, rest } from '../../runtime/async/time.ts';
+import { orAborted } from '../../runtime/async/or-aborted.ts';
+import { settle } from '../../runtime/async/settled.ts';
+import { sleepUnlessAborted, withTimeout } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { withTimeouts } from '../../runtime/intercept.ts';
+import type { ConcurrencyLimiter } from '../../runtime/limiter/concurrency-limiter.ts';
+import { randomId } from '../../runtime/random-id.ts';
+import type { ServerClock } from '../../runtime/server-clock.ts';
+import {
+  boundOption,
+  checkAbove,
+  checkFrom,
+  checkFunction,
+  checkKnown,
+  checkName,
+  type Names,
+} from '../../runtime/validation/arguments.ts';
+import { checkResult, warnOfResponse } from '../../runtime/validation/json.ts';
+import { whileAwaited } from '../lock/scopes.ts';
 import { ENGINE_MS, FetchLeases, type Filler } from './fetch-leases.ts';
 import { Forgotten } from './forgotten.ts';
 import { decode, errorOf, failureOf, leftOf } from './kept.ts';
@@ -77,7 +85,7 @@ const unwrapped = (error: unknown): unknown => (error instanceof ForAll ? error.
 export class Cache<V> {
   /** The name of the cache. */
   readonly name: string;
-  readonly #place: Place<unknown>;
+  readonly #context: Context<unknown>;
   readonly #records: RecordStore;
   readonly #leases: LeaseStore;
   readonly #fetchers: FetchLeases;
@@ -88,13 +96,13 @@ export class Cache<V> {
   /** To be used by `#own`. */
   readonly #copies: StaleWhileRevalidate<Known<V>>;
   readonly #forgotten: Forgotten;
-  readonly #time: EngineClock;
-  readonly #looks = new Pace();
+  readonly #time: ServerClock;
+  readonly #looks: ConcurrencyLimiter;
   readonly #waiting = new Waiting<Known<V>>();
   readonly #writer: Writer;
 
   /** @internal */
-  constructor(place: Place<never>, name: string, load: CacheLoader<V>, options: CacheOptions) {
+  constructor(context: Context<never>, name: string, load: CacheLoader<V>, options: CacheOptions) {
     this.name = checkName(name);
     if (name.includes('/')) throw invalid(`name must not contain "/": ${name}`);
     checkFunction('load', load);
@@ -105,17 +113,18 @@ export class Cache<V> {
     checkFrom('staleIfErrorMs', staleIfErrorMs, 0);
     if (!Number.isInteger(entriesMax) || entriesMax < 1)
       throw invalid(`entriesMax must be an integer >= 1, not ${shown(entriesMax)}`);
-    this.#place = place as unknown as Place<unknown>;
-    this.#records = inTime(place.env, place.engine.records, ENGINE_MS);
-    this.#leases = inTime(place.env, place.engine.leases, ENGINE_MS);
-    this.#fetchers = new FetchLeases(place.env, place.engine, loadMs, Math.min(freshMs, RETRY_MS));
+    this.#context = context as unknown as Context<unknown>;
+    this.#records = withTimeouts(context.env, context.backend.records, ENGINE_MS);
+    this.#leases = withTimeouts(context.env, context.backend.leases, ENGINE_MS);
+    this.#fetchers = new FetchLeases(context, loadMs, Math.min(freshMs, RETRY_MS));
     this.#forgotten = new Forgotten(this.#records, staleMs + staleIfErrorMs > 0);
-    this.#time = new EngineClock(place.env, place.engine);
-    this.#source = new Source(this.#place, name, load, loadMs);
+    this.#time = context.serverClock;
+    this.#looks = context.limiters.background();
+    this.#source = new Source(this.#context, name, load, loadMs);
     this.#options = { freshMs, staleMs, staleIfErrorMs, loadMs };
-    this.#onError = tellingErrors(name, boundIn(options, 'onError'), place.lines.closing);
-    this.#writer = new Writer(this.#place, this.#fetchers, this.#time, this.#options, this.#onError);
-    const { env } = place;
+    this.#onError = tellingErrors(name, boundOption(options, 'onError'), context.shutdown.closing);
+    this.#writer = new Writer(this.#context, this.#fetchers, this.#time, this.#options, this.#onError);
+    const { env } = context;
     this.#copies = new StaleWhileRevalidate(env, {
       freshMs,
       staleMs,
@@ -126,7 +135,7 @@ export class Cache<V> {
       ageMs: ({ ageMs, fetchedAt = Number.POSITIVE_INFINITY }) => Math.max(ageMs, env.clock.monotonic() - fetchedAt),
       onError: (key, error) => error !== GIVEN_UP && this.#onError(key, unwrapped(error)),
     });
-    this.#namesakes = joinNamesakes(place.lines, name, this.#copies);
+    this.#namesakes = joinNamesakes(context.shutdown, name, this.#copies);
   }
 
   /** This one's copies, without what any namesake has forgotten. */
@@ -145,7 +154,7 @@ export class Cache<V> {
     const [text, given] = [textOfKey(this.name, key), copyOfKey(key)];
     signal?.throwIfAborted();
     let isWaiting = true;
-    const { closing } = this.#place.lines;
+    const { closing } = this.#context.shutdown;
     const isLate = closing.aborted;
     // Who gives up leaves the fetch under way for the next, and begins none in place of one that `close` has aborted.
     const fetch = (): Promise<Known<V>> =>
@@ -167,7 +176,7 @@ export class Cache<V> {
   /** After the process has stood still, the fetch that is under way may be one whose time was up, or whose value too old, before this caller came. */
   async #join(text: string, fetch: () => Promise<Known<V>>): Promise<Known<V>> {
     const { freshMs, staleMs, loadMs } = this.#options;
-    const cameAt = this.#place.env.clock.monotonic();
+    const cameAt = this.#context.env.clock.monotonic();
     try {
       const { value, freshness } = await this.#own.get(text, fetch);
       const wasTooOld = cameAt - (value.fetchedAt ?? cameAt) > freshMs + staleMs + Math.max(loadMs, ENGINE_MS);
@@ -184,7 +193,7 @@ export class Cache<V> {
    */
   async invalidate(key: string): Promise<void> {
     const text = textOfKey(this.name, key);
-    const { lines } = this.#place;
+    const { shutdown } = this.#context;
     const record = this.#record(text);
     this.#namesakes.forget(text);
     this.#namesakes.tell(this.#copies);
@@ -192,8 +201,9 @@ export class Cache<V> {
       await this.#writer.remove(record);
       await this.#forgotten.note(record, this.#writer.keptMs).catch((error) => this.#onError(key, error));
     };
-    const inTurn = () => Calls.at(this.#place, 'cache').run(`forgetting ${record}`, ENGINE_MS, remove);
-    await lines.leaves(this.#namesakes.removals.join(record, inTurn));
+    const inTurn = () =>
+      this.#context.limiters.calls('cache').run(remove, { what: `invalidating ${record}`, shedAfterMs: ENGINE_MS });
+    await shutdown.track(this.#namesakes.removals.join(record, inTurn));
   }
 
   /** @deprecated Use {@link Cache.invalidate}. */
@@ -207,7 +217,7 @@ export class Cache<V> {
 
   /** All who wait get its error; but after an `AbortError` at `close` they fetch anew. `isWaiting`: who began it. */
   #fetchForAll(key: string, isWaiting: () => boolean): Promise<Known<V>> {
-    const { closing } = this.#place.lines;
+    const { closing } = this.#context.shutdown;
     const wasClosed = closing.aborted;
     const text = textOfKey(this.name, key);
     const found: Found<V> = {};
@@ -221,16 +231,16 @@ export class Cache<V> {
 
   /** What the others have, or what this one fetches for them. */
   async #fetch(key: string, isWanted: () => boolean, found: Found<V>): Promise<Known<V>> {
-    const { env } = this.#place;
+    const { env } = this.#context;
     const leases = this.#leases;
     const { loadMs, staleMs, staleIfErrorMs, freshMs } = this.#options;
     const text = textOfKey(this.name, key);
     const name = this.#record(text);
     // Until then the engine has the old value.
     const removal = this.#namesakes.removals.last(name);
-    if (removal !== undefined && (await endOf(limited(env, ENGINE_MS, name, () => removal))).status === 'rejected')
+    if (removal !== undefined && (await settle(withTimeout(env, ENGINE_MS, name, () => removal))).status === 'rejected')
       return this.#fetchAlone(key, 0n, 0);
-    const attempt = drawId(env);
+    const attempt = randomId(env);
     const own = this.#own.peek(text);
     const known = own?.revision;
     const startedAt = env.clock.monotonic();
@@ -265,7 +275,7 @@ export class Cache<V> {
       // What this one has waited for may grow old sooner than it looks again.
       const isAwaited = isNew && kept.isFailing !== true && stored!.revision !== (firstRevision ?? stored!.revision);
       if (isAwaited && !needsNoWait && ageMs <= freshMs + staleMs + ENGINE_MS) {
-        if (taken.kind === 'taken') void this.#fetchers.leave({ name, attempt }, this.#place.lines.closing);
+        if (taken.kind === 'taken') void this.#fetchers.leave({ name, attempt }, this.#context.shutdown.closing);
         return old!;
       }
       if (taken.kind === 'taken') {
@@ -323,7 +333,7 @@ export class Cache<V> {
         this.#onError(key, new EngineError('timed-out', message, { outcome: 'not-applied' }));
         return ageMs < freshMs + staleIfErrorMs ? old! : this.#fetchAlone(key, 0n, 0);
       }
-      await rest(
+      await sleepUnlessAborted(
         env,
         Math.min(lookMs, Math.max(Math.min(taken.retryAfterMs, (freshMs + staleMs) / 2), LOOK_MIN_MS)),
         undefined,
@@ -348,16 +358,16 @@ export class Cache<V> {
 
   /** A look, once those before it have had theirs. Who has `waited` for as long as `load` may take is better off with that. Undefined after `close`. */
   #inTurn(name: string, attempt: string, known: bigint | undefined, waited: { ms: number }): Promise<Look | undefined> {
-    const { env, engine, lines } = this.#place;
+    const { env, backend, shutdown } = this.#context;
     const since = env.clock.monotonic();
     const look = async (): Promise<Look | undefined> => {
       const looking = this.#look(name, attempt, known);
       const leave = async (): Promise<void> => {
-        if ((await looking).taken.kind === 'taken') await this.#fetchers.leave({ name, attempt }, lines.closing);
+        if ((await looking).taken.kind === 'taken') await this.#fetchers.leave({ name, attempt }, shutdown.closing);
       };
       try {
-        const [found] = await Promise.all([looking, this.#time.look()]);
-        if (!lines.closing.aborted) return found;
+        const [found] = await Promise.all([looking, this.#time.refresh()]);
+        if (!shutdown.closing.aborted) return found;
         await leave();
         return undefined;
       } catch (error) {
@@ -366,15 +376,15 @@ export class Cache<V> {
       }
     };
     return this.#looks.run(async () => {
-      if (lines.closing.aborted) return undefined;
+      if (shutdown.closing.aborted) return undefined;
       waited.ms += env.clock.monotonic() - since;
       if (waited.ms > Math.max(this.#options.loadMs, ENGINE_MS))
         throw new EngineError(
           'unavailable',
           `${name}: too many keys are requested concurrently for the backend to respond in time`,
         );
-      return Silence.of(engine.leases).ask(name, async () =>
-        lines.closing.aborted ? undefined : lines.leaves(look()),
+      return Silence.of(backend.leases).ask(name, async () =>
+        shutdown.closing.aborted ? undefined : shutdown.track(look()),
       );
     });
   }
@@ -390,8 +400,8 @@ export class Cache<V> {
     };
     const before = this.#fetchers.goesByAge ? await this.#records.get(name) : undefined;
     if (isTooEarly(before)) return { taken: NOT_YET, stored: before };
-    const askedAt = this.#place.env.clock.monotonic();
-    const taken = await this.#fetchers.acquire(name, attempt, this.#place.lines.closing);
+    const askedAt = this.#context.env.clock.monotonic();
+    const taken = await this.#fetchers.acquire(name, attempt, this.#context.shutdown.closing);
     try {
       const stored = await this.#records.get(name);
       if (taken.kind === 'busy') return { taken, stored, askedAt };
@@ -399,7 +409,7 @@ export class Cache<V> {
       await this.#leases.release(name, attempt);
       return { taken: NOT_YET, stored };
     } catch (error) {
-      if (taken.kind === 'taken') void this.#fetchers.leave({ name, attempt }, this.#place.lines.closing);
+      if (taken.kind === 'taken') void this.#fetchers.leave({ name, attempt }, this.#context.shutdown.closing);
       throw error;
     }
   }
@@ -409,16 +419,16 @@ export class Cache<V> {
     const { freshMs, staleIfErrorMs } = this.#options;
     const by = { attempt: filler.attempt, token: String(filler.token) };
     const now = this.#time.now();
-    const { env, lines, holdings } = this.#place;
+    const { env, shutdown } = this.#context;
     let isClosed = false;
     // Another instance fetches it then, rather than wait for this one or be told of its end.
     const giveUp = (): void => {
       if (isClosed) return;
       isClosed = true;
-      void lines.leaves(this.#leases.release(filler.name, filler.attempt).finally(() => outOfTheWay()));
+      void shutdown.track(this.#leases.release(filler.name, filler.attempt).finally(() => outOfTheWay()));
     };
-    const outOfTheWay = whileQueued(holdings, giveUp);
-    if (lines.closing.aborted) giveUp();
+    const outOfTheWay = shutdown.whileQueued(giveUp);
+    if (shutdown.closing.aborted) giveUp();
     try {
       const { value, fetchedAt, ageMs: lateMs } = await this.#fetchers.during(filler, this.#source.ask(key, giveUp));
       if (isClosed) return { value, ageMs: 0, revision: 0n };
@@ -442,7 +452,7 @@ export class Cache<V> {
             : { value: old.value, at: now - old.ageMs, isFailing: true };
         await this.#writer
           .tellFailure(filler, { ...kept, ...by, failure, failedAt }, revision)
-          .catch(() => void this.#fetchers.leave(filler, lines.closing));
+          .catch(() => void this.#fetchers.leave(filler, shutdown.closing));
         throw error;
       }
       this.#onError(key, error);

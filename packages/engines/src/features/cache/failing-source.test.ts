@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { Coordinator } from '../../coordinator.ts';
 import type { AcquireRequest } from '../../ports/backend.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import { type Instance, simulated } from './instances.fixture.ts';
 
 describe('a cache', () => {
@@ -11,7 +11,7 @@ describe('a cache', () => {
       const load = async (): Promise<string> => (loads++ === 0 ? 'old' : Promise.reject(new Error('away')));
       for (const { shared } of instances) {
         expect(await shared.cache('c', load, { freshMs: 1000, staleMs: 600_000 }).get('a')).toBe('old');
-        await pause(env, 120_000);
+        await sleep(env, 120_000);
       }
       expect(loads).toBe(3);
     }));
@@ -33,17 +33,17 @@ describe('a cache', () => {
         Promise.all(caches.map((cache) => cache.get('x').catch((error: Error) => error.message)));
       expect(await get()).toEqual([1, 1, 1]);
       isDown = true;
-      await pause(env, 2000);
+      await sleep(env, 2000);
       for (let i = 0; i < 50; i++) {
         expect(await get()).toEqual([1, 1, 1]);
-        await pause(env, 100);
+        await sleep(env, 100);
       }
       expect(loads).toBeLessThan(12);
       expect(errors[0]).toBe('x down');
-      await pause(env, 10_000);
+      await sleep(env, 10_000);
       expect(await get()).toEqual(Array(3).fill('down'));
       isDown = false;
-      await pause(env, 1500);
+      await sleep(env, 1500);
       expect(new Set(await get()).size).toBe(1);
     }));
 
@@ -56,7 +56,7 @@ describe('a cache', () => {
       simulated(6, async (env, ...instances) => {
         const options = { freshMs: 100, staleIfErrorMs, loadMs: 2000 };
         await instances[0]!.shared.cache('a', () => 'old', options).get('x');
-        await pause(env, 300);
+        await sleep(env, 300);
         let loads = 0;
         const load = (): Promise<string> => new Promise(() => loads++);
         const got = instances.map(({ shared }) =>
@@ -74,16 +74,16 @@ describe('a cache', () => {
       let isDown = false;
       const load = async (): Promise<string> => {
         if (!isDown) return 'old';
-        await pause(env, 3000);
+        await sleep(env, 3000);
         throw new Error('down');
       };
       const cache = first!.shared.cache('a', load, { freshMs: 1000, staleMs: 5000, staleIfErrorMs: 5000 });
       await cache.get('x');
       isDown = true;
       // Fetched behind the old value, which is 6 seconds old when that fails.
-      await pause(env, 2900);
+      await sleep(env, 2900);
       expect(await cache.get('x')).toBe('old');
-      await pause(env, 4100);
+      await sleep(env, 4100);
       await expect(cache.get('x')).rejects.toThrow('down');
     }));
 
@@ -140,9 +140,9 @@ test.each([
 ])('who has waited in another instance for a load of %d ms can tell its error as well', (ms, marks) =>
   simulated(2, async (env, ...instances) => {
     const error = Object.assign(new Error('no such rate'), { status: 404, code: 1n });
-    const load = () => pause(env, ms).then(() => Promise.reject(error));
+    const load = () => sleep(env, ms).then(() => Promise.reject(error));
     const told = instances.map(async ({ shared }, i) => {
-      await pause(env, 400 * i);
+      await sleep(env, 400 * i);
       return shared.cache('c', load, { freshMs: 60_000, loadMs: 1000 }).get('a');
     });
     expect(await Promise.allSettled(told)).toMatchObject([{ reason: marks }, { reason: marks }]);

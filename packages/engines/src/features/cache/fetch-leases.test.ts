@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest';
+import { simulated } from '../../api/simulated.fixture.ts';
 import { PortLink } from '../../conformance/index.ts';
 import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
 
 test.each(['arrived', 'was lost'])(
   'nobody waits for the lease of one whom the engine left just after it gave that, whose answer %s',
@@ -21,9 +21,9 @@ test.each(['arrived', 'was lost'])(
       };
       const options = { freshMs: 300, onError: () => {} };
       expect(await cut.cache('rates', () => 1, options).get('EUR')).toBe(1);
-      await pause(env, 2000);
+      await sleep(env, 2000);
       link.set('pass');
-      await pause(env, 1500);
+      await sleep(env, 1500);
       const since = env.clock.monotonic();
       expect(await shared.cache('rates', () => 2, options).get('EUR')).toBe(2);
       expect(env.clock.monotonic() - since).toBeLessThan(100);
@@ -37,11 +37,11 @@ test('the lease of a fetch that an outage has outlasted is given back with the n
     const cut = new Coordinator(link.before<never>(engine), env);
     const options = { freshMs: 300, onError: () => {} };
     await cut.cache('rates', () => link.set('cut'), options).get('EUR');
-    await pause(env, 30_000);
+    await sleep(env, 30_000);
     link.set('pass');
     const release = vi.spyOn(engine.leases, 'release');
     await cut.cache('other', () => 1, options).get('EUR');
-    await pause(env, 10);
+    await sleep(env, 10);
     expect(release.mock.calls.map(([name]) => name)).toContain('cache/rates/EUR');
     await cut.close();
   }));
@@ -57,7 +57,7 @@ test('a value grows older while a silent engine is to store it', () =>
     };
     const cache = cut.cache('rates', load, { freshMs: 1000, onError: () => {} });
     expect(await cache.get('EUR')).toBe(1);
-    await pause(env, 800);
+    await sleep(env, 800);
     expect(await cache.get('EUR')).toBe(2);
     link.set('pass');
     await cut.close();
@@ -66,12 +66,12 @@ test('a value grows older while a silent engine is to store it', () =>
 test('only one fetches in place of who dies at the end of a long fetch, though he takes as long', () =>
   simulated(async (_shared, env, engine) => {
     const link = new PortLink();
-    const load = vi.fn(() => pause(env, 29_500).then(() => 1));
+    const load = vi.fn(() => sleep(env, 29_500).then(() => 1));
     const get = (shared: Coordinator) =>
       shared.cache('rates', load, { freshMs: 60_000, loadMs: 30_000, onError() {} }).get('EUR');
     void get(new Coordinator(link.before<never>(engine), env));
-    void pause(env, 29_000).then(() => link.set('cut'));
-    await pause(env, 10);
+    void sleep(env, 29_000).then(() => link.set('cut'));
+    await sleep(env, 10);
     expect(await Promise.all([1, 2].map(() => get(new Coordinator(engine, env))))).toEqual([1, 1]);
     expect(load).toHaveBeenCalledTimes(2);
   }));

@@ -2,12 +2,14 @@
  * Who fetches a value has a lease of its name. Where that can be made longer and shorter, it then lasts for as long as the value is fresh: so the engine's clock says when the
  * next one fetches. Elsewhere it is given back, and the age of the value says so.
  */
-import { withinReach } from '../../runtime/validation/arguments.ts';
+
+import type { AcquireResult, Fence, LeaseStore } from '../../ports/backend.ts';
+import { type EngineEnv, sleepUnlessAborted, withTimeout } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { inTime } from '../../runtime/intercept.ts';
-import { owe, releaseOrOwe, releaseOwed } from '../lock/pending-releases.ts';
-import type { AcquireResult, Backend, Fence, LeaseStore } from '../../ports/backend.ts';
-import { type EngineEnv, limited, rest } from '../../runtime/async/time.ts';
+import { withTimeouts } from '../../runtime/intercept.ts';
+import { clampDuration } from '../../runtime/validation/arguments.ts';
+import { PendingReleases } from '../lock/pending-releases.ts';
 
 /** Who fetches. */
 export interface Filler extends Fence {
@@ -30,17 +32,17 @@ export class FetchLeases {
   readonly #ttlMinMs: number;
   #goesByAge: boolean;
 
+  readonly #pending: PendingReleases;
+
   /** `shortestMs`: for which nobody is to fetch. */
-  constructor(
-    env: EngineEnv,
-    { guarantees, leases }: Pick<Backend, 'guarantees' | 'leases'>,
-    loadMs: number,
-    shortestMs: number,
-  ) {
+  constructor(context: Context<unknown>, loadMs: number, shortestMs: number) {
+    const { env } = context;
+    const { guarantees, leases } = context.backend;
+    this.#pending = context.state(PendingReleases);
     this.#env = env;
-    this.#leases = inTime(env, leases, ENGINE_MS);
+    this.#leases = withTimeouts(env, leases, ENGINE_MS);
     this.#patient = leases;
-    this.#loadMs = withinReach(loadMs);
+    this.#loadMs = clampDuration(loadMs);
     this.#ttlMinMs = guarantees.ttlMinMs;
     this.#goesByAge = leases.isTimeFixed === true || guarantees.ttlMinMs > shortestMs;
   }
@@ -75,13 +77,13 @@ export class FetchLeases {
     const [env, leases] = [this.#env, this.#patient];
     const taking = leases.acquire({ name, attempt, ttlMs, waits: false, mayOverlap: true });
     try {
-      const taken = await limited(env, ENGINE_MS, `request for ${name}`, () => taking);
-      releaseOwed(env, leases);
+      const taken = await withTimeout(env, ENGINE_MS, `request for ${name}`, () => taking);
+      this.#pending.retry();
       return taken;
     } catch (error) {
       const giveBack = async (mayBeGiven: boolean): Promise<void> => {
         const release = { name, attempt, until: env.clock.monotonic() + 2 * ttlMs };
-        await (mayBeGiven ? this.leave(release, closing) : releaseOrOwe(leases, release));
+        await (mayBeGiven ? this.leave(release, closing) : this.#pending.release(release));
       };
       void taking.then(
         ({ kind }) => giveBack(kind === 'taken'),
@@ -101,7 +103,7 @@ export class FetchLeases {
     const ended = new AbortController();
     const renewing = async (): Promise<void> => {
       for (;;) {
-        await rest(this.#env, everyMs, ended.signal);
+        await sleepUnlessAborted(this.#env, everyMs, ended.signal);
         if (ended.signal.aborted || !(await this.#leases.renew(name, token, forMs).catch(() => true))) return;
       }
     };
@@ -123,15 +125,15 @@ export class FetchLeases {
         await this.#leases.release(name, attempt);
         return;
       } catch {
-        await rest(this.#env, AGAIN_MS, closing);
+        await sleepUnlessAborted(this.#env, AGAIN_MS, closing);
       }
     } while (!closing.aborted && this.#env.clock.monotonic() < until);
-    owe(this.#patient, { name, attempt, until: until + this.ttlMs });
+    this.#pending.add({ name, attempt, until: until + this.ttlMs });
   }
 
   /** He has done: for so long nobody is to fetch. */
   async end({ name, token, attempt }: Filler, forMs: number): Promise<void> {
-    const ttlMs = Math.max(Math.ceil(withinReach(forMs)), this.#ttlMinMs, 1);
+    const ttlMs = Math.max(Math.ceil(clampDuration(forMs)), this.#ttlMinMs, 1);
     const end = (): Promise<boolean> =>
       this.#goesByAge ? this.#leases.release(name, attempt) : this.#leases.renew(name, token, ttlMs);
     try {

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
 
 test.each(['staleMs', 'staleIfErrorMs'])('what another instance has forgotten does not stand in for %s', (option) =>
   simulated(async (shared, env, engine) => {
@@ -11,9 +11,9 @@ test.each(['staleMs', 'staleIfErrorMs'])('what another instance has forgotten do
     const users = shared.cache('users', load, options);
     await users.get('7');
     await other.cache('users', load, options).invalidate('7');
-    await pause(env, 1000);
+    await sleep(env, 1000);
     await users.get('7').catch(() => {});
-    await pause(env, 2000);
+    await sleep(env, 2000);
     await expect(users.get('7')).rejects.toThrow('no such user');
   }),
 );
@@ -29,10 +29,10 @@ test('where the engine may lose a value, the copy stands in until it is forgotte
     await users.get('7');
     const { revision } = (await engine.records.get('cache/users/7'))!;
     await engine.records.put('cache/users/7', undefined, revision);
-    await pause(env, 1000);
+    await sleep(env, 1000);
     expect(await users.get('7')).toBe('ada');
     await other.cache('users', load, options).invalidate('7');
-    await pause(env, 5000);
+    await sleep(env, 5000);
     await expect(users.get('7')).rejects.toThrow('down');
   }));
 
@@ -49,7 +49,7 @@ test('nor does one stand in that was forgotten while it was fetched', () =>
     );
     const users = shared.cache('users', load, options);
     await users.get('7');
-    await pause(env, 1000);
+    await sleep(env, 1000);
     await expect(users.get('7')).rejects.toThrow('no such user');
   }));
 

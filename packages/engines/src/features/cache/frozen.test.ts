@@ -1,9 +1,9 @@
 import { Instant, WallTime } from '@quorate/patterns/base';
 import { expect, test, vi } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
-import { memory } from '../../backends/memory/index.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { type EngineEnv, pause } from '../../runtime/async/time.ts';
+import { memory } from '../../backends/memory/index.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import { encode } from './kept.ts';
 
 const options = { freshMs: 2000, staleMs: 2000, onError() {} };
@@ -11,18 +11,19 @@ const options = { freshMs: 2000, staleMs: 2000, onError() {} };
 /** `freeze` lets time pass in which nothing runs. */
 function freezing({ clock, timers, random }: EngineEnv) {
   let frozenMs = 0;
-  const shared = memory({
+  const frozen: EngineEnv = {
     clock: {
       monotonic: () => Instant.add(clock.monotonic(), frozenMs),
       wall: () => WallTime.of(clock.wall() + frozenMs),
     },
     timers: { at: (when, fire) => timers.at(Instant.add(when, -frozenMs), fire) },
     random,
-  });
+  };
+  const shared = memory(frozen);
   const freeze = (ms: number): void => {
     frozenMs += ms;
   };
-  return { shared, freeze };
+  return { shared, freeze, frozen };
 }
 
 test('a value grows old while its process is frozen in storing it', () =>
@@ -40,14 +41,14 @@ test.each([0, 600_000])('after a freeze nobody joins a refresh whose time is up 
   simulated(async (_other, env) => {
     const { shared, freeze } = freezing(env);
     let loads = 0;
-    const cache = shared.cache('c', async () => (++loads === 2 ? pause(env, 60_000) : loads), {
+    const cache = shared.cache('c', async () => (++loads === 2 ? sleep(env, 60_000) : loads), {
       ...options,
       staleIfErrorMs,
     });
     await cache.get('k');
-    await pause(env, 2500);
+    await sleep(env, 2500);
     await cache.get('k');
-    await pause(env, 100);
+    await sleep(env, 100);
     freeze(12_000);
     expect(await cache.get('k')).toBe(3);
   }),
@@ -57,14 +58,19 @@ test.each(['loading', 'reading', 'reading the server time'])(
   'no value is fresh for longer after a freeze in %s',
   (when) =>
     simulated(async (_other, env) => {
-      const { shared, freeze } = freezing(env);
+      const { shared, freeze, frozen } = freezing(env);
       let loads = 0;
       const load = (): number => {
         if (when === 'loading' && loads === 0) freeze(25_000);
         return ++loads;
       };
       const open = () =>
-        shared.cache('c', load, { freshMs: 20_000, staleIfErrorMs: 600_000, loadMs: 1000, onError() {} });
+        new Coordinator(shared.backend, frozen).cache('c', load, {
+          freshMs: 20_000,
+          staleIfErrorMs: 600_000,
+          loadMs: 1000,
+          onError() {},
+        });
       if (when !== 'loading') await open().get('k');
       const engine = shared.backend;
       const [get, now] = [engine.records.get.bind(engine.records), engine.now!.bind(engine)];
@@ -87,10 +93,10 @@ test.each([
     const { leases, records } = shared.backend;
     const acquire = vi.spyOn(leases, 'acquire').mockResolvedValue({ kind: 'busy', retryAfterMs: 100 });
     const given = shared.cache('c', () => 'new', { freshMs: 1000, staleIfErrorMs }).get('k');
-    await pause(env, 500);
+    await sleep(env, 500);
     await records.put('cache/c/k', encode({ value: 'old', at: env.clock.wall(), attempt: 'a', ...kept }), 0n);
     freeze(25_000);
-    await pause(env, 500);
+    await sleep(env, 500);
     acquire.mockRestore();
     expect(await given).toBe('new');
   }),
@@ -106,7 +112,7 @@ test('who stands still for good within a forget keeps others from fetching for t
     const failed = expect(shared.cache('c', () => 1, slow).invalidate('k')).rejects.toMatchObject({
       code: 'timed-out',
     });
-    await pause(env, 10);
+    await sleep(env, 10);
     const since = env.clock.monotonic();
     expect(await new Coordinator(engine, env).cache('c', () => 2, slow).get('k')).toBe(2);
     expect(env.clock.monotonic() - since).toBeLessThan(2500);

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { type EngineEnv, pause } from '../../runtime/async/time.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import type { Cache } from './cache.ts';
 
 /** Ten callers in turn, each for 300 ms. */
@@ -9,7 +9,7 @@ async function impatiently(env: EngineEnv, cache: Cache<number>): Promise<number
   const answers: number[] = [];
   for (let i = 0; i < 10; i++) {
     const patience = new AbortController();
-    void pause(env, 300).then(() => patience.abort());
+    void sleep(env, 300).then(() => patience.abort());
     answers.push(await cache.get('k', patience).catch(() => 0));
   }
   return answers;
@@ -18,9 +18,9 @@ async function impatiently(env: EngineEnv, cache: Cache<number>): Promise<number
 test('those who have given up leave one fetch behind, for who still waits at close', () =>
   simulated(async (shared, env, engine) => {
     let loads = 0;
-    const slow = () => pause(env, 8000).then(() => 1);
+    const slow = () => sleep(env, 8000).then(() => 1);
     const first = new Coordinator(engine, env).cache('c', slow, { freshMs: 60_000 }).get('k');
-    await pause(env, 10);
+    await sleep(env, 10);
     const cache = shared.cache('c', () => ++loads, { freshMs: 60_000 });
     await impatiently(env, cache);
     const patient = cache.get('k');
@@ -32,7 +32,7 @@ test('those who have given up leave one fetch behind, for who still waits at clo
 test('without an engine, too, the next gets what was fetched for one who has given up', () =>
   simulated(async (shared, env) => {
     let loads = 0;
-    const cache = shared.cache('c', () => pause(env, 500).then(() => ++loads), { freshMs: 60_000 });
+    const cache = shared.cache('c', () => sleep(env, 500).then(() => ++loads), { freshMs: 60_000 });
     await shared.close();
     expect(await impatiently(env, cache)).toEqual([0, ...Array(9).fill(1)]);
   }));
@@ -53,12 +53,12 @@ test('a refresh that nobody waits for does not begin after close', () =>
     const load = vi.fn(() => 1);
     const cache = shared.cache('c', load, options);
     await cache.get('k');
-    await pause(env, 1500);
-    await new Coordinator(engine, env).cache('c', () => pause(env, 5000), options).get('k');
+    await sleep(env, 1500);
+    await new Coordinator(engine, env).cache('c', () => sleep(env, 5000), options).get('k');
     await cache.get('k');
-    await pause(env, 500);
+    await sleep(env, 500);
     await shared.close();
-    await pause(env, 5000);
+    await sleep(env, 5000);
     expect(load).toHaveBeenCalledTimes(1);
   }));
 
@@ -73,10 +73,10 @@ test('who has waited in vain for others fetches for himself', () =>
 test('who asks just after close does not get the end of the fetch that this has aborted', () =>
   simulated(async (shared, env) => {
     const load = (_key: string, { signal }: { signal: AbortSignal }) =>
-      pause(env, 500).then(() => (signal.aborted ? Promise.reject(signal.reason) : 'ada'));
+      sleep(env, 500).then(() => (signal.aborted ? Promise.reject(signal.reason) : 'ada'));
     const cache = shared.cache('c', load, { freshMs: 60_000 });
     const early = cache.get('k').catch(({ code }) => code);
-    await pause(env, 100);
+    await sleep(env, 100);
     await shared.close();
     expect([await cache.get('k'), await early]).toEqual(['ada', 'closed']);
   }));
@@ -86,11 +86,11 @@ test('who gives up at once does not take the refresh from the others', () =>
     let loads = 0;
     const cache = shared.cache('c', () => ++loads, { freshMs: 1000, staleMs: 60_000 });
     await cache.get('k');
-    await pause(env, 1500);
+    await sleep(env, 1500);
     const patience = new AbortController();
     const both = Promise.allSettled([cache.get('k', patience), cache.get('k')]);
     patience.abort();
     await both;
-    await pause(env, 100);
+    await sleep(env, 100);
     expect(await cache.get('k')).toBe(2);
   }));

@@ -1,8 +1,8 @@
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
+import { MemoryBackend } from '../../backends/memory/index.ts';
 import { PortLink } from '../../conformance/index.ts';
 import { Coordinator } from '../../coordinator.ts';
-import { MemoryBackend } from '../../backends/memory/index.ts';
 
 export interface Instance {
   readonly shared: Coordinator;

@@ -1,6 +1,6 @@
 import { fieldOf, reasonOf } from '@quorate/patterns/base';
-import { cutTo, nameOf } from '../../runtime/errors/engine-error.ts';
 import type { AcquireResult, StoredRecord } from '../../ports/backend.ts';
+import { nameOf, truncate } from '../../runtime/errors/engine-error.ts';
 
 /** As the engine has it. `at`: by the clock of who fetched it, which decides nothing but whether it may be given while a new one is on its way. */
 export interface Kept<V> {
@@ -63,7 +63,7 @@ export function failureOf(error: unknown): Failure {
   const marks = MARKS.map((mark) => [mark, fieldOf(error, mark)]);
   return {
     name: nameOf(error),
-    message: cutTo(typeof message === 'string' ? message : reasonOf(error), MESSAGE_MAX),
+    message: truncate(typeof message === 'string' ? message : reasonOf(error), MESSAGE_MAX),
     ...Object.fromEntries(marks.filter(([, value]) => ['string', 'number', 'boolean'].includes(typeof value))),
   };
 }

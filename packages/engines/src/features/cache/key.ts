@@ -1,5 +1,5 @@
-import { checkName } from '../../runtime/validation/arguments.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { checkName } from '../../runtime/validation/arguments.ts';
 
 /** Numbers and addresses count as what they are as text, lists as their parts. Other objects would be taken for each other. */
 export function textOfKey(cache: string, key: unknown): string {

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
 
 const options = { freshMs: 60_000 };
 const times = <T>(length: number, call: (i: number) => Promise<T>): Promise<T[]> =>
@@ -27,7 +27,7 @@ test('thousands of keys are forgotten in turns, so that none times out', () =>
   simulated(async (shared, env, { records }) => {
     let queue = Promise.resolve(undefined);
     vi.spyOn(records, 'get').mockImplementation(() => {
-      queue = queue.then(() => pause(env, 5)).then(() => undefined);
+      queue = queue.then(() => sleep(env, 5)).then(() => undefined);
       return queue;
     });
     const forget = (i: number) => shared.cache(`c${i % 60}`, () => 1, options).invalidate(`k${i}`);
@@ -39,12 +39,12 @@ test('who reads a key that is forgotten all the time gets the first load that be
     let written = 0;
     const load = async (): Promise<number> => {
       const read = written;
-      await pause(env, 400);
+      await sleep(env, 400);
       return read;
     };
     const cache = shared.cache('c', load, options);
     await times(50, async (i) => {
-      await pause(env, i * 150);
+      await sleep(env, i * 150);
       written = i;
       await cache.invalidate('k');
       expect([0, 1, 2, 3]).toContain((await cache.get('k')) - i);
@@ -56,7 +56,7 @@ test('close waits a moment for what is being forgotten', () =>
     const cache = shared.cache('c', () => 1, options);
     await cache.get('k');
     const get = records.get.bind(records);
-    vi.spyOn(records, 'get').mockImplementationOnce((key) => pause(env, 100).then(() => get(key)));
+    vi.spyOn(records, 'get').mockImplementationOnce((key) => sleep(env, 100).then(() => get(key)));
     void cache.invalidate('k');
     await shared.close();
     expect(await get('cache/c/k')).toBeUndefined();

@@ -1,5 +1,5 @@
 /** Modules may each declare a cache of one name. Each has copies of its own, and what one forgets, all do. */
-import { Rounds } from '../../runtime/async/coalescer.ts';
+import { Coalescer } from '../../runtime/async/coalescer.ts';
 
 interface Copies {
   readonly size: number;
@@ -16,7 +16,7 @@ const NOTED_MAX = 4096;
  */
 export class Namesakes {
   /** From the engine, by record: programs forget a list for each row that they write. */
-  readonly removals: Rounds<void> = new Rounds();
+  readonly removals: Coalescer<void> = new Coalescer();
   readonly all: Set<WeakRef<Copies>> = new Set();
   /** How many of the notes. */
   #heard = new WeakMap<Copies, number>();

@@ -1,6 +1,7 @@
 /** A client keeps all that it is given while its server is silent, and sends that afterwards, ahead of the application's own work. */
-import { EngineError } from '../../runtime/errors/engine-error.ts';
+
 import type { LeaseStore } from '../../ports/backend.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 const UNANSWERED_MAX = 64;
 

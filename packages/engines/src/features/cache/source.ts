@@ -1,8 +1,8 @@
 /** The application's `load`, within its time. */
 import { offAbort, onAbort } from '@quorate/patterns/base';
-import type { Place } from '../lock/lock.ts';
+import { withTimeout } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
-import { limited } from '../../runtime/async/time.ts';
 import type { CacheLoader } from './options.ts';
 
 const FILL = new Operation('cache.fill');
@@ -16,15 +16,15 @@ export interface Fetched<V> {
 }
 
 export class Source<V> {
-  readonly #place: Place<unknown>;
+  readonly #context: Context<unknown>;
   readonly #name: string;
   readonly #load: CacheLoader<V>;
   readonly #loadMs: number;
   /** By the errors of loads. */
   readonly #deadlines = new WeakMap<object, number>();
 
-  constructor(place: Place<unknown>, name: string, load: CacheLoader<V>, loadMs: number) {
-    this.#place = place;
+  constructor(context: Context<unknown>, name: string, load: CacheLoader<V>, loadMs: number) {
+    this.#context = context;
     this.#name = name;
     this.#load = load;
     this.#loadMs = loadMs;
@@ -32,11 +32,11 @@ export class Source<V> {
 
   /** `onClose`: when everything is closed meanwhile. What is asked for after that is fetched without the engine, for those who finish their work. */
   async ask(key: string, onClose?: () => void): Promise<Fetched<V>> {
-    const { env, engine } = this.#place;
+    const { env, backend } = this.#context;
     const deadline = env.clock.monotonic() + this.#loadMs;
     const ask = (): Promise<V> => this.#inTime(key, onClose);
     try {
-      const value = await (FILL.isObserved ? FILL.trace({ engine: engine.name, name: this.#name, key }, ask) : ask());
+      const value = await (FILL.isObserved ? FILL.trace({ engine: backend.name, name: this.#name, key }, ask) : ask());
       const now = env.clock.monotonic();
       return { value, fetchedAt: Math.min(now, deadline), ageMs: Math.max(0, now - deadline) };
     } catch (error) {
@@ -51,18 +51,18 @@ export class Source<V> {
   }
 
   async #inTime(key: string, onClose: (() => void) | undefined): Promise<V> {
-    const { env, lines } = this.#place;
+    const { env, shutdown } = this.#context;
     const controller = new AbortController();
     const close = {
       handleEvent(): void {
         onClose?.();
-        controller.abort(lines.closing.reason);
+        controller.abort(shutdown.closing.reason);
       },
     };
-    if (!lines.closing.aborted) onAbort(lines.closing, close);
+    if (!shutdown.closing.aborted) onAbort(shutdown.closing, close);
     try {
       const load = async (): Promise<V> => this.#load(key, { signal: controller.signal });
-      return await limited(
+      return await withTimeout(
         env,
         this.#loadMs,
         `loading ${key} for cache ${this.#name}`,
@@ -73,7 +73,7 @@ export class Source<V> {
       controller.abort();
       throw error;
     } finally {
-      offAbort(lines.closing, close);
+      offAbort(shutdown.closing, close);
     }
   }
 }

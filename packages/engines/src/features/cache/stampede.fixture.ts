@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { troubledWorld } from '../../backends/memory/troubled-world.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
 
 /** Readers in all processes, and few loads. */
 export async function cacheInTrouble(seed: bigint): Promise<void> {
@@ -12,13 +12,13 @@ export async function cacheInTrouble(seed: bigint): Promise<void> {
       const random = env.random.stream('readers');
       const load = async (): Promise<number> => {
         loads += 1;
-        await pause(env, random.below(100));
+        await sleep(env, random.below(100));
         return loads;
       };
       const cache = shared.cache('a', load, { freshMs: 2000, staleMs: 1000, loadMs: 3000 });
       const read = async (): Promise<void> => {
         for (;;) {
-          await pause(env, random.below(100));
+          await sleep(env, random.below(100));
           await cache.get('x');
           answers += 1;
         }

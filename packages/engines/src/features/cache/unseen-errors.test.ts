@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 test.each(['not-prepared', 'invalid-argument'] as const)(
   'a cache whose engine says %s goes on, with one warning',

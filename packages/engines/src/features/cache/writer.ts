@@ -1,11 +1,13 @@
 /** What a cache writes to its engine: values, failures, and that a key is forgotten. */
-import type { EngineClock } from '../../runtime/server-clock.ts';
-import { inTime } from '../../runtime/intercept.ts';
-import type { Place } from '../lock/lock.ts';
-import { Pace } from '../../runtime/limiter/concurrency-limiter.ts';
+
 import type { LeaseStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
-import { prolong } from '../../ports/extend-expiry.ts';
-import { drawId, rest } from '../../runtime/async/time.ts';
+import { extendExpiry } from '../../ports/extend-expiry.ts';
+import { sleepUnlessAborted } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { withTimeouts } from '../../runtime/intercept.ts';
+import type { ConcurrencyLimiter } from '../../runtime/limiter/concurrency-limiter.ts';
+import { randomId } from '../../runtime/random-id.ts';
+import type { ServerClock } from '../../runtime/server-clock.ts';
 import { ENGINE_MS, type FetchLeases, type Filler } from './fetch-leases.ts';
 import { decode, encode, type Kept } from './kept.ts';
 import type { CacheOptions } from './options.ts';
@@ -22,20 +24,21 @@ const AGAIN_MS = 20;
 export class Writer {
   /** For so long a value may be of use. */
   readonly keptMs: number;
-  readonly #place: Place<unknown>;
+  readonly #context: Context<unknown>;
   readonly #records: RecordStore;
   readonly #leases: LeaseStore;
   readonly #fetchers: FetchLeases;
-  readonly #time: EngineClock;
+  readonly #time: ServerClock;
   readonly #times: Times;
   readonly #onError: OnError;
-  readonly #keeps = new Pace();
+  readonly #keeps: ConcurrencyLimiter;
 
-  constructor(place: Place<unknown>, fetchers: FetchLeases, time: EngineClock, times: Times, onError: OnError) {
+  constructor(context: Context<unknown>, fetchers: FetchLeases, time: ServerClock, times: Times, onError: OnError) {
+    this.#keeps = context.limiters.background();
     this.keptMs = times.freshMs + Math.max(times.staleMs, times.staleIfErrorMs, RETRY_MS);
-    this.#place = place;
-    this.#records = inTime(place.env, place.engine.records, ENGINE_MS);
-    this.#leases = inTime(place.env, place.engine.leases, ENGINE_MS);
+    this.#context = context;
+    this.#records = withTimeouts(context.env, context.backend.records, ENGINE_MS);
+    this.#leases = withTimeouts(context.env, context.backend.leases, ENGINE_MS);
     this.#fetchers = fetchers;
     this.#time = time;
     this.#times = times;
@@ -47,7 +50,7 @@ export class Writer {
     let stored = await this.#records.get(name);
     for (let tries = 1; !(await this.#remove(name, stored)); tries++) {
       const before = stored && decode(stored).attempt;
-      if (tries >= TRIES_AT_ONCE) await rest(this.#place.env, AGAIN_MS, undefined);
+      if (tries >= TRIES_AT_ONCE) await sleepUnlessAborted(this.#context.env, AGAIN_MS, undefined);
       stored = await this.#records.get(name);
       const kept = stored && decode(stored);
       // Another instance has forgotten it since this call.
@@ -59,13 +62,13 @@ export class Writer {
   async #remove(name: string, stored: StoredRecord | undefined): Promise<boolean> {
     const [records, leases] = [this.#records, this.#leases];
     const { loadMs } = this.#times;
-    const { closing } = this.#place.lines;
-    const attempt = drawId(this.#place.env);
+    const { closing } = this.#context.shutdown;
+    const attempt = randomId(this.#context.env);
     if (stored !== undefined) await leases.release(name, decode(stored).attempt);
     try {
       const isFetched = (await this.#fetchers.acquire(name, attempt, closing, this.#fetchers.briefMs)).kind === 'busy';
       const mark: Kept<null> = { value: null, at: 0, attempt, isForgotten: true };
-      if (isFetched) await prolong(records, name, stored?.revision ?? 0n, this.keptMs);
+      if (isFetched) await extendExpiry(records, name, stored?.revision ?? 0n, this.keptMs);
       const answer = await records.put(name, isFetched ? encode(mark) : undefined, stored?.revision ?? 0n);
       // Should who fetches die, nobody else would remove it. It may be the next value by now.
       if (isFetched && answer.stored) await records.expire?.(name, Math.max(2 * loadMs, this.keptMs));
@@ -81,7 +84,7 @@ export class Writer {
   /** To those who wait for what could not be fetched. */
   async tellFailure(filler: Filler, kept: Kept<unknown>, ifRevision: bigint): Promise<void> {
     const { name } = filler;
-    await prolong(this.#records, name, ifRevision, this.keptMs);
+    await extendExpiry(this.#records, name, ifRevision, this.keptMs);
     // It has changed if the key was forgotten meanwhile: then that is what others have to know.
     const { revision } = await this.#records.put(name, encode(kept), ifRevision, filler);
     // Or its time was up during the load.
@@ -95,7 +98,7 @@ export class Writer {
 
   /** Gives the revision, or 0n when the engine does not take it: then the others fetch for themselves. Undefined: the key was forgotten meanwhile. */
   async keep(key: string, filler: Filler, kept: Kept<unknown>, ifRevision: bigint): Promise<bigint | undefined> {
-    const { env, lines } = this.#place;
+    const { env, shutdown } = this.#context;
     const freshUntil = env.clock.monotonic() + this.#times.freshMs - Math.max(0, this.#time.now() - kept.at);
     const bytes = encode(kept);
     const keep = async (): Promise<bigint | undefined> => {
@@ -108,10 +111,10 @@ export class Writer {
       return revision;
     };
     try {
-      return await lines.leaves(this.#keeps.run(keep));
+      return await shutdown.track(this.#keeps.run(keep));
     } catch (error) {
       this.#onError(key, error);
-      void this.#fetchers.leave(filler, lines.closing);
+      void this.#fetchers.leave(filler, shutdown.closing);
       return 0n;
     }
   }
@@ -119,7 +122,7 @@ export class Writer {
   async #store(filler: Filler, bytes: Uint8Array, isFailing: boolean, ifRevision: bigint): Promise<bigint | undefined> {
     const [records, leases] = [this.#records, this.#leases];
     const { name, attempt } = filler;
-    await prolong(records, name, ifRevision, this.keptMs);
+    await extendExpiry(records, name, ifRevision, this.keptMs);
     let answer = await records.put(name, bytes, ifRevision, filler);
     while (!answer.stored) {
       const stored = await records.get(name);

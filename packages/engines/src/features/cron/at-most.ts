@@ -1,7 +1,7 @@
 import { fieldOf, Instant } from '@quorate/patterns/base';
+import type { EngineEnv } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import type { EngineEnv } from '../../runtime/async/time.ts';
 
 export interface Bounds {
   readonly maxMs: number;

@@ -1,10 +1,10 @@
 import { expect, test, vi } from 'vitest';
+import { simulated } from '../../api/simulated.fixture.ts';
+import { memory } from '../../backends/memory/index.ts';
 import { PortLink } from '../../conformance/port-link.ts';
 import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { memory } from '../../backends/memory/index.ts';
-import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
 
 const everyMs = 60_000;
 
@@ -14,26 +14,26 @@ test('a job that another pauses after its record was read for the next run does 
     const other = await shared.job('x', { everyMs }, work);
     await other.stop();
     await shared.job('x', { everyMs }, work);
-    await pause(env, everyMs - (env.clock.wall() % everyMs) - 100);
+    await sleep(env, everyMs - (env.clock.wall() % everyMs) - 100);
     await other.pause();
-    await pause(env, 5000);
+    await sleep(env, 5000);
     expect(work).not.toHaveBeenCalled();
   }));
 
 test('the pause that an error asks for is kept though its instance was being stopped', () =>
   simulated(async (shared, env) => {
     const first = await shared.job('x', { everyMs: 1e10 }, async () => {
-      await pause(env, 1000);
+      await sleep(env, 1000);
       throw Object.assign(new Error('later'), { retryAfterMs: 30_000 });
     });
     await first.runNow();
-    await pause(env, 100);
+    await sleep(env, 100);
     await first.stop();
     const work = vi.fn();
     await shared.job('x', { everyMs: 1e10 }, work);
-    await pause(env, 29_000);
+    await sleep(env, 29_000);
     expect(work).not.toHaveBeenCalled();
-    await pause(env, 2000);
+    await sleep(env, 2000);
     expect(work).toHaveBeenCalledOnce();
   }));
 
@@ -42,9 +42,9 @@ test('a time at which the engine was silent is missed', () =>
     const work = vi.fn();
     const job = await shared.job('x', { everyMs: 10 * everyMs, missed: 'none' }, work);
     const silent = vi.spyOn(engine.records, 'get').mockReturnValue(new Promise(() => {}));
-    await pause(env, 14 * everyMs - (env.clock.wall() % (10 * everyMs)));
+    await sleep(env, 14 * everyMs - (env.clock.wall() % (10 * everyMs)));
     silent.mockRestore();
-    await pause(env, everyMs);
+    await sleep(env, everyMs);
     expect(await job.history()).toMatchObject([{ outcome: 'missed' }]);
     expect(work).not.toHaveBeenCalled();
   }));
@@ -64,7 +64,7 @@ test('a run that fails is told, as itself, though its end cannot be stored', () 
       throw error;
     });
     await job.runNow();
-    await pause(env, 1000);
+    await sleep(env, 1000);
     await job.stop();
     expect(onError.mock.calls).toMatchObject([[error, { outcome: 'failed', error: expect.stringContaining('mine') }]]);
   }));
@@ -74,12 +74,12 @@ test('a run that is handed over at close does not make the next one missed', () 
     let closed: Promise<void> | undefined;
     for (const each of [new Coordinator(engine, env), new Coordinator(engine, env)])
       await each.job('x', { everyMs: 5000, missed: 'none' }, async ({ signal }) => {
-        await pause(env, 200);
+        await sleep(env, 200);
         closed ??= each.close();
-        await pause(env, 100);
+        await sleep(env, 100);
         signal.throwIfAborted();
       });
-    await pause(env, 17_000);
+    await sleep(env, 17_000);
     await closed;
     const [job] = await shared.jobs();
     expect(job!.runs.slice(-3).map(({ outcome }) => outcome)).toEqual(['done', 'done', 'done']);
@@ -100,15 +100,15 @@ test.each([8000, 8500, 15_000, 22_000, 40_000, 50_000])(
   (awayMs) =>
     simulated(async (_, env, engine) => {
       const link = new PortLink();
-      const work = vi.fn(() => pause(env, 2000));
+      const work = vi.fn(() => sleep(env, 2000));
       for (let i = 0; i < 8; i++)
         await new Coordinator(link.before(engine), env).job('x', { everyMs: 2 * everyMs }, work);
-      while (work.mock.calls.length === 0) await pause(env, 500);
-      await pause(env, 500);
+      while (work.mock.calls.length === 0) await sleep(env, 500);
+      await sleep(env, 500);
       link.set('cut');
-      await pause(env, awayMs);
+      await sleep(env, awayMs);
       link.set('pass');
-      await pause(env, 30_000);
+      await sleep(env, 30_000);
       expect(work).toHaveBeenCalledOnce();
     }),
 );
@@ -122,8 +122,8 @@ test.each([
     const shared = new Coordinator(link.before(engine), env);
     const job = await shared.job('x', { everyMs: 1e10, onError }, () => link.set('cut'));
     await job.runNow();
-    await pause(env, 100);
-    await Promise.all([shared.close(), pause(env, awayMs).then(() => link.set('pass'))]);
+    await sleep(env, 100);
+    await Promise.all([shared.close(), sleep(env, awayMs).then(() => link.set('pass'))]);
     expect(await other.jobs()).toMatchObject([{ runs: [{ outcome }] }]);
     expect(onError).toHaveBeenCalledTimes(errors);
   }),
@@ -138,26 +138,26 @@ test('a run whose lease is lost before it begins has used no attempt', () =>
       vi.spyOn(engine.records, 'put').mockImplementationOnce(async (...given) => {
         const answer = await put(...given);
         engine.leases.forget();
-        resolve(await pause(env, 2000));
+        resolve(await sleep(env, 2000));
         return answer;
       });
     });
-    await pause(env, 5000);
+    await sleep(env, 5000);
     expect(work).toHaveBeenCalledOnce();
   }));
 
 test('a time that falls into an outage is made up for, though an instance with another schedule has come and gone', () =>
   simulated(async (shared, env, { records }) => {
     const hourMs = 60 * everyMs;
-    await pause(env, hourMs - (env.clock.wall() % hourMs) + 5 * everyMs);
+    await sleep(env, hourMs - (env.clock.wall() % hourMs) + 5 * everyMs);
     const work = vi.fn();
     await shared.job('x', { everyMs: hourMs }, work);
     await (await shared.job('x', { everyMs: hourMs / 2 }, work)).stop();
-    await pause(env, 50 * everyMs);
+    await sleep(env, 50 * everyMs);
     const away = vi.spyOn(records, 'get').mockRejectedValue(new EngineError('unavailable', 'away'));
-    await pause(env, 10 * everyMs);
+    await sleep(env, 10 * everyMs);
     away.mockRestore();
-    await pause(env, everyMs);
+    await sleep(env, everyMs);
     expect(work.mock.calls.map(([{ scheduledAt }]) => scheduledAt.getUTCMinutes())).toEqual([0]);
   }));
 
@@ -166,8 +166,8 @@ test('the end of a run whose beginning was slow to be noted has its true time', 
     const work = vi.fn(() => env.clock.wall());
     const job = await shared.job('x', { everyMs }, work);
     const put = records.put.bind(records);
-    vi.spyOn(records, 'put').mockImplementationOnce((...given) => put(...given).finally(() => pause(env, 3000)));
-    await pause(env, everyMs + 4000);
+    vi.spyOn(records, 'put').mockImplementationOnce((...given) => put(...given).finally(() => sleep(env, 3000)));
+    await sleep(env, everyMs + 4000);
     expect((await job.history()).at(-1)?.endedAt?.getTime()).toBeCloseTo(work.mock.results[0]!.value, -1);
   }));
 
@@ -178,13 +178,13 @@ test('a late answer about the time does not shorten the pause after a failure', 
       begun.push(env.clock.monotonic());
       throw new Error('no');
     });
-    await pause(env, everyMs - (env.clock.wall() % everyMs) - 100);
+    await sleep(env, everyMs - (env.clock.wall() % everyMs) - 100);
     vi.spyOn(engine, 'now').mockImplementationOnce(async () => {
       const now = env.clock.wall();
-      await pause(env, 3000);
+      await sleep(env, 3000);
       return now;
     });
-    await pause(env, 20_000);
+    await sleep(env, 20_000);
     expect(begun[1]! - begun[0]!).toBeCloseTo(5000, -2);
   }));
 
@@ -194,7 +194,7 @@ test('many calls of runNow at once are one write, and one run', () =>
     const job = await shared.job('x', { everyMs: 1e10 }, work);
     const put = vi.spyOn(records, 'put');
     expect(await Promise.all(Array.from({ length: 50 }, () => job.runNow()))).not.toContain(false);
-    await pause(env, 1000);
+    await sleep(env, 1000);
     // With the beginning and the end of the run.
     expect(put).toHaveBeenCalledTimes(3);
     expect(work).toHaveBeenCalledOnce();
@@ -205,11 +205,11 @@ test.each(['history', 'pause', 'runNow'] as const)('%s of hundreds of jobs at on
     const jobs = await Promise.all(
       Array.from({ length: 400 }, (_, i) => shared.job(`${i}`, { everyMs: 1e10 }, () => {})),
     );
-    await pause(env, 1000);
+    await sleep(env, 1000);
     const get = records.get.bind(records);
     let queue = Promise.resolve();
     vi.spyOn(records, 'get').mockImplementation((key) => {
-      queue = queue.then(() => pause(env, 20));
+      queue = queue.then(() => sleep(env, 20));
       return queue.then(() => get(key));
     });
     await expect(Promise.all(jobs.map((job) => job[call]()))).resolves.toHaveLength(400);
@@ -226,6 +226,6 @@ test('a job goes on whose history outgrows the engine, also one that hangs up th
     });
     const work = vi.fn().mockRejectedValue(new Error('x'.repeat(500)));
     await shared.job('x', { everyMs: 1000, historyMax: 1000, attemptsMax: 1, onError() {} }, work);
-    await pause(env, 200_500);
+    await sleep(env, 200_500);
     expect(work.mock.calls.length).toBeGreaterThanOrEqual(200);
   }));

@@ -1,8 +1,8 @@
 /** When a job is due. All instances must come to the same times, whatever their clocks and zones: so a time zone is never that of the process. */
 import { LruMap } from '@quorate/patterns/resilience';
 import type { Cron } from 'croner';
-import { checkAbove } from '../../runtime/validation/arguments.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { checkAbove } from '../../runtime/validation/arguments.ts';
 import { checkZone, Zone } from './zone.ts';
 
 /** The schedule of a job. Set either `cron` or `everyMs`. */

@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest';
+import { simulated } from '../../api/simulated.fixture.ts';
 import { PortLink } from '../../conformance/port-link.ts';
 import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { simulated } from '../../api/simulated.fixture.ts';
-import { pause, wait } from '../../runtime/async/time.ts';
 import type { JobContext } from './options.ts';
 
 test.each([
@@ -13,18 +13,18 @@ test.each([
   simulated(async (other, env, engine) => {
     const shared = new Coordinator<never>(engine, env);
     const work = async ({ signal }: JobContext<never>): Promise<void> => {
-      await wait(env, 30_000, signal);
+      await sleep(env, 30_000, signal);
       await shared.lock('report').run(() => {});
     };
     await (await shared.job('x', { everyMs: 1e10 }, work)).runNow();
-    await pause(env, 100);
+    await sleep(env, 100);
     const [elsewhere, next] = [vi.fn(), vi.fn()];
     await other.job('x', { everyMs: 1e10 }, elsewhere);
     await shared.job('y', { everyMs: 1000 }, next);
     const since = env.clock.monotonic();
     await Promise.all([shared.close({ jobsMs }), shared.close()]);
     expect(Math.round((env.clock.monotonic() - since) / 1000)).toBe(seconds);
-    await pause(env, 60_000);
+    await sleep(env, 60_000);
     expect(elsewhere).toHaveBeenCalledTimes(again);
     expect(next).not.toHaveBeenCalled();
   }),
@@ -44,7 +44,7 @@ test('a run whose claim has lost its answer at close is left to another instance
       });
     });
     const job = await other.job('x', options, work);
-    await pause(env, 20_000);
+    await sleep(env, 20_000);
     expect(await job.history()).toMatchObject([{ outcome: 'done' }]);
     expect(work).toHaveBeenCalledOnce();
   }));
@@ -57,8 +57,8 @@ test.each([
     const link = new PortLink();
     const shared = new Coordinator(link.before(engine), env);
     await (await shared.job('x', { everyMs: 1e10 }, () => link.set('cut'))).runNow();
-    await pause(env, 100);
-    void pause(env, awayMs).then(() => link.set('pass'));
+    await sleep(env, 100);
+    void sleep(env, awayMs).then(() => link.set('pass'));
     await shared.close(options);
     expect(await other.jobs()).toMatchObject([{ runs: [{ outcome: 'done' }] }]);
   }),
@@ -69,10 +69,10 @@ test('an end that is not written down is told before close resolves, once', () =
     const [link, onError] = [new PortLink(), vi.fn()];
     const shared = new Coordinator(link.before(engine), env);
     await (await shared.job('x', { everyMs: 1e10, onError }, () => link.set('cut'))).runNow();
-    await pause(env, 100);
+    await sleep(env, 100);
     await shared.close({ timeoutMs: 1000 });
     expect(String(onError.mock.calls)).toContain('may run again');
-    await pause(env, 60_000);
+    await sleep(env, 60_000);
     expect(onError).toHaveBeenCalledOnce();
   }));
 
@@ -83,12 +83,12 @@ test('another instance goes on soon with a run that was given back, however long
       await new Promise((_resolve, reject) => signal.addEventListener('abort', reject));
     });
     await job.runNow();
-    await pause(env, 1000);
+    await sleep(env, 1000);
     const [other, work] = [new Coordinator(engine, env), vi.fn()];
     await other.job('report', options, work);
-    await pause(env, 1000);
+    await sleep(env, 1000);
     await shared.close();
-    await pause(env, 11_000);
+    await sleep(env, 11_000);
     expect(work).toHaveBeenCalledOnce();
     await other.close();
   }));

@@ -1,7 +1,7 @@
-import { inTime } from '../../runtime/intercept.ts';
-import { readEach } from '../inspection/read-each.ts';
 import type { Backend } from '../../ports/backend.ts';
+import { readEach } from '../../runtime/async/read-each.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
+import { withTimeouts } from '../../runtime/intercept.ts';
 import { decodeRecord, type JobOutcome, type JobRecord, type KeptRun } from './job-record.ts';
 
 /** Records and leases of jobs begin so. */
@@ -59,7 +59,7 @@ export async function listJobs(
   engine: Backend<never>,
   timeoutMs?: number,
 ): Promise<readonly JobStatus[]> {
-  const records = inTime(env, engine.records, timeoutMs);
+  const records = withTimeouts(env, engine.records, timeoutMs);
   return readEach(await records.list(JOBS), async ({ key }) => {
     const stored = await records.get(key);
     // As the folders that tools make in Consul.

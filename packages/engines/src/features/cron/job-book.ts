@@ -1,8 +1,7 @@
-import { Calls } from '../../runtime/limiter/calls.ts';
-import { isTooLarge, LARGE_BYTES } from '../../runtime/errors/classify.ts';
-import type { Place } from '../lock/lock.ts';
 import type { Fence } from '../../ports/backend.ts';
-import { limited } from '../../runtime/async/time.ts';
+import { withTimeout } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { isTooLarge, LARGE_BYTES } from '../../runtime/errors/classify.ts';
 import { JOBS } from './history.ts';
 import { decodeRecord, encodeRecord, type JobRecord } from './job-record.ts';
 
@@ -16,26 +15,26 @@ type Change = (record: JobRecord | undefined) => JobRecord | undefined;
 
 /** The record of one job on its engine, and the time there. */
 export class JobBook<Tx> {
-  readonly #place: Place<Tx>;
+  readonly #context: Context<Tx>;
   readonly #name: string;
   readonly #timeoutMs: number;
   #wasThere = false;
 
-  constructor(place: Place<Tx>, name: string, timeoutMs: number) {
-    this.#place = place;
+  constructor(context: Context<Tx>, name: string, timeoutMs: number) {
+    this.#context = context;
     this.#name = name;
     this.#timeoutMs = timeoutMs;
   }
 
   /** By the engine's clock, so that instances whose own is wrong are on time. */
   now(): Promise<number> {
-    const { engine, env, running } = this.#place;
-    if (engine.now === undefined) return Promise.resolve(env.clock.wall());
-    return this.#ask('reading the server time', () => running.time.ask(env, () => engine.now!()));
+    const { backend, env, serverClock } = this.#context;
+    if (backend.now === undefined) return Promise.resolve(env.clock.wall());
+    return this.#ask('reading the server time', () => serverClock.read());
   }
 
   async read(): Promise<Page> {
-    const { records } = this.#place.engine;
+    const { records } = this.#context.backend;
     const isExpected = this.#wasThere;
     const stored = await this.#ask('reading', () => records.get(JOBS + this.#name));
     this.#wasThere = stored !== undefined;
@@ -59,7 +58,7 @@ export class JobBook<Tx> {
 
   /** A history that has outgrown what the engine takes loses its older half: else the job would never run again. */
   async #write(record: JobRecord, revision: bigint, under: Fence | undefined): Promise<boolean> {
-    const { records } = this.#place.engine;
+    const { records } = this.#context.backend;
     const bytes = encodeRecord(record);
     try {
       return (await this.#ask('writing', () => records.put(JOBS + this.#name, bytes, revision, under))).stored;
@@ -74,10 +73,10 @@ export class JobBook<Tx> {
 
   /** For what the application asks, perhaps of thousands of jobs. */
   inTurn<T>(call: () => Promise<T>): Promise<T> {
-    return Calls.at(this.#place, 'job').run(`job ${this.#name}`, this.#timeoutMs, call);
+    return this.#context.limiters.calls('job').run(call, { what: `job ${this.#name}`, shedAfterMs: this.#timeoutMs });
   }
 
   #ask<T>(what: string, call: () => Promise<T>): Promise<T> {
-    return limited(this.#place.env, this.#timeoutMs, `${what} for job ${this.#name}`, call);
+    return withTimeout(this.#context.env, this.#timeoutMs, `${what} for job ${this.#name}`, call);
   }
 }

@@ -3,7 +3,7 @@
  * record decides: so a time is never dealt with twice, however late somebody comes. Pure.
  */
 import { reasonOf } from '@quorate/patterns/base';
-import { cutTo, isOf, nameOf } from '../../runtime/errors/engine-error.ts';
+import { isInstance, nameOf, truncate } from '../../runtime/errors/engine-error.ts';
 import type { Calendar } from './calendar.ts';
 
 /**
@@ -225,8 +225,8 @@ function failed({ token: _, ...run }: KeptRun, now: number, error: string): Kept
 }
 
 export function textOf(error: unknown): string {
-  const text = isOf(Error, error) ? `${nameOf(error)}: ${reasonOf(error)}` : reasonOf(error);
-  return text.length > ERROR_MAX ? `${cutTo(text, ERROR_MAX)}…` : text;
+  const text = isInstance(Error, error) ? `${nameOf(error)}: ${reasonOf(error)}` : reasonOf(error);
+  return text.length > ERROR_MAX ? `${truncate(text, ERROR_MAX)}…` : text;
 }
 
 /** Runs of one job never overlap, so there is one at most, and it is the last. */

@@ -1,10 +1,10 @@
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { describe, expect, test } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
 import { MemoryBackend } from '../../backends/memory/index.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import { observe } from '../../runtime/tracing/observe.ts';
-import { pause } from '../../runtime/async/time.ts';
 import { JOBS } from './history.ts';
 import type { Job, JobHandler, JobOptions } from './job.ts';
 import { encodeRecord } from './job-record.ts';
@@ -30,9 +30,9 @@ describe('a job', () => {
     simulated(async (shared, env) => {
       const times: number[] = [];
       const job = await shared.job('j', { everyMs: MINUTE_MS }, ({ scheduledAt }) => void times.push(+scheduledAt));
-      await pause(env, MINUTE_MS - (env.clock.wall() % MINUTE_MS));
-      while (times.length < 3) await job.runNow().then(() => pause(env, 0));
-      await pause(env, 1000);
+      await sleep(env, MINUTE_MS - (env.clock.wall() % MINUTE_MS));
+      while (times.length < 3) await job.runNow().then(() => sleep(env, 0));
+      await sleep(env, 1000);
       expect(times).toEqual([...new Set(times)]);
     }));
 
@@ -47,7 +47,7 @@ describe('a job', () => {
       let runs = 0;
       const job = await shared.job('j', { everyMs: MINUTE_MS, attemptsMax }, () => void runs++);
       expect(await job.runNow()).toBe(true);
-      await pause(env, 5 * MINUTE_MS);
+      await sleep(env, 5 * MINUTE_MS);
       expect(runs).toBe(1);
     }),
   );
@@ -64,7 +64,7 @@ describe('a job', () => {
         throw Object.assign(new Error('later'), { retryAfterMs });
       });
       await job.runNow();
-      await pause(env, 11 * MINUTE_MS);
+      await sleep(env, 11 * MINUTE_MS);
       expect(Math.round((times[1]! - times[0]!) / 1000)).toBe(seconds);
     }),
   );
@@ -76,7 +76,7 @@ describe('a job', () => {
         await shared.job('x', { everyMs: 1000, onError: (error) => errors.push(error) }, () =>
           shared.lock('k').run(() => {}),
         );
-        await pause(env, 3000);
+        await sleep(env, 3000);
       });
       expect(errors).toEqual([]);
     }));
@@ -94,7 +94,7 @@ describe('a job', () => {
           throw new Error(`no paper ${attempt}`);
         },
       );
-      await pause(env, 2.5 * MINUTE_MS);
+      await sleep(env, 2.5 * MINUTE_MS);
       expect(attempts).toEqual([1, 0, 2, 10, 3, 30]);
       expect(told).toEqual([
         ['Error: no paper 1', 'retrying'],
@@ -113,7 +113,7 @@ describe('a job', () => {
         startedAt.push(env.clock.monotonic());
         throw new Error('no paper');
       });
-      await pause(env, 61 * MINUTE_MS);
+      await sleep(env, 61 * MINUTE_MS);
       expect(startedAt.map((at) => Math.round((at - startedAt[0]!) / 1000))).toEqual([0, 2, 4]);
       await expect(shared.job('y', { everyMs: 1000, baseMs: -1 }, () => {})).rejects.toMatchObject({
         message: 'baseMs must be a number >= 0, not -1',
@@ -131,9 +131,9 @@ describe('a job', () => {
       const job = await shared.job('x', { everyMs: 5 * MINUTE_MS, missed }, async ({ scheduledAt }) => {
         first ??= scheduledAt.getTime();
         ran.push((scheduledAt.getTime() - first) / (5 * MINUTE_MS));
-        if (ran.length === 1) await pause(env, 27 * MINUTE_MS);
+        if (ran.length === 1) await sleep(env, 27 * MINUTE_MS);
       });
-      await pause(env, 38 * MINUTE_MS);
+      await sleep(env, 38 * MINUTE_MS);
       expect(ran).toEqual(expected);
       const fifth = (await job.history()).find((run) => run.scheduledAt.getTime() === first! + 25 * MINUTE_MS);
       expect(fifth?.outcome).toBe(outcome);
@@ -146,9 +146,9 @@ describe('a job', () => {
       const ran: number[] = [];
       await shared.job('x', { everyMs: 10_000, missed: 'none' }, async () => {
         ran.push(env.clock.wall() % 100_000);
-        await pause(env, 25_000);
+        await sleep(env, 25_000);
       });
-      await pause(env, 95_000);
+      await sleep(env, 95_000);
       expect(ran.map((at) => Math.floor((at - ran[0]! + 100_000) / 1000) % 100)).toEqual([0, 30, 60]);
     }));
 
@@ -160,14 +160,14 @@ describe('a job', () => {
       for (const [name, each] of Object.entries(others)) {
         const job = await each.job('x', { everyMs: 300 }, async () => {
           ran.push(name);
-          await pause(env, 50);
+          await sleep(env, 50);
         });
         jobs.set(name, job);
       }
-      await pause(env, 1500);
+      await sleep(env, 1500);
       const first = ran.at(-1)!;
       await jobs.get(first)!.stop();
-      await pause(env, 1500);
+      await sleep(env, 1500);
       expect(ran.at(-1)).not.toBe(first);
     }));
 
@@ -187,7 +187,7 @@ describe('a job', () => {
           });
           await new Promise(() => {});
         });
-      await pause(env, 1.9 * MINUTE_MS);
+      await sleep(env, 1.9 * MINUTE_MS);
       expect(stoppedAfterMs).toBe(20_000);
       const late = { code: 'timed-out', message: 'job x exceeded its runMaxMs of 20000' };
       expect(told).toEqual([[expect.objectContaining(late), 'retrying']]);
@@ -200,10 +200,10 @@ describe('a job', () => {
       const told: unknown[] = [];
       const options = { everyMs: MINUTE_MS, runMaxMs: 1000, attemptsMax: 1, onError: (e: unknown) => told.push(e) };
       const job = await shared.job('x', options, async ({ signal }) => {
-        while (!signal.aborted) await pause(env, 10);
+        while (!signal.aborted) await sleep(env, 10);
         throw Object.assign(new Error('cut off'), { retryAfterMs: 7 });
       });
-      await pause(env, MINUTE_MS + 2000);
+      await sleep(env, MINUTE_MS + 2000);
       expect(told[0]).toMatchObject({ code: 'timed-out', retryAfterMs: 7, cause: { message: 'cut off' } });
       expect((await job.history()).at(-1)).toMatchObject({ outcome: 'failed', attempts: 1 });
     }));
@@ -220,7 +220,7 @@ describe('a job', () => {
       const job = await shared.job('x', { everyMs: 1000, attemptsMax: 1, onError }, () => {
         if (thrown.length > 0) throw thrown.shift();
       });
-      await pause(env, 4500);
+      await sleep(env, 4500);
       await new Promise((resolve) => process.nextTick(resolve));
       process.off('warning', warn);
       expect((await job.history()).map(({ outcome, error }) => error ?? outcome)).toEqual([
@@ -240,14 +240,14 @@ describe('a job', () => {
         await job.stop();
         await job.stop();
         seen.push(signal.aborted ? 'told to stop' : 'not told');
-        await pause(env, 100);
+        await sleep(env, 100);
         // What it has set off is not within it any more.
-        void pause(env, 100).then(async () => {
+        void sleep(env, 100).then(async () => {
           await job.stop();
           seen.push('over');
         });
       });
-      await pause(env, 5 * MINUTE_MS);
+      await sleep(env, 5 * MINUTE_MS);
       expect(seen).toEqual(['begun', 'told to stop', 'over']);
       expect(await job.history()).toMatchObject([{ outcome: 'done', attempts: 1 }]);
     }));
@@ -261,14 +261,14 @@ describe('a job', () => {
         (name: string): JobHandler<never> =>
         async ({ attempt, signal, scheduledAt }) => {
           seen.push([name, attempt, scheduledAt.getTime()]);
-          while (name === 'first' && !signal.aborted) await pause(env, 100);
+          while (name === 'first' && !signal.aborted) await sleep(env, 100);
           signal.throwIfAborted();
         };
       await shared.job('x', options, work('first'));
-      await pause(env, 61 * MINUTE_MS);
+      await sleep(env, 61 * MINUTE_MS);
       const job = await other.job('x', options, work('second'));
       await shared.close();
-      await pause(env, MINUTE_MS);
+      await sleep(env, MINUTE_MS);
       const at = (seen[0] as unknown[])[2];
       expect(seen).toEqual([
         ['first', 1, at],
@@ -286,18 +286,18 @@ describe('a job', () => {
       const options = { everyMs: 60 * MINUTE_MS, attemptsMax: 1, onError };
       const work: JobHandler<never> = async ({ signal, scheduledAt }) => {
         begun.push(scheduledAt.getTime());
-        while (!signal.aborted) await pause(env, 100);
+        while (!signal.aborted) await sleep(env, 100);
         signal.throwIfAborted();
       };
       await shared.job('x', options, work);
-      await pause(env, 61 * MINUTE_MS);
+      await sleep(env, 61 * MINUTE_MS);
       const job = await other.job('x', options, work);
       await shared.close();
-      await pause(env, 10 * MINUTE_MS);
+      await sleep(env, 10 * MINUTE_MS);
       expect(begun).toHaveLength(1);
       expect(told).toEqual([['the coordinator is closing or has been closed', 'failed']]);
       expect(await job.history()).toMatchObject([{ outcome: 'failed', attempts: 1 }]);
-      await pause(env, 50 * MINUTE_MS);
+      await sleep(env, 50 * MINUTE_MS);
       expect(begun).toEqual([begun[0], (begun[0] as number) + 60 * MINUTE_MS]);
       await other.close();
     }));
@@ -313,10 +313,10 @@ describe('a job', () => {
         if (under !== undefined) void first.stop();
         return put(key, value, revision, under);
       };
-      await pause(env, 61 * MINUTE_MS);
+      await sleep(env, 61 * MINUTE_MS);
       engine.records.put = put;
       const job = await other.job('x', options, () => begun.push('second'));
-      await pause(env, MINUTE_MS);
+      await sleep(env, MINUTE_MS);
       expect(begun).toEqual(['second']);
       expect(await job.history()).toMatchObject([{ outcome: 'done', attempts: 1 }]);
       await other.close();
@@ -336,7 +336,7 @@ describe('a job', () => {
       const run = { scheduledAt: at, startedAt: at, endedAt: at, outcome: 'retrying', retryAt: at, ...left };
       const changed = new TextEncoder().encode(JSON.stringify({ ...record, runs: [run] }));
       await engine.records.put('job/x', changed, kept!.revision);
-      await pause(env, 2 * MINUTE_MS);
+      await sleep(env, 2 * MINUTE_MS);
       expect(begun).not.toContain(at);
       expect((await job.history()).at(-1)).toMatchObject({ outcome: 'failed', ...left });
     }),
@@ -364,7 +364,7 @@ describe('a job', () => {
       const counted: string[] = [];
       using _ = observe((kind) => (outcome) => void counted.push(`${kind} ${outcome}`));
       await engine.records.put('job/x', changed, kept!.revision);
-      await pause(env, 2 * MINUTE_MS);
+      await sleep(env, 2 * MINUTE_MS);
       expect(told).toEqual([
         'Error: the process running it exited, or was disconnected or blocked for longer than ttlMs',
       ]);
@@ -380,7 +380,7 @@ describe('a job', () => {
       await (await shared.job('x', { everyMs: MINUTE_MS }, () => {})).stop();
       engine.now = now;
       await shared.job('x', { everyMs: MINUTE_MS, onError: (error) => told.push(String(error)) }, () => {});
-      await pause(env, 5 * MINUTE_MS);
+      await sleep(env, 5 * MINUTE_MS);
       expect(told).toEqual([
         expect.stringContaining('a clock was wrong. It resumes at that time, or when you delete the record job/x'),
       ]);
@@ -389,7 +389,7 @@ describe('a job', () => {
   test('keeps as many runs as it is told to, and is listed with them', () =>
     simulated(async (shared, env) => {
       await shared.job('x', { everyMs: 1000, historyMax: 3 }, () => {});
-      await pause(env, 10_000);
+      await sleep(env, 10_000);
       const jobs = await shared.jobs();
       expect(jobs.map(({ name, runs }) => [name, runs.length])).toEqual([['x', 3]]);
       const times = jobs[0]!.runs.map(({ scheduledAt }) => scheduledAt.getTime());
@@ -406,10 +406,10 @@ describe('a job', () => {
       });
       for (const expected of [[1], [1, 1], [1, 1, 2]]) {
         expect(await job.runNow()).toBe(true);
-        await pause(env, 1000);
+        await sleep(env, 1000);
         expect(attempts).toEqual(expected);
       }
-      await pause(env, 60 * MINUTE_MS);
+      await sleep(env, 60 * MINUTE_MS);
       expect(attempts).toEqual([1, 1, 2, 1]);
       expect((await job.history()).map(({ outcome }) => outcome)).toEqual(['done', 'done', 'done']);
     }));
@@ -426,18 +426,18 @@ describe('a job', () => {
       const other = new Coordinator(engine, env);
       await other.job('x', options, work);
       await job.runNow();
-      await pause(env, 1000);
+      await sleep(env, 1000);
       await job.pause();
       expect(await shared.jobs()).toMatchObject([{ name: 'x', isPaused: true }]);
-      await pause(env, 35 * MINUTE_MS);
+      await sleep(env, 35 * MINUTE_MS);
       expect(ran).toHaveLength(1);
       await job.runNow();
-      await pause(env, 1000);
+      await sleep(env, 1000);
       expect(ran).toHaveLength(2);
-      await pause(env, 20 * MINUTE_MS);
+      await sleep(env, 20 * MINUTE_MS);
       expect(ran).toHaveLength(2);
       await job.resume();
-      await pause(env, 2 * MINUTE_MS);
+      await sleep(env, 2 * MINUTE_MS);
       expect(ran).toHaveLength(3);
       expect((await job.history())[0]).toHaveProperty('missedSince');
       expect((await shared.jobs())[0]).not.toHaveProperty('isPaused');
@@ -447,14 +447,14 @@ describe('a job', () => {
   test('with another schedule than before does not make up for times of before', () =>
     simulated(async (shared, env) => {
       const old = await shared.job('x', { everyMs: 60 * MINUTE_MS }, () => {});
-      await pause(env, 90 * MINUTE_MS);
+      await sleep(env, 90 * MINUTE_MS);
       await old.stop();
-      await pause(env, 5 * MINUTE_MS);
+      await sleep(env, 5 * MINUTE_MS);
       let ran = 0;
       await shared.job('x', { everyMs: 7 * MINUTE_MS }, () => ran++);
-      await pause(env, 1000);
+      await sleep(env, 1000);
       expect(ran).toBe(0);
-      await pause(env, 7 * MINUTE_MS);
+      await sleep(env, 7 * MINUTE_MS);
       expect(ran).toBe(1);
     }));
 
@@ -475,8 +475,8 @@ test('a slow pause is not overtaken by the resume behind it', () =>
     let runs = 0;
     const job = await shared.job('x', { everyMs: MINUTE_MS }, () => void runs++);
     const [put, delays] = [records.put.bind(records), [100]];
-    records.put = (...all) => pause(env, delays.pop() ?? 0).then(() => put(...all));
-    await Promise.all([job.pause(), pause(env, 10).then(() => job.resume())]);
-    await pause(env, 3 * MINUTE_MS);
+    records.put = (...all) => sleep(env, delays.pop() ?? 0).then(() => put(...all));
+    await Promise.all([job.pause(), sleep(env, 10).then(() => job.resume())]);
+    await sleep(env, 3 * MINUTE_MS);
     expect(runs).toBeGreaterThan(1);
   }));

@@ -1,16 +1,18 @@
 import { type Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import { Backoff } from '@quorate/patterns/resilience';
-import { boundIn, checkAbove, checkFunction, checkName } from '../../runtime/validation/arguments.ts';
-import { askedPauseMs } from '../../runtime/errors/asked-pause.ts';
-import { withBreath } from '../../runtime/process/event-loop.ts';
+import { Coalescer } from '../../runtime/async/coalescer.ts';
+import { orAborted } from '../../runtime/async/or-aborted.ts';
+import { sleep, sleepUnlessAborted } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { requestedDelayMs } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import type { ConcurrencyLimiter } from '../../runtime/limiter/concurrency-limiter.ts';
+import { boundOption, checkAbove, checkFunction, checkName } from '../../runtime/validation/arguments.ts';
+import { awaitAll, warnIfUnfinished } from '../../runtime/validation/results.ts';
+import { Lock } from '../lock/lock.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import { Lock, type Place } from '../lock/lock.ts';
 import { outsideAll, runWithin } from '../lock/scopes.ts';
 import { ttlOn } from '../lock/ttl.ts';
-import { Rounds } from '../../runtime/async/coalescer.ts';
-import { warnOfUndone, whole } from '../../runtime/validation/results.ts';
-import { orAborted, rest, wait } from '../../runtime/async/time.ts';
 import { atMost } from './at-most.ts';
 import { type Calendar, calendarOf, warnIfOver } from './calendar.ts';
 import { historyOf, JOBS, type JobRun, runOf } from './history.ts';
@@ -37,7 +39,7 @@ import {
 import { observed, observeFailure } from './observed-runs.ts';
 import { checked, type JobContext, type JobHandler, type JobOptions } from './options.ts';
 import { awaitRun } from './run-waits.ts';
-import type { Room } from './running.ts';
+import { Running } from './running.ts';
 import { tellEnd } from './tell-end.ts';
 import { AGAIN, AHEAD_MS, FRESH_MS, LOOK_MS, OTHERS_TURN_MAX_MS, OTHERS_TURN_MS, TELLING_MS } from './timing.ts';
 
@@ -53,7 +55,7 @@ type Seen = { readonly page: Page; readonly now: number; readonly at: Instant };
 export class Job<Tx = never> implements AsyncDisposable {
   /** The name of the job. */
   readonly name: string;
-  readonly #place: Place<Tx>;
+  readonly #context: Context<Tx>;
   readonly #work: JobHandler<Tx>;
   #rules: JobRules;
   readonly #backoff: Backoff;
@@ -62,14 +64,14 @@ export class Job<Tx = never> implements AsyncDisposable {
   readonly #ttlMs: number;
   readonly #book: JobBook<Tx>;
   readonly #runMaxMs: number | undefined;
-  readonly #room: Room;
+  readonly #room: ConcurrencyLimiter;
   readonly #onError: (error: unknown, run?: JobRun) => void;
   readonly #stop = new AbortController();
   /** Aborts when there may be something to do before the next look. */
   #news = new AbortController();
-  readonly #askings = new Rounds<boolean>();
+  readonly #askings = new Coalescer<boolean>();
   /** On a pool, `pause` and `resume` could overtake each other. The last one counts. */
-  readonly #pausings = new Rounds<void>();
+  readonly #pausings = new Coalescer<void>();
   #isToPause: true | undefined;
   #ended: Promise<void> = Promise.resolve();
   /** Under which `work` runs at this moment. */
@@ -82,36 +84,47 @@ export class Job<Tx = never> implements AsyncDisposable {
   /** The record, read shortly before it was to be due. */
   #ahead: { readonly page: Page; readonly at: Instant } | undefined;
 
-  private constructor(place: Place<Tx>, name: string, calendar: Calendar, options: JobOptions, work: JobHandler<Tx>) {
+  private constructor(
+    context: Context<Tx>,
+    name: string,
+    calendar: Calendar,
+    options: JobOptions,
+    work: JobHandler<Tx>,
+  ) {
     const { missed, attemptsMax, historyMax, baseMs, capMs, runningMax } = checked(options);
-    this.#room = place.running.roomFor(runningMax);
+    this.#room = context.state(Running).roomFor(runningMax);
     this.name = name;
-    this.#place = place;
+    this.#context = context;
     this.#work = work;
     this.#rules = { calendar, missed, attemptsMax, historyMax };
     this.#backoff = new Backoff({ baseMs, capMs: Math.max(baseMs, capMs), jitter: { kind: 'none' } });
     this.#capMs = capMs;
-    this.#lock = new Lock(place, JOBS + name, options);
-    this.#ttlMs = ttlOn(place.engine, options.ttlMs);
-    this.#book = new JobBook(place, name, options.timeoutMs ?? 5000);
+    this.#lock = new Lock(context, JOBS + name, options);
+    this.#ttlMs = ttlOn(context.backend, options.ttlMs);
+    this.#book = new JobBook(context, name, options.timeoutMs ?? 5000);
     this.#runMaxMs = options.runMaxMs === undefined ? undefined : checkAbove('runMaxMs', options.runMaxMs, 0);
-    this.#onError = boundIn(options, 'onError') ?? ((error) => warn(name, error));
+    this.#onError = boundOption(options, 'onError') ?? ((error) => warn(name, error));
   }
 
   /** Registers the job, retrying while the backend is unreachable. Rejects on permanent errors. @internal */
-  static async start<Tx>(place: Place<Tx>, name: string, options: JobOptions, work: JobHandler<Tx>): Promise<Job<Tx>> {
+  static async start<Tx>(
+    context: Context<Tx>,
+    name: string,
+    options: JobOptions,
+    work: JobHandler<Tx>,
+  ): Promise<Job<Tx>> {
     checkFunction('work', work);
-    const job = new Job(place, checkName(name), await calendarOf(options), options, work);
+    const job = new Job(context, checkName(name), await calendarOf(options), options, work);
     const makeKnown = async (): Promise<void> => {
       const now = await job.#book.now();
       await job.#book.change((record) => register(record, job.#rules, now));
       job.#rules = { ...job.#rules, since: now };
       warnIfOver(name, job.#rules.calendar, now);
     };
-    const { closing, closed } = place.lines;
-    const known = job.#insist(() => place.running.pace.run(makeKnown), { signal: closing });
+    const { closing, closed } = context.shutdown;
+    const known = job.#insist(() => context.state(Running).pace.run(makeKnown), { signal: closing });
     await orAborted(known, closed);
-    place.running.noteSchedule(name, job.#rules.calendar.text, job.#stop.signal);
+    context.state(Running).noteSchedule(name, job.#rules.calendar.text, job.#stop.signal);
     job.#ended = outsideAll(() => job.#follow());
     return job;
   }
@@ -196,7 +209,7 @@ export class Job<Tx = never> implements AsyncDisposable {
   }
 
   get #isOver(): boolean {
-    return this.#stop.signal.aborted || this.#place.lines.closing.aborted;
+    return this.#stop.signal.aborted || this.#context.shutdown.closing.aborted;
   }
 
   async #follow(): Promise<void> {
@@ -221,7 +234,8 @@ export class Job<Tx = never> implements AsyncDisposable {
 
   /** Does what is due, and gives the time after which to look again. */
   async #look(wasAway: boolean): Promise<number> {
-    const { env, lines, running } = this.#place;
+    const { env, shutdown } = this.#context;
+    const running = this.#context.state(Running);
     const since = env.clock.monotonic() - this.#waitedMs;
     let room: Disposable | undefined;
     let held: LockHandle<Tx> | undefined;
@@ -231,10 +245,12 @@ export class Job<Tx = never> implements AsyncDisposable {
       if (seen === undefined) return Math.min(dueInMs > 2 * AHEAD_MS ? dueInMs - AHEAD_MS : dueInMs, LOOK_MS);
       if (wasAway && this.#waitsForEnd(seen.page)) return Math.min(TELLING_MS, this.#ttlMs);
       const lookedAt = env.clock.monotonic();
-      const [waits, entering] = [this.#room.isFull, this.#room.enter(this.#stop.signal, lines.closing)];
+      const permit = this.#room.enter({ signals: [this.#stop.signal, shutdown.closing] });
       // Without it, it is only not safe from others.
-      if (waits && this.#rules.missed === 'none') await running.pace.run(() => this.#reserve(since)).catch(() => {});
-      room = await entering;
+      if (permit.decided !== undefined && this.#rules.missed === 'none')
+        await running.pace.run(() => this.#reserve(since)).catch(() => {});
+      await permit.decided;
+      room = permit.isGranted ? permit : undefined;
       const begun = await running.pace.run(async () => {
         held = this.#isOver || running.isEnding ? undefined : await this.#lock.tryAcquire();
         return held && this.#claim(held, since, seen);
@@ -265,14 +281,14 @@ export class Job<Tx = never> implements AsyncDisposable {
   async #reserve(cameAt: number): Promise<void> {
     if (this.#isOver) return;
     const now = await this.#book.now();
-    const waitedMs = this.#place.env.clock.monotonic() - cameAt;
+    const waitedMs = this.#context.env.clock.monotonic() - cameAt;
     await this.#book.change((record) => record && reserve(record, this.#rules, now, waitedMs));
   }
 
   /** `othersMs`: after which to look again when another runs it. `seen`: when it is due. */
   async #whenDue(): Promise<{ readonly dueInMs: number; readonly othersMs: number; readonly seen?: Seen }> {
-    if (this.#isOver || this.#place.running.isEnding) return { dueInMs: LOOK_MS, othersMs: 0 };
-    const { clock } = this.#place.env;
+    if (this.#isOver || this.#context.state(Running).isEnding) return { dueInMs: LOOK_MS, othersMs: 0 };
+    const { clock } = this.#context.env;
     const now = await this.#book.now();
     const at = clock.monotonic();
     const ahead = this.#ahead !== undefined && at - this.#ahead.at < 3 * AHEAD_MS ? this.#ahead : undefined;
@@ -314,7 +330,7 @@ export class Job<Tx = never> implements AsyncDisposable {
 
   /** `cameAt`: when this instance was there for it. */
   async #claim(held: LockHandle<Tx>, cameAt: number, seen: Seen): Promise<Begun<Tx>> {
-    const { clock } = this.#place.env;
+    const { clock } = this.#context.env;
     const token = String(held.token);
     const ageMs = clock.monotonic() - seen.at;
     const now = ageMs < FRESH_MS ? seen.now + ageMs : await this.#book.now();
@@ -343,10 +359,10 @@ export class Job<Tx = never> implements AsyncDisposable {
   }
 
   async #runClaimed({ run, givenUp, held, now, at }: Begun<Tx>): Promise<void> {
-    const { clock } = this.#place.env;
+    const { clock } = this.#context.env;
     if (givenUp !== undefined) this.#giveUp(givenUp);
     if (run === undefined) return;
-    const end = await withBreath(this.#place.env, this.#place.engine.name, () => this.#end(run, held));
+    const end = await this.#context.runCallback(() => this.#end(run, held));
     if (end === undefined) return;
     const endedAt = now + clock.monotonic() - at;
     try {
@@ -358,9 +374,9 @@ export class Job<Tx = never> implements AsyncDisposable {
 
   /** Needs no lease: whoever takes over changes the record, and only that counts. Who is ending tries for as long as a lease lasts, if the work was done. */
   async #writeEnd(held: LockHandle<Tx>, end: End, endedAt: number): Promise<void> {
-    const { env } = this.#place;
+    const { env } = this.#context;
     const until = env.clock.monotonic() + (end.kind === 'done' ? this.#ttlMs : 0);
-    await tellEnd(this.#place, {
+    await tellEnd(this.#context, {
       write: () =>
         this.#book.change((record) => record && finish(record, String(held.token), end, endedAt, this.#rules)),
       pauseMs: (failures) => this.#pauseAfter(failures),
@@ -376,7 +392,7 @@ export class Job<Tx = never> implements AsyncDisposable {
   #giveUp(run: KeptRun): void {
     const error = new Error(run.error);
     const call = {
-      engine: this.#place.engine.name,
+      engine: this.#context.backend.name,
       name: this.name,
       scheduledAt: new Date(run.scheduledAt),
       attempt: run.attempts,
@@ -387,9 +403,10 @@ export class Job<Tx = never> implements AsyncDisposable {
 
   /** It would be begun again and again, and nobody would know why. */
   #warnOfPool(reason: unknown): void {
-    const { engine, running } = this.#place;
+    const { backend } = this.#context;
+    const running = this.#context.state(Running);
     const isLost = reason instanceof EngineError && reason.code === 'lease-lost';
-    if (!isLost || engine.leases.unavailableReason === undefined || running.hasWarned) return;
+    if (!isLost || backend.leases.unavailableReason === undefined || running.hasWarned) return;
     running.hasWarned = true;
     const message = `job ${this.name} lost its lease because the pool had no free connection to renew it, and may run again: set runningMax below the pool size, or use a separate pool for postgres() or mysql()`;
     process.emitWarning(message, { code: 'QUORATE_POOL' });
@@ -398,36 +415,38 @@ export class Job<Tx = never> implements AsyncDisposable {
   /** Undefined: the lease was lost, and somebody else runs it again. */
   async #end({ scheduledAt, attempts }: KeptRun, held: LockHandle<Tx>): Promise<End | undefined> {
     const { signal } = held;
-    held.readClock();
+    held.checkExpiry();
     // Listeners that come after the event hear nothing.
-    if (this.#isOver || this.#place.running.isEnding || signal.aborted) return { kind: 'not-begun' };
+    if (this.#isOver || this.#context.state(Running).isEnding || signal.aborted) return { kind: 'not-begun' };
     const interrupt = { handleEvent: () => held.interrupt(this.#stop.signal.reason) };
     const lost = { handleEvent: () => this.#warnOfPool(signal.reason) };
     onAbort(this.#stop.signal, interrupt);
     onAbort(signal, lost);
     this.#running = held;
-    this.#place.running.count += 1;
+    this.#context.state(Running).count += 1;
     try {
       await this.#do({ scheduledAt: new Date(scheduledAt), attempt: attempts, signal, held });
       return { kind: 'done' };
     } catch (error) {
       if (isStopped(signal) && !this.#isOver) return undefined;
-      const askedMs = Math.ceil(askedPauseMs(error, this.#capMs));
+      const askedMs = Math.ceil(requestedDelayMs(error, this.#capMs));
       if (this.#isInterrupted(signal)) return { kind: 'interrupted', retryAfterMs: askedMs };
       const pauseMs = this.#backoff.delayMs(attempts, 0, () => 0);
       return { kind: 'failed', error, retryAfterMs: Math.max(pauseMs, askedMs) };
     } finally {
       this.#running = undefined;
-      this.#place.running.count -= 1;
+      this.#context.state(Running).count -= 1;
       offAbort(this.#stop.signal, interrupt);
       offAbort(signal, lost);
     }
   }
 
   async #do(turn: JobContext<Tx>): Promise<void> {
-    const { env, lines } = this.#place;
+    const { env } = this.#context;
     const run = (): Promise<unknown> =>
-      runWithin(lines, turn.held, async () => warnOfUndone('a job', await whole(await this.#work(turn))));
+      runWithin(this.#context, turn.held, async () =>
+        warnIfUnfinished('a job', await awaitAll(await this.#work(turn))),
+      );
     const maxMs = this.#runMaxMs;
     const work = (): Promise<unknown> => {
       if (maxMs === undefined) return run();
@@ -435,7 +454,7 @@ export class Job<Tx = never> implements AsyncDisposable {
       return atMost(env, turn.held, { maxMs, graceMs: this.#ttlMs, late }, run);
     };
     const { scheduledAt, attempt } = turn;
-    const call = { engine: this.#place.engine.name, name: this.name, scheduledAt, attempt };
+    const call = { engine: this.#context.backend.name, name: this.name, scheduledAt, attempt };
     await observed(call, work, () => this.#isInterrupted(turn.signal));
   }
 
@@ -445,9 +464,9 @@ export class Job<Tx = never> implements AsyncDisposable {
   }
 
   /** Until it succeeds, fails for good, or `term` is over: a lease is not when its holder is asked to stop. A process that is ending tries for a moment more. */
-  async #insist(work: () => Promise<void>, term: { signal: AbortSignal; isOver?: boolean }): Promise<void> {
+  async #insist(work: () => Promise<void>, term: { signal: AbortSignal; hasEnded?: boolean }): Promise<void> {
     const { signal } = term;
-    const isLate = (): boolean => term.isOver ?? signal.aborted;
+    const isLate = (): boolean => term.hasEnded ?? signal.aborted;
     for (let failures = 1; ; failures++) {
       try {
         return await work();
@@ -455,18 +474,18 @@ export class Job<Tx = never> implements AsyncDisposable {
         const isFinal = !(error instanceof EngineError && error.retryable);
         if (isFinal || isLate() || (this.#isOver && failures > 3)) throw error;
       }
-      await rest(this.#place.env, this.#pauseAfter(failures), signal.aborted ? undefined : signal);
+      await sleepUnlessAborted(this.#context.env, this.#pauseAfter(failures), signal.aborted ? undefined : signal);
       if (isLate()) signal.throwIfAborted();
     }
   }
 
   #pauseAfter(failures: number): number {
-    const random = this.#place.env.random.stream('engine pauses');
+    const random = this.#context.env.random.stream('engine pauses');
     return AGAIN.delayMs(failures, 0, () => random.float());
   }
 
   #wait(ms: number): Promise<void> {
-    return wait(this.#place.env, ms, this.#stop.signal, this.#place.lines.closing, this.#news.signal);
+    return sleep(this.#context.env, ms, this.#stop.signal, this.#context.shutdown.closing, this.#news.signal);
   }
 
   #report(error: unknown, run?: KeptRun): void {

@@ -3,10 +3,10 @@
  * their clocks are hours off. What they did is the history that is judged.
  */
 import { World } from '@quorate/sim/world';
-import { Coordinator } from '../../coordinator.ts';
 import { MemoryBackend } from '../../backends/memory/index.ts';
 import { LossyLink } from '../../backends/memory/lossy-link.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import type { JobRun } from './history.ts';
 import type { JobOptions } from './job.ts';
 
@@ -73,7 +73,7 @@ export async function nightShift({ seed, isTroubled, work, ...options }: ShiftOp
         earlyMs = Math.max(earlyMs, at - now);
         lateMs = Math.max(lateMs, now - at);
         count(begun, at);
-        await pause(env, random.below(3000));
+        await sleep(env, random.below(3000));
         work?.(attempt);
         count(done, at);
       });

@@ -1,7 +1,7 @@
 import type { BackoffOptions } from '@quorate/patterns/resilience';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
-import type { LockHandle } from '../lock/lock-handle.ts';
 import type { LockOptions } from '../lock/lock.ts';
+import type { LockHandle } from '../lock/lock-handle.ts';
 import type { ScheduleOptions } from './calendar.ts';
 import type { JobRun } from './history.ts';
 import type { MissedRunPolicy } from './job-record.ts';

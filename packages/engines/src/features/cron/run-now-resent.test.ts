@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
 
 test('a runNow whose write is sent again after the run has ended is one run', () =>
   simulated(async (shared, env, { records }) => {
@@ -9,10 +9,10 @@ test('a runNow whose write is sent again after the run has ended is one run', ()
     const put = records.put.bind(records);
     vi.spyOn(records, 'put').mockImplementationOnce(async (...given) => {
       await put(...given);
-      while (work.mock.calls.length === 0) await pause(env, 1000);
+      while (work.mock.calls.length === 0) await sleep(env, 1000);
       return put(...given);
     });
     expect(await job.runNow()).toBe(true);
-    await pause(env, 120_000);
+    await sleep(env, 120_000);
     expect(work).toHaveBeenCalledOnce();
   }));

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import type { Job } from './job.ts';
 
 test.each<[string, number[][], number[]]>([
@@ -20,11 +20,11 @@ test.each<[string, number[][], number[]]>([
     const ended: number[] = [];
     for (const [i, others] of stops.entries())
       jobs[i] = await shared.job(`job ${i}`, { everyMs: 60_000 }, async () => {
-        await pause(env, 1000 * (i + 1));
+        await sleep(env, 1000 * (i + 1));
         await Promise.all(others.map((other) => jobs[other]!.stop()));
         ended.push(i);
       });
-    await pause(env, 200_000);
+    await sleep(env, 200_000);
     expect([ended, await shared.locks()]).toEqual([order, []]);
   }),
 );

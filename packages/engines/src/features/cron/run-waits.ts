@@ -1,4 +1,4 @@
-import { allAround } from '../lock/scopes.ts';
+import { allInScope } from '../lock/scopes.ts';
 
 /** Work within `around` waits for the end of `run`. */
 interface Wait {
@@ -10,7 +10,7 @@ const waits = new Set<Wait>();
 
 /** Waits for `ended`, unless that could never come: this code is within `run`, or within work for which `run` waits, also through others. */
 export async function awaitRun(run: object, ended: Promise<void>): Promise<void> {
-  const own = { around: allAround(), run };
+  const own = { around: allInScope(), run };
   const needed = new Set([run]);
   for (const each of needed) {
     if (own.around.includes(each)) return;

@@ -1,68 +1,31 @@
-import { offAbort, onAbort } from '@quorate/patterns/base';
-import { Holdings } from '../../runtime/async/pending-set.ts';
-import { Pace } from '../../runtime/limiter/concurrency-limiter.ts';
-import { SharedTime } from './shared-time.ts';
-
-/** Jobs with one `runningMax`. Were all counted together, those with a larger one could keep the others waiting for ever. */
-export class Room {
-  /** Each lets one in. */
-  readonly #waiting = new Set<() => void>();
-  #free: number;
-
-  constructor(size: number) {
-    this.#free = size;
-  }
-
-  get isFull(): boolean {
-    return this.#free === 0;
-  }
-
-  /** A place, in turn, until what it gives is disposed. Undefined when one of `signals` has aborted before. */
-  async enter(...signals: readonly AbortSignal[]): Promise<Disposable | undefined> {
-    if (!this.isFull) this.#free -= 1;
-    else if (signals.some(({ aborted }) => aborted) || !(await this.#wait(signals))) return undefined;
-    return { [Symbol.dispose]: () => this.#leave() };
-  }
-
-  #wait(signals: readonly AbortSignal[]): Promise<boolean> {
-    return new Promise((resolve) => {
-      const end = (hasEntered: boolean): void => {
-        this.#waiting.delete(enter);
-        for (const signal of signals) offAbort(signal, abort);
-        resolve(hasEntered);
-      };
-      const [enter, abort] = [() => end(true), { handleEvent: () => end(false) }];
-      this.#waiting.add(enter);
-      for (const signal of signals) onAbort(signal, abort);
-    });
-  }
-
-  #leave(): void {
-    const [next] = this.#waiting;
-    if (next === undefined) this.#free += 1;
-    else next();
-  }
-}
+import { onAbort } from '@quorate/patterns/base';
+import { PendingSet } from '../../runtime/async/pending-set.ts';
+import type { Context } from '../../runtime/context.ts';
+import { ConcurrencyLimiter } from '../../runtime/limiter/concurrency-limiter.ts';
 
 /** What the jobs of one process have in common. */
 export class Running {
   /** Many are due together. */
-  readonly pace: Pace;
-  readonly time: SharedTime = new SharedTime();
+  readonly pace: ConcurrencyLimiter;
+  readonly #context: Context<unknown>;
   /** How many are at work. */
   count = 0;
   /** Until their end is written down, which may outlast their lease. */
-  readonly runs: Holdings<object> = new Holdings();
-  /** `close` has been called: what began now would soon be cut off. */
-  isEnding = false;
+  readonly runs: PendingSet<object> = new PendingSet();
   /** That they have taken all connections of the pool. */
   hasWarned = false;
-  readonly #rooms = new Map<number, Room>();
+  readonly #rooms = new Map<number, ConcurrencyLimiter>();
   /** By name, of the job that was started last. */
   readonly #schedules = new Map<string, { readonly text: string }>();
 
-  constructor(pace: Pace = new Pace()) {
-    this.pace = pace;
+  constructor(context: Context<unknown>) {
+    this.#context = context;
+    this.pace = context.limiters.background('job');
+  }
+
+  /** `close` has been called, so a run that started now would soon be interrupted. */
+  get isEnding(): boolean {
+    return this.#context.shutdown.phase !== 'open';
   }
 
   /** Until `stopped`. A second schedule is taken for that of another deployment, whose times are not made up for. */
@@ -76,8 +39,10 @@ export class Running {
     onAbort(stopped, { handleEvent: () => this.#schedules.get(name) === schedule && this.#schedules.delete(name) });
   }
 
-  roomFor(runningMax: number): Room {
-    if (!this.#rooms.has(runningMax)) this.#rooms.set(runningMax, new Room(runningMax));
+  /** One limiter per `runningMax`. With a common one, jobs with a larger maximum could starve the others. */
+  roomFor(runningMax: number): ConcurrencyLimiter {
+    if (!this.#rooms.has(runningMax))
+      this.#rooms.set(runningMax, new ConcurrencyLimiter(this.#context.env, { limit: runningMax }));
     return this.#rooms.get(runningMax)!;
   }
 }

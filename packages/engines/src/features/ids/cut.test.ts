@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 test('a moment after a silent cut, however long, ids are made again', async () => {
   for (let cutMs = 9000; cutMs < 15_000; cutMs += 250)
@@ -16,8 +16,8 @@ test('a moment after a silent cut, however long, ids are made again', async () =
       leases.acquire = held(leases.acquire.bind(leases));
       records.get = held(records.get.bind(records));
       const ids = await shared.ids('orders', { ttlMs: 10_000 });
-      cut = pause(env, cutMs);
-      await pause(env, cutMs + 2000);
+      cut = sleep(env, cutMs);
+      await sleep(env, cutMs + 2000);
       expect(() => ids.next(), `after ${cutMs} ms`).not.toThrow();
     });
 });
@@ -30,7 +30,7 @@ test('end() gives back what was won while no answer came', async () => {
       const silence = (): Promise<never> => new Promise(() => {});
       leases.acquire = (asked) => acquire(asked).then(silence);
       leases.renew = silence;
-      await pause(env, cutMs);
+      await sleep(env, cutMs);
       await ids.close();
       expect(await shared.locks(), `after ${cutMs} ms`).toEqual([]);
     });
@@ -39,9 +39,9 @@ test('end() gives back what was won while no answer came', async () => {
 test('close() gives back the number of a start that it ends', () =>
   simulated(async (shared, env, { leases }) => {
     const acquire = leases.acquire.bind(leases);
-    leases.acquire = (asked) => acquire(asked).finally(() => pause(env, 100));
+    leases.acquire = (asked) => acquire(asked).finally(() => sleep(env, 100));
     const starting = shared.ids('orders').catch((error: unknown) => error);
-    await pause(env, 50);
+    await sleep(env, 50);
     await shared.close();
     expect(await shared.locks()).toEqual([]);
     expect(await starting).toMatchObject({ code: 'closed', message: 'the coordinator is closing or has been closed' });
@@ -63,7 +63,7 @@ test('whenever close() comes, a number is handed out or given back', async () =>
       );
       for (let turn = 0; turn < turns; turn++) await Promise.resolve();
       await shared.close();
-      await pause(env, 100);
+      await sleep(env, 100);
       expect(await shared.locks(), `after ${turns} turns`).toEqual([]);
     });
 });

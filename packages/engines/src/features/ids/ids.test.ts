@@ -2,11 +2,11 @@ import type { Env } from '@quorate/env';
 import { Instant, WallTime } from '@quorate/patterns/base';
 import { World } from '@quorate/sim/world';
 import { describe, expect, test, vi } from 'vitest';
+import { MemoryBackend, memory } from '../../backends/memory/index.ts';
 import { PortLink } from '../../conformance/index.ts';
 import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { MemoryBackend, memory } from '../../backends/memory/index.ts';
-import { pause } from '../../runtime/async/time.ts';
 import { idsInTrouble } from './twins.fixture.ts';
 
 /** Processes around one engine, simulated in one. */
@@ -40,7 +40,7 @@ describe('ids', () => {
     simulated(async (env) => {
       const engine = new MemoryBackend(env);
       const release = engine.leases.release.bind(engine.leases);
-      engine.leases.release = (...asked) => pause(env, 100).then(() => release(...asked));
+      engine.leases.release = (...asked) => sleep(env, 100).then(() => release(...asked));
       const shared = new Coordinator(engine, env);
       void (await shared.ids('orders', { processesMax: 1 })).close();
       await shared.close();
@@ -73,7 +73,7 @@ describe('ids', () => {
           third = ids.next();
           return ids;
         });
-      await pause(env, 5000);
+      await sleep(env, 5000);
       expect(third).toBeUndefined();
       const last = BigInt(first!.next());
       await first!.close();
@@ -88,13 +88,13 @@ describe('ids', () => {
       const ids = await shared.ids('x', { ttlMs: 1000 });
       const before = BigInt(ids.next());
       link.set('hold');
-      await pause(env, 500);
+      await sleep(env, 500);
       expect(codeOf(() => ids.next())).toBe('none');
-      await pause(env, 500);
+      await sleep(env, 500);
       expect(codeOf(() => ids.next())).toBe('unavailable');
       expect(() => ids.next()).toThrow(/has no new one yet: ./);
       link.set('pass');
-      await pause(env, 3000);
+      await sleep(env, 3000);
       expect(BigInt(ids.next())).toBeGreaterThan(before);
     }));
 
@@ -108,10 +108,10 @@ describe('ids', () => {
       aheadMs = 3_600_000;
       expect(BigInt(ids.next())).toBeGreaterThan(before);
       link.set('cut');
-      await pause(env, 60_000);
+      await sleep(env, 60_000);
       expect(codeOf(() => ids.next())).toBe('unavailable');
       link.set('pass');
-      await pause(env, 1100);
+      await sleep(env, 1100);
       expect(codeOf(() => ids.next())).toBe('none');
     }));
 
@@ -135,7 +135,7 @@ describe('ids', () => {
       const ids = await shared.ids('x', { ttlMs: 1000 });
       await shared.close();
       expect(codeOf(() => ids.next())).toBe('none');
-      await pause(env, 1000);
+      await sleep(env, 1000);
       expect(codeOf(() => ids.next())).toBe('unavailable');
     }));
 

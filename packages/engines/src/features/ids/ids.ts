@@ -6,13 +6,13 @@ import {
   type WorkerIdLeaseEffect,
   type WorkerIdLeaseInput,
 } from '@quorate/patterns/ids';
-import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { type EngineEnv, sleepUnlessAborted } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid, messageOf, shown } from '../../runtime/errors/engine-error.ts';
-import type { Lines } from '../lock/wait-queues.ts';
-import type { Place } from '../lock/lock.ts';
-import type { AcquireOptions } from '../lock/wait-limit.ts';
+import type { Shutdown } from '../../runtime/shutdown.ts';
+import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
 import { ttlOn } from '../lock/ttl.ts';
-import { type EngineEnv, rest } from '../../runtime/async/time.ts';
+import type { AcquireOptions } from '../lock/wait-limit.ts';
 import { Numbers } from './numbers.ts';
 
 /** Options of `shared.ids()`. */
@@ -47,7 +47,7 @@ export class Ids implements AsyncDisposable {
   readonly #env: EngineEnv;
   readonly #lease: WorkerIdLease;
   readonly #numbers: Numbers;
-  readonly #lines: Lines;
+  readonly #shutdown: Shutdown;
   readonly #processesMax: number;
   #generator: { readonly snowflake: Snowflake; readonly token: number } | undefined;
   #timer: Disposable | undefined;
@@ -69,8 +69,8 @@ export class Ids implements AsyncDisposable {
    * Resolves with a worker id. Retries while the backend is unreachable or all worker ids are in use.
    * @internal
    */
-  static async open<Tx>(place: Place<Tx>, name: string, options: IdsOptions = {}): Promise<Ids> {
-    const ids = new Ids(place as unknown as Place<unknown>, name, options);
+  static async open<Tx>(context: Context<Tx>, name: string, options: IdsOptions = {}): Promise<Ids> {
+    const ids = new Ids(context as unknown as Context<unknown>, name, options);
     try {
       await ids.#begin();
       return ids;
@@ -81,19 +81,19 @@ export class Ids implements AsyncDisposable {
   }
 
   private constructor(
-    place: Place<unknown>,
+    context: Context<unknown>,
     name: string,
     { processesMax = PROCESSES_MAX, ttlMs: askedMs }: IdsOptions,
   ) {
     if (!Number.isInteger(processesMax) || processesMax < 1 || processesMax > PROCESSES_MAX)
       throw invalid(`processesMax must be an integer from 1 to ${PROCESSES_MAX}, not ${shown(processesMax)}`);
-    const { env, engine, lines } = place;
-    const ttlMs = ttlOn(engine, askedMs, 30_000);
+    const { env, backend, shutdown } = context;
+    const ttlMs = ttlOn(backend, askedMs, 30_000);
     this.name = checkName(name);
     this.#env = env;
-    this.#lines = lines;
+    this.#shutdown = shutdown;
     this.#processesMax = processesMax;
-    this.#numbers = new Numbers(env, engine, name, ttlMs);
+    this.#numbers = new Numbers(context, name, ttlMs);
     this.#lease = new WorkerIdLease({
       workers: processesMax,
       first: env.random.stream('engine numbers').below(processesMax),
@@ -138,13 +138,13 @@ export class Ids implements AsyncDisposable {
     checkKnown('ids.ready', options, READY);
     for (let before = this.#problem; this.#hasEnded || !this.#hasNumber; ) {
       if (this.#hasEnded) throw new EngineError('closed', `${this.name}: the id generator is closed`);
-      for (const signal of [options.signal, this.#lines.closing]) signal?.throwIfAborted();
+      for (const signal of [options.signal, this.#shutdown.closing]) signal?.throwIfAborted();
       const problem = this.#problem;
       // What was lost while this process stood still is asked for again.
       const mayPass = problem instanceof EngineError && (problem.retryable || problem.code === 'lease-lost');
       if (problem !== undefined && problem !== before && !mayPass) throw problem;
       before = problem;
-      await rest(this.#env, AGAIN_MS, options.signal, this.#lines.closing, this.#change.signal);
+      await sleepUnlessAborted(this.#env, AGAIN_MS, options.signal, this.#shutdown.closing, this.#change.signal);
     }
   }
 
@@ -163,12 +163,12 @@ export class Ids implements AsyncDisposable {
     if (!this.#hasEnded) {
       this.#hasEnded = true;
       this.#changed();
-      offAbort(this.#lines.closing, this.#stopAsking);
+      offAbort(this.#shutdown.closing, this.#stopAsking);
       this.#timer?.[Symbol.dispose]();
       this.#step({ kind: 'stop', used: this.#generator?.snowflake.usedUntil ?? WallTime.of(0) });
       // A start that `close` ends does not wait for its engine: `close` does, for a moment.
-      if (this.#generator === undefined && this.#lines.closing.aborted)
-        void this.#lines.leaves(this.#numbers.withdraw(this.#claiming));
+      if (this.#generator === undefined && this.#shutdown.closing.aborted)
+        void this.#shutdown.track(this.#numbers.withdraw(this.#claiming));
       else this.#giveBack(this.#numbers.withdraw());
     }
     await Promise.all(this.#releases);
@@ -185,8 +185,8 @@ export class Ids implements AsyncDisposable {
   }
 
   async #begin(): Promise<void> {
-    this.#lines.closing.throwIfAborted();
-    onAbort(this.#lines.closing, this.#stopAsking);
+    this.#shutdown.closing.throwIfAborted();
+    onAbort(this.#shutdown.closing, this.#stopAsking);
     this.#step({ kind: 'start', wall: this.#time });
     await this.ready();
   }
@@ -210,7 +210,7 @@ export class Ids implements AsyncDisposable {
     this.#follow();
     this.#timer?.[Symbol.dispose]();
     const { deadline } = this.#lease;
-    if (deadline === undefined || this.#hasEnded || this.#lines.closing.aborted) return;
+    if (deadline === undefined || this.#hasEnded || this.#shutdown.closing.aborted) return;
     this.#timer = timers.at(deadline, () => this.#step({ kind: 'tick', wall: this.#time }));
   }
 
@@ -282,7 +282,7 @@ export class Ids implements AsyncDisposable {
 
   /** Should it fail, the number is free when its lease ends. */
   #giveBack(releasing: Promise<void>): void {
-    const release = this.#lines.leaves(releasing).catch(() => {});
+    const release = this.#shutdown.track(releasing).catch(() => {});
     this.#releases.add(release);
     void release.then(() => this.#releases.delete(release));
   }

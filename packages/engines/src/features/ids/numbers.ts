@@ -1,9 +1,11 @@
 import { WallTime } from '@quorate/patterns/base';
 import type { WorkerIdRegistry } from '@quorate/patterns/ids';
-import { ANSWER_MS, inTime } from '../../runtime/intercept.ts';
-import { type Owed, owe, releaseOrOwe, releaseOwed } from '../lock/pending-releases.ts';
 import type { LeaseStore, RecordStore } from '../../ports/backend.ts';
-import { drawId, type EngineEnv } from '../../runtime/async/time.ts';
+import type { EngineEnv } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { REQUEST_TIMEOUT_MS, withTimeouts } from '../../runtime/intercept.ts';
+import { randomId } from '../../runtime/random-id.ts';
+import { type PendingRelease, PendingReleases } from '../lock/pending-releases.ts';
 
 /** A number that this process has, or has asked for. */
 interface Own {
@@ -29,20 +31,19 @@ export class Numbers implements WorkerIdRegistry {
   readonly #name: string;
   readonly #ttlMs: number;
   readonly #own = new Map<number, Own>();
-  readonly #givenUp: Owed[] = [];
+  readonly #givenUp: PendingRelease[] = [];
   #ordinal = 0;
   #aside: { readonly until: number; readonly error: unknown } | undefined;
 
-  constructor(
-    env: EngineEnv,
-    engine: { readonly leases: LeaseStore; readonly records: RecordStore },
-    name: string,
-    ttlMs: number,
-  ) {
+  readonly #pending: PendingReleases;
+
+  constructor(context: Context<unknown>, name: string, ttlMs: number) {
+    const { env, backend: engine } = context;
+    this.#pending = context.state(PendingReleases);
     this.#env = env;
-    const answerMs = Math.min(ANSWER_MS, ttlMs / 4);
-    this.#leases = inTime(env, engine.leases, answerMs);
-    this.#records = inTime(env, engine.records, answerMs);
+    const answerMs = Math.min(REQUEST_TIMEOUT_MS, ttlMs / 4);
+    this.#leases = withTimeouts(env, engine.leases, answerMs);
+    this.#records = withTimeouts(env, engine.records, answerMs);
     this.#name = name;
     this.#ttlMs = ttlMs;
   }
@@ -56,7 +57,7 @@ export class Numbers implements WorkerIdRegistry {
     const sentAt = this.#env.clock.monotonic();
     if (this.#aside !== undefined && sentAt < this.#aside.until) throw this.#aside.error;
     // Asked again, it is the same attempt: the answer before may have been lost.
-    const own = this.#own.get(worker) ?? { attempt: drawId(this.#env), token: 0n, ordinal: 0 };
+    const own = this.#own.get(worker) ?? { attempt: randomId(this.#env), token: 0n, ordinal: 0 };
     this.#own.set(worker, own);
     own.inVainSince ??= sentAt;
     try {
@@ -71,14 +72,14 @@ export class Numbers implements WorkerIdRegistry {
   #standAside(worker: number, own: Own, error: unknown): void {
     if (this.#own.get(worker) !== own) return;
     this.#aside = { until: this.#env.clock.monotonic() + Math.min(ASIDE_MS, this.#ttlMs / 4), error };
-    void releaseOrOwe(this.#leases, this.#giveUp(worker, own));
+    void this.#pending.release(this.#giveUp(worker, own));
   }
 
-  #owed(worker: number, { attempt }: Own): Owed {
+  #owed(worker: number, { attempt }: Own): PendingRelease {
     return { name: this.#key(worker), attempt, until: this.#env.clock.monotonic() + 2 * this.#ttlMs };
   }
 
-  #giveUp(worker: number, own: Own): Owed {
+  #giveUp(worker: number, own: Own): PendingRelease {
     const owed = this.#owed(worker, own);
     this.#own.delete(worker);
     // The first ones of an outage are those that wait at the engine.
@@ -88,7 +89,7 @@ export class Numbers implements WorkerIdRegistry {
 
   async #acquire(worker: number, own: Own, ttlMs: number, reservedUntil: WallTime): ReturnType<Numbers['claim']> {
     const taken = await this.#leases.acquire({ name: this.#key(worker), attempt: own.attempt, ttlMs, waits: false });
-    releaseOwed(this.#env, this.#leases);
+    this.#pending.retry();
     if (taken.kind === 'busy') {
       this.#own.delete(worker);
       // A question of its own may have arrived late, and another may follow.
@@ -136,14 +137,14 @@ export class Numbers implements WorkerIdRegistry {
   async withdraw(after?: Promise<void>): Promise<void> {
     const open = [...this.#own].map(([worker, own]) => this.#owed(worker, own));
     await after;
-    await Promise.all([...this.#givenUp, ...open].map((owed) => releaseOrOwe(this.#leases, owed)));
+    await Promise.all([...this.#givenUp, ...open].map((owed) => this.#pending.release(owed)));
   }
 
   /** To be told when the time is up: the next claim is another attempt. An engine that keeps leases by its own time may have this one for long still. */
   forget(worker: number): void {
     const own = this.#own.get(worker);
     const owed = own && this.#giveUp(worker, own);
-    if (owed !== undefined && this.#leases.isTimeFixed === true) owe(this.#leases, owed);
+    if (owed !== undefined && this.#leases.isTimeFixed === true) this.#pending.add(owed);
   }
 
   /** Never less than was reserved before, by whoever: that is what it gives. */

@@ -1,17 +1,17 @@
 import { expect, test, vi } from 'vitest';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 test('who is ready has a number again, and nobody is after the end', () =>
   simulated(async (shared, env, { records }) => {
     const ids = await shared.ids('orders', { ttlMs: 1000 });
     const before = BigInt(ids.next());
     const away = vi.spyOn(records, 'get').mockRejectedValue(new EngineError('unavailable', 'away'));
-    await pause(env, 3000);
+    await sleep(env, 3000);
     expect(() => ids.next()).toThrow('has lost its worker id');
     await expect(ids.ready({ signal: AbortSignal.abort('enough') })).rejects.toBe('enough');
-    void pause(env, 2000).then(() => away.mockRestore());
+    void sleep(env, 2000).then(() => away.mockRestore());
     await Promise.all([ids.ready(), ids.ready()]);
     expect(BigInt(ids.next())).toBeGreaterThan(before);
     await ids.close();
@@ -27,7 +27,7 @@ test('a mistake in what the client was given is told, and not waited out', () =>
 test('a number is had though its lease takes several slow round trips', () =>
   simulated(async (shared, env, { leases }) => {
     const acquire = leases.acquire.bind(leases);
-    leases.acquire = (request) => pause(env, 4000).then(() => acquire(request));
-    const ids = await Promise.race([shared.ids('orders'), pause(env, 20_000)]);
+    leases.acquire = (request) => sleep(env, 4000).then(() => acquire(request));
+    const ids = await Promise.race([shared.ids('orders'), sleep(env, 20_000)]);
     expect(ids?.next()).toBeDefined();
   }));

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { troubledWorld } from '../../backends/memory/troubled-world.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 /** No id is made twice, and all make ids again afterwards. Gives how many were made. */
 export async function idsInTrouble(seed: bigint): Promise<number> {
@@ -24,7 +24,7 @@ export async function idsInTrouble(seed: bigint): Promise<number> {
         } catch (error) {
           if (!(error instanceof EngineError && error.retryable)) throw error;
         }
-        await pause(env, 50);
+        await sleep(env, 50);
       }
     },
     until: () => {

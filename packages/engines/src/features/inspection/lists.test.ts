@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { memory } from '../../backends/memory/index.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import { simulated } from '../../runtime/tracing/everything.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
 
 describe('who looks at an engine from outside', () => {
   test('sees which outboxes have messages, and how many nobody took', () =>
@@ -14,7 +14,7 @@ describe('who looks at an engine from outside', () => {
         if (key === 'ann') throw Object.assign(new Error('no such address'), { retryable: false });
       };
       const relaying = outbox.relay(deliver, { signal: stop.signal });
-      await pause(env, 5000);
+      await sleep(env, 5000);
       stop.abort();
       await relaying;
       expect(await shared.outboxes()).toEqual([{ name: 'mail', waiting: 1, parked: 1 }]);

@@ -1,8 +1,8 @@
-import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { inTime } from '../../runtime/intercept.ts';
+import { allHeld } from '../../ports/all-held.ts';
 import type { Backend } from '../../ports/backend.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
-import { allHeld } from './all-held.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { withTimeouts } from '../../runtime/intercept.ts';
 
 /** Caches know by leases that a value is fresh: nobody holds these. */
 const CACHES = /^cache\/[^/]*\//;
@@ -28,7 +28,7 @@ export async function heldLocks(
   timeoutMs?: number,
 ): Promise<readonly HeldLock[]> {
   if (leases.held === undefined) throw new EngineError('unsupported', `${name} cannot list held locks`);
-  const timed = inTime(env, leases, timeoutMs);
+  const timed = withTimeouts(env, leases, timeoutMs);
   const held = await (leases.heldPart === undefined ? timed.held!(prefix) : allHeld(timed, prefix));
   return held
     .filter((lease) => !CACHES.test(lease.name))

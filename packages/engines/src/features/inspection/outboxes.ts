@@ -1,7 +1,7 @@
-import { EngineError } from '../../runtime/errors/engine-error.ts';
-import type { OutboxEngine, OutboxStatus } from '../../ports/outbox-store.ts';
 import type { Backend } from '../../ports/backend.ts';
-import { type EngineEnv, limited } from '../../runtime/async/time.ts';
+import type { OutboxEngine, OutboxStatus } from '../../ports/outbox-store.ts';
+import { type EngineEnv, withTimeout } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 /** All messages may have to be counted. */
 const ANSWER_MS = 30_000;
@@ -13,5 +13,5 @@ export async function listOutboxes(
 ): Promise<readonly OutboxStatus[]> {
   const { outboxes } = engine as OutboxEngine<never>;
   if (outboxes?.list === undefined) throw new EngineError('unsupported', `${engine.name} does not support outboxes`);
-  return limited(env, timeoutMs, 'listing outboxes', () => outboxes.list!());
+  return withTimeout(env, timeoutMs, 'listing outboxes', () => outboxes.list!());
 }

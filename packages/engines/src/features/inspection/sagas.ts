@@ -1,9 +1,9 @@
 import type { SagaRecord } from '@quorate/patterns/transactions';
-import { inTime } from '../../runtime/intercept.ts';
 import type { Backend, RecordStore } from '../../ports/backend.ts';
-import { type Begun, readJournal } from '../saga/journal.ts';
+import { readEach } from '../../runtime/async/read-each.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
-import { readEach } from './read-each.ts';
+import { withTimeouts } from '../../runtime/intercept.ts';
+import { type Begun, readJournal } from '../saga/journal.ts';
 
 /** An unfinished saga, as listed by `shared.openSagas()`. */
 export interface SagaStatus {
@@ -35,7 +35,7 @@ export async function listSagas(
   only?: string,
   timeoutMs?: number,
 ): Promise<readonly SagaStatus[]> {
-  const [records, logs] = [inTime(env, engine.records, timeoutMs), inTime(env, engine.logs, timeoutMs)];
+  const [records, logs] = [withTimeouts(env, engine.records, timeoutMs), withTimeouts(env, engine.logs, timeoutMs)];
   const names = only === undefined ? await namesIn(records) : [only];
   const prefixes = names?.flatMap((name) => [`saga/${name}/open/`, `saga/${name}/stuck/`]) ?? ['saga/'];
   const keys = (await Promise.all(prefixes.map((prefix) => keysIn(records, prefix)))).flat();

@@ -1,5 +1,8 @@
-/** For `run(({ guard, signal }) => …)`. Not enumerable: a hold is also cloned, to hand its token to a worker. */
-export function bindMethods(held: Record<'guard' | 'release', (tx: never) => unknown>): void {
+/**
+ * Binds a handle's methods, so that `run(({ guard, signal }) => …)` works. They are not enumerable, because a handle
+ * may be cloned to pass its token to a worker thread.
+ */
+export function bindMethods(handle: Record<'guard' | 'release', (tx: never) => unknown>): void {
   for (const name of ['guard', 'release'] as const)
-    Object.defineProperty(held, name, { value: held[name].bind(held), writable: true, configurable: true });
+    Object.defineProperty(handle, name, { value: handle[name].bind(handle), writable: true, configurable: true });
 }

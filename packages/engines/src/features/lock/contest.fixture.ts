@@ -3,12 +3,12 @@
  * under the lock is the history that is judged.
  */
 import { World } from '@quorate/sim/world';
-import { Coordinator } from '../../coordinator.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { MemoryBackend } from '../../backends/memory/index.ts';
 import { LossyLink } from '../../backends/memory/lossy-link.fixture.ts';
+import { Coordinator } from '../../coordinator.ts';
 import type { Fence } from '../../ports/backend.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 const PROCESSES = ['a', 'b', 'c'];
 const TTL_MS = 1000;
@@ -70,7 +70,7 @@ export async function contest({ seed, guarded }: ContestOptions): Promise<Contes
         const turn = shared.lock('x', { ttlMs: TTL_MS }).run(async (held) => {
           const since = world.nowMs;
           for (let i = 0; i < 5 && !held.signal.aborted; i++) {
-            await pause(env, random.below(TTL_MS / 2));
+            await sleep(env, random.below(TTL_MS / 2));
             if (held.signal.aborted) break;
             // What was due during a pause comes in a burst, the end of the lease among it.
             if (present > held.token && world.nowMs > (pausedUntil.get(name) ?? 0) + 1) counts.overlaps += 1;
@@ -82,7 +82,7 @@ export async function contest({ seed, guarded }: ContestOptions): Promise<Contes
           if (!(error instanceof EngineError)) throw error;
           if (error.code === 'lease-lost') counts.refused += 1;
         });
-        await pause(env, random.below(50));
+        await sleep(env, random.below(50));
       }
     });
   }

@@ -1,10 +1,10 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
-import { checkFunction } from '../../runtime/validation/arguments.ts';
-import { quietWhenClosed } from '../../runtime/shutdown.ts';
+import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { type EngineEnv, wait } from '../../runtime/async/time.ts';
-import type { LockHandle } from './lock-handle.ts';
+import { quietWhenClosed } from '../../runtime/shutdown.ts';
+import { checkFunction } from '../../runtime/validation/arguments.ts';
 import type { AcquireOptions, Lock } from './lock.ts';
+import type { LockHandle } from './lock-handle.ts';
 
 /** Between two candidacies, when the engine could not be reached. */
 const AGAIN_MS = 1000;
@@ -60,7 +60,7 @@ export class Election<Tx = never> {
         if (has(end, 'never elected')) {
           // The lease may have ended before it was the turn of `serve`.
           if (!(error instanceof EngineError && (error.retryable || error.code === 'lease-lost'))) throw error;
-          await wait(this.#env, AGAIN_MS, signal);
+          await sleep(this.#env, AGAIN_MS, signal);
         }
       }
     }

@@ -1,128 +1,232 @@
 /**
- * Drives one `LeaseElection` over the leases of an engine: asks, waits, renews, counts the deadline, and says when the lease is won and lost. The only place
- * that does, for all engines and for everything that is held.
+ * Acquires, renews and releases one lease. It drives the catalogue's `LeaseElection` kernel, which decides when to send
+ * a request and when the lease counts as lost, and executes the kernel's effects on the backend's `LeaseStore`. Every
+ * feature that holds a lease uses this class, on every backend.
+ *
+ *     queued ──slot──▶ requesting ──granted──▶ held ──end() or expiry──▶ over
+ *        ▲                 │ busy or error
+ *        └──timer or────waiting                  (every state can move to over)
+ *           notification
  */
 import { Instant } from '@quorate/patterns/base';
 import { LeaseElection, type LeaseElectionEffect, type LeaseElectionInput } from '@quorate/patterns/election';
-import { asUnknown, EngineError } from '../../runtime/errors/engine-error.ts';
 import type { AcquireResult, LeaseStore } from '../../ports/backend.ts';
-import { drawId, type EngineEnv, limited } from '../../runtime/async/time.ts';
-import { Admission, type Lane, type Ticket } from './admission.ts';
-import { type Owed, owe, releaseOrOwe, releaseOwed } from './pending-releases.ts';
+import { type EngineEnv, withTimeout } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { isTransient } from '../../runtime/errors/classify.ts';
+import { asUnknown, EngineError } from '../../runtime/errors/engine-error.ts';
+import type { ConcurrencyLimiter } from '../../runtime/limiter/concurrency-limiter.ts';
+import type { Permit } from '../../runtime/limiter/permit.ts';
+import { LEASE_LANES } from '../../runtime/limiter/request-limiters.ts';
+import { randomId } from '../../runtime/random-id.ts';
+import { DELAY_MIN_MS, JITTER, LeasePacing, POLL_MS } from './lease-pacing.ts';
+import { type PendingRelease, PendingReleases } from './pending-releases.ts';
 
-export interface TenureOptions {
+export interface LeaseRequest {
   readonly name: string;
   readonly ttlMs: number;
-  /** False: it asks once, and `refused` is called when somebody else has the lease. */
+  /** If false, the driver reports `refused` instead of waiting for another holder. */
   readonly waits: boolean;
-  /** It lets others go first, who may have waited for as long. */
-  readonly yields?: boolean;
-  /** How long the engine may stay silent before `failed`, as long as it has not answered at all. */
+  /** Delays the first request briefly, so that waiters in other processes get their turn. */
+  readonly yields: boolean;
+  /** How long the backend may take to give its first response. */
   readonly timeoutMs: number;
-  readonly mayOverlap?: boolean;
+  /** See `AcquireRequest.mayOverlap`. */
+  readonly mayOverlap: boolean;
 }
 
-export interface TenureEvents {
-  won(token: bigint): void;
-  /** At the latest a tenth of the lease before the engine may give it to another. */
+export interface LeaseEvents {
+  acquired(token: bigint): void;
+  /** Called at least a tenth of the TTL before the backend may grant the lease to another process. */
   lost(reason: EngineError): void;
+  /** Another process holds the lease, and `waits` is false. */
   refused(): void;
-  /** It waits on, because of others. */
+  /** Another process holds the lease, and the driver keeps waiting. */
   waiting(): void;
-  /** It asks again, after that. */
-  hindered(error: EngineError): void;
+  /** A request failed, and the driver will retry. */
+  retrying(error: EngineError): void;
   failed(error: unknown): void;
 }
 
-/** Below this, whoever lost a race would ask all the time: most are told that the lease has no time left. */
-const PAUSE_MIN_MS = 50;
-/** Without hints a lease that is given back early is noticed by asking: often at first, since most locks are held for a moment, then no more than this. */
-const POLL_MS = 500;
-/** With hints, which may be lost. */
-const POLL_HINTED_MS = 5000;
-/** The part of the lease by which its holder stops early: clocks run at different rates, and timers are late. */
+type State =
+  /** Waiting for a slot of the lease limiter. */
+  | { readonly kind: 'queued'; readonly permit: Permit }
+  /** An acquire request is in flight. Retries before the first refusal have no permit. */
+  | { readonly kind: 'requesting'; readonly id: number; readonly permit: Permit | undefined }
+  /** Waiting for the kernel's timer or for a notification. */
+  | { readonly kind: 'waiting' }
+  | { readonly kind: 'held' }
+  | { readonly kind: 'over' };
+
+const [WAITING, HELD, OVER] = [{ kind: 'waiting' }, { kind: 'held' }, { kind: 'over' }] as const;
+
+/** The holder stops this fraction of the TTL early, because clocks run at different rates and timers are late. */
 const MARGIN = 0.1;
-/** The part by which a pause is longer at most. */
-const SPREAD = 0.25;
-const AT_ONCE_MS = 40;
+/** A request that fails faster than this never reached a server. */
+const IMMEDIATE_MS = 40;
 
-export class Tenure {
-  readonly #leases: LeaseStore;
+/** One identity under which the lease is requested, and what is known about its traces in the backend. */
+interface Attempt {
+  readonly id: string;
+  /** `sent`: a request was sent. `received`: one has reached the server, or may have. */
+  footprint: 'none' | 'sent' | 'received';
+  /** Time spent on requests that got no timely response since the last refusal. */
+  unansweredMs: number;
+  /** Ends the subscription to releases. Undefined while there is none. */
+  subscription: AbortController | undefined;
+}
+
+export class LeaseDriver {
   readonly #env: EngineEnv;
-  readonly #options: TenureOptions;
-  readonly #events: TenureEvents;
+  readonly #leases: LeaseStore;
+  readonly #limiter: ConcurrencyLimiter;
+  readonly #pendingReleases: PendingReleases;
+  readonly #request: LeaseRequest;
+  readonly #events: LeaseEvents;
   readonly #kernel: LeaseElection;
-  readonly #admission: Admission;
-  /** Or the lane in which it waits to ask again. */
-  #asking: 'no' | Lane | 'under way' = 'no';
-  /** Until its question has ended. */
-  #ticket: Ticket | undefined;
-  /** Of a silence that began while it waited for its turn to ask. */
-  #silentMs = 0;
-  #startedAt = 0;
-  /** Only who waits listens. */
-  #hints: AbortController | undefined;
-  #attempt: string;
-  /** For how long it has asked since the last answer that came in time. */
-  #inVainMs = 0;
-  #lastTake = 0;
-  #token: bigint | undefined;
-  /** The kernel compares tokens as numbers; it gets the count of those won here. */
-  #ordinal = 0;
+  readonly #pacing: LeasePacing;
+  #state: State = WAITING;
+  #attempt: Attempt;
   #timer: Disposable | undefined;
-  #failures = 0;
+  /** When the wait for the first response began. */
+  #startedAt = 0;
+  #requests = 0;
+  /** Settles with the latest acquire request. */
+  #inFlight: Promise<unknown> | undefined;
+  /** The latest grant. The kernel compares tokens as numbers, so it gets a count of the distinct tokens instead. */
+  #grant: { readonly token: bigint; readonly ordinal: number } | undefined;
   #refusals = 0;
-  /** Of who had it when it was refused last. */
-  #holder: bigint | undefined;
-  #yields: boolean;
-  #hasAnswered = false;
-  #hasWaited = false;
-  #isListening = false;
-  #isOver = false;
-  #wasGone = false;
-  #wasRenewed = false;
-  /** A renewal has found it gone. */
-  #isRevoked = false;
-  /** Something may stand in the engine under our attempt. */
-  #owes = false;
-  /** Some request has reached the engine, or may have. */
-  #mayHaveArrived = false;
-  /** One since the last answer may have won it. */
-  #isInDoubt = false;
-  #taking: Promise<unknown> = Promise.resolve();
+  #renewals = 0;
+  /** Failed requests since the last refusal that may have acquired the lease all the same. */
+  #unknownOutcomes = 0;
 
-  constructor(leases: LeaseStore, env: EngineEnv, options: TenureOptions, events: TenureEvents) {
-    const { ttlMs, timeoutMs } = options;
-    this.#leases = leases;
-    this.#env = env;
-    this.#options = options;
+  constructor(context: Context<unknown>, request: LeaseRequest, events: LeaseEvents) {
+    const { ttlMs, timeoutMs } = request;
+    this.#env = context.env;
+    this.#leases = context.backend.leases;
+    this.#limiter = context.limiters.leases;
+    this.#pendingReleases = context.state(PendingReleases);
+    this.#request = request;
     this.#events = events;
-    this.#attempt = drawId(env);
-    this.#yields = options.yields ?? false;
-    this.#admission = Admission.to(leases, env);
+    this.#attempt = this.#newAttempt();
+    this.#pacing = new LeasePacing(context.env, ttlMs * MARGIN);
     this.#kernel = new LeaseElection({
-      self: this.#attempt,
+      self: this.#attempt.id,
       ttlMs,
       marginMs: ttlMs * MARGIN,
-      // Not quite a third: three thirds may add up to more than the whole.
-      renewMs: ttlMs * (leases.renewalLagMs === undefined ? 0.333 : 0.166),
-      // Every question is answered before, if only by `limited`.
+      // Slightly under a third, because three floating-point thirds can exceed the whole.
+      renewMs: ttlMs * (this.#leases.renewalLagMs === undefined ? 0.333 : 0.166),
+      // Every request settles before this, at worst by its timeout.
       retryMs: Math.min(2 * timeoutMs, Number.MAX_VALUE),
     });
   }
 
-  start(): void {
-    this.#ticket = this.#admission.enter('new', this.#options.timeoutMs);
-    if (this.#ticket.turn === undefined) this.#stand(0);
-    else void this.#ticket.turn.then((silentMs) => this.#stand(Math.floor(silentMs)));
+  /** Whether the lease is valid by the clock, even if the timer that reports its loss has not fired yet. */
+  get isHeld(): boolean {
+    return this.#kernel.held(this.#env.clock.monotonic()) !== undefined;
   }
 
-  #stand(silentMs: number): void {
-    if (this.#isOver) return;
-    const { name, timeoutMs } = this.#options;
-    this.#silentMs = silentMs;
+  /** Whether another process held the lease when it was requested. */
+  get hasWaited(): boolean {
+    return this.#refusals > 0;
+  }
+
+  /** Whether at least one renewal succeeded in time. */
+  get wasRenewed(): boolean {
+    return this.#renewals > 0;
+  }
+
+  start(): void {
+    const permit = this.#limiter.enter({ lane: LEASE_LANES.first, silenceMaxMs: this.#request.timeoutMs });
+    this.#whenAdmitted(permit, () => this.#begin(Math.floor(permit.silentMs)));
+  }
+
+  /** Reports an expiry now instead of waiting for the timer. */
+  checkExpiry(): void {
+    if (!this.isHeld) this.#step({ kind: 'tick' });
+  }
+
+  /**
+   * Stops all events, and releases the lease or the position in the backend's wait queue. Resolves with false if the
+   * backend no longer knew of it.
+   */
+  async end(): Promise<boolean> {
+    if (this.#isOver) return true;
+    const inFlight = this.#state === HELD ? undefined : this.#inFlight;
+    this.#finish();
+    // A request that is still in flight could acquire the lease after the release.
+    if (inFlight !== undefined) await inFlight;
+    if (this.#attempt.footprint === 'none') return true;
+    const { timeoutMs } = this.#request;
+    const lane = this.#grant === undefined ? LEASE_LANES.poll : LEASE_LANES.handover;
+    const permit = this.#limiter.enter({ lane, silenceMaxMs: timeoutMs });
+    try {
+      if (permit.decided !== undefined) await permit.decided;
+      const wasKnown = await this.#release(Math.max(1, Math.ceil(timeoutMs - permit.silentMs)));
+      this.#limiter.record(0, false);
+      return wasKnown;
+    } catch (error) {
+      this.#pendingReleases.add(this.#releaseOf(this.#attempt));
+      throw error;
+    } finally {
+      permit[Symbol.dispose]();
+    }
+  }
+
+  /**
+   * Call this after `lost`, once the holder has stopped. A backend with fixed TTLs may keep the lease much longer: up
+   * to three times the TTL on Consul, and it restarts after an outage.
+   */
+  abandon(): void {
+    if (this.#leases.isTimeFixed === true) this.#pendingReleases.add(this.#releaseOf(this.#attempt));
+  }
+
+  get #isOver(): boolean {
+    return this.#state === OVER;
+  }
+
+  get #hasResponded(): boolean {
+    return this.#refusals > 0 || this.#grant !== undefined;
+  }
+
+  #newAttempt(): Attempt {
+    return { id: randomId(this.#env), footprint: 'none', unansweredMs: 0, subscription: undefined };
+  }
+
+  /** Some backends keep a lease for twice its TTL. */
+  #releaseOf({ id }: Attempt): PendingRelease {
+    const { name, ttlMs } = this.#request;
+    return { name, attempt: id, until: this.#env.clock.monotonic() + 2 * ttlMs };
+  }
+
+  #finish(): void {
+    // A request in flight keeps its slot until it settles.
+    if (this.#state.kind === 'queued') this.#state.permit[Symbol.dispose]();
+    this.#state = OVER;
+    this.#timer?.[Symbol.dispose]();
+    this.#attempt.subscription?.abort();
+  }
+
+  /** Calls `proceed` when `permit` is decided. The slot is released again unless `proceed` sends a request. */
+  #whenAdmitted(permit: Permit, proceed: () => void): void {
+    const state = { kind: 'queued', permit } as const;
+    this.#state = state;
+    const admitted = (): void => {
+      if (this.#state !== state) return;
+      proceed();
+      if (this.#state !== state) return;
+      this.#state = WAITING;
+      permit[Symbol.dispose]();
+    };
+    if (permit.decided === undefined) admitted();
+    else void permit.decided.then(admitted);
+  }
+
+  /** @param silentMs How long the backend was silent while this driver was queued. It counts toward the timeout. */
+  #begin(silentMs: number): void {
+    const { name, timeoutMs } = this.#request;
     this.#startedAt = this.#env.clock.monotonic() - silentMs;
-    // With hardly any time left it would only stand in the way of those who come later.
+    // With hardly any time left, a request would only delay later callers.
     if (silentMs < timeoutMs * (1 - MARGIN)) return this.#step({ kind: 'stand' });
     this.#finish();
     const why = this.#leases.unavailableReason ?? 'the server is not responding';
@@ -130,307 +234,212 @@ export class Tenure {
     this.#events.failed(new EngineError('timed-out', message, { outcome: 'not-applied' }));
   }
 
-  get isHeld(): boolean {
-    return this.#kernel.held(this.#env.clock.monotonic()) !== undefined;
-  }
-
-  /** Tells of its end before the timer does. */
-  readClock(): void {
-    if (!this.isHeld) this.#step({ kind: 'tick' });
-  }
-
-  /** Somebody else had it when it was asked for. */
-  get hasWaited(): boolean {
-    return this.#hasWaited;
-  }
-
-  /** In time, once at least. */
-  get wasRenewed(): boolean {
-    return this.#wasRenewed;
-  }
-
-  /** The engine knew nothing of it when it was given back. */
-  get wasGone(): boolean {
-    return this.#wasGone;
-  }
-
-  /** No event comes any more. Resolves when the engine has the lease back, or whatever else it kept for us. */
-  async end(): Promise<void> {
-    if (this.#isOver) return;
-    this.#finish();
-    // A request that is still under way would take the lease after it was given back.
-    await this.#taking;
-    if (!this.#owes) return;
-    const { name, timeoutMs } = this.#options;
-    const release = (): Promise<boolean> => this.#leases.release(name, this.#attempt);
-    const ticket = this.#admission.enter(this.#token === undefined ? 'waiter' : 'handover', timeoutMs);
-    const leftMs = ticket.turn === undefined ? timeoutMs : Math.max(1, Math.ceil(timeoutMs - (await ticket.turn)));
-    const give = (): Promise<boolean> => limited(this.#env, leftMs, `releasing ${name}`, release);
-    try {
-      const hadIt = await give().catch((error: unknown) => {
-        // Most often a connection of before that has been cut meanwhile.
-        if (!(error instanceof EngineError) || error.code !== 'unavailable') throw error;
-        // Its answer says nothing: the first may have arrived.
-        return give().then(() => true);
-      });
-      this.#wasGone = !hadIt;
-      this.#admission.answered();
-    } catch (error) {
-      owe(this.#leases, this.#owed);
-      throw error;
-    } finally {
-      ticket.leave();
-    }
-  }
-
-  /**
-   * After `lost`, when nothing is done under it any more. Engines that keep a lease by their own time may have it for long still: Consul for three times that, and all
-   * begin it anew after an outage.
-   */
-  abandon(): void {
-    if (this.#leases.isTimeFixed === true) owe(this.#leases, this.#owed);
-  }
-
-  /** Some engines keep a lease for twice its time. */
-  get #owed(): Owed {
-    const { name, ttlMs } = this.#options;
-    return { name, attempt: this.#attempt, until: this.#env.clock.monotonic() + 2 * ttlMs };
-  }
-
-  #finish(): void {
-    this.#isOver = true;
-    // Else its question, which is under way, takes up the place.
-    if (this.#asking !== 'under way') this.#ticket?.leave();
-    this.#timer?.[Symbol.dispose]();
-    this.#hints?.abort();
-  }
-
-  /** Who has been told to wait asks again when it is his turn. */
-  #inTurn(input: LeaseElectionInput): void {
-    const lane = input.kind === 'free' ? 'handover' : 'waiter';
-    if (this.#isOver || this.#asking === 'handover' || this.#asking === lane) return;
-    if (!this.#hasWaited || this.#token !== undefined || this.#asking === 'under way') return this.#step(input);
-    this.#ticket?.leave();
-    const ticket = this.#admission.enter(lane, Number.POSITIVE_INFINITY);
-    const ask = (): void => {
-      if (this.#ticket !== ticket) return;
-      this.#step(input);
-      if (this.#asking !== 'under way') this.#makeWay();
-    };
-    this.#ticket = ticket;
-    this.#asking = lane;
-    if (ticket.turn === undefined) ask();
-    else void ticket.turn.then(ask);
-  }
-
-  #makeWay(): void {
-    this.#asking = 'no';
-    this.#ticket?.leave();
+  /** Handles a timer or a notification. A waiter that has been refused queues for a slot before it polls again. */
+  #wake(input: LeaseElectionInput): void {
+    const state = this.#state;
+    const lane = input.kind === 'free' ? LEASE_LANES.handover : LEASE_LANES.poll;
+    if (state.kind === 'queued') {
+      // Only a notification moves a queued poll to the faster lane.
+      if (state.permit.lane === LEASE_LANES.handover || state.permit.lane === lane) return;
+      state.permit[Symbol.dispose]();
+    } else if (state !== WAITING || !this.hasWaited || this.#grant !== undefined) return this.#step(input);
+    this.#whenAdmitted(this.#limiter.enter({ lane }), () => this.#step(input));
   }
 
   #step(input: LeaseElectionInput): void {
     if (this.#isOver) return;
-    const out: LeaseElectionEffect[] = [];
-    this.#kernel.step(input, this.#env.clock.monotonic(), out);
-    for (const effect of out) if (!this.#isOver) this.#carryOut(effect);
-    if (this.#isOver) return;
-    this.#timer?.[Symbol.dispose]();
-    const { deadline } = this.#kernel;
-    this.#timer = deadline && this.#env.timers.at(deadline, () => this.#inTurn({ kind: 'tick' }));
+    const effects: LeaseElectionEffect[] = [];
+    this.#kernel.step(input, this.#env.clock.monotonic(), effects);
+    for (const effect of effects) if (!this.#isOver) this.#execute(effect, input);
+    if (!this.#isOver) this.#setTimer(this.#kernel.deadline, { kind: 'tick' });
   }
 
-  #carryOut(effect: LeaseElectionEffect): void {
+  #setTimer(at: Instant | undefined, input: LeaseElectionInput): void {
+    this.#timer?.[Symbol.dispose]();
+    this.#timer = at && this.#env.timers.at(at, () => this.#wake(input));
+  }
+
+  #execute(effect: LeaseElectionEffect, cause: LeaseElectionInput): void {
     switch (effect.kind) {
       case 'acquire':
         return this.#acquire(effect.id);
       case 'renew':
         return void this.#renew(effect.id);
       case 'leader':
-        return this.#events.won(this.#token!);
-      case 'lost': {
-        // Releasing would have to wait for an engine that does not answer, or come too late.
+        this.#state = HELD;
+        return this.#events.acquired(this.#grant!.token);
+      case 'lost':
+        // No release is sent: it would wait for a backend that is not responding, or arrive too late.
         this.#finish();
-        const { name, ttlMs } = this.#options;
-        const others = 'the backend did not respond, the client had no free connection, or this process was paused';
-        const revoked = 'the backend revoked or lost it, for example in a failover';
-        const why = this.#isRevoked ? revoked : (this.#leases.unavailableReason ?? others);
-        const message = `${name}: the lease expired before it could be renewed within its ttlMs of ${ttlMs}: ${why}`;
-        return this.#events.lost(new EngineError('lease-lost', message));
-      }
-      // Only after `resign`, which is not used: `end` also gives back what the kernel has not heard of.
+        return this.#events.lost(this.#lossError(cause.kind === 'refused'));
+      // Follows only `resign`, which is not used: `end` also releases grants that the kernel has not seen.
       case 'release':
         return;
     }
   }
 
-  #acquire(id: number): void {
-    const { name, ttlMs, timeoutMs, waits } = this.#options;
-    if (this.#yields) {
-      this.#yields = false;
-      this.#ticket?.leave();
-      this.#events.waiting();
-      return this.#step({ kind: 'refused', id, retryAfterMs: this.#spread(PAUSE_MIN_MS) });
-    }
-    this.#owes = true;
-    this.#lastTake = id;
-    this.#asking = 'under way';
-    const sentAt = this.#env.clock.monotonic();
-    const attempt = this.#attempt;
-    const acquire = async (): Promise<AcquireResult> => {
-      let taken: AcquireResult | undefined;
-      try {
-        const { mayOverlap = false } = this.#options;
-        taken = await this.#leases.acquire({ name, attempt, ttlMs, waits, mayOverlap });
-        // Also when it is too late: the engine is slow, and not silent.
-        this.#admission.answered();
-        return taken;
-      } finally {
-        // Nobody waits for it any more; the lease, or a place in the engine's queue, would keep others out until its end. Also when the answer was lost.
-        const isGivenUp = this.#isOver || attempt !== this.#attempt;
-        if (isGivenUp && (waits || taken?.kind !== 'busy')) void releaseOrOwe(this.#leases, { ...this.#owed, attempt });
-      }
-    };
-    const behind = this.#silentMs > 0 ? `, after ${this.#silentMs} ms in the queue` : '';
-    this.#taking = limited(this.#env, timeoutMs - this.#silentMs, `acquiring ${name}${behind}`, acquire).then(
-      (taken) => this.#answered(id, sentAt, taken),
-      (error: unknown) => this.#failed(id, sentAt, error),
-    );
-    this.#silentMs = 0;
+  #lossError(wasRevoked: boolean): EngineError {
+    const { name, ttlMs } = this.#request;
+    const why = wasRevoked
+      ? 'the backend revoked or lost it, for example in a failover'
+      : (this.#leases.unavailableReason ??
+        'the backend did not respond, the client had no free connection, or this process was paused');
+    const message = `${name}: the lease expired before it could be renewed within its ttlMs of ${ttlMs}: ${why}`;
+    return new EngineError('lease-lost', message);
   }
 
-  #answered(id: number, sentAt: Instant, taken: AcquireResult): void {
-    this.#makeWay();
-    releaseOwed(this.#env, this.#leases);
-    if (taken.kind === 'busy') return this.#busy(id, taken);
-    const { name, ttlMs } = this.#options;
+  #acquire(id: number): void {
+    const { name, timeoutMs, yields } = this.#request;
+    const isFirst = ++this.#requests === 1;
+    if (isFirst && yields) {
+      this.#events.waiting();
+      return this.#step({ kind: 'refused', id, retryAfterMs: this.#pacing.jittered(DELAY_MIN_MS) });
+    }
+    const permit = this.#state.kind === 'queued' ? this.#state.permit : undefined;
+    const state = { kind: 'requesting', id, permit } as const;
+    this.#state = state;
+    const sentAt = this.#env.clock.monotonic();
+    const silentMs = isFirst ? Math.floor(permit?.silentMs ?? 0) : 0;
+    const what = silentMs > 0 ? `acquiring ${name}, after ${silentMs} ms in the queue` : `acquiring ${name}`;
+    const settled = (): boolean => {
+      // After a long pause of the process, a newer request may already be in flight.
+      const isLatest = this.#state === state;
+      if (isLatest) this.#state = WAITING;
+      permit?.[Symbol.dispose]();
+      return isLatest;
+    };
+    this.#inFlight = withTimeout(this.#env, timeoutMs - silentMs, what, () => this.#send(this.#attempt)).then(
+      (result) => this.#onResponse(id, sentAt, result, settled()),
+      (error: unknown) => {
+        if (error instanceof EngineError && error.code === 'timed-out') this.#limiter.record(timeoutMs, true);
+        this.#onError(id, sentAt, error, settled());
+      },
+    );
+  }
+
+  /** Keeps running after the request has timed out. */
+  async #send(attempt: Attempt): Promise<AcquireResult> {
+    const { name, ttlMs, waits, mayOverlap } = this.#request;
+    if (attempt.footprint === 'none') attempt.footprint = 'sent';
+    let result: AcquireResult | undefined;
+    try {
+      result = await this.#leases.acquire({ name, attempt: attempt.id, ttlMs, waits, mayOverlap });
+      // Even a late response shows that the backend is slow rather than silent.
+      this.#limiter.record(0, false);
+      return result;
+    } finally {
+      // If nobody wants the result any more, the lease or queue position would block others until it expires.
+      const isAbandoned = this.#isOver || attempt !== this.#attempt;
+      if (isAbandoned && (waits || result?.kind !== 'busy'))
+        void this.#pendingReleases.release(this.#releaseOf(attempt));
+    }
+  }
+
+  #onResponse(id: number, sentAt: Instant, result: AcquireResult, isLatest: boolean): void {
+    this.#pendingReleases.retry();
+    if (result.kind === 'busy') return this.#onBusy(id, result);
+    const { name, ttlMs } = this.#request;
     const tookMs = this.#env.clock.monotonic() - sentAt;
     if (tookMs >= ttlMs * (1 - MARGIN)) {
       const message = `${name}: the response took ${Math.ceil(tookMs)} ms, too long for a lease of ${ttlMs} ms: use a longer ttlMs, unless this process was paused`;
-      return this.#failed(id, sentAt, new EngineError('unavailable', message));
+      return this.#onError(id, sentAt, new EngineError('unavailable', message), isLatest);
     }
-    this.#hasAnswered = true;
-    if (taken.token !== this.#token) this.#ordinal += 1;
-    this.#token = taken.token;
-    this.#failures = 0;
-    this.#granted(id);
+    if (result.token !== this.#grant?.token)
+      this.#grant = { token: result.token, ordinal: (this.#grant?.ordinal ?? 0) + 1 };
+    this.#pacing.responded();
+    this.#onGranted(id);
   }
 
-  #granted(id: number): void {
-    this.#step({ kind: 'granted', id, token: this.#ordinal, ageMs: this.#leases.renewalLagMs?.(this.#token!) ?? 0 });
+  #onGranted(id: number): void {
+    const { token, ordinal } = this.#grant!;
+    this.#step({ kind: 'granted', id, token: ordinal, ageMs: this.#leases.renewalLagMs?.(token) ?? 0 });
   }
 
-  #busy(id: number, { retryAfterMs, holder, willNotify }: AcquireResult & { readonly kind: 'busy' }): void {
-    this.#hasAnswered = true;
-    this.#hasWaited = true;
-    this.#isInDoubt = false;
-    this.#inVainMs = 0;
-    this.#failures = 0;
+  #onBusy(id: number, result: AcquireResult & { readonly kind: 'busy' }): void {
+    const attempt = this.#attempt;
+    this.#refusals += 1;
+    this.#unknownOutcomes = 0;
+    attempt.unansweredMs = 0;
+    this.#pacing.responded();
     if (this.#isOver) return;
-    if (!this.#options.waits) {
-      this.#owes = false;
+    if (!this.#request.waits) {
+      attempt.footprint = 'none';
       this.#finish();
       return this.#events.refused();
     }
     this.#events.waiting();
-    // What happened before the subscription is found by asking once more.
-    const isHinted = this.#isListening;
-    // Whoever has it keeps it for a moment only, and so may the next one.
-    if (holder !== this.#holder && !isHinted) this.#refusals = 0;
-    this.#holder = holder;
-    if (!isHinted && this.#leases.released !== undefined) this.#listen();
-    // Also with hints it asks often at first: the subscription may still be on its way to the engine.
-    const often = willNotify === true ? POLL_HINTED_MS : PAUSE_MIN_MS * 2 ** this.#refusals;
-    const pollMs = Math.min(isHinted || willNotify === true ? POLL_HINTED_MS : POLL_MS, often);
-    this.#refusals = Math.min(this.#refusals + 1, 10);
-    const pauseMs = Math.min(retryAfterMs, pollMs);
-    this.#step({ kind: 'refused', id, retryAfterMs: this.#spread(Math.max(pauseMs, PAUSE_MIN_MS)) });
+    // A release before the subscription began is found by the next poll.
+    const wasSubscribed = attempt.subscription !== undefined;
+    if (!wasSubscribed && this.#leases.released !== undefined) void this.#subscribe(attempt);
+    this.#step({ kind: 'refused', id, retryAfterMs: this.#pacing.afterRefusal(result, wasSubscribed) });
   }
 
-  /** Those who were refused together must not come back together. */
-  #spread(pauseMs: number): number {
-    return pauseMs * (1 + this.#env.random.stream('engine pauses').float() * SPREAD);
+  #onError(id: number, sentAt: Instant, error: unknown, isLatest: boolean): void {
+    if (this.#isOver) return;
+    const { ttlMs, timeoutMs } = this.#request;
+    const [attempt, now] = [this.#attempt, this.#env.clock.monotonic()];
+    const isUnknown = error instanceof EngineError && error.outcome === 'unknown';
+    if (isUnknown) this.#unknownOutcomes += 1;
+    // A request that has only timed out is still pending, and `#send` releases it when it settles.
+    if (this.#hasResponded || (isUnknown && error.code === 'unavailable')) attempt.footprint = 'received';
+    if (!isTransient(error) || (!this.#hasResponded && now - this.#startedAt >= timeoutMs)) {
+      this.#finish();
+      if (attempt.footprint === 'received') void this.#pendingReleases.release(this.#releaseOf(attempt));
+      return this.#events.failed(this.#unknownOutcomes > 0 && error instanceof EngineError ? asUnknown(error) : error);
+    }
+    this.#events.retrying(error);
+    const [tookMs, delayMs] = [now - sentAt, this.#pacing.afterFailure()];
+    if (tookMs >= IMMEDIATE_MS) attempt.unansweredMs += Math.min(tookMs + delayMs, timeoutMs);
+    const isStale = attempt.unansweredMs >= Math.max(ttlMs, 2 * timeoutMs) * (1 - MARGIN);
+    if (!isStale || !isLatest || this.#isOver) return this.#step({ kind: 'failed', id, retryAfterMs: delayMs });
+    // Requests whose responses are lost may keep acquiring the lease, and so block other processes indefinitely.
+    void this.#pendingReleases.release(this.#releaseOf(attempt));
+    attempt.subscription?.abort();
+    this.#attempt = this.#newAttempt();
+    this.#step({ kind: 'failed', id, retryAfterMs: this.#pacing.jittered(2 * POLL_MS) });
   }
 
   async #renew(id: number): Promise<void> {
-    const { name, ttlMs } = this.#options;
+    const { name, ttlMs } = this.#request;
     try {
-      const isAlive = await this.#leases.renew(name, this.#token!, ttlMs, false, this.#attempt);
-      releaseOwed(this.#env, this.#leases);
-      this.#failures = 0;
-      this.#isRevoked = !isAlive;
-      if (isAlive) this.#granted(id);
+      const isAlive = await this.#leases.renew(name, this.#grant!.token, ttlMs, false, this.#attempt.id);
+      this.#pendingReleases.retry();
+      this.#pacing.responded();
+      if (isAlive) this.#onGranted(id);
       else this.#step({ kind: 'refused', id });
-      this.#wasRenewed ||= !this.#isOver;
+      if (!this.#isOver) this.#renewals += 1;
     } catch {
-      // Until the deadline every error may pass.
-      this.#step({ kind: 'failed', id, retryAfterMs: this.#pauseAfterFailure() });
+      // Every error is retried until the lease expires.
+      this.#step({ kind: 'failed', id, retryAfterMs: this.#pacing.afterFailure() });
     }
   }
 
-  #failed(id: number, sentAt: Instant, error: unknown): void {
-    if (error instanceof EngineError && error.code === 'timed-out') this.#admission.timedOut();
-    this.#makeWay();
-    if (this.#isOver) return;
-    const { ttlMs, timeoutMs } = this.#options;
-    // One that has timed out is given back when it ends.
-    const isUnknown = error instanceof EngineError && error.code === 'unavailable' && error.outcome === 'unknown';
-    this.#mayHaveArrived ||= this.#hasAnswered || isUnknown;
-    this.#isInDoubt ||= error instanceof EngineError && error.outcome === 'unknown';
-    const isFinal = !(error instanceof EngineError) || !error.retryable;
-    const isSilent = !this.#hasAnswered && this.#env.clock.monotonic() - this.#startedAt >= timeoutMs;
-    if (isFinal || isSilent) {
-      this.#finish();
-      // The lease may be ours all the same, and would keep others out until its end.
-      if (this.#mayHaveArrived) void releaseOrOwe(this.#leases, this.#owed);
-      return this.#events.failed(this.#isInDoubt && error instanceof EngineError ? asUnknown(error) : error);
-    }
-    this.#events.hindered(error);
-    const [tookMs, pauseMs] = [this.#env.clock.monotonic() - sentAt, this.#pauseAfterFailure()];
-    // What fails at once has found no server. A client may have a short time limit of its own.
-    if (tookMs >= AT_ONCE_MS) this.#inVainMs += Math.min(tookMs + pauseMs, timeoutMs);
-    // After a sleep the next question may be under way, and about to be granted.
-    const isIdle = !this.#isOver && id === this.#lastTake;
-    const isDeaf = isIdle && this.#inVainMs >= Math.max(ttlMs, 2 * timeoutMs) * (1 - MARGIN);
-    if (isDeaf) this.#beginAnew();
-    this.#step({ kind: 'failed', id, retryAfterMs: isDeaf ? this.#spread(2 * POLL_MS) : pauseMs });
+  #release(timeoutMs: number): Promise<boolean> {
+    const { name } = this.#request;
+    const send = (): Promise<boolean> =>
+      withTimeout(this.#env, timeoutMs, `releasing ${name}`, () => this.#leases.release(name, this.#attempt.id));
+    return send().catch((error: unknown) => {
+      // The usual cause is an idle connection that was closed while the lock was held.
+      if (!(error instanceof EngineError) || error.code !== 'unavailable') throw error;
+      // The second result is meaningless, because the first request may have arrived.
+      return send().then(() => true);
+    });
   }
 
-  /** Questions whose answers come too late may have won the lease, and would keep it from others for ever. */
-  #beginAnew(): void {
-    void releaseOrOwe(this.#leases, this.#owed);
-    this.#attempt = drawId(this.#env);
-    this.#inVainMs = 0;
-    this.#hints?.abort();
-    this.#hints = undefined;
-    this.#isListening = false;
-  }
-
-  #pauseAfterFailure(): number {
-    this.#failures += 1;
-    const pauseMs = Math.min(PAUSE_MIN_MS * 2 ** Math.min(this.#failures, 5), this.#options.ttlMs * MARGIN);
-    return this.#spread(pauseMs);
-  }
-
-  #listen(): void {
-    this.#isListening = true;
-    this.#hints ??= new AbortController();
-    const { signal } = this.#hints;
-    const { name } = this.#options;
-    const follow = async (): Promise<void> => {
-      for await (const _ of this.#leases.released!(name, signal, this.#attempt)) this.#inTurn({ kind: 'free' });
-    };
-    // A lost subscription costs time, nothing else. The next refusal subscribes again.
-    const ended = (): void => {
-      if (signal.aborted) return;
-      this.#isListening = false;
-      const soon = Instant.add(this.#env.clock.monotonic(), POLL_MS * (1 + SPREAD));
-      const isPausing = !this.#isOver && this.#token === undefined && this.#asking === 'no';
-      // The pause was chosen for who is told.
-      if (!isPausing || (this.#kernel.deadline ?? soon) <= soon) return;
-      this.#timer?.[Symbol.dispose]();
-      const at = Instant.add(this.#env.clock.monotonic(), this.#spread(POLL_MS / 2));
-      this.#timer = this.#env.timers.at(at, () => this.#inTurn({ kind: 'free' }));
-    };
-    follow().then(ended, ended);
+  /** A lost subscription only costs time. The next refusal subscribes again. */
+  async #subscribe(attempt: Attempt): Promise<void> {
+    attempt.subscription = new AbortController();
+    const { signal } = attempt.subscription;
+    try {
+      for await (const _ of this.#leases.released!(this.#request.name, signal, attempt.id))
+        this.#wake({ kind: 'free' });
+    } catch {}
+    if (signal.aborted) return;
+    attempt.subscription = undefined;
+    // The current delay was chosen for a waiter that gets notified, so it may be far too long now.
+    const now = this.#env.clock.monotonic();
+    const isLate = (this.#kernel.deadline ?? now) > now + POLL_MS * (1 + JITTER);
+    if (isLate && this.#state === WAITING && this.#grant === undefined)
+      this.#setTimer(Instant.add(now, this.#pacing.jittered(POLL_MS / 2)), { kind: 'free' });
   }
 }

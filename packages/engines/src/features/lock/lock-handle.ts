@@ -1,22 +1,28 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
-import { EngineError, leaseLost, ROLL_BACK } from '../../runtime/errors/engine-error.ts';
 import type { Backend, Fence } from '../../ports/backend.ts';
+import type { Context } from '../../runtime/context.ts';
+import { EngineError, leaseLost, ROLL_BACK } from '../../runtime/errors/engine-error.ts';
 import { bindMethods } from './bound.ts';
 
-interface Parts<Tx> {
-  readonly name: string;
-  readonly token: bigint;
-  readonly engine: Backend<Tx>;
-  /** It was entered by the token of another hold. */
-  readonly isGuest?: boolean;
-  /** The hold of this process whose lease it uses. */
-  readonly outer?: LockHandle<Tx>;
-  end(): Promise<void>;
-  /** In place of `end`: it was lost, and now its holder has stopped. */
+/** What a handle needs from the lease behind it. */
+export interface Lease {
+  /** Whether at least one renewal succeeded in time. */
+  readonly wasRenewed?: boolean;
+  release(): Promise<void>;
+  /** Called instead of `release` if the lease was lost, once its holder has stopped. */
   abandon?(): void;
-  readClock?(): void;
-  wasRenewed?(): boolean;
-  leave(): void;
+  checkExpiry?(): void;
+  /** Called last, after a release or a loss. */
+  ended(): void;
+}
+
+interface Parts<Tx> extends Fence {
+  readonly backend: Backend<Tx>;
+  readonly lease: Lease;
+  /** Whether the lock was re-entered with the token of another handle. */
+  readonly isReentrant?: boolean;
+  /** The handle of this process whose lease this one shares. */
+  readonly outer?: LockHandle<Tx>;
 }
 
 /**
@@ -29,16 +35,14 @@ export class LockHandle<Tx = never> implements AsyncDisposable, Fence {
   /** The fencing token, which is greater than that of every earlier holder. */
   readonly token: bigint;
   readonly #parts: Parts<Tx>;
-  /** Made when somebody looks: most work ends before it would have to be stopped. */
+  /** `lost` lasts until the holder calls `release()`. */
+  #state: 'held' | 'lost' | 'released' = 'held';
+  /** Created on first use, because most work ends without reading its signal. */
   #controller: AbortController | undefined;
-  /** Why the holder is to stop, once it is. */
-  #why: (() => unknown) | undefined;
+  /** Creates the signal's reason, once the holder has been asked to stop. */
+  #stopReason: (() => unknown) | undefined;
   #ending: Promise<void> | undefined;
-  /** Before anybody is told so. */
-  #hasEnded = false;
-  /** Until its holder has released it. */
-  #isLost = false;
-  #onOver: (() => void) | undefined;
+  #onEnded: (() => void) | undefined;
 
   /** @internal */
   constructor(parts: Parts<Tx>) {
@@ -55,7 +59,7 @@ export class LockHandle<Tx = never> implements AsyncDisposable, Fence {
   get signal(): AbortSignal {
     if (this.#controller === undefined) {
       this.#controller = new AbortController();
-      if (this.#why !== undefined) this.#controller.abort(this.#why());
+      if (this.#stopReason !== undefined) this.#controller.abort(this.#stopReason());
     }
     return this.#controller.signal;
   }
@@ -65,13 +69,13 @@ export class LockHandle<Tx = never> implements AsyncDisposable, Fence {
    * transaction. If it rejects with `lease-lost`, roll back.
    */
   async guard(tx: Tx): Promise<void> {
-    const { joined, name } = this.#parts.engine;
+    const { joined, name } = this.#parts.backend;
     if (joined === undefined) {
       const message = `${name} cannot guard a database transaction: check the fencing token held.token in that database, or write through the backend's records with the handle as fence`;
       throw new EngineError('unsupported', message);
     }
-    // An engine may know only that nobody has had it since.
-    const hasEnded = this.isGuest ? this.#isLost : this.isReleased;
+    // The backend may only know that no other process has acquired the lock since.
+    const hasEnded = this.#state === (this.isReentrant ? 'lost' : 'released');
     await joined.guard(tx, this.name, this.token);
     if (hasEnded) throw leaseLost(this, ROLL_BACK);
   }
@@ -81,11 +85,16 @@ export class LockHandle<Tx = never> implements AsyncDisposable, Fence {
    * then wait until the lease expires.
    */
   release(): Promise<void> {
-    const why = (): EngineError => new EngineError('lease-lost', `${this.name} was released by its holder`);
-    if (this.#isLost) this.#parts.abandon?.();
-    this.#isLost = false;
-    this.#ending ??= this.#end(why, () => this.#parts.end());
-    return this.#ending;
+    const { lease } = this.#parts;
+    const previous = this.#state;
+    this.#state = 'released';
+    if (previous === 'lost') lease.abandon?.();
+    if (previous === 'held') {
+      const reason = (): EngineError => new EngineError('lease-lost', `${this.name} was released by its holder`);
+      this.#ending = this.#end(reason, () => lease.release());
+    }
+    // It is undefined only for a listener of `signal` that releases the lock while the lock is ending.
+    return this.#ending ?? Promise.resolve().then(() => this.#ending);
   }
 
   /** Like `release()`, but ignores backend errors so that they cannot hide an error of the caller. */
@@ -93,98 +102,94 @@ export class LockHandle<Tx = never> implements AsyncDisposable, Fence {
     await this.release().catch(() => {});
   }
 
-  /** It was entered by the token of another hold. @internal */
-  get isGuest(): boolean {
-    return this.#parts.isGuest === true;
+  /** Whether the lock was re-entered with the token of another handle. @internal */
+  get isReentrant(): boolean {
+    return this.#parts.isReentrant === true;
   }
 
-  /** Lost or released, which is more than having been asked to stop. @internal */
-  get isOver(): boolean {
-    return this.#ending !== undefined;
+  /** Whether this handle is lost or released. Being asked to stop does not count. @internal */
+  get hasEnded(): boolean {
+    return this.#state !== 'held';
   }
 
-  /** By its holder, whether or not it was lost before. @internal */
+  /** Whether the holder has called `release()`, even after a loss. @internal */
   get isReleased(): boolean {
-    return this.isOver && !this.#isLost;
+    return this.#state === 'released';
   }
 
-  /** Neither lost nor released, whatever its signal says. @internal */
-  get isHad(): boolean {
-    return !this.#hasEnded && this.#parts.outer?.isHad !== false;
+  /** Whether neither this handle nor an outer one has ended, whatever `signal` says. @internal */
+  get isHeld(): boolean {
+    return this.#state === 'held' && this.#parts.outer?.isHeld !== false;
   }
 
-  /** So its lease is long enough for this engine. @internal */
+  /** A successful renewal shows that the TTL is long enough for this backend. @internal */
   get wasRenewed(): boolean {
-    return this.#parts.wasRenewed?.() === true;
+    return this.#parts.lease.wasRenewed === true;
   }
 
-  /** Before work begins: after a pause of the process, other callbacks may come before the timer that tells of a loss. @internal */
-  readClock(): void {
-    this.outermost.#parts.readClock?.();
-  }
-
-  /** The same, and throws unless it is had. @internal */
-  checkHad(): void {
-    this.readClock();
-    if (!this.isHad) throw this.signal.reason;
-  }
-
-  /** The one that has the lease. @internal */
+  /** The handle that owns the lease. @internal */
   get outermost(): LockHandle<Tx> {
     return this.#parts.outer?.outermost ?? this;
   }
 
-  /** Another hold of the same lease, which is asked to stop with this one. @internal */
-  inner(own: Pick<Parts<Tx>, 'isGuest' | 'end'>): LockHandle<Tx> {
+  /** Call this before work starts: after a pause, other callbacks may run before the expiry timer. @internal */
+  checkExpiry(): void {
+    this.outermost.#parts.lease.checkExpiry?.();
+  }
+
+  /** Like `checkExpiry`, and throws unless the lock is held. @internal */
+  assertHeld(): void {
+    this.checkExpiry();
+    if (!this.isHeld) throw this.signal.reason;
+  }
+
+  /** Returns another handle on the same lease, which is asked to stop whenever this one is. @internal */
+  inner(release: () => Promise<void>, isReentrant: boolean = false): LockHandle<Tx> {
     const { name, token, signal } = this;
     const stop = { handleEvent: () => inner.interrupt(signal.reason) };
-    const leave = (): void => offAbort(signal, stop);
-    const inner: LockHandle<Tx> = new LockHandle({
-      name,
-      token,
-      engine: this.#parts.engine,
-      outer: this,
-      leave,
-      ...own,
-    });
+    const lease = { release, ended: () => offAbort(signal, stop) };
+    const { backend } = this.#parts;
+    const inner: LockHandle<Tx> = new LockHandle({ name, token, backend, lease, isReentrant, outer: this });
     if (signal.aborted) stop.handleEvent();
     else onAbort(signal, stop);
     return inner;
   }
 
-  /** For the one who holds it, whose `signal` says nothing more once it has been asked to stop. @internal */
-  whenOver(listener: () => void): void {
-    this.#onOver = listener;
+  /** Sets a listener for the loss or release. `signal` cannot report that once it has aborted. @internal */
+  onEnded(listener: () => void): void {
+    this.#onEnded = listener;
   }
 
-  /** Asks the holder to stop, while it still has the lock. @internal */
+  /** Asks the holder to stop. The lock stays held. @internal */
   interrupt(reason: unknown): void {
     this.#stop(() => reason);
   }
 
   /** @internal */
   lose(reason: EngineError): void {
-    if (this.#ending === undefined) this.#isLost = true;
-    this.#ending ??= this.#end(
-      () => reason,
-      () => Promise.resolve(),
-    );
+    if (this.#state !== 'held') return;
+    this.#state = 'lost';
+    this.#ending = this.#end(() => reason);
   }
 
-  #stop(why: () => unknown): void {
-    if (this.#why !== undefined) return;
-    this.#why = why;
-    this.#controller?.abort(why());
+  #stop(reason: () => unknown): void {
+    if (this.#stopReason !== undefined) return;
+    this.#stopReason = reason;
+    this.#controller?.abort(reason());
   }
 
-  async #end(why: () => EngineError, give: () => Promise<void>): Promise<void> {
-    this.#hasEnded = true;
-    this.#stop(why);
-    this.#onOver?.();
+  async #end(reason: () => EngineError, release?: () => Promise<void>): Promise<void> {
+    this.#stop(reason);
+    this.#onEnded?.();
     try {
-      await give();
+      await release?.();
     } finally {
-      this.#parts.leave();
+      this.#parts.lease.ended();
     }
   }
+}
+
+/** The handles with these names that the coordinator holds. */
+export function handlesNamed<Tx>(context: Context<Tx>, names: readonly string[]): LockHandle<Tx>[] {
+  return context.holdings.named(names) as LockHandle<Tx>[];
 }

@@ -1,10 +1,10 @@
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { describe, expect, test } from 'vitest';
+import { MemoryBackend, memory } from '../../backends/memory/index.ts';
 import { PortLink } from '../../conformance/index.ts';
 import { type Access, Coordinator, EngineError, type LockHandle } from '../../index.ts';
-import { MemoryBackend, memory } from '../../backends/memory/index.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
 
 /** Runs `work` in simulated time. */
 async function simulated(work: (shared: Coordinator, env: Env) => Promise<void>): Promise<void> {
@@ -23,12 +23,12 @@ describe('a lock', () => {
       const { leases } = shared.backend;
       const acquire = leases.acquire.bind(leases);
       leases.acquire = async (request) => {
-        await pause(env, 1000);
+        await sleep(env, 1000);
         await acquire(request);
         throw new EngineError('unavailable', 'the connection broke');
       };
       await expect(shared.lock('x', { timeoutMs: 400 }).acquire()).rejects.toMatchObject({ code: 'timed-out' });
-      await pause(env, 1000);
+      await sleep(env, 1000);
       expect(await shared.locks()).toEqual([]);
     }));
 
@@ -136,7 +136,7 @@ describe('a lock', () => {
     simulated(async (shared, env) => {
       const { signal } = await shared.lock('x').acquire();
       shared.backend.leases.renew = async () => false;
-      await pause(env, 5000);
+      await sleep(env, 5000);
       expect(signal.reason.message).toContain('revoked or lost it');
     }));
 
@@ -157,7 +157,7 @@ describe('a lock', () => {
   test('is renewed for as long as the work takes, and aborts its signal with the release', () =>
     simulated(async (shared, env) => {
       const held = await shared.lock('x', { ttlMs: 300 }).acquire();
-      await pause(env, 60_000);
+      await sleep(env, 60_000);
       expect([held.signal.aborted, await shared.lock('x').tryAcquire()]).toEqual([false, undefined]);
       await Promise.all([held.release(), held.release()]);
       expect(held.signal.reason).toMatchObject({ code: 'lease-lost', message: 'x was released by its holder' });
@@ -171,9 +171,9 @@ describe('a lock', () => {
       const far =
         <A extends unknown[], T>(call: (...args: A) => Promise<T>) =>
         async (...args: A): Promise<T> => {
-          await pause(env, 0.5);
+          await sleep(env, 0.5);
           const answer = await call.apply(leases, args);
-          await pause(env, 0.5);
+          await sleep(env, 0.5);
           return answer;
         };
       const silent = { acquire: far(leases.acquire), renew: far(leases.renew), release: far(leases.release) };
@@ -183,7 +183,7 @@ describe('a lock', () => {
         const shared = new Coordinator({ ...engine, leases: silent }, env);
         while (env.clock.monotonic() < endsAt) {
           const since = env.clock.monotonic();
-          await shared.lock('x').run(() => pause(env, 2));
+          await shared.lock('x').run(() => sleep(env, 2));
           waits.push(env.clock.monotonic() - since);
         }
       };
@@ -203,7 +203,7 @@ describe('a lock', () => {
         unavailableReason: 'no connection is free',
       };
       const held = await new Coordinator({ ...engine, leases: full }, env).lock('x').acquire();
-      await pause(env, 10_000);
+      await sleep(env, 10_000);
       expect(held.signal.reason).toMatchObject({
         code: 'lease-lost',
         message: expect.stringContaining(full.unavailableReason),
@@ -236,13 +236,13 @@ describe('a lock that is entered by a token', () => {
       const other = new Coordinator(shared.backend, env).lock('x');
       const [gone, far] = [await other.acquire({ token }), await other.acquire({ token })];
       await gone.release();
-      await pause(env, 60_000);
+      await sleep(env, 60_000);
       expect([outer, near, far].map(({ signal }) => signal.aborted)).toEqual([false, false, false]);
       const released = outer.release();
       expect(near.signal.reason).toMatchObject({ code: 'lease-lost' });
       await expect(shared.lock('x').acquire({ token })).rejects.toThrow('omit token to wait for the lock');
       await released;
-      await pause(env, 1001);
+      await sleep(env, 1001);
       expect(far.signal.reason).toMatchObject({ code: 'lease-lost' });
     }));
 
@@ -252,7 +252,7 @@ describe('a lock that is entered by a token', () => {
       const link = new PortLink();
       const far = await new Coordinator(link.before(shared.backend), env).lock('x', { ttlMs: 300 }).acquire({ token });
       link.set('hold');
-      await pause(env, 700);
+      await sleep(env, 700);
       expect(far.signal.reason).toMatchObject({ code: 'lease-lost' });
     }));
 
@@ -271,7 +271,7 @@ describe('an election', () => {
       const shared = new Coordinator(link.before(new MemoryBackend(env)), env);
       link.set('cut');
       const led = shared.election('x', { timeoutMs: 100 }).run(({ token }) => token);
-      await pause(env, 30_000);
+      await sleep(env, 30_000);
       link.set('pass');
       expect(await led).toBe(1n);
       await expect(shared.election('x').run(() => Promise.reject(new Error('broken')))).rejects.toThrow('broken');
@@ -284,12 +284,12 @@ describe('an election', () => {
       const controller = new AbortController();
       const { signal } = controller;
       const lead = async (term: LockHandle): Promise<string> => {
-        while (!term.signal.aborted) await pause(env, 10);
+        while (!term.signal.aborted) await sleep(env, 10);
         return 'left';
       };
       const election = shared.election('x');
       const both = Promise.allSettled([election.run(lead, { signal }), election.run(lead, { signal })]);
-      await pause(env, 1000);
+      await sleep(env, 1000);
       const enough = new Error('enough');
       controller.abort(enough);
       expect(await both).toEqual([
@@ -303,15 +303,15 @@ test('closing sends waiters away, asks holders to stop, and gives back what they
   simulated(async (shared, env) => {
     const seen: string[] = [];
     const running = shared.lock('a').run(async ({ signal }) => {
-      while (!signal.aborted) await pause(env, 10);
-      await pause(env, 100);
+      while (!signal.aborted) await sleep(env, 10);
+      await sleep(env, 100);
       seen.push((signal.reason as EngineError).code);
     });
     const kept = await shared.lock('b').acquire();
     const waiting = [shared.lock('a').acquire(), shared.lock('b').acquire()].map((each) =>
       each.catch((error) => error.code),
     );
-    await pause(env, 50);
+    await sleep(env, 50);
     const before = env.clock.monotonic();
     await shared.close({ timeoutMs: 1000 });
     expect(env.clock.monotonic() - before).toBeLessThan(1100);

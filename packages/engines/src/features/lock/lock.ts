@@ -1,19 +1,17 @@
-import { type AbortListener, offAbort, onAbort } from '@quorate/patterns/base';
-import { checkAbove, checkFunction, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
-import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
+import type { Context } from '../../runtime/context.ts';
+import { invalid } from '../../runtime/errors/engine-error.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
-import { whileQueued } from '../../runtime/process/signals.ts';
-import { LockHandle } from './lock-handle.ts';
-import { inTurn } from './critical-section.ts';
-import type { Lines } from './wait-queues.ts';
-import { type AcquireOptions, type LockAcquireOptions, patiently } from './wait-limit.ts';
-import type { Place } from '../../runtime/context.ts';
+import { checkAbove, checkFunction, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import { acquireLock, type LockRequest } from './acquisition.ts';
+import { criticalSection } from './critical-section.ts';
+import { handlesNamed, type LockHandle } from './lock-handle.ts';
 import { reenter } from './reentry.ts';
-import { heldAround, runAndRelease } from './scopes.ts';
-import { Tenure } from './lease-driver.ts';
+import { heldInScope, runAndRelease } from './scopes.ts';
 import { ttlOn } from './ttl.ts';
+import { type AcquireOptions, type LockAcquireOptions, withWaitLimit } from './wait-limit.ts';
+import { WaitQueues } from './wait-queues.ts';
 
-const TAKE_OPTIONS: Names<LockAcquireOptions & TokenOption> = { signal: true, waitMaxMs: true, token: true };
+const ACQUIRE_OPTIONS: Names<LockAcquireOptions & TokenOption> = { signal: true, waitMaxMs: true, token: true };
 const TRY_OPTIONS: Names<AcquireOptions & TokenOption> = { signal: true, token: true };
 
 /** Options of locks and of the features built on them. */
@@ -42,38 +40,35 @@ export interface TokenOption {
 }
 
 export type { AcquireOptions, LockAcquireOptions } from './wait-limit.ts';
-export type { Place } from '../../runtime/context.ts';
 
-const TAKE = new Operation('lock.take');
-const HOLD = new Operation('lock.hold');
+/** How another feature uses a lock. */
+export interface LockUse {
+  /** See `AcquireRequest.mayOverlap`. */
+  readonly mayOverlap?: boolean;
+  /** False for the permits of a semaphore, which is traced as a whole. */
+  readonly isTraced?: boolean;
+  /** Reports a lock that was lost while it was in use. Features that recover from a loss themselves omit it. */
+  readonly onLost?: LockRequest['onLost'];
+}
+
+const ACQUIRE = new Operation('lock.take');
 
 /** A distributed lock with automatic renewal and fencing tokens. Create it with `shared.lock()`. */
 export class Lock<Tx = never> {
   /** The name of the lock. */
   readonly name: string;
-  readonly #place: Place<Tx>;
+  readonly #context: Context<Tx>;
   readonly #ttlMs: number;
   readonly #timeoutMs: number;
-  readonly #mayOverlap: boolean;
-  #isPermit = false;
+  readonly #use: LockUse;
 
-  /** For `mayOverlap`, see `AcquireRequest`. @internal */
-  constructor(place: Place<Tx>, name: string, options: LockOptions = {}, mayOverlap: boolean = false) {
-    this.#mayOverlap = mayOverlap;
-    this.#place = place;
+  /** @internal */
+  constructor(context: Context<Tx>, name: string, options: LockOptions = {}, use: LockUse = {}) {
+    this.#context = context;
     this.name = name;
-    this.#ttlMs = ttlOn(place.engine, options.ttlMs);
+    this.#ttlMs = ttlOn(context.backend, options.ttlMs);
     this.#timeoutMs = checkAbove('timeoutMs', options.timeoutMs ?? 5000, 0);
-  }
-
-  /**
-   * Creates a lock that is one permit of a semaphore. It is not traced, because the semaphore is.
-   * @internal
-   */
-  static permit<Tx>(place: Place<Tx>, name: string, options: LockOptions): Lock<Tx> {
-    const lock = new Lock(place, name, options);
-    lock.#isPermit = true;
-    return lock;
+    this.#use = use;
   }
 
   /**
@@ -83,13 +78,12 @@ export class Lock<Tx = never> {
    * await using handle = await shared.lock('invoices').acquire({ waitMaxMs: 5_000 });
    */
   async acquire(options: LockAcquireOptions & TokenOption = {}): Promise<LockHandle<Tx>> {
-    checkKnown('lock.acquire', options, TAKE_OPTIONS);
-    const { holdings } = this.#place;
-    const isOurs = (): boolean => holdings.named([this.name]).some(({ isGuest }) => !isGuest);
+    checkKnown('lock.acquire', options, ACQUIRE_OPTIONS);
+    const isOurs = (): boolean => handlesNamed(this.#context, [this.name]).some(({ isReentrant }) => !isReentrant);
     const { token } = options;
     const acquire = (signal: AbortSignal | undefined): Promise<LockHandle<Tx> | undefined> =>
       token === undefined ? this.#acquire(true, signal) : this.#reenter(token, signal);
-    return (await patiently(this.#place, options, { name: this.name, locks: [this.name], isOurs }, acquire))!;
+    return (await withWaitLimit(this.#context, options, { name: this.name, locks: [this.name], isOurs }, acquire))!;
   }
 
   /** @deprecated Use {@link Lock.acquire}. */
@@ -103,10 +97,10 @@ export class Lock<Tx = never> {
   async tryAcquire(options: AcquireOptions & TokenOption = {}): Promise<LockHandle<Tx> | undefined> {
     checkKnown('lock.tryAcquire', options, TRY_OPTIONS);
     if (options.token !== undefined) return this.#reenter(options.token, options.signal);
-    const { lines } = this.#place;
-    if (lines.isEmpty(this.name)) return this.#acquire(false, options.signal);
-    if (lines.closing.aborted) return lines.refuse();
-    await lines.brake();
+    const { shutdown } = this.#context;
+    if (this.#context.state(WaitQueues).isEmpty(this.name)) return this.#acquire(false, options.signal);
+    if (shutdown.closing.aborted) return shutdown.refuse();
+    await shutdown.throttleRefusal();
     return undefined;
   }
 
@@ -124,123 +118,28 @@ export class Lock<Tx = never> {
     options: LockAcquireOptions & TokenOption = {},
   ): Promise<T> {
     checkFunction('fn', fn);
-    return runAndRelease(this.#place.lines, await this.acquire(options), inTurn(this.#place, fn, options));
+    return runAndRelease(this.#context, await this.acquire(options), criticalSection(this.#context, fn, options));
   }
 
   #reenter(token: bigint, signal: AbortSignal | undefined): Promise<LockHandle<Tx>> {
-    return reenter(this.#place, { name: this.name, token, ttlMs: this.#ttlMs, timeoutMs: this.#timeoutMs }, signal);
+    return reenter(this.#context, { name: this.name, token, ttlMs: this.#ttlMs, timeoutMs: this.#timeoutMs }, signal);
   }
 
   #acquire(waits: boolean, signal: AbortSignal | undefined): Promise<LockHandle<Tx> | undefined> {
-    if (this.#isPermit || !TAKE.isObserved) return this.#enter(waits, signal);
-    const call = { engine: this.#place.engine.name, name: this.name, waits };
-    return TAKE.trace(call, () => this.#enter(waits, signal));
-  }
-
-  async #enter(waits: boolean, signal: AbortSignal | undefined): Promise<LockHandle<Tx> | undefined> {
-    const { lines, engine, env, holdings } = this.#place;
-    refuseWithin(lines, this.name);
-    const leave = await lines.enter(this.name, signal);
-    // Engines with a queue keep their own order.
-    const isUnfair = waits && engine.guarantees.waiters === 'unfair';
-    const yields = isUnfair && lines.isOthersTurn(this.name, env.clock.monotonic());
-    const options = {
-      name: this.name,
-      ttlMs: this.#ttlMs,
-      timeoutMs: this.#timeoutMs,
-      waits,
-      yields,
-      mayOverlap: this.#mayOverlap,
+    const [context, { name }, { mayOverlap = false, isTraced = true, onLost }] = [this.#context, this, this.#use];
+    const acquire = (): Promise<LockHandle<Tx> | undefined> => {
+      refuseDeadlock(context, name);
+      const request = { name, ttlMs: this.#ttlMs, timeoutMs: this.#timeoutMs, waits, mayOverlap, onLost };
+      return acquireLock(context, request, signal);
     };
-    let abort: AbortListener | undefined;
-    let held: LockHandle<Tx> | undefined;
-    let loss: EngineError | undefined;
-    let leaving: Promise<void> | undefined;
-    let outOfQueue: (() => void) | undefined;
-    try {
-      // Listeners that come after the event hear nothing.
-      for (const each of [signal, lines.closing]) each?.throwIfAborted();
-      return await new Promise<LockHandle<Tx> | undefined>((resolve, reject) => {
-        const tenure = new Tenure(engine.leases, env, options, {
-          won: (token) => {
-            lines.setRefused(this.name, false);
-            const ended = HOLD.isObserved ? HOLD.begin({ engine: engine.name, name: this.name, token }) : undefined;
-            let isOverdue = false;
-            const out = (): void => {
-              holdings.delete(held!);
-              lines.moves += 1;
-              if (isUnfair && (engine.leases.hadWaiters?.(this.name) ?? tenure.hasWaited))
-                lines.gaveBack(this.name, env.clock.monotonic());
-              leave();
-              ended?.(
-                isOverdue || tenure.wasGone
-                  ? new EngineError('lease-lost', `${this.name}: the lease had already expired when it was released`)
-                  : loss,
-              );
-            };
-            const end = (): Promise<void> => {
-              // Work that has blocked the process ends before any timer could tell.
-              isOverdue = ended !== undefined && !tenure.isHeld;
-              return tenure.end();
-            };
-            held = new LockHandle({
-              name: this.name,
-              token,
-              engine,
-              end,
-              abandon: () => tenure.abandon(),
-              readClock: () => tenure.readClock(),
-              wasRenewed: () => tenure.wasRenewed,
-              leave: out,
-            });
-            holdings.add(held);
-            resolve(held);
-          },
-          lost: (reason) => {
-            loss = reason;
-            held?.lose(reason);
-          },
-          refused: () => {
-            lines.moves += 1;
-            resolve(undefined);
-          },
-          waiting: () => lines.setRefused(this.name, true),
-          hindered: (error) => lines.noteFailure(this.name, error),
-          failed: reject,
-        });
-        const sendAway = (reason: unknown): void => {
-          if (leaving === undefined) return reject(reason);
-          // At SIGTERM: he might exit before the engine has heard.
-          void Promise.allSettled([leaving]).then(() => reject(reason));
-        };
-        const giveUp = (tells: boolean = false): void => {
-          leaving ??= lines.leaves(tenure.end().finally(() => outOfQueue?.()));
-          if (tells) sendAway(new EngineError('closed', `${this.name}: the process is shutting down`));
-        };
-        abort = {
-          handleEvent() {
-            // Too late: it is the caller's, who is about to hear so, and gives it back himself.
-            if (held !== undefined) return;
-            sendAway(signal?.aborted === true ? signal.reason : lines.closing.reason);
-            giveUp();
-          },
-        };
-        onAbort(signal, abort);
-        onAbort(lines.closing, abort);
-        tenure.start();
-        if (waits && !isUnfair) outOfQueue = whileQueued(holdings, giveUp);
-      });
-    } finally {
-      if (abort !== undefined) for (const each of [signal, lines.closing]) offAbort(each, abort);
-      if (held === undefined) leave();
-      if (leaving === undefined) outOfQueue?.();
-    }
+    if (!isTraced || !ACQUIRE.isObserved) return acquire();
+    return ACQUIRE.trace({ engine: context.backend.name, name, waits }, async () => acquire());
   }
 }
 
-/** Code that runs within a lock and takes it again would wait for itself, for ever. */
-export function refuseWithin(lines: Lines, name: string): void {
-  if (heldAround(lines, (each) => each === name).length === 0) return;
+/** Code that runs under a lock and acquires it again would wait for itself indefinitely. */
+export function refuseDeadlock(context: Context<unknown>, name: string): void {
+  if (heldInScope(context, (each) => each === name).length === 0) return;
   throw invalid(
     `this code already holds the lock ${name} and would deadlock: pass the handle along, or re-enter with lock.run(fn, { token: held.token })`,
   );

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
 
 test.each([20_000, 21_500, 23_000])(
   'a waiter whose subscription ends after %i ms asks soon, not at the end of a long pause',
@@ -12,7 +12,7 @@ test.each([20_000, 21_500, 23_000])(
       const released = engine.leases.released.bind(engine.leases);
       engine.leases.released = (name) => released(name, cut.signal);
       const waiting = new Coordinator(engine, env).lock('x').run(() => env.clock.monotonic());
-      await pause(env, endMs);
+      await sleep(env, endMs);
       cut.abort();
       await held.release();
       const freeAt = env.clock.monotonic();

@@ -1,8 +1,8 @@
 import { World } from '@quorate/sim/world';
 import { describe, expect, test } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
 import { MemoryBackend } from '../../backends/memory/index.ts';
-import { type EngineEnv, pause } from '../../runtime/async/time.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 
 /** Two processes, whose engine is beside them. */
 async function simulated(work: (shared: readonly Coordinator[], env: EngineEnv) => Promise<void>): Promise<void> {
@@ -26,7 +26,7 @@ describe('several names as one lock', () => {
           expect(each.map(({ name }) => name)).toEqual([...new Set([from, to])].sort());
           for (const { name } of each) expect(busy.has(name)).toBe(false);
           for (const { name } of each) busy.add(name);
-          await pause(env, 10);
+          await sleep(env, 10);
           busy.clear();
           runs += 1;
         });
@@ -68,17 +68,17 @@ describe('several names as one lock', () => {
       };
       const bob = await second!.lock('bob').acquire();
       const waiting = first!.lockAll(['ann', 'bob']).acquire();
-      await pause(env, 100);
+      await sleep(env, 100);
       await lose('ann');
-      await pause(env, 8000);
+      await sleep(env, 8000);
       const ann = await second!.lock('ann').acquire();
       await bob.release();
-      await pause(env, 1000);
+      await sleep(env, 1000);
       await ann.release();
       const joint = await waiting;
       expect(joint.each.map(({ signal }) => signal.aborted)).toEqual([false, false]);
       await lose('bob');
-      await pause(env, 8000);
+      await sleep(env, 8000);
       expect(joint.signal.reason).toMatchObject({ code: 'lease-lost' });
       await joint.release();
       expect(await second!.lockAll(['ann', 'bob']).run(() => 'free')).toBe('free');
@@ -89,7 +89,7 @@ describe('several names as one lock', () => {
       let other: Promise<string> | undefined;
       const within = first!.lock('bob').run(async () => {
         other = second!.lockAll(['ann', 'bob']).run(() => 'done');
-        await pause(env, 100);
+        await sleep(env, 100);
         return first!.lockAll(['ann', 'bob']).acquire({ waitMaxMs: 60_000 });
       });
       await expect(within).rejects.toThrow('this code already holds the lock bob');

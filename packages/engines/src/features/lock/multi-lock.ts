@@ -1,14 +1,15 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
-import { checkFunction, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { settleAll } from '../../runtime/async/settled.ts';
+import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
-import { settled } from '../../runtime/async/settled.ts';
-import { handedOut } from '../../runtime/validation/results.ts';
+import { checkFunction, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { checkLockResult } from '../../runtime/validation/results.ts';
 import { bindMethods } from './bound.ts';
+import { criticalSection } from './critical-section.ts';
+import { Lock, type LockOptions, refuseDeadlock } from './lock.ts';
 import type { LockHandle } from './lock-handle.ts';
-import { inTurn } from './critical-section.ts';
-import { Lock, type LockOptions, type Place, refuseWithin } from './lock.ts';
-import { afterGivingBack, checkLosses, type LockAcquireOptions, patiently, promptly } from './wait-limit.ts';
 import { runWithin } from './scopes.ts';
+import { afterGivingBack, checkLosses, type LockAcquireOptions, promptly, withWaitLimit } from './wait-limit.ts';
 
 const TAKE: Names<LockAcquireOptions> = { signal: true, waitMaxMs: true };
 
@@ -38,8 +39,8 @@ export class MultiLockHandle<Tx = never> implements AsyncDisposable {
   }
 
   /** @internal */
-  checkHad(): void {
-    for (const held of this.each) held.checkHad();
+  assertHeld(): void {
+    for (const held of this.each) held.assertHeld();
   }
 
   /** Fences a database transaction with all the locks. See {@link LockHandle.guard}. */
@@ -49,7 +50,7 @@ export class MultiLockHandle<Tx = never> implements AsyncDisposable {
 
   /** Releases all the locks. Idempotent. */
   async release(): Promise<void> {
-    const ended = await settled(this.each.map((held) => held.release()));
+    const ended = await settleAll(this.each.map((held) => held.release()));
     for (const end of ended) if (end.status === 'rejected') throw end.reason;
   }
 
@@ -66,29 +67,31 @@ export class MultiLockHandle<Tx = never> implements AsyncDisposable {
 export class MultiLock<Tx = never> {
   /** The names, sorted and without duplicates. */
   readonly names: readonly string[];
-  readonly #place: Place<Tx>;
+  readonly #context: Context<Tx>;
   readonly #locks: readonly Lock<Tx>[];
 
   /** @internal */
-  constructor(place: Place<Tx>, names: readonly string[], options?: LockOptions) {
+  constructor(context: Context<Tx>, names: readonly string[], options?: LockOptions) {
     if (!Array.isArray(names) || names.length === 0)
       throw invalid(`names must be a non-empty array, not ${Array.isArray(names) ? 'an empty one' : shown(names)}`);
     this.names = [...new Set(Array.from(names, (name) => checkName(name)))].sort();
-    this.#place = place;
-    this.#locks = this.names.map((name) => new Lock(place, name, options));
+    this.#context = context;
+    this.#locks = this.names.map((name) => new Lock(context, name, options));
   }
 
   /** Waits until all the locks are acquired. Release the returned handle when you are done. */
   async acquire(options: LockAcquireOptions = {}): Promise<MultiLockHandle<Tx>> {
     checkKnown('lockAll.acquire', options, TAKE);
-    const { holdings, lines } = this.#place;
+    const { holdings } = this.#context;
     // Before the first is waited for: its holder may be waiting for the one that this code has.
-    for (const name of this.names) refuseWithin(lines, name);
+    for (const name of this.names) refuseDeadlock(this.#context, name);
     // Those that are taken for this are none that it waits for.
     const others = options.waitMaxMs === undefined ? [] : holdings.named(this.names);
     const isOurs = (): boolean => others.some((held) => holdings.has(held));
     const wanted = { name: this.names.join(', '), locks: this.names, isOurs };
-    return patiently(this.#place, options, wanted, (signal) => promptly(this.#place, signal, this.#acquire(signal)));
+    return withWaitLimit(this.#context, options, wanted, (signal) =>
+      promptly(this.#context, signal, this.#acquire(signal)),
+    );
   }
 
   /** @deprecated Use {@link MultiLock.acquire}. */
@@ -107,7 +110,7 @@ export class MultiLock<Tx = never> {
       }
       const joint = new MultiLockHandle(taken);
       // One may have been lost while another was waited for.
-      for (const held of taken) held.readClock();
+      for (const held of taken) held.checkExpiry();
       if (!joint.signal.aborted) return joint;
       if (taken.some((held) => held.wasRenewed)) losses = 0;
       await joint[Symbol.asyncDispose]();
@@ -118,13 +121,12 @@ export class MultiLock<Tx = never> {
   async run<T>(fn: (held: MultiLockHandle<Tx>) => T | Promise<T>, options: LockAcquireOptions = {}): Promise<T> {
     checkFunction('fn', fn);
     const joint = await this.acquire(options);
-    const { lines } = this.#place;
     const within = joint.each.reduce<() => Promise<T>>(
-      (inner, held) => () => runWithin(lines, held, inner),
-      () => inTurn(this.#place, fn, options)(joint),
+      (inner, held) => () => runWithin(this.#context, held, inner),
+      () => criticalSection(this.#context, fn, options)(joint),
     );
     try {
-      return handedOut(await within());
+      return checkLockResult(await within());
     } finally {
       await joint[Symbol.asyncDispose]();
     }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { simulated } from '../../api/simulated.fixture.ts';
 import type { Coordinator } from '../../coordinator.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { simulated } from '../../api/simulated.fixture.ts';
 
 const refuse = (): Promise<never> => Promise.reject(new EngineError('refused', 'no right'));
 

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 test.each(['asks for it again', 'renews another'])(
   'a release that has met an outage is made up for when its process %s',
@@ -16,7 +16,7 @@ test.each(['asks for it again', 'renews another'])(
         engine.leases.release = () => Promise.reject(new EngineError('unavailable', 'away'));
       });
       engine.leases.release = release;
-      if (how === 'renews another') await pause(env, 4000);
+      if (how === 'renews another') await sleep(env, 4000);
       else await lock.run(() => {}, { waitMaxMs: 1000 });
       expect(await shared.locks('x')).toEqual([]);
       await shared.close({ timeoutMs: 1 });
@@ -33,11 +33,11 @@ test.each([0, 60_000])(
       leases.acquire = (request) => acquire({ ...request, ttlMs: 600_000 });
       const lock = shared.lock('x');
       const held = await lock.acquire();
-      await pause(env, 10_000);
+      await sleep(env, 10_000);
       await shared.lock('other').run(() => {});
       expect([held.signal.aborted, (await shared.locks('x')).length]).toEqual([true, 1]);
       await held.release();
-      await pause(env, awayMs);
+      await sleep(env, awayMs);
       expect(await lock.run(() => 'again', { waitMaxMs: 1000 })).toBe('again');
     }),
 );
@@ -54,7 +54,7 @@ test.each<[string, (shared: Coordinator) => Promise<unknown>]>([
     const away = (): Promise<never> => Promise.reject(new EngineError('unavailable', 'away'));
     Object.assign(leases, { isTimeFixed: true, renew: away });
     leases.acquire = (request) => acquire({ ...request, ttlMs: 600_000 });
-    await Promise.allSettled([hold(shared), pause(env, 15_000)]);
+    await Promise.allSettled([hold(shared), sleep(env, 15_000)]);
     expect(await leases.held!('')).toHaveLength(1);
     await shared.close();
     expect(await leases.held!('')).toEqual([]);
@@ -68,9 +68,9 @@ test('a lost number of ids that the engine still has is given back, so that it c
     Object.assign(leases, { isTimeFixed: true, renew: away });
     leases.acquire = (request) => acquire({ ...request, ttlMs: 600_000 });
     await using ids = await shared.ids('orders', { ttlMs: 10_000, processesMax: 1 });
-    while (ids.worker !== undefined) await pause(env, 100);
+    while (ids.worker !== undefined) await sleep(env, 100);
     leases.renew = renew;
-    await pause(env, 10_000);
+    await sleep(env, 10_000);
     expect(ids.next()).toMatch(/^\d+$/);
   }));
 

@@ -1,43 +1,55 @@
-/**
- * Releases that have failed. Each would keep everybody out until its lease ends, so they are tried again whenever the engine has answered something else. By no timer:
- * that would keep a program from its end.
- */
-import type { LeaseStore } from '../../ports/backend.ts';
-import type { EngineEnv } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
 
-const OWED_MAX = 1000;
+const PENDING_MAX = 1000;
 
-export interface Owed {
+export interface PendingRelease {
   readonly name: string;
   readonly attempt: string;
-  /** By the monotonic clock. Later it is tried only once more: it is free, unless the engine has begun its time anew after an outage. */
+  /**
+   * When the lease has probably expired, by the monotonic clock. After that the release is tried only once more, in
+   * case the backend restarted the TTL after an outage.
+   */
   readonly until: number;
 }
 
-const owed = new WeakMap<LeaseStore, Owed[]>();
+/**
+ * Releases that have failed. Each blocks other processes until its lease expires, so they are retried whenever the
+ * backend has responded to another request. A timer would keep the program from exiting.
+ */
+export class PendingReleases {
+  readonly #context: Pick<Context<unknown>, 'env' | 'backend'>;
+  #pending: PendingRelease[] = [];
 
-export function owe(leases: LeaseStore, release: Owed): void {
-  owed.set(leases, [...(owed.get(leases) ?? []).slice(1 - OWED_MAX), release]);
-}
-
-/** Never rejects. */
-export async function releaseOrOwe(leases: LeaseStore, release: Owed): Promise<void> {
-  await leases.release(release.name, release.attempt).catch(() => owe(leases, release));
-}
-
-export function releaseOwed(env: EngineEnv, leases: LeaseStore): void {
-  const all = owed.get(leases);
-  if (all === undefined) return;
-  owed.delete(leases);
-  for (const release of all) {
-    if (env.clock.monotonic() < release.until) void releaseOrOwe(leases, release);
-    else leases.release(release.name, release.attempt).catch(() => {});
+  constructor(context: Pick<Context<unknown>, 'env' | 'backend'>) {
+    this.#context = context;
   }
-}
 
-/** For the last time, when nothing else is going to be asked. Undefined: nothing is owed. */
-export function settleOwed(leases: LeaseStore): Promise<unknown> | undefined {
-  const all = owed.get(leases);
-  owed.delete(leases);
-  return all && Promise.allSettled(all.map(({ name, attempt }) => leases.release(name, attempt)));
+  add(release: PendingRelease): void {
+    if (this.#pending.push(release) > PENDING_MAX) this.#pending.shift();
+  }
+
+  /** Releases a lease, and remembers it if that fails. Never rejects. */
+  async release(release: PendingRelease): Promise<void> {
+    await this.#send(release).catch(() => this.add(release));
+  }
+
+  /** Call this when the backend has responded. */
+  retry(): void {
+    if (this.#pending.length === 0) return;
+    const now = this.#context.env.clock.monotonic();
+    for (const release of this.#pending.splice(0)) {
+      if (now < release.until) void this.release(release);
+      else this.#send(release).catch(() => {});
+    }
+  }
+
+  /** The last attempt, at shutdown. Returns undefined if nothing is pending. */
+  flush(): Promise<unknown> | undefined {
+    if (this.#pending.length === 0) return undefined;
+    return Promise.allSettled(this.#pending.splice(0).map((release) => this.#send(release)));
+  }
+
+  #send({ name, attempt }: PendingRelease): Promise<boolean> {
+    return this.#context.backend.leases.release(name, attempt);
+  }
 }

@@ -1,10 +1,10 @@
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { describe, expect, test } from 'vitest';
+import { MemoryBackend } from '../../backends/memory/index.ts';
 import { PortLink } from '../../conformance/index.ts';
 import { type Access, Coordinator } from '../../index.ts';
-import { MemoryBackend } from '../../backends/memory/index.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
 
 interface Process {
   readonly shared: Coordinator;
@@ -35,16 +35,16 @@ describe('a read-write lock', () => {
       const seen: string[] = [];
       const held = await other!.read.acquire();
       const reading = cut!.read.run(() => void seen.push('read'));
-      await pause(env, 500);
+      await sleep(env, 500);
       first.link.set('cut');
-      await pause(env, 2000);
+      await sleep(env, 2000);
       await held.release();
       const writing = other!.write.run(async () => {
         seen.push('write');
-        await pause(env, 5000);
+        await sleep(env, 5000);
         seen.push('written');
       });
-      await pause(env, 500);
+      await sleep(env, 500);
       first.link.set('pass');
       await Promise.all([reading, writing]);
       expect(seen).toEqual(['write', 'written', 'read']);
@@ -61,7 +61,7 @@ describe('a read-write lock', () => {
           return async (...parameters: unknown[]) => {
             const now = env.clock.monotonic();
             if (name === 'release' && silentUntil === 0) silentUntil = now + 3000;
-            if (now < silentUntil) await pause(env, silentUntil - now);
+            if (now < silentUntil) await sleep(env, silentUntil - now);
             return method.apply(port, parameters);
           };
         },
@@ -90,14 +90,14 @@ describe('a read-write lock', () => {
       const { read } = shared.readWriteLock('x', { readersMax: 1 });
       let inner: Promise<unknown> | undefined;
       const reading = read.run(async () => {
-        await pause(env, 1000);
+        await sleep(env, 1000);
         inner = read.run(async () => {
-          await pause(env, 1000);
+          await sleep(env, 1000);
           seen.push('read within');
         });
         seen.push('read');
       });
-      await pause(env, 500);
+      await sleep(env, 500);
       const writing = second.shared.readWriteLock('x', { readersMax: 1 }).write.run(() => void seen.push('write'));
       await reading;
       await Promise.all([inner, writing]);
@@ -123,15 +123,15 @@ test('who reads may take it again while a writer waits, and has it until he rele
     const { read } = shared.readWriteLock('x');
     let hasWritten = false;
     const reading = read.run(async () => {
-      await pause(env, 1000);
+      await sleep(env, 1000);
       await expect(read.run(() => {}, { signal: AbortSignal.abort() })).rejects.toThrow('aborted');
       await (await read.acquire()).release();
       return read.acquire();
     });
-    await pause(env, 500);
+    await sleep(env, 500);
     const writing = second.shared.readWriteLock('x').write.run(() => (hasWritten = true));
     const inner = await reading;
-    await pause(env, 30_000);
+    await sleep(env, 30_000);
     expect([hasWritten, inner.signal.aborted]).toEqual([false, false]);
     await inner.release();
     expect([await writing, inner.signal.aborted, await shared.locks()]).toEqual([true, true, []]);
@@ -159,7 +159,7 @@ test('reads that a reader has planned pass no writer once he has ended', () =>
     const { read, write } = shared.readWriteLock('x');
     let hasWritten = false;
     const again = async (): Promise<void> => {
-      for (; !hasWritten; await pause(env, 100)) void read.run(() => pause(env, 300));
+      for (; !hasWritten; await sleep(env, 100)) void read.run(() => sleep(env, 300));
     };
     await read.run(() => void again());
     expect(await write.run(() => (hasWritten = true), { waitMaxMs: 5000 })).toBe(true);

@@ -1,19 +1,20 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
-import { checkFrom, checkFunction, checkKnown, copyOf, type Names } from '../../runtime/validation/arguments.ts';
+import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
+import { checkFrom, checkFunction, checkKnown, copyOf, type Names } from '../../runtime/validation/arguments.ts';
 import { checkSize, Semaphore } from '../semaphore/semaphore.ts';
+import { criticalSection } from './critical-section.ts';
+import { Lock, type LockOptions } from './lock.ts';
 import type { LockHandle } from './lock-handle.ts';
-import { inTurn } from './critical-section.ts';
-import { Lock, type LockOptions, type Place } from './lock.ts';
+import { heldInScope, runAndRelease } from './scopes.ts';
 import {
   type AcquireOptions,
   afterGivingBack,
   checkLosses,
   type LockAcquireOptions,
-  patiently,
   promptly,
+  withWaitLimit,
 } from './wait-limit.ts';
-import { heldAround, runAndRelease } from './scopes.ts';
 
 export const READ_WRITE_LOCK: Names<ReadWriteLockOptions> = { ttlMs: true, timeoutMs: true, readersMax: true };
 const TAKE: Names<LockAcquireOptions> = { signal: true, waitMaxMs: true };
@@ -51,18 +52,18 @@ export class ReadWriteLock<Tx = never> {
   readonly read: Access<Tx>;
   /** Exclusive access. */
   readonly write: Access<Tx>;
-  readonly #place: Place<Tx>;
+  readonly #context: Context<Tx>;
   readonly #gate: Lock<Tx>;
   readonly #readers: Semaphore<Tx>;
 
   /** @internal */
-  constructor(place: Place<Tx>, name: string, given: ReadWriteLockOptions = {}) {
+  constructor(context: Context<Tx>, name: string, given: ReadWriteLockOptions = {}) {
     const { readersMax = 10, ...options } = copyOf(given, READ_WRITE_LOCK);
     this.name = name;
-    this.#place = place;
-    this.#gate = new Lock(place, `read-write/${name}`, options);
+    this.#context = context;
+    this.#gate = new Lock(context, `read-write/${name}`, options);
     checkSize('readersMax', readersMax);
-    this.#readers = new Semaphore(place, `readers/${name}`, { ...options, size: readersMax });
+    this.#readers = new Semaphore(context, `readers/${name}`, { ...options, size: readersMax });
     const takeToRead = this.#takeBy((taking) =>
       this.#enter(taking, (_gate, signal) => this.#readers.acquire({ signal })),
     );
@@ -80,7 +81,7 @@ export class ReadWriteLock<Tx = never> {
       },
       run: async (fn, taking) => {
         checkFunction('fn', fn);
-        return runAndRelease(place.lines, await this.read.acquire(taking), inTurn(place, fn, taking));
+        return runAndRelease(context, await this.read.acquire(taking), criticalSection(context, fn, taking));
       },
     };
     this.write = {
@@ -91,7 +92,7 @@ export class ReadWriteLock<Tx = never> {
       },
       run: async (fn, taking) => {
         checkFunction('fn', fn);
-        return runAndRelease(place.lines, await this.write.acquire(taking), inTurn(place, fn, taking));
+        return runAndRelease(context, await this.write.acquire(taking), criticalSection(context, fn, taking));
       },
     };
   }
@@ -99,7 +100,7 @@ export class ReadWriteLock<Tx = never> {
   /** The place that this code has already. Another might be had only after a writer who waits for that one. */
   #readAround(options: LockAcquireOptions = {}): LockHandle<Tx> | undefined {
     checkKnown('acquire', options, TAKE);
-    const [outer] = heldAround<Tx>(this.#place.lines, (held) => this.#readers.names.includes(held));
+    const [outer] = heldInScope<Tx>(this.#context, (held) => this.#readers.names.includes(held));
     if (outer === undefined) return undefined;
     if (options.waitMaxMs !== undefined) checkFrom('waitMaxMs', options.waitMaxMs, 0);
     options.signal?.throwIfAborted();
@@ -107,7 +108,7 @@ export class ReadWriteLock<Tx = never> {
   }
 
   #takeBy(enter: (options: AcquireOptions) => Promise<LockHandle<Tx>>): Access<Tx>['acquire'] {
-    const { holdings } = this.#place;
+    const { holdings } = this.#context;
     const names = [this.#gate.name, ...this.#readers.names];
     return async (options = {}) => {
       checkKnown('acquire', options, TAKE);
@@ -115,7 +116,9 @@ export class ReadWriteLock<Tx = never> {
       const ours = options.waitMaxMs === undefined ? [] : holdings.named(names);
       const isOurs = (): boolean => ours.some((held) => holdings.has(held));
       const wanted = { name: this.name, locks: names, isOurs };
-      return patiently(this.#place, options, wanted, (signal) => promptly(this.#place, signal, enter({ signal })));
+      return withWaitLimit(this.#context, options, wanted, (signal) =>
+        promptly(this.#context, signal, enter({ signal })),
+      );
     };
   }
 
@@ -138,7 +141,7 @@ export class ReadWriteLock<Tx = never> {
       let isIn = false;
       try {
         entered = await pass(gate, stop.signal);
-        gate.readClock();
+        gate.checkExpiry();
         isIn = !gate.signal.aborted;
       } catch (error) {
         if (Object(error).code !== 'lease-lost') throw await afterGivingBack(gate, error, options.signal);
@@ -147,7 +150,7 @@ export class ReadWriteLock<Tx = never> {
         if (!isIn || entered !== gate) await gate[Symbol.asyncDispose]();
       }
       // Also giving back the gate may take longer than a lease lasts.
-      entered?.readClock();
+      entered?.checkExpiry();
       if (isIn && !entered!.signal.aborted && options.signal?.aborted !== true) return entered!;
       if (gate.wasRenewed) losses = 0;
       await entered?.[Symbol.asyncDispose]();
@@ -167,7 +170,7 @@ export class ReadWriteLock<Tx = never> {
 
   /** It would wait for itself, for ever. */
   #refuseWithin(names: readonly string[]): void {
-    const [outer] = heldAround(this.#place.lines, (name) => names.includes(name));
+    const [outer] = heldInScope(this.#context, (name) => names.includes(name));
     if (outer === undefined) return;
     const what = outer.name === this.#gate.name ? 'write' : 'read';
     throw invalid(
@@ -180,12 +183,12 @@ export class ReadWriteLock<Tx = never> {
 const users = new WeakMap<object, number>();
 
 /** A hold of its own, of a place that others may have as well. The last one gives that back. */
-function partOf<Tx>(place: LockHandle<Tx>): LockHandle<Tx> {
-  users.set(place, (users.get(place) ?? 0) + 1);
+function partOf<Tx>(context: LockHandle<Tx>): LockHandle<Tx> {
+  users.set(context, (users.get(context) ?? 0) + 1);
   const end = async (): Promise<void> => {
-    const left = users.get(place)! - 1;
-    users.set(place, left);
-    if (left === 0) await place.release();
+    const left = users.get(context)! - 1;
+    users.set(context, left);
+    if (left === 0) await context.release();
   };
-  return place.inner({ end });
+  return context.inner(end);
 }

@@ -1,10 +1,12 @@
 /** Entering a lock by the token of its holder. Such a hold owns nothing: it neither renews the lease nor gives it back, and it ends when the holder's does. */
-import { EngineError, invalid, leaseLost, shown } from '../../runtime/errors/engine-error.ts';
+
 import type { Fence } from '../../ports/backend.ts';
-import { limited, orAborted, rest } from '../../runtime/async/time.ts';
-import { LockHandle } from './lock-handle.ts';
+import { orAborted } from '../../runtime/async/or-aborted.ts';
+import { sleepUnlessAborted, withTimeout } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { EngineError, invalid, leaseLost, shown } from '../../runtime/errors/engine-error.ts';
 import { holderOf } from './holder.ts';
-import type { Place } from '../../runtime/context.ts';
+import { handlesNamed, LockHandle } from './lock-handle.ts';
 
 export interface Reentry extends Fence {
   readonly ttlMs: number;
@@ -16,51 +18,62 @@ const LOOK_MS = 1000;
 const ADVICE = ', or never was: pass the token of the current holder, or omit token to wait for the lock';
 
 /** Rejects with `lease-lost` unless the token is that of the present holder. */
-export async function reenter<Tx>(place: Place<Tx>, asked: Reentry, signal?: AbortSignal): Promise<LockHandle<Tx>> {
+export async function reenter<Tx>(context: Context<Tx>, asked: Reentry, signal?: AbortSignal): Promise<LockHandle<Tx>> {
   const { name, token } = asked;
   if (typeof token !== 'bigint')
     throw invalid(`token must be a bigint, like held.token, not ${shown(token)}: convert a string with BigInt()`);
   signal?.throwIfAborted();
-  const outer = place.holdings.named([name]).find((held) => held.token === token && !held.isGuest);
-  if (outer === undefined) return underOther(place, asked, signal);
+  const outer = handlesNamed(context, [name]).find((held) => held.token === token && !held.isReentrant);
+  if (outer === undefined) return underOther(context, asked, signal);
   // The holder is in this process: the engine need not be asked.
-  if (!outer.isOver) return outer.inner({ isGuest: true, end: async () => {} });
-  await place.lines.brake();
+  if (!outer.hasEnded) return outer.inner(async () => {}, true);
+  await context.shutdown.throttleRefusal();
   throw leaseLost(asked, ADVICE);
 }
 
 async function underOther<Tx>(
-  place: Place<Tx>,
+  context: Context<Tx>,
   asked: Reentry,
   signal: AbortSignal | undefined,
 ): Promise<LockHandle<Tx>> {
-  const { engine, lines, holdings } = place;
-  if (lines.closing.aborted) await lines.refuse();
-  const isPresent = await orAborted(isHolder(place, asked), signal);
-  lines.closing.throwIfAborted();
+  const { backend, shutdown, holdings } = context;
+  if (shutdown.closing.aborted) await shutdown.refuse();
+  const isPresent = await orAborted(isHolder(context, asked), signal);
+  shutdown.closing.throwIfAborted();
   if (!isPresent) throw leaseLost(asked, ADVICE);
   const left = new AbortController();
-  const leave = (): void => {
+  const ended = (): void => {
     holdings.delete(inner);
     left.abort();
   };
   const { name, token } = asked;
-  const inner: LockHandle<Tx> = new LockHandle({ name, token, engine, isGuest: true, end: async () => {}, leave });
+  const inner: LockHandle<Tx> = new LockHandle({
+    name,
+    token,
+    backend,
+    isReentrant: true,
+    lease: { release: async () => {}, ended },
+  });
   holdings.add(inner);
-  void follow(place, asked, inner, left.signal);
+  void follow(context, asked, inner, left.signal);
   return inner;
 }
 
 /** Ends `inner` when its holder has gone, or when the engine has not said otherwise for as long as a lease lasts. */
-async function follow<Tx>(place: Place<Tx>, asked: Reentry, inner: LockHandle<Tx>, left: AbortSignal): Promise<void> {
-  const { env } = place;
+async function follow<Tx>(
+  context: Context<Tx>,
+  asked: Reentry,
+  inner: LockHandle<Tx>,
+  left: AbortSignal,
+): Promise<void> {
+  const { env } = context;
   const { ttlMs } = asked;
   for (let seenAt = env.clock.monotonic(); ; ) {
-    await rest(env, Math.min(LOOK_MS, ttlMs / 3), left);
+    await sleepUnlessAborted(env, Math.min(LOOK_MS, ttlMs / 3), left);
     if (left.aborted) return;
     const askedAt = env.clock.monotonic();
     const timeoutMs = Math.min(asked.timeoutMs, ttlMs);
-    const isPresent = await isHolder(place, { ...asked, timeoutMs }).catch(() => undefined);
+    const isPresent = await isHolder(context, { ...asked, timeoutMs }).catch(() => undefined);
     if (isPresent === true) seenAt = askedAt;
     else if (isPresent === false) return inner.lose(leaseLost(asked));
     else if (env.clock.monotonic() - seenAt >= ttlMs)
@@ -69,12 +82,14 @@ async function follow<Tx>(place: Place<Tx>, asked: Reentry, inner: LockHandle<Tx
 }
 
 /** By looking, not by renewing: that would keep the lease of a holder that has died, or cut one short. */
-async function isHolder<Tx>({ engine, env }: Place<Tx>, { name, token, timeoutMs }: Reentry): Promise<boolean> {
-  const holder = await limited(env, timeoutMs, `looking up the holder of ${name}`, () => holderOf(engine.leases, name));
+async function isHolder<Tx>({ backend, env }: Context<Tx>, { name, token, timeoutMs }: Reentry): Promise<boolean> {
+  const holder = await withTimeout(env, timeoutMs, `looking up the holder of ${name}`, () =>
+    holderOf(backend.leases, name),
+  );
   if (holder === 'unknown')
     throw new EngineError(
       'unsupported',
-      `${engine.name} cannot look up the holder of ${name}: re-enter the lock in the process that holds it`,
+      `${backend.name} cannot look up the holder of ${name}: re-enter the lock in the process that holds it`,
     );
   return holder === token;
 }

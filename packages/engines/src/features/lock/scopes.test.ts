@@ -1,25 +1,26 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import type { LockHandle } from '../../index.ts';
 import { memory } from '../../backends/memory/index.ts';
-import { Lines } from './wait-queues.ts';
-import { allAround, runAndRelease } from './scopes.ts';
+import type { LockHandle } from '../../index.ts';
+import { Context } from '../../runtime/context.ts';
+import { processEnv } from '../../runtime/process/process-env.ts';
+import { allInScope, runAndRelease } from './scopes.ts';
 
 test('work that plans its own next round does not keep the rounds before it', async () => {
   await using shared = memory();
-  const lines = new Lines();
+  const context = new Context(shared.backend, processEnv());
   const [outer, rounds] = [await shared.lock('outer').acquire(), [] as LockHandle<unknown>[]];
   let tell: (isKept: boolean[]) => void;
   const kept = new Promise<boolean[]>((resolve) => {
     tell = resolve;
   });
   const round = async (): Promise<void> =>
-    runAndRelease(lines, await shared.lock('poll').acquire(), (held) => {
+    runAndRelease(context, await shared.lock('poll').acquire(), (held) => {
       if (rounds.push(held) < 3) void round();
-      else tell([outer, ...rounds].map((each) => allAround().includes(each)));
+      else tell([outer, ...rounds].map((each) => allInScope().includes(each)));
     });
-  const seen = await runAndRelease(lines, outer, () => round().then(() => kept));
+  const seen = await runAndRelease(context, outer, () => round().then(() => kept));
   expect(seen).toEqual([true, false, false, true]);
 });
 

@@ -1,11 +1,11 @@
 /** What code runs within: whoever takes that again would wait for itself, for ever. */
 import type { AsyncLocalStorage } from 'node:async_hooks';
-import { handedOut } from '../../runtime/validation/results.ts';
+import type { Context } from '../../runtime/context.ts';
+import { checkLockResult } from '../../runtime/validation/results.ts';
 import type { LockHandle } from './lock-handle.ts';
-import type { Lines } from './wait-queues.ts';
 
 interface Scope {
-  readonly lines?: Lines;
+  readonly context?: Context<unknown>;
   held?: LockHandle<never> | undefined;
   outer: Scope | undefined;
 }
@@ -18,12 +18,12 @@ const scopes: AsyncLocalStorage<Scope | undefined> | undefined = (() => {
 
 /** Runs `fn` within `held`, and gives what that gives. */
 export async function runWithin<Tx, T>(
-  lines: Lines,
+  context: Context<unknown>,
   held: LockHandle<Tx>,
   fn: (held: LockHandle<Tx>) => T | Promise<T>,
 ): Promise<T> {
   if (scopes === undefined) return fn(held);
-  const scope = { lines, held: held as unknown as LockHandle<never>, outer: scopes.getStore() };
+  const scope = { context, held: held as unknown as LockHandle<never>, outer: scopes.getStore() };
   dropReleased(scope);
   return scopes.run(scope, () => fn(held));
 }
@@ -37,16 +37,16 @@ function dropReleased(innermost: Scope): void {
     }
 }
 
-const isOver = ({ lines, held }: Scope): boolean => lines !== undefined && held?.isReleased !== false;
+const isOver = ({ context, held }: Scope): boolean => context !== undefined && held?.isReleased !== false;
 
 /** The same, and then gives it back. */
 export async function runAndRelease<Tx, T>(
-  lines: Lines,
+  context: Context<unknown>,
   held: LockHandle<Tx>,
   fn: (held: LockHandle<Tx>) => T | Promise<T>,
 ): Promise<T> {
   try {
-    return handedOut(await runWithin(lines, held, fn));
+    return checkLockResult(await runWithin(context, held, fn));
   } finally {
     await held[Symbol.asyncDispose]();
   }
@@ -68,7 +68,7 @@ export function whileAwaited<T>(fn: () => Promise<T>): Promise<T> {
 }
 
 /** All that this code runs within, on whichever engine, whether or not it is lost by now. */
-export function allAround(): readonly object[] {
+export function allInScope(): readonly object[] {
   const found: object[] = [];
   for (let scope = scopes?.getStore(); scope !== undefined; scope = scope.outer)
     if (scope.held !== undefined) found.push(scope.held);
@@ -76,12 +76,13 @@ export function allAround(): readonly object[] {
 }
 
 /** What this code runs within and still has, the innermost first, of those that are called so. Nothing after `close`, of which everybody is to be told. */
-export function heldAround<Tx>(lines: Lines, isMeant: (name: string) => boolean): LockHandle<Tx>[] {
+export function heldInScope<Tx>(context: Context<unknown>, isMeant: (name: string) => boolean): LockHandle<Tx>[] {
   const found: LockHandle<Tx>[] = [];
   for (let scope = scopes?.getStore(); scope !== undefined; scope = scope.outer) {
     const { held } = scope;
-    if (held === undefined || scope.lines !== lines) continue;
-    if (isMeant(held.name) && held.isHad && !lines.closing.aborted) found.push(held as unknown as LockHandle<Tx>);
+    if (held === undefined || scope.context !== context) continue;
+    if (isMeant(held.name) && held.isHeld && !context.shutdown.closing.aborted)
+      found.push(held as unknown as LockHandle<Tx>);
   }
   return found;
 }

@@ -1,16 +1,16 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { memory } from '../../backends/memory/index.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { memory } from '../../backends/memory/index.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 test.each([6000, 250])('a waiter whose questions end after %i ms without an answer lets others have the lease', (ms) =>
   simulated(async (shared, env, engine) => {
     let lateMs = 0;
     const lose = async (): Promise<void> => {
       if (lateMs === 0) return;
-      await pause(env, lateMs);
+      await sleep(env, lateMs);
       throw new EngineError('unavailable', 'Command timed out');
     };
     const leases = new Proxy(engine.leases, {
@@ -23,10 +23,10 @@ test.each([6000, 250])('a waiter whose questions end after %i ms without an answ
     const slow = new Coordinator(Object.create(engine, { leases: { value: leases } }), env);
     const first = await shared.lock('x').acquire();
     const waiting = slow.lock('x').run(({ token }) => token);
-    await pause(env, 1000);
+    await sleep(env, 1000);
     lateMs = ms;
     await first.release();
-    await pause(env, 7000);
+    await sleep(env, 7000);
     const next = await shared.lock('x').acquire({ waitMaxMs: 20_000 });
     lateMs = 0;
     await next.release();
@@ -44,10 +44,10 @@ test('a job goes on where a write that is refused takes longer than is waited fo
       const answer = await put(...given);
       const isLate = isFirst || !answer.stored;
       isFirst = false;
-      if (isLate) await pause(env, 6000);
+      if (isLate) await sleep(env, 6000);
       return answer;
     };
-    await pause(env, 90_000);
+    await sleep(env, 90_000);
     expect(work).toHaveBeenCalled();
     await job.stop();
   }));
@@ -55,9 +55,9 @@ test('a job goes on where a write that is refused takes longer than is waited fo
 test('a saga ends where each entry of its journal takes longer than is waited for at first', () =>
   simulated(async (shared, env, { logs }) => {
     const append = logs.append.bind(logs);
-    logs.append = (...given) => append(...given).finally(() => pause(env, 7000));
+    logs.append = (...given) => append(...given).finally(() => sleep(env, 7000));
     const ended = shared.sagas('s', [{ name: 'a', run: () => 1 }]).run('x', 1);
-    expect(await Promise.race([ended, pause(env, 120_000)])).toMatchObject({ kind: 'completed' });
+    expect(await Promise.race([ended, sleep(env, 120_000)])).toMatchObject({ kind: 'completed' });
     await shared.close();
   }));
 
@@ -84,13 +84,13 @@ test('who hears no answer in time leaves the last number of ids to another', () 
       get(port, name) {
         const part = Reflect.get(port, name);
         if (typeof part !== 'function') return part;
-        return (...given: unknown[]) => part.apply(port, given).finally(() => pause(env, lateMs));
+        return (...given: unknown[]) => part.apply(port, given).finally(() => sleep(env, lateMs));
       },
     });
     const options = { processesMax: 1, ttlMs: 10_000 };
     const waiting = new Coordinator(Object.create(engine, { leases: { value: leases } }), env).ids('x', options);
-    await pause(env, 1000);
-    const others = await Promise.race([shared.ids('x', options), pause(env, 20_000)]);
+    await sleep(env, 1000);
+    const others = await Promise.race([shared.ids('x', options), sleep(env, 20_000)]);
     expect(others?.worker).toBe(0);
     lateMs = 1;
     await others?.close();
@@ -103,7 +103,7 @@ test('ids do not wait for a lease that their own renewal has prolonged too late'
     using _quiet = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     await using ids = await shared.ids('x', { processesMax: 1, ttlMs: 10_000 });
     const renew = leases.renew.bind(leases);
-    leases.renew = (...given) => renew(...given).finally(() => pause(env, 9000));
-    await pause(env, 11_000);
+    leases.renew = (...given) => renew(...given).finally(() => sleep(env, 9000));
+    await sleep(env, 11_000);
     expect(ids.worker).toBe(0);
   }));

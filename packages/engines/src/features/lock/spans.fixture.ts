@@ -1,10 +1,10 @@
 /** Processes in a troubled world that hold something again and again. What is judged is when they believed that they held it. */
 import type { Env } from '@quorate/env';
 import { expect } from 'vitest';
-import type { Coordinator } from '../../coordinator.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { troubledWorld } from '../../backends/memory/troubled-world.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import type { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { LockHandle } from './lock-handle.ts';
 
 const OPTIONS = { ttlMs: 1000 };
@@ -30,7 +30,7 @@ async function spansOf(seed: bigint, roles: Readonly<Record<string, Role>>): Pro
     const from = ++events;
     // A moment counts once the signal has outlived it: what was due while the process stood still comes in a burst, the end of the lease among it.
     for (let i = 0, to = from; i < 4; i++, to = ++events) {
-      await pause(env, 1 + env.random.stream('work').below(300));
+      await sleep(env, 1 + env.random.stream('work').below(300));
       if (signal.aborted) return;
       spans.set(from, { role, token, from, to });
     }
@@ -43,7 +43,7 @@ async function spansOf(seed: bigint, roles: Readonly<Record<string, Role>>): Pro
       } catch (error) {
         if (!(error instanceof EngineError && error.retryable)) throw error;
       }
-      await pause(env, env.random.stream('work').below(500));
+      await sleep(env, env.random.stream('work').below(500));
     }
   };
   await troubledWorld({

@@ -1,6 +1,6 @@
-import { checkAbove, withinReach } from '../../runtime/validation/arguments.ts';
-import { invalid } from '../../runtime/errors/engine-error.ts';
 import type { Backend } from '../../ports/backend.ts';
+import { invalid } from '../../runtime/errors/engine-error.ts';
+import { checkAbove, clampDuration } from '../../runtime/validation/arguments.ts';
 
 /** Of a lease, unless its holder says otherwise. */
 export const TTL_MS = 10_000;
@@ -14,5 +14,5 @@ export function ttlOn<Tx>(
   const { ttlMinMs } = guarantees;
   const ttlMs = checkAbove('ttlMs', askedMs ?? Math.max(usualMs, ttlMinMs), 0);
   if (ttlMs < ttlMinMs) throw invalid(`ttlMs must be at least ${ttlMinMs} on ${name}, not ${ttlMs}`);
-  return withinReach(ttlMs);
+  return clampDuration(ttlMs);
 }

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
+import { simulated } from '../../api/simulated.fixture.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { observe } from '../../runtime/tracing/observe.ts';
-import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
 
 test('who gives up a lock of several parts does not wait for a slow engine to take them back', () =>
   simulated(async (shared, env, { leases }) => {
@@ -12,9 +12,9 @@ test('who gives up a lock of several parts does not wait for a slow engine to ta
     const waits = Promise.allSettled(
       [write, shared.lockAll(['a', 'b'])].map((each) => each.acquire({ waitMaxMs: 500 })),
     );
-    await pause(env, 200);
+    await sleep(env, 200);
     const release = leases.release.bind(leases);
-    leases.release = (name, attempt) => pause(env, 3000).then(() => release(name, attempt));
+    leases.release = (name, attempt) => sleep(env, 3000).then(() => release(name, attempt));
     expect(await waits).toMatchObject(Array(2).fill({ reason: { code: 'timed-out' } }));
     expect(env.clock.monotonic() - since).toBeLessThan(800);
     await Promise.all(held.map((each) => each.release()));
@@ -37,7 +37,7 @@ test('in an outage nobody is told of others before him, though another hold ends
     const other = await shared.lock('other').acquire();
     leases.acquire = () => Promise.reject(new EngineError('unavailable', 'away'));
     const waits = [1, 2, 3].map(() => shared.lock('free').acquire({ waitMaxMs: 1000 }).catch(String));
-    await pause(env, 300);
+    await sleep(env, 300);
     await other.release();
     expect(await Promise.all(waits)).toEqual(Array(3).fill(expect.stringContaining('the backend did not respond')));
   }));
@@ -45,11 +45,11 @@ test('in an outage nobody is told of others before him, though another hold ends
 test.each(['lock', 'write'])('a %s that more want than it can serve goes on serving, and blames no engine', (kind) =>
   simulated(async (shared, env, { leases }) => {
     const acquire = leases.acquire.bind(leases);
-    leases.acquire = (request) => pause(env, 10).then(() => acquire(request));
+    leases.acquire = (request) => sleep(env, 10).then(() => acquire(request));
     const lock = kind === 'lock' ? shared.lock('x') : shared.readWriteLock('x').write;
     const calls: Promise<unknown>[] = [];
-    for (; calls.length < 600; await pause(env, 5))
-      calls.push(lock.run(() => pause(env, 10), { waitMaxMs: 500 }).catch(String));
+    for (; calls.length < 600; await sleep(env, 5))
+      calls.push(lock.run(() => sleep(env, 10), { waitMaxMs: 500 }).catch(String));
     const ends = (await Promise.all(calls)).slice(200, 500);
     expect(ends.filter((end) => end === undefined).length).toBeGreaterThan(30);
     expect(ends.join()).not.toContain('backend did not');
@@ -59,17 +59,17 @@ test.each(['lock', 'write'])('a %s that more want than it can serve goes on serv
 test('one slow answer does not let those without a time limit pass the others for ever', () =>
   simulated(async (shared, env, { leases }) => {
     const [acquire, delays] = [leases.acquire.bind(leases), [1, 1, 300]];
-    leases.acquire = (request) => pause(env, delays.shift() ?? 1).then(() => acquire(request));
+    leases.acquire = (request) => sleep(env, delays.shift() ?? 1).then(() => acquire(request));
     const lock = shared.lock('x');
     const work = async (): Promise<void> => {
-      for (let i = 0; i < 200; i++) await lock.run(() => pause(env, 5));
+      for (let i = 0; i < 200; i++) await lock.run(() => sleep(env, 5));
     };
     const working = [work(), work()];
     const hasty = () => lock.run(() => 'served', { waitMaxMs: 200 });
     const first = hasty();
     working.push(work());
     await expect(first).rejects.toMatchObject({ code: 'timed-out' });
-    await pause(env, 1500);
+    await sleep(env, 1500);
     expect(await hasty()).toBe('served');
     await Promise.all(working);
   }));
@@ -78,7 +78,7 @@ test('who was told to wait and gives up in an outage hears of the outage', () =>
   simulated(async (shared, env, { leases }) => {
     await leases.acquire({ name: 'x', attempt: 'other', ttlMs: 2000, waits: false });
     const waiting = shared.lock('x').acquire({ waitMaxMs: 9000 });
-    await pause(env, 100);
+    await sleep(env, 100);
     leases.acquire = () => Promise.reject(new EngineError('unavailable', 'it is down'));
     await expect(waiting).rejects.toThrow('another process held it, and then the backend failed: it is down');
   }));
@@ -86,8 +86,8 @@ test('who was told to wait and gives up in an outage hears of the outage', () =>
 test('a lock of several parts says so when its lease is too short to get them all', () =>
   simulated(async (shared, env, { leases }) => {
     const [acquire, renew] = [leases.acquire.bind(leases), leases.renew.bind(leases)];
-    leases.acquire = (request) => acquire(request).finally(() => pause(env, 300));
-    leases.renew = (...all) => renew(...all).finally(() => pause(env, 300));
+    leases.acquire = (request) => acquire(request).finally(() => sleep(env, 300));
+    leases.renew = (...all) => renew(...all).finally(() => sleep(env, 300));
     for (const lock of [shared.lockAll(['a', 'b'], { ttlMs: 500 }), shared.readWriteLock('x', { ttlMs: 500 }).read])
       await expect(lock.acquire()).rejects.toThrow('use a longer ttlMs');
   }));
@@ -100,15 +100,15 @@ test.each(['lockAll', 'write'])('%s waits on through outages, however many', (ki
     const ending = lock.run(() => 'had').catch((error: unknown) => error);
     const renew = leases.renew.bind(leases);
     for (let outage = 0; outage < 15; outage++) {
-      await pause(env, 30_000);
+      await sleep(env, 30_000);
       leases.renew = () => Promise.reject(new EngineError('unavailable', 'it is down'));
-      await pause(env, 12_000);
+      await sleep(env, 12_000);
       leases.renew = renew;
       // It gets the last part, and begins anew behind somebody else.
       const first = kind === 'lockAll' ? 'a' : 'read-write/x';
       await leases.acquire({ name: first, attempt: `third ${outage}`, ttlMs: 8000, waits: false });
       if (kind === 'lockAll') await leases.release(name, 'other');
-      await pause(env, 7000);
+      await sleep(env, 7000);
       await leases.acquire({ name, attempt: 'other', ttlMs: 3_600_000, waits: false });
     }
     await leases.release(name, 'other');

@@ -1,8 +1,10 @@
 /** How long a caller waits for what it wants to have. */
 import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
-import { checkAbove } from '../../runtime/validation/arguments.ts';
+import type { Context } from '../../runtime/context.ts';
 import { asUnknown, EngineError, invalid } from '../../runtime/errors/engine-error.ts';
-import type { Place } from '../../runtime/context.ts';
+import { checkAbove } from '../../runtime/validation/arguments.ts';
+
+import { WaitQueues } from './wait-queues.ts';
 
 const GIVING_BACK_MS = 250;
 const LOSSES_MAX = 10;
@@ -32,8 +34,8 @@ export interface Wanted {
 }
 
 /** `work` gets a signal that aborts with that of the caller, and when the time is up. */
-export async function patiently<Tx, T>(
-  place: Place<Tx>,
+export async function withWaitLimit<Tx, T>(
+  context: Context<Tx>,
   { signal, waitMaxMs }: LockAcquireOptions,
   wanted: Wanted,
   work: (signal: AbortSignal | undefined) => Promise<T>,
@@ -48,11 +50,12 @@ export async function patiently<Tx, T>(
   const either = new AbortController();
   const abort = { handleEvent: () => either.abort(signal?.reason) };
   onAbort(signal, abort);
-  const { env, lines } = place;
-  const began = { moves: lines.moves, isBehind: wanted.locks.some((lock) => !lines.isEmpty(lock)) };
+  const { env } = context;
+  const queues = context.state(WaitQueues);
+  const began = { progress: queues.progress, isBehind: wanted.locks.some((lock) => !queues.isEmpty(lock)) };
   const end = Instant.add(env.clock.monotonic(), waitMaxMs);
-  lines.noteDeadline(either.signal, () => end - env.clock.monotonic());
-  const timer = env.timers.at(end, () => either.abort(whyNot(place, wanted, waitMaxMs, began)));
+  queues.noteDeadline(either.signal, () => end - env.clock.monotonic());
+  const timer = env.timers.at(end, () => either.abort(whyNot(context, wanted, waitMaxMs, began)));
   try {
     return await work(either.signal);
   } finally {
@@ -62,26 +65,28 @@ export async function patiently<Tx, T>(
 }
 
 function whyNot<Tx>(
-  { lines, holdings, engine }: Place<Tx>,
+  context: Context<Tx>,
   wanted: Wanted,
   waitMaxMs: number,
-  began: { readonly moves: number; readonly isBehind: boolean },
+  began: { readonly progress: number; readonly isBehind: boolean },
 ): EngineError {
   const { name, locks } = wanted;
+  const { holdings, backend } = context;
+  const queues = context.state(WaitQueues);
   const notFree = (why: string): EngineError =>
     new EngineError('timed-out', `${name} was not free within ${waitMaxMs} ms: ${why}`, { outcome: 'not-applied' });
   if (wanted.isOurs()) return notFree('this process already holds it; release it, or pass its handle along');
-  const isBehindHolder = holdings.named(locks).some((held) => lines.hasWaiters(held.name));
-  const failure = locks.map((lock) => lines.failureOf(lock)).find(Boolean);
-  if (locks.some((lock) => lines.isRefused(lock)))
+  const isBehindHolder = holdings.named(locks).some((held) => queues.hasWaiters(held.name));
+  const failure = locks.map((lock) => queues.failureOf(lock)).find(Boolean);
+  if (locks.some((lock) => queues.isHeldElsewhere(lock)))
     return notFree(
       failure ? `another process held it, and then the backend failed: ${failure.message}` : 'another process holds it',
     );
   // Holds end in an outage, too.
-  const hasMoved = lines.moves > began.moves && Object(failure).code !== 'unavailable';
+  const hasMoved = queues.progress > began.progress && Object(failure).code !== 'unavailable';
   if (isBehindHolder || (hasMoved && began.isBehind))
     return notFree('other callers in this process were ahead in the queue');
-  const why = engine.leases.unavailableReason ?? failure?.message ?? 'it is slow or unreachable';
+  const why = backend.leases.unavailableReason ?? failure?.message ?? 'it is slow or unreachable';
   const message = `${name} was not acquired within ${waitMaxMs} ms, and may be free: the backend did not respond in time: ${why}`;
   return new EngineError('timed-out', message, {
     outcome: 'not-applied',
@@ -115,7 +120,7 @@ export async function afterGivingBack(
 
 /** For locks of several parts: who gives up waits for a moment until those are given back, and not for a silent engine. */
 export function promptly<Tx, T extends AsyncDisposable>(
-  { env, lines }: Place<Tx>,
+  { env, shutdown }: Context<Tx>,
   signal: AbortSignal | undefined,
   taking: Promise<T>,
 ): Promise<T> {
@@ -124,7 +129,7 @@ export function promptly<Tx, T extends AsyncDisposable>(
     let timer: Disposable | undefined;
     const leave = (): void => {
       reject(signal.reason);
-      void lines.leaves(taking.then((held) => held[Symbol.asyncDispose]()));
+      void shutdown.track(taking.then((held) => held[Symbol.asyncDispose]()));
     };
     const abort = {
       handleEvent(): void {

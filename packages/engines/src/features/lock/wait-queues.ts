@@ -1,198 +1,150 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { LruMap } from '@quorate/patterns/resilience';
+import type { Shutdown } from '../../runtime/shutdown.ts';
 
-/** Within that time after a lock was given back, others have asked for it. */
+/** Waiters in other processes poll at least once within this time after a release. */
 const YIELD_MS = 50;
-/** Of more names than that the oldest are forgotten. */
-const WANTED_MAX = 10_000;
-/** Who has so long left is never passed. */
-const NEEDS_MAX_MS = 250;
-/** With each turn that has gone well: one slow answer is not to count for ever. */
-const NEEDS_KEPT = 0.9;
+const CONTENDED_MAX = 10_000;
+/** A waiter with this much time left is never skipped. */
+const NEEDED_MAX_MS = 250;
+/** The estimate of the time needed decays by this factor with each success, so one slow response is soon forgotten. */
+const NEEDED_DECAY = 0.9;
 
 interface Waiter {
   readonly signal: AbortSignal | undefined;
   proceed(): void;
 }
 
-interface Line {
+interface Queue {
   readonly waiters: Waiter[];
-  /** Whose turn it is, and how much of his time he had left then. */
-  first?: Waiter & { readonly hadMs: number };
-  /** Less has turned out too little to take the lock. */
-  needsMs: number;
-  /** Of the last question, until one is answered. */
+  /** The caller at the head, and how much time it had left when it got there. */
+  head?: Waiter & { readonly hadMs: number };
+  /** Less time than this has proved too little to acquire the lock. */
+  neededMs: number;
+  /** Whether the head is waiting for another process, rather than for a response. */
+  isHeldElsewhere: boolean;
+  /** The error of the head's last request, until one succeeds. */
   failure?: Error | undefined;
 }
 
 /**
- * Who of this process has a name or wants it, first come first served. Only the first asks the engine, so that a thousand waiters cost one question at a time
- * and no connection.
+ * One FIFO queue per lock name, for the callers in this process. Only the head of a queue contacts the backend, so a
+ * thousand waiters cost one request at a time and no connection. The head stays in place while it holds the lock.
  */
-export class Lines {
-  /** Grows with each answer to who is first, and with each hold that ends. */
-  moves = 0;
-  readonly #lines = new Map<string, Line>();
+export class WaitQueues {
+  /** Counts responses and releases, so that a caller that timed out can tell a slow queue from a silent backend. */
+  progress = 0;
+  readonly #shutdown: Shutdown;
+  readonly #queues = new Map<string, Queue>();
   readonly #deadlines = new WeakMap<AbortSignal, () => number>();
-  /** Names of which the first in line knows that others have them. */
-  readonly #refused = new Set<string>();
-  readonly #closing = new AbortController();
-  readonly #closed = new AbortController();
-  readonly #leaving = new Set<Promise<unknown>>();
-  /** When this process gave back what others want, too. */
-  readonly #wanted = new LruMap<number>(WANTED_MAX);
-  readonly #brake: (() => Promise<void>) | undefined;
+  /** When this process last released each lock that others were waiting for. */
+  readonly #contended = new LruMap<number>(CONTENDED_MAX);
 
-  /** `brake`: see the method. */
-  constructor(brake?: () => Promise<void>) {
-    this.#brake = brake;
-  }
-
-  /** Aborts with the reason of `close`. */
-  get closing(): AbortSignal {
-    return this.#closing.signal;
-  }
-
-  /** Aborts with the same when work has had its time to end. */
-  get closed(): AbortSignal {
-    return this.#closed.signal;
-  }
-
-  endClosing(): void {
-    this.#closed.abort(this.closing.reason);
-  }
-
-  /** All who wait are sent away, and whoever comes. */
-  close(reason: unknown): void {
-    this.#closing.abort(reason);
-  }
-
-  /** To be awaited before a refusal for which the engine is not asked: who asks again at once must not keep the process from all else. */
-  async brake(): Promise<void> {
-    await this.#brake?.();
-  }
-
-  /** For whoever comes after `close`. */
-  async refuse(): Promise<never> {
-    await this.brake();
-    throw this.closing.reason;
-  }
-
-  /** Who has stopped waiting gives up what the engine keeps for him: a place in its queue, or a lease that was on its way. `close` waits a moment for that. */
-  leaves<T>(giving: Promise<T>): Promise<T> {
-    // The engine may not answer; then what it has of us ends by itself.
-    const over = (): void => void this.#leaving.delete(giving);
-    this.#leaving.add(giving);
-    giving.then(over, over);
-    return giving;
-  }
-
-  /** When all who are leaving now have left, or have failed to. */
-  left(): Promise<unknown> {
-    return Promise.allSettled(this.#leaving);
+  constructor({ shutdown }: { readonly shutdown: Shutdown }) {
+    this.#shutdown = shutdown;
   }
 
   isEmpty(name: string): boolean {
-    return !this.#lines.has(name);
+    return !this.#queues.has(name);
   }
 
-  /** Whether anybody stands behind the first. */
+  /** Whether any caller is queued behind the head. */
   hasWaiters(name: string): boolean {
-    return (this.#lines.get(name)?.waiters.length ?? 0) > 0;
+    return (this.#queues.get(name)?.waiters.length ?? 0) > 0;
   }
 
-  /** Who is first in line says whether it waits for another process, rather than for the engine. */
-  setRefused(name: string, isRefused: boolean): void {
-    this.moves += 1;
-    this.noteFailure(name, undefined);
-    if (isRefused) this.#refused.add(name);
-    else this.#refused.delete(name);
+  /** Records that the backend has responded to the head. */
+  noteResponse(name: string, isHeldElsewhere: boolean): void {
+    this.progress += 1;
+    const queue = this.#queues.get(name);
+    if (queue === undefined) return;
+    queue.failure = undefined;
+    queue.isHeldElsewhere = isHeldElsewhere;
   }
 
-  noteFailure(name: string, failure: Error | undefined): void {
-    const line = this.#lines.get(name);
-    if (line !== undefined) line.failure = failure;
+  noteFailure(name: string, failure: Error): void {
+    const queue = this.#queues.get(name);
+    if (queue !== undefined) queue.failure = failure;
   }
 
   failureOf(name: string): Error | undefined {
-    return this.#lines.get(name)?.failure;
+    return this.#queues.get(name)?.failure;
   }
 
-  isRefused(name: string): boolean {
-    return this.#refused.has(name);
+  isHeldElsewhere(name: string): boolean {
+    return this.#queues.get(name)?.isHeldElsewhere === true;
   }
 
-  /** To be told when this process gives back what it had to wait for. */
-  gaveBack(name: string, now: number): void {
-    this.#wanted.set(name, now);
+  noteContendedRelease(name: string, now: number): void {
+    this.#contended.set(name, now);
   }
 
-  /** Whoever asks at once would have it again before those notice who ask now and then. */
-  isOthersTurn(name: string, now: number): boolean {
-    const since = this.#wanted.peek(name);
-    this.#wanted.delete(name);
-    return since !== undefined && now - since < YIELD_MS;
+  /** Whether an immediate request would acquire the lock again before polling waiters notice that it is free. */
+  mustYield(name: string, now: number): boolean {
+    const releasedAt = this.#contended.peek(name);
+    if (releasedAt === undefined) return false;
+    this.#contended.delete(name);
+    return now - releasedAt < YIELD_MS;
   }
 
-  /** `signal` aborts when no time is left. */
+  /** Declares that `signal` aborts when `leftMs` reaches 0. */
   noteDeadline(signal: AbortSignal, leftMs: () => number): void {
     this.#deadlines.set(signal, leftMs);
   }
 
-  /** Resolves with the way out when it is one's turn; rejects with the signal's reason, having left the line. */
+  /** Resolves at the head of the queue, with an idempotent function that leaves it. Aborting leaves the queue. */
   async enter(name: string, signal: AbortSignal | undefined): Promise<() => void> {
     signal?.throwIfAborted();
-    if (this.closing.aborted) await this.refuse();
-    const line = this.#lines.get(name)?.waiters;
-    if (line === undefined) {
-      this.#lines.set(name, { waiters: [], needsMs: 0 });
-      return this.#wayOut(name);
-    }
-    await new Promise<void>((resolve, reject) => {
-      const signals = [signal, this.closing];
-      const unfollow = (): void => {
+    if (this.#shutdown.closing.aborted) await this.#shutdown.refuse();
+    const queue = this.#queues.get(name);
+    if (queue === undefined) this.#queues.set(name, { waiters: [], neededMs: 0, isHeldElsewhere: false });
+    else await this.#wait(queue.waiters, signal);
+    let hasLeft = false;
+    return () => {
+      if (!hasLeft) this.#advance(name);
+      hasLeft = true;
+    };
+  }
+
+  #wait(waiters: Waiter[], signal: AbortSignal | undefined): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const signals = [signal, this.#shutdown.closing];
+      const unsubscribe = (): void => {
         for (const each of signals) offAbort(each, abort);
       };
       const abort = {
         handleEvent(): void {
-          unfollow();
-          line.splice(line.indexOf(waiter), 1);
+          unsubscribe();
+          waiters.splice(waiters.indexOf(waiter), 1);
           reject(signals.find((each) => each?.aborted)?.reason);
         },
       };
       const proceed = (): void => {
-        unfollow();
+        unsubscribe();
         resolve();
       };
       const waiter = { signal, proceed };
       for (const each of signals) onAbort(each, abort);
-      line.push(waiter);
+      waiters.push(waiter);
     });
-    return this.#wayOut(name);
   }
 
-  /** Can be taken once: the second time it would let in one more. */
-  #wayOut(name: string): () => void {
-    let isOut = false;
-    return () => {
-      if (!isOut) this.#next(name);
-      isOut = true;
-    };
-  }
-
-  /** Where more come than are served, each would have his turn just before his time ends, and nobody would get the lock. So those are passed who are too late. */
-  #next(name: string): void {
-    const line = this.#lines.get(name)!;
-    const { first, waiters } = line;
-    const wasRefused = this.#refused.delete(name);
-    if (waiters.length === 0) return void this.#lines.delete(name);
-    if (first?.signal?.aborted === true && !wasRefused && first.hadMs < NEEDS_MAX_MS && this.#leftMs(first) < 1)
-      line.needsMs = Math.min(NEEDS_MAX_MS, Math.max(line.needsMs, 2 * first.hadMs + 1));
-    else line.needsMs *= NEEDS_KEPT;
-    // If all are, the last.
-    const at = waiters.findIndex((waiter) => this.#leftMs(waiter) >= line.needsMs);
-    const next = (at === 0 ? waiters.shift() : waiters.splice(at, 1)[0])!;
-    line.first = { ...next, hadMs: this.#leftMs(next) };
+  /**
+   * Skips waiters that are too close to their deadline. Under overload, each would otherwise reach the head just before
+   * it times out, and none would get the lock.
+   */
+  #advance(name: string): void {
+    const queue = this.#queues.get(name)!;
+    const { head, waiters, isHeldElsewhere } = queue;
+    if (waiters.length === 0) return void this.#queues.delete(name);
+    queue.isHeldElsewhere = false;
+    if (head?.signal?.aborted === true && !isHeldElsewhere && head.hadMs < NEEDED_MAX_MS && this.#leftMs(head) < 1)
+      queue.neededMs = Math.min(NEEDED_MAX_MS, Math.max(queue.neededMs, 2 * head.hadMs + 1));
+    else queue.neededMs *= NEEDED_DECAY;
+    // If none has enough time, the index is -1, which selects the newest waiter.
+    const index = waiters.findIndex((waiter) => this.#leftMs(waiter) >= queue.neededMs);
+    const next = (index === 0 ? waiters.shift() : waiters.splice(index, 1)[0])!;
+    queue.head = { ...next, hadMs: this.#leftMs(next) };
     next.proceed();
   }
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { leaseLost } from '../../runtime/errors/engine-error.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { leaseLost } from '../../runtime/errors/engine-error.ts';
 
 const losingOnce = (keys: string[], key: string): void => {
   if (keys.push(key) === 1) throw leaseLost({ name: 'stock', token: 1n });
@@ -21,7 +21,7 @@ test('and so does a delivery', () =>
     const outbox = shared.outbox();
     const relaying = outbox.relay(({ key }) => losingOnce(keys, key));
     await outbox.send(undefined, { key: 'k', body: 1 });
-    await pause(env, 60_000);
+    await sleep(env, 60_000);
     await Promise.all([shared.close(), relaying]);
     expect(keys).toEqual(['k', 'k']);
   }));

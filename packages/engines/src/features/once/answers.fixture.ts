@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { troubledWorld } from '../../backends/memory/troubled-world.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 const TROUBLE_MS = 20_000;
 /** A key for each second, until well after the troubles. */
@@ -19,10 +19,10 @@ export async function onceInTrouble(seed: bigint): Promise<number> {
     troubleMs: TROUBLE_MS,
     async main(shared, env, name, nowMs) {
       for (let key = 0; key < KEYS; ) {
-        await pause(env, Math.max(50, key * 1000 - nowMs()));
+        await sleep(env, Math.max(50, key * 1000 - nowMs()));
         const work = async (): Promise<number> => {
           const attempt = ++begun[key]!;
-          await pause(env, 400);
+          await sleep(env, 400);
           return attempt;
         };
         try {

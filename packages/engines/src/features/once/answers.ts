@@ -1,8 +1,8 @@
 /** What is kept of a request: its fingerprint and its answer. Judged by `IdempotencyKeys`, as everywhere. */
 import { Instant } from '@quorate/patterns/base';
 import { IdempotencyKeys } from '@quorate/patterns/transactions';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { StoredRecord } from '../../ports/backend.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 interface Kept {
   readonly print: string;
@@ -35,9 +35,4 @@ export function answerTo(key: string, fingerprint: string, stored: StoredRecord 
   if (verdict.kind === 'mismatch')
     throw new EngineError('mismatch', `${key} was used for another request: use a new key for each request`);
   return verdict.kind === 'replay' ? verdict.reply : undefined;
-}
-
-export function inProgress(key: string): EngineError {
-  const message = `${key} is in progress: retry shortly to get its result`;
-  return new EngineError('in-progress', message, { outcome: 'not-applied' });
 }

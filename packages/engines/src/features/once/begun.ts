@@ -3,12 +3,12 @@
  * the real answer can take its place however late, and needs no lease.
  */
 import { sameBytes } from '@quorate/patterns/integrity';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { extendExpiry } from '../../ports/extend-expiry.ts';
+import { withTimeout } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { EngineError, inProgress } from '../../runtime/errors/engine-error.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import type { Place } from '../lock/lock.ts';
-import { prolong } from '../../ports/extend-expiry.ts';
-import { limited } from '../../runtime/async/time.ts';
-import { begunBy, encodeAnswer, inProgress } from './answers.ts';
+import { begunBy, encodeAnswer } from './answers.ts';
 import { attemptsAt, mayPass, tellInTime, tellLate } from './late.ts';
 
 const TIMEOUT_MS = 5000;
@@ -17,7 +17,7 @@ const LATER = 1.3;
 const BETWEEN_MAX_MS = 60_000;
 
 export class Begun<Tx> {
-  readonly #place: Place<Tx>;
+  readonly #context: Context<Tx>;
   readonly #held: LockHandle<Tx>;
   readonly #since: number;
   readonly #keepMs: number | undefined;
@@ -27,17 +27,17 @@ export class Begun<Tx> {
   /** The engine does so with each write. */
   #ttlApplied = false;
 
-  constructor(place: Place<Tx>, held: LockHandle<Tx>, keepMs: number | undefined) {
-    this.#place = place;
+  constructor(context: Context<Tx>, held: LockHandle<Tx>, keepMs: number | undefined) {
+    this.#context = context;
     this.#held = held;
     this.#keepMs = keepMs;
-    this.#since = place.env.clock.monotonic();
+    this.#since = context.env.clock.monotonic();
   }
 
   /** When it rejects the work must not begin, and what may have been written is taken back. */
   async say(fingerprint: string, unfinished: string): Promise<void> {
     const { name, token } = this.#held;
-    const { records } = this.#place.engine;
+    const { records } = this.#context.backend;
     const write = async (): Promise<void> => {
       const mark = encodeAnswer(fingerprint, unfinished, token);
       const { stored, revision, ttlApplied = false } = await records.put(name, mark, 0n, this.#held, this.#keepMs);
@@ -49,7 +49,7 @@ export class Begun<Tx> {
     };
     const writing = write();
     try {
-      await limited(this.#place.env, TIMEOUT_MS, `recording the start of ${name}`, () => writing);
+      await withTimeout(this.#context.env, TIMEOUT_MS, `recording the start of ${name}`, () => writing);
     } catch (error) {
       const isLate = error instanceof EngineError && error.code === 'lease-lost';
       const mayBeThere = mayPass(error) || Object(error).outcome === 'unknown' || this.#revision !== 0n;
@@ -63,18 +63,18 @@ export class Begun<Tx> {
   /** `answer` undefined: nothing was done. When the engine is away for as long as the lease lasts it rejects, and goes on trying. */
   end(answer: Uint8Array | undefined): Promise<void> {
     const [tell, bytes] = [this.#replacing(answer), answer?.length ?? 0];
-    return tellInTime(this.#place, this.#held, tell, bytes, () => void tellLate(this.#place, tell, bytes));
+    return tellInTime(this.#context, this.#held, tell, bytes, () => void tellLate(this.#context, tell, bytes));
   }
 
   /** A write of which nobody knows the outcome may show long after it was given up, as when its commit waits for a standby. So it is looked for until it does, ever more seldom. */
   #takeBack(writing: Promise<void>, error: EngineError): void {
     const isOpen = (reason: unknown): boolean => mayPass(reason) && (reason as EngineError).outcome !== 'not-applied';
     let mayCome = isOpen(error);
-    const { clock } = this.#place.env;
+    const { clock } = this.#context.env;
     const since = clock.monotonic();
     let dueMs = 0;
     let look: { readonly remove: () => Promise<boolean>; readonly isAwaited: boolean } | undefined;
-    void tellLate(this.#place, async () => {
+    void tellLate(this.#context, async () => {
       const ageMs = clock.monotonic() - since;
       if (ageMs < dueMs) throw error;
       look ??= { remove: this.#replacing(undefined), isAwaited: mayCome };
@@ -85,7 +85,7 @@ export class Begun<Tx> {
     });
     const written = (): Promise<void> => {
       mayCome = false;
-      return tellLate(this.#place, this.#replacing(undefined));
+      return tellLate(this.#context, this.#replacing(undefined));
     };
     void writing.then(written, (reason: unknown) => {
       mayCome = isOpen(reason);
@@ -93,15 +93,16 @@ export class Begun<Tx> {
   }
 
   #replacing(answer: Uint8Array | undefined): () => Promise<boolean> {
-    return attemptsAt(this.#place, this.#held.name, () => this.#replace(answer));
+    return attemptsAt(this.#context, this.#held.name, () => this.#replace(answer));
   }
 
   /** Whether there was a record. */
   async #replace(answer: Uint8Array | undefined): Promise<boolean> {
     const { name, token } = this.#held;
-    const { records } = this.#place.engine;
-    const isOld = this.#place.env.clock.monotonic() - this.#since > (this.#keepMs ?? Number.POSITIVE_INFINITY) / 2;
-    if (isOld && !this.#ttlApplied && !this.#isReplaced) await prolong(records, name, this.#revision, this.#keepMs!);
+    const { records } = this.#context.backend;
+    const isOld = this.#context.env.clock.monotonic() - this.#since > (this.#keepMs ?? Number.POSITIVE_INFINITY) / 2;
+    if (isOld && !this.#ttlApplied && !this.#isReplaced)
+      await extendExpiry(records, name, this.#revision, this.#keepMs!);
     let ended: Uint8Array | undefined;
     // It has another revision when an acknowledgement was lost, and on etcd when it is told to expire; none when its time was up.
     while (!(await records.put(name, answer, this.#revision, undefined, this.#keepMs)).stored) {
@@ -118,6 +119,6 @@ export class Begun<Tx> {
 
   async #expire(): Promise<void> {
     if (this.#keepMs === undefined || this.#ttlApplied || this.#isReplaced) return;
-    await this.#place.engine.records.expire!(this.#held.name, this.#keepMs);
+    await this.#context.backend.records.expire!(this.#held.name, this.#keepMs);
   }
 }

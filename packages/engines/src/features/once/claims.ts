@@ -1,17 +1,17 @@
 /** Who does the work for a key, where that is no transaction of the engine: a lease says that it is in progress, and a record under that lease keeps the answer. */
 import { sameBytes } from '@quorate/patterns/integrity';
-import { checkAbove } from '../../runtime/validation/arguments.ts';
-import { isDenied } from '../../runtime/errors/classify.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
-import type { LockHandle } from '../lock/lock-handle.ts';
-import { holderOf } from '../lock/holder.ts';
-import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
-import type { Pace } from '../../runtime/limiter/concurrency-limiter.ts';
-import { paceOfPool } from '../../runtime/limiter/request-limiters.ts';
 import type { Backend, Fence, RecordStore, StoredRecord } from '../../ports/backend.ts';
-import type { PutAnswer } from '../../ports/put-result.ts';
-import { limited } from '../../runtime/async/time.ts';
-import { answerTo, begunBy, encodeAnswer, inProgress } from './answers.ts';
+import type { PutResult } from '../../ports/put-result.ts';
+import { withTimeout } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { isDenied } from '../../runtime/errors/classify.ts';
+import { EngineError, inProgress } from '../../runtime/errors/engine-error.ts';
+import type { ConcurrencyLimiter } from '../../runtime/limiter/concurrency-limiter.ts';
+import { checkAbove } from '../../runtime/validation/arguments.ts';
+import { holderOf } from '../lock/holder.ts';
+import { Lock, type LockOptions } from '../lock/lock.ts';
+import type { LockHandle } from '../lock/lock-handle.ts';
+import { answerTo, begunBy, encodeAnswer } from './answers.ts';
 import { Begun } from './begun.ts';
 import { attemptsAt, tellInTime, tellLate } from './late.ts';
 
@@ -28,9 +28,9 @@ interface Own {
 
 const owns = new WeakMap<object, Own>();
 
-function ownOf<Tx>({ lines }: Place<Tx>): Own {
-  if (!owns.has(lines)) owns.set(lines, { atWork: new Set(), untold: new Set() });
-  return owns.get(lines)!;
+function ownOf<Tx>({ shutdown }: Context<Tx>): Own {
+  if (!owns.has(shutdown)) owns.set(shutdown, { atWork: new Set(), untold: new Set() });
+  return owns.get(shutdown)!;
 }
 
 /** Records and leases of keys begin so. */
@@ -85,24 +85,24 @@ const TURN_MS = 30_000;
 type Claimed<Tx> = string | (Claim & { readonly lease: LockHandle<Tx> });
 
 /** The answer of before, or the right to do the work. Rejects with `in-progress` or `mismatch`. */
-export function claim<Tx>(place: Place<Tx>, request: Request, options?: LockOptions): Promise<Claimed<Tx>> {
-  const pace = paceOfPool(place.env, place.engine, 'claim');
-  return pace === undefined ? claimNow(place, request, options) : claimInTurn(pace, place, request, options);
+export function claim<Tx>(context: Context<Tx>, request: Request, options?: LockOptions): Promise<Claimed<Tx>> {
+  const pace = context.limiters.pool('claim');
+  return pace === undefined ? claimNow(context, request, options) : claimInTurn(pace, context, request, options);
 }
 
 /** Were a burst to ask a pool all at once, each second question would time out behind all first ones, and renewals with them. */
 async function claimInTurn<Tx>(
-  pace: Pace,
-  place: Place<Tx>,
+  pace: ConcurrencyLimiter,
+  context: Context<Tx>,
   request: Request,
   options?: LockOptions,
 ): Promise<Claimed<Tx>> {
-  const { clock } = place.env;
+  const { clock } = context.env;
   const since = clock.monotonic();
   let hasBegun = false;
   const begin = async (): Promise<Claimed<Tx> | undefined> => {
     hasBegun = clock.monotonic() - since <= (options?.timeoutMs ?? TURN_MS);
-    return hasBegun ? claimNow(place, request, options) : undefined;
+    return hasBegun ? claimNow(context, request, options) : undefined;
   };
   // Who waits gets the time-out of another, which names the key of that one.
   const claimed = await pace.run(begin).catch((error: unknown) => (hasBegun ? Promise.reject(error) : undefined));
@@ -111,16 +111,16 @@ async function claimInTurn<Tx>(
   throw new EngineError('timed-out', message, { outcome: 'not-applied' });
 }
 
-async function claimNow<Tx>(place: Place<Tx>, request: Request, options?: LockOptions): Promise<Claimed<Tx>> {
+async function claimNow<Tx>(context: Context<Tx>, request: Request, options?: LockOptions): Promise<Claimed<Tx>> {
   const { key, fingerprint, keepMs, unfinished } = request;
-  checkKeep(place.engine, keepMs);
-  const { records } = place.engine;
+  checkKeep(context.backend, keepMs);
+  const { records } = context.backend;
   const name = recordName(key);
-  const { atWork, untold } = ownOf(place);
+  const { atWork, untold } = ownOf(context);
   const limitMs = options?.timeoutMs ?? TIMEOUT_MS;
   /** `held`: with it, nobody can be at work any more. */
   const known = async (held?: Fence): Promise<string | undefined> => {
-    const stored = await limited(place.env, limitMs, `reading the result of ${key}`, () =>
+    const stored = await withTimeout(context.env, limitMs, `reading the result of ${key}`, () =>
       inTime(records, name, keepMs, 'removeIfOver', held),
     );
     const reply = answerTo(key, fingerprint, stored);
@@ -129,38 +129,38 @@ async function claimNow<Tx>(place: Place<Tx>, request: Request, options?: LockOp
   const before = await known();
   if (before !== undefined) return before;
   if (atWork.has(name) || untold.has(name)) {
-    await place.lines.brake();
+    await context.shutdown.throttleRefusal();
     throw inProgress(key);
   }
-  const held = await new Lock(place, name, options).tryAcquire();
+  const held = await new Lock(context, name, options).tryAcquire();
   let isMine = false;
   try {
     // It may have been done between the question and the lease.
     const reply = await known(held);
     if (reply !== undefined) return reply;
     if (held === undefined) throw inProgress(key);
-    const begun = unfinished === undefined ? undefined : new Begun(place, held, keepMs);
+    const begun = unfinished === undefined ? undefined : new Begun(context, held, keepMs);
     await begun?.say(fingerprint, unfinished!);
     isMine = true;
     atWork.add(name);
     const claimed = claimOf(held, fingerprint, async (answer) => {
       try {
         if (begun !== undefined) await begun.end(answer);
-        else if (answer !== undefined) await keep(place, held, answer, keepMs);
+        else if (answer !== undefined) await keep(context, held, answer, keepMs);
       } finally {
         atWork.delete(name);
       }
     });
-    return { ...impatient(place, key, claimed, Math.max(KEEPING_MS, options?.ttlMs ?? 0)), lease: held };
+    return { ...impatient(context, key, claimed, Math.max(KEEPING_MS, options?.ttlMs ?? 0)), lease: held };
   } finally {
     if (!isMine) await held?.[Symbol.asyncDispose]();
   }
 }
 
 /** Its caller waits no longer than that. The engine is asked on, and meanwhile the key is in progress. */
-function impatient<Tx>({ env }: Place<Tx>, key: string, claimed: Claim, limitMs: number): Claim {
+function impatient<Tx>({ env }: Context<Tx>, key: string, claimed: Claim, limitMs: number): Claim {
   const waited = (end: () => Promise<void>): Promise<void> =>
-    limited(
+    withTimeout(
       env,
       limitMs,
       `storing the result of ${key}`,
@@ -182,7 +182,7 @@ function claimOf<Tx>(held: LockHandle<Tx>, fingerprint: string, end: (answer?: U
         answer = encodeAnswer(fingerprint, reply);
         await end(answer);
       } catch (error) {
-        if (instead === undefined || held.isOver || isDenied(error, answer?.length)) throw error;
+        if (instead === undefined || held.hasEnded || isDenied(error, answer?.length)) throw error;
         await end(encodeAnswer(fingerprint, instead));
         throw error;
       } finally {
@@ -195,24 +195,24 @@ function claimOf<Tx>(held: LockHandle<Tx>, fingerprint: string, end: (answer?: U
 
 /** The work is done and will not be undone, so this goes on as long as the lease lasts, also when `close` has asked to stop. */
 async function keep<Tx>(
-  place: Place<Tx>,
+  context: Context<Tx>,
   held: LockHandle<Tx>,
   answer: Uint8Array,
   keepMs: number | undefined,
 ): Promise<void> {
-  const { engine } = place;
+  const { backend } = context;
   let isKept = false;
   const put = async (): Promise<void> => {
-    const write = (under?: Fence): Promise<PutAnswer> => engine.records.put(held.name, answer, 0n, under, keepMs);
+    const write = (under?: Fence): Promise<PutResult> => backend.records.put(held.name, answer, 0n, under, keepMs);
     const { stored, ttlApplied } = await write(held).catch(async (error: unknown) => {
       if (!(error instanceof EngineError && error.code === 'lease-lost')) throw error;
       // Unless another is at the work by now, the next one shall hear that it is done.
-      const isFree = (await holderOf(engine.leases, held.name)) === 'nobody';
+      const isFree = (await holderOf(backend.leases, held.name)) === 'nobody';
       if (!isFree) throw error;
       return write();
     });
     // What is there already is this one, whose acknowledgement was lost, or that of who had the lease before.
-    const found = stored ? answer : (await engine.records.get(held.name))?.value;
+    const found = stored ? answer : (await backend.records.get(held.name))?.value;
     // Its `keepMs` has ended meanwhile.
     if (found === undefined && keepMs !== undefined) return;
     if (found === undefined || !sameBytes(found, answer))
@@ -221,13 +221,13 @@ async function keep<Tx>(
         `${held.name} was also run by another caller, whose result was stored: call again to get it`,
       );
     // An attempt that was given up may come here when the key has a later answer, with another time.
-    if (keepMs !== undefined && !ttlApplied && !isKept) await engine.records.expire!(held.name, keepMs);
+    if (keepMs !== undefined && !ttlApplied && !isKept) await backend.records.expire!(held.name, keepMs);
     isKept = true;
   };
-  const tell = attemptsAt(place, held.name, put);
-  await tellInTime(place, held, tell, answer.length, () => {
-    const { untold } = ownOf(place);
+  const tell = attemptsAt(context, held.name, put);
+  await tellInTime(context, held, tell, answer.length, () => {
+    const { untold } = ownOf(context);
     untold.add(held.name);
-    void tellLate(place, tell, answer.length).then(() => untold.delete(held.name));
+    void tellLate(context, tell, answer.length).then(() => untold.delete(held.name));
   });
 }

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import type { Claim } from './claims.ts';
 
 test.each([true, false])(
@@ -13,7 +13,7 @@ test.each([true, false])(
       await shared.once('k', () => 'old', { keepMs: 1000 });
       await ((await claim()) as Claim).keep('old');
       expect(expire).toHaveBeenCalledTimes(ttlApplied ? 0 : 3);
-      await pause(env, 1001);
+      await sleep(env, 1001);
       expect(await shared.once('k', () => 'new', { keepMs: 1000 })).toBe('new');
       expect(await claim()).toHaveProperty('keep');
     }),

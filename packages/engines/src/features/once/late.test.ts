@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Claim } from './claims.ts';
 
 test.each([undefined, 'broken off'])(
@@ -15,11 +15,11 @@ test.each([undefined, 'broken off'])(
       let [queue, writes] = [Promise.resolve(), 0];
       records.put = (...given) => {
         writes += 1;
-        queue = queue.then(() => pause(env, 40));
+        queue = queue.then(() => sleep(env, 40));
         return queue.then(() => put(...given));
       };
       await Promise.allSettled(claims.map((each) => each.keep('paid')));
-      await pause(env, 60_000);
+      await sleep(env, 60_000);
       expect(writes).toBeLessThan(700);
       expect(new Set(await Promise.all(keys.map(claim)))).toEqual(new Set(['paid']));
     }),
@@ -35,8 +35,8 @@ test('answers that the engine never takes leave turns to another', () =>
       return put(key, ...rest);
     };
     for (let i = 0; i < 70; i++) shared.once(`silent ${i}`, () => 1).catch(() => {});
-    await pause(env, 6000);
-    await Promise.allSettled([shared.once('good', () => 1), pause(env, 20_000)]);
+    await sleep(env, 6000);
+    await Promise.allSettled([shared.once('good', () => 1), sleep(env, 20_000)]);
     expect(await records.get('once/good')).toBeDefined();
     records.put = put;
   }));

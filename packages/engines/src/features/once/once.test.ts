@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { memory } from '../../backends/memory/index.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
+import { memory } from '../../backends/memory/index.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 test('work whose answer is no JSON is not done again: who asks later is told that it was done', async () => {
   const shared = memory();

@@ -1,18 +1,19 @@
 import { isBytes } from '@quorate/patterns/base';
-import { checkAbove, checkFunction, checkName } from '../../runtime/validation/arguments.ts';
-import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
-import { warnOfLoss } from '../../runtime/validation/json.ts';
-import { isRefusedControl } from '../../backends/sql/transaction-scope.ts';
-import { inTurn } from '../lock/critical-section.ts';
-import type { LockOptions, Place } from '../lock/lock.ts';
-import { Operation } from '../../runtime/tracing/operation.ts';
 import { warnOfOnly } from '../../backends/sql/pool.ts';
-import { warnOfUndone, whole } from '../../runtime/validation/results.ts';
-import { answerTo, encodeAnswer, inProgress } from './answers.ts';
+import { isRefusedControl } from '../../backends/sql/transaction-scope.ts';
+import { type TransactionalEngine, type Transactions, undoing } from '../../ports/transactions.ts';
+import type { Context } from '../../runtime/context.ts';
+import { EngineError, inProgress, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { fingerprintOf } from '../../runtime/fingerprint.ts';
+import { Operation } from '../../runtime/tracing/operation.ts';
+import { checkAbove, checkFunction, checkName } from '../../runtime/validation/arguments.ts';
+import { warnOfLoss } from '../../runtime/validation/json.ts';
+import { awaitAll, warnIfUnfinished } from '../../runtime/validation/results.ts';
+import { criticalSection } from '../lock/critical-section.ts';
+import type { LockOptions } from '../lock/lock.ts';
+import { answerTo, encodeAnswer } from './answers.ts';
 import { type Claim, checkKeep, claim, inTime, type Request, recordName } from './claims.ts';
-import { fingerprintOf } from './fingerprint.ts';
 import { timeLimit } from './time-limit.ts';
-import { type TransactionalEngine, type Transactions, undoing } from './transactions.ts';
 
 /** Options of `shared.once()`. */
 export interface OnceOptions<Tx = never> {
@@ -47,39 +48,43 @@ const TRANSACTION_TIMEOUT_MS = 30_000;
 
 /** The answer of `fn` for `key`, which is what JSON keeps of it, whoever asks. */
 export async function once<Tx, T>(
-  place: Place<Tx>,
+  context: Context<Tx>,
   key: string,
   fn: (tx: Tx) => T | Promise<T>,
   options: OnceOptions<Tx>,
 ): Promise<T> {
   checkName(key, 'key');
   checkFunction('fn', fn);
-  if (!ONCE.isObserved) return answered(place, key, fn, options);
-  const call = { engine: place.engine.name, name: key, isRepeated: false };
+  if (!ONCE.isObserved) return answered(context, key, fn, options);
+  const call = { engine: context.backend.name, name: key, isRepeated: false };
   return ONCE.trace(call, async () => {
     let isFirst = false;
     const first = (tx: Tx): T | Promise<T> => {
       isFirst = true;
       return fn(tx);
     };
-    const answer = await answered(place, key, first, options);
+    const answer = await answered(context, key, first, options);
     call.isRepeated = !isFirst;
     return answer;
   });
 }
 
 /** The same for work that does not end in the function that begins it: gives the answer of before, or the right to find one. */
-export async function beginOnce<Tx>(place: Place<Tx>, request: Request, options: LockOptions): Promise<string | Claim> {
+export async function beginOnce<Tx>(
+  context: Context<Tx>,
+  request: Request,
+  options: LockOptions,
+): Promise<string | Claim> {
   const key = checkName(request.key, 'key');
-  if (!ONCE.isObserved) return claim(place, request, options);
-  const call = { engine: place.engine.name, name: key, isRepeated: false, isPutOff: false };
+  if (!ONCE.isObserved) return claim(context, request, options);
+  const call = { engine: context.backend.name, name: key, isRepeated: false, isPutOff: false };
   const end = ONCE.begin(call);
   const ending = async (work: Promise<void>, error?: unknown): Promise<void> => {
     work.then(() => end(error), end);
     return work;
   };
   try {
-    const claimed = await claim(place, request, options);
+    const claimed = await claim(context, request, options);
     if (typeof claimed !== 'string')
       return {
         keep: (reply, instead) => ending(claimed.keep(reply, instead)),
@@ -98,22 +103,22 @@ export async function beginOnce<Tx>(place: Place<Tx>, request: Request, options:
 }
 
 async function answered<Tx, T>(
-  place: Place<Tx>,
+  context: Context<Tx>,
   key: string,
   fn: (tx: Tx) => T | Promise<T>,
   { body, tx, ttlMs, timeoutMs, keepMs }: OnceOptions<Tx>,
 ): Promise<T> {
-  const { engine } = place;
-  checkKeep(engine, keepMs);
+  const { backend } = context;
+  checkKeep(backend, keepMs);
   if (timeoutMs !== undefined) checkAbove('timeoutMs', timeoutMs, 0);
-  const { transactions } = engine as TransactionalEngine<Tx>;
+  const { transactions } = backend as TransactionalEngine<Tx>;
   const fingerprint = body === undefined ? '' : fingerprintOf([checkBody(body)]);
   if (transactions !== undefined) {
     const within = (joined: Tx, isNew: boolean, begin: (tx: Tx) => unknown): Promise<string> =>
-      onceWithin({ place, transactions, tx: joined, isNew }, key, fingerprint, begin, keepMs);
-    if (tx !== undefined) return answerIn<T>(key, await aloneIn(engine, tx, key, () => within(tx, false, fn)));
-    if (transactions.client !== undefined) warnOfOnly(transactions.client, place.holdings);
-    const limit = timeLimit(place.env, timeoutMs ?? TRANSACTION_TIMEOUT_MS, key);
+      onceWithin({ context, transactions, tx: joined, isNew }, key, fingerprint, begin, keepMs);
+    if (tx !== undefined) return answerIn<T>(key, await aloneIn(backend, tx, key, () => within(tx, false, fn)));
+    if (transactions.client !== undefined) warnOfOnly(transactions.client, context.holdings);
+    const limit = timeLimit(context.env, timeoutMs ?? TRANSACTION_TIMEOUT_MS, key);
     const first = (own: Tx): T | Promise<T> => {
       limit.end();
       return fn(own);
@@ -131,30 +136,30 @@ async function answered<Tx, T>(
     return answerIn<T>(key, await Promise.race([run(), limit.reached]));
   }
   if (tx !== undefined)
-    throw new EngineError('unsupported', `${engine.name} does not support transactions: remove the tx option`);
+    throw new EngineError('unsupported', `${backend.name} does not support transactions: remove the tx option`);
   const lockOptions = { ...(ttlMs !== undefined && { ttlMs }), ...(timeoutMs !== undefined && { timeoutMs }) };
-  const claimed = await claim(place, { key, fingerprint, keepMs }, lockOptions);
+  const claimed = await claim(context, { key, fingerprint, keepMs }, lockOptions);
   if (typeof claimed === 'string') return answerIn<T>(key, claimed);
   let answer: T;
   try {
-    answer = await inTurn(place, async () => whole(await fn(undefined as Tx)))(claimed.lease);
+    answer = await criticalSection(context, async () => awaitAll(await fn(undefined as Tx)))(claimed.lease);
   } catch (error) {
     await claimed.drop();
     throw error;
   }
-  return answerIn<T>(key, await kept(engine, claimed, key, answer));
+  return answerIn<T>(key, await kept(backend, claimed, key, answer));
 }
 
 /** The keys that are in progress, by engine and transaction: a server lets a transaction claim again what it has. */
 const begun = new WeakMap<object, WeakMap<object, Set<string>>>();
 
-async function aloneIn(engine: object, tx: unknown, key: string, work: () => Promise<string>): Promise<string> {
+async function aloneIn(backend: object, tx: unknown, key: string, work: () => Promise<string>): Promise<string> {
   // What is no transaction is refused by the work.
   if (Object(tx) !== tx) return work();
-  const byTx = begun.get(engine) ?? new WeakMap<object, Set<string>>();
+  const byTx = begun.get(backend) ?? new WeakMap<object, Set<string>>();
   const keys = byTx.get(tx as object) ?? new Set();
   if (keys.has(key)) throw inProgress(key);
-  begun.set(engine, byTx.set(tx as object, keys.add(key)));
+  begun.set(backend, byTx.set(tx as object, keys.add(key)));
   try {
     return await work();
   } finally {
@@ -163,11 +168,11 @@ async function aloneIn(engine: object, tx: unknown, key: string, work: () => Pro
 }
 
 /** The work is done, and must not be done again because its answer cannot be kept. */
-async function kept(engine: object, claimed: Claim, key: string, answer: unknown): Promise<string> {
+async function kept(backend: object, claimed: Claim, key: string, answer: unknown): Promise<string> {
   let reply = UNKEPT;
   try {
     try {
-      reply = textOf(engine, key, answer);
+      reply = textOf(backend, key, answer);
     } finally {
       await claimed.keep(reply, UNKEPT);
     }
@@ -179,7 +184,7 @@ async function kept(engine: object, claimed: Claim, key: string, answer: unknown
 }
 
 interface Within<Tx> {
-  readonly place: Place<Tx>;
+  readonly context: Context<Tx>;
   readonly transactions: Transactions<Tx>;
   readonly tx: Tx;
   /** Begun for this. */
@@ -187,14 +192,14 @@ interface Within<Tx> {
 }
 
 async function onceWithin<Tx>(
-  { place: { engine, env }, transactions, tx, isNew }: Within<Tx>,
+  { context: { backend, env }, transactions, tx, isNew }: Within<Tx>,
   key: string,
   fingerprint: string,
   fn: (tx: Tx) => unknown,
   keepMs: number | undefined,
 ): Promise<string> {
   const name = recordName(key);
-  const records = engine.joined!.records(tx);
+  const records = backend.joined!.records(tx);
   const isMine = await transactions.claim(tx, name);
   const claimed = { isMine, isNew };
   // Also when somebody has it: it may be one who is being given the answer of before.
@@ -211,7 +216,7 @@ async function onceWithin<Tx>(
   const pinned = isNew ? undefined : await transactions.pin?.(tx, name, claimed);
   let reply: string;
   try {
-    reply = textOf(engine, key, await whole(await fn(tx)));
+    reply = textOf(backend, key, await awaitAll(await fn(tx)));
     const answer = encodeAnswer(fingerprint, reply);
     const adding = isNew ? transactions.add?.(tx, name, answer) : pinned?.add(answer);
     const isStored = await (adding ?? records.put(name, answer, 0n).then(({ stored }) => stored)).catch(
@@ -243,12 +248,12 @@ function checkBody(body: unknown): unknown {
   return body;
 }
 
-function textOf(engine: object, key: string, answer: unknown): string {
-  warnOfUndone('the work of once()', answer);
+function textOf(backend: object, key: string, answer: unknown): string {
+  warnIfUnfinished('the work of once()', answer);
   try {
     // Of undefined it makes nothing.
     const text = JSON.stringify(answer) ?? '';
-    warnOfLoss(engine, `the result of ${key}`, answer, text);
+    warnOfLoss(backend, `the result of ${key}`, answer, text);
     return text;
   } catch (cause) {
     const message = `the result of ${key} cannot be stored, because it is not JSON-serialisable: ${(cause as Error).message}`;

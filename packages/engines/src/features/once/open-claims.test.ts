@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import type { Claim } from './claims.ts';
 
 test.each([
@@ -14,7 +14,7 @@ test.each([
     const work = vi.fn();
     await shared.job('x', { everyMs: 1000 }, work);
     const closed = Promise.all([shared.close({ requestsMs }), shared.close()]);
-    await pause(env, 1000);
+    await sleep(env, 1000);
     const booking = shared.lock('account').run(() => 'booked');
     expect(await booking.catch(({ code }) => code)).toBe(expected);
     await claim.keep(expected);

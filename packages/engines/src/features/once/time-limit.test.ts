@@ -1,11 +1,11 @@
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
 import { MemoryBackend } from '../../backends/memory/index.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { Coordinator } from '../../coordinator.ts';
+import type { Transactions } from '../../ports/transactions.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import { timeLimit } from './time-limit.ts';
-import type { Transactions } from './transactions.ts';
 
 test('who waits for a connection for too long is told so, and nothing is done when it comes', async () => {
   const world = new World({ seed: 1n });
@@ -15,7 +15,7 @@ test('who waits for a connection for too long is told so, and nothing is done wh
   const run = async (env: Env): Promise<void> => {
     const transactions: Transactions<unknown> = {
       async run(work) {
-        await pause(env, 40_000);
+        await sleep(env, 40_000);
         return work({}).catch((error: Error) => {
           late.push(error.message);
           throw error;
@@ -27,7 +27,7 @@ test('who waits for a connection for too long is told so, and nothing is done wh
     const done = shared.once('x', () => void late.push('done'));
     await expect(done).rejects.toMatchObject({ code: 'timed-out', outcome: 'not-applied' });
     expect(late).toEqual([]);
-    await pause(env, 20_000);
+    await sleep(env, 20_000);
     expect(late).toEqual([expect.stringContaining('the pool had no free connection')]);
   };
   await world.settle(node.call(run), 600_000);
@@ -39,7 +39,7 @@ test('a process that stood still is told that, and not to enlarge its pool', asy
   node.start(() => {});
   const told = node.call((env) => timeLimit(env, 2000, 'x').reached.catch((error: Error) => error.message));
   await world.settle(
-    node.call((env) => pause(env, 100)),
+    node.call((env) => sleep(env, 100)),
     1000,
   );
   node.pause(4000);

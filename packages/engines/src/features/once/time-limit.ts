@@ -1,6 +1,6 @@
 import { Instant } from '@quorate/patterns/base';
+import { type EngineEnv, pauseNote } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { type EngineEnv, stallSince } from '../../runtime/async/time.ts';
 
 export interface TimeLimit {
   /** Rejects when the time is up. */
@@ -21,7 +21,7 @@ export function timeLimit(env: EngineEnv, limitMs: number, key: string): TimeLim
   let timer: Disposable;
   const reached = new Promise<never>((_, reject) => {
     timer = env.timers.at(deadline, () => {
-      const advice = stallSince(env, deadline) || '. Increase the pool size, and use only tx inside once()';
+      const advice = pauseNote(env, deadline) || '. Increase the pool size, and use only tx inside once()';
       const message = `${key}: the pool had no free connection, or the server did not respond, for ${limitMs} ms: this call had no effect${advice}`;
       error = new EngineError('timed-out', message, { outcome: 'not-applied' });
       reject(error);

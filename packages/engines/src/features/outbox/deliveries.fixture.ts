@@ -1,8 +1,8 @@
 /** Three processes that send and relay in a troubled world, to receivers that fail before and after they have taken a message. */
 import { expect } from 'vitest';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { troubledWorld } from '../../backends/memory/troubled-world.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 const KEYS = ['x', 'y', 'z'];
 const MESSAGES = 30;
@@ -21,17 +21,17 @@ async function delivered(seed: bigint): Promise<Map<string, number[]>> {
       const outbox = shared.outbox<number>();
       const random = env.random.stream('receivers');
       const deliver = async ({ key, body }: { key: string; body: number }): Promise<void> => {
-        await pause(env, random.below(200));
+        await sleep(env, random.below(200));
         if (random.below(6) === 0) throw new Error('the receiver is busy');
         seen.get(key)!.push(body);
-        await pause(env, random.below(50));
+        await sleep(env, random.below(50));
         if (random.below(6) === 0) throw new Error('the answer was lost');
       };
       const options = { ttlMs: TTL_MS, sendMs: 500, attemptsMax: 1000, delayMs: () => 100 };
       const relaying = outbox.relay(deliver, options);
       const key = KEYS['abc'.indexOf(name)]!;
       for (let next = sent.get(key) ?? 0; next < MESSAGES; ) {
-        await pause(env, random.below(1000));
+        await sleep(env, random.below(1000));
         try {
           await outbox.send(undefined, { key, body: next });
           next += 1;

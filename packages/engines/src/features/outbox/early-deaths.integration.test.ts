@@ -1,12 +1,12 @@
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { expect, test, vi } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { simulated } from '../../api/simulated.fixture.ts';
 import { MemoryBackend } from '../../backends/memory/index.ts';
 import { LossyLink } from '../../backends/memory/lossy-link.fixture.ts';
-import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { RelayOptions } from './outbox.ts';
 
 const upTo = (length: number): number[] => Array.from({ length }, (_, i) => i);
@@ -56,7 +56,7 @@ async function night({ seed = 1n, count = 30, instances = 3, options = {}, odd }
       };
       const standStill = (ms: number): void => void world.at(world.nowMs, 'computes', () => node.pause(ms));
       const deliver = ({ body }: { body: number }): Promise<unknown> =>
-        odd[body]?.({ env, die, standStill }) ?? pause(env, 50 + random.below(300)).then(() => taken.add(body));
+        odd[body]?.({ env, die, standStill }) ?? sleep(env, 50 + random.below(300)).then(() => taken.add(body));
       const shared = new Coordinator(new LossyLink(env, server, isLost, delayMs).before(engine), env);
       return shared.outbox<number>().relay(deliver, options);
     });
@@ -105,7 +105,7 @@ test('each of several costs three deaths', async () => {
 test('one that computes for longer than the lease of the only instance is parked', async () => {
   const computes = async ({ env, standStill }: Process): Promise<never> => {
     standStill(15_000);
-    await pause(env, 10);
+    await sleep(env, 10);
     throw new Error('aborted');
   };
   expect(await night({ instances: 1, odd: { 0: computes } })).toEqual({ deaths: 0, parked: [0], taken: 29 });
@@ -128,9 +128,9 @@ function afterNote(note: string, count: number, takesMs: (body: number) => numbe
     const begunMs: number[] = [];
     void outbox.relay(({ body }) => {
       begunMs[body] ??= Math.round(env.clock.monotonic() - since);
-      return pause(env, takesMs(body));
+      return sleep(env, takesMs(body));
     });
-    await pause(env, 61_000);
+    await sleep(env, 61_000);
     expect(await engine.records.list('outbox/')).toEqual([]);
     await shared.close();
     return { begunMs, isTold: warned.mock.calls.some(([text]) => `${text}`.includes('one at a time')) };
@@ -176,7 +176,7 @@ test('a delivery that close() cuts off is no death', () =>
     const outbox = shared.outbox();
     await outbox.send(undefined, { key: 'a', body: 1 });
     void outbox.relay(never);
-    await pause(env, 500);
+    await sleep(env, 500);
     expect(await engine.records.list('outbox/')).toHaveLength(1);
     await shared.close({ timeoutMs: 1000 });
     expect(await engine.records.list('outbox/')).toEqual([]);

@@ -3,8 +3,8 @@
  * while. Who finds that two before him have not, lets messages take turns and notes whose it is: the next death counts against that one.
  */
 import { Instant } from '@quorate/patterns/base';
+import { type EngineEnv, sleepUnlessAborted } from '../../runtime/async/time.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import { type EngineEnv, rest } from '../../runtime/async/time.ts';
 import { type Note, type NotePlace, RelayNote } from './relay-note.ts';
 
 export interface Sending {
@@ -60,10 +60,10 @@ export class EarlyDeaths<Tx> {
   #latest: Disposable | undefined;
   #removed: Promise<void> | undefined;
 
-  constructor(place: NotePlace, term: LockHandle<Tx>, rules: DeathRules) {
-    this.#env = place.env;
+  constructor(context: NotePlace, term: LockHandle<Tx>, rules: DeathRules) {
+    this.#env = context.env;
     this.#rules = rules;
-    this.#record = new RelayNote(place, term);
+    this.#record = new RelayNote(context, term);
   }
 
   /** Sends it when it may go, or parks it. */
@@ -123,7 +123,7 @@ export class EarlyDeaths<Tx> {
       park(`${deaths} relays crashed or lost their lease while delivering this message`);
       begun();
       // For that to be written, before the next may end the process.
-      return rest(this.#env, LINGERING_PART * turnMs, signal);
+      return sleepUnlessAborted(this.#env, LINGERING_PART * turnMs, signal);
     }
     await this.#record.write({ ...note, turn: name });
     const sent = send();
@@ -132,12 +132,12 @@ export class EarlyDeaths<Tx> {
     const end = async (isTaken: boolean): Promise<void> => {
       if (!isTaken && (deaths > 0 || this.#lingeredMs < LINGERING_MAX_MS)) {
         if (deaths === 0) this.#lingeredMs += LINGERING_PART * turnMs;
-        await rest(this.#env, LINGERING_PART * turnMs, signal);
+        await sleepUnlessAborted(this.#env, LINGERING_PART * turnMs, signal);
       }
       ended.abort();
     };
     sent.then(end, () => ended.abort());
-    await rest(this.#env, turnMs, ended.signal, signal);
+    await sleepUnlessAborted(this.#env, turnMs, ended.signal, signal);
     // One that is still under way stays named until another comes.
     if (ended.signal.aborted && !signal.aborted) await this.#record.write(note);
   }

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
 
 test('a Response that is not ok is retried, no sooner than its Retry-After, and its body is discarded', () =>
   simulated(async (shared, env) => {
@@ -9,11 +9,11 @@ test('a Response that is not ok is retried, no sooner than its Retry-After, and 
     const deliver = vi.fn(({ attempt }: { attempt: number }) => (attempt === 1 ? refusal : new Response()));
     await outbox.send(undefined, { key: 'order', body: 1 });
     void outbox.relay(deliver, { delayMs: () => 100 });
-    await pause(env, 29_000);
+    await sleep(env, 29_000);
     expect(deliver).toHaveBeenCalledTimes(1);
     expect(refusal.bodyUsed).toBe(true);
     expect(await shared.outboxes()).toMatchObject([{ waiting: 1 }]);
-    await pause(env, 10_000);
+    await sleep(env, 10_000);
     expect(deliver).toHaveBeenCalledTimes(2);
     expect(await shared.outboxes()).toEqual([]);
     await shared.close();
@@ -26,7 +26,7 @@ test.each([302, 404, 500])('a message that always gets status %i is dead-lettere
     const deliver = vi.fn(async () => new Response(null, { status }));
     await outbox.send(undefined, { key: 'order', body: 1 });
     void outbox.relay(deliver, { attemptsMax: 3, delayMs: () => 100 });
-    await pause(env, 5000);
+    await sleep(env, 5000);
     expect(deliver).toHaveBeenCalledTimes(3);
     expect(await outbox.deadLetters()).toMatchObject([{ body: 1, why: expect.stringContaining(`status ${status}`) }]);
     await shared.close();
@@ -38,7 +38,7 @@ test.each([undefined, null, false, { ok: false, status: 500 }])('a delivery that
     const deliver = vi.fn(() => result);
     await shared.outbox().send(undefined, { key: 'order', body: 1 });
     void shared.outbox().relay(deliver);
-    await pause(env, 5000);
+    await sleep(env, 5000);
     expect(deliver).toHaveBeenCalledTimes(1);
     expect(await shared.outboxes()).toEqual([]);
     await shared.close();

@@ -1,7 +1,7 @@
 import { retryAfterMs } from '@quorate/patterns/resilience';
+import type { EngineEnv } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { isFailedResponse } from '../../runtime/validation/results.ts';
-import type { EngineEnv } from '../../runtime/async/time.ts';
 
 /**
  * Returns the result of a delivery, or throws a retryable error if it is a `Response` that is not `ok`. `fetch` resolves

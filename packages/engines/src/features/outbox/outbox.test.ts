@@ -1,10 +1,10 @@
 import { World } from '@quorate/sim/world';
 import { describe, expect, test, vi } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
-import { memory } from '../../backends/memory/index.ts';
-import type { Backend } from '../../ports/backend.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { memory } from '../../backends/memory/index.ts';
+import { Coordinator } from '../../coordinator.ts';
+import type { Backend } from '../../ports/backend.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import { judged } from './deliveries.fixture.ts';
 
 describe('an outbox', () => {
@@ -24,10 +24,10 @@ describe('an outbox', () => {
       const outbox = shared.outbox('x');
       await outbox.send(undefined, { key: 'a', body: 1 }, { key: 'a', body: 2 }, { key: 'b', body: 3 });
       const relaying = outbox.relay(async ({ body, signal }) => {
-        await pause(env, 1000);
+        await sleep(env, 1000);
         seen.push([body, signal.aborted]);
       });
-      await pause(env, 500);
+      await sleep(env, 500);
       await shared.close();
       await relaying;
       seen.push('ended');
@@ -54,7 +54,7 @@ describe('an outbox', () => {
         if (body === 7999) controller.abort();
       };
       const relaying = outbox.relay(deliver, { signal: controller.signal });
-      await pause(env, 5000);
+      await sleep(env, 5000);
       expect(seen).toEqual([-1]);
       isAway = false;
       await relaying;
@@ -73,7 +73,7 @@ describe('an outbox', () => {
       const searches = vi
         .spyOn(outboxes as Required<typeof outboxes>, 'readOf')
         .mockImplementation(async (...parameters) => {
-          await pause(env, 5);
+          await sleep(env, 5);
           return search(...parameters);
         });
       const backAt = env.clock.monotonic() + 5000;
@@ -122,7 +122,7 @@ describe('an outbox', () => {
       const outbox = memory(env).outbox();
       await outbox.send(undefined, ...Object.keys(thrown).map((key) => ({ key, body: 1 })));
       void outbox.relay(({ key }) => Promise.reject(thrown[key]), { attemptsMax: 1 });
-      await pause(env, 1000);
+      await sleep(env, 1000);
       return outbox.deadLetters();
     });
     expect((await world.settle(parked, 60_000)).map(({ key, why }) => [key, why])).toEqual([
@@ -149,7 +149,7 @@ describe('an outbox', () => {
       };
       void outbox.relay(fail, { attemptsMax: 3, delayMs });
       // The usual pauses are of 1 and 2 seconds.
-      await pause(env, 2000);
+      await sleep(env, 2000);
       return count;
     });
     expect(await world.settle(tried, 60_000)).toBe(attempts);

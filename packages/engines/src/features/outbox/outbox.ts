@@ -1,3 +1,10 @@
+import type { Backend } from '../../ports/backend.ts';
+import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
+import { Notifier } from '../../runtime/async/notifier.ts';
+import type { Context } from '../../runtime/context.ts';
+import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { REQUEST_TIMEOUT_MS, withTimeouts } from '../../runtime/intercept.ts';
+import { randomId } from '../../runtime/random-id.ts';
 import {
   checkAbove,
   checkFrom,
@@ -7,20 +14,13 @@ import {
   checkName,
   copyOf,
   type Names,
-  warnOfSurplus,
+  warnOfIgnored,
 } from '../../runtime/validation/arguments.ts';
-import { Bells } from '../../runtime/async/notifier.ts';
-import { Calls } from '../../runtime/limiter/calls.ts';
-import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
-import { ANSWER_MS, inTime } from '../../runtime/intercept.ts';
 import { Election } from '../lock/election.ts';
+import { Lock } from '../lock/lock.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import { Lock, type Place } from '../lock/lock.ts';
 import { outsideAll } from '../lock/scopes.ts';
-import type { Backend } from '../../ports/backend.ts';
-import { drawId } from '../../runtime/async/time.ts';
 import type { Deliver, Message } from './delivery.ts';
-import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
 import { RelayTerm } from './relay-term.ts';
 
 const RELAY: Names<RelayOptions> = {
@@ -84,7 +84,7 @@ export interface DeadLetter<M = unknown> extends Message<M> {
 /** The transaction argument of {@link Outbox.send}: the driver's transaction, or undefined on `memory()`. */
 export type TxOf<Tx> = [Tx] extends [never] ? undefined : Tx;
 
-const bells = new WeakMap<Backend<never>, Bells>();
+const bells = new WeakMap<Backend<never>, Notifier>();
 /** Once for each engine. */
 const warned = new WeakSet<object>();
 
@@ -95,23 +95,23 @@ const warned = new WeakSet<object>();
 export class Outbox<Tx = never, M = unknown> {
   /** The name of the outbox. */
   readonly name: string;
-  readonly #place: Place<Tx>;
+  readonly #context: Context<Tx>;
   readonly #store: OutboxStore<Tx>;
-  readonly #bells: Bells;
+  readonly #bells: Notifier;
 
   /** @internal */
-  constructor(place: Place<Tx>, name: string) {
+  constructor(context: Context<Tx>, name: string) {
     this.name = checkName(name);
-    this.#place = place;
-    const { engine } = place;
-    const { outboxes } = engine as OutboxEngine<Tx>;
+    this.#context = context;
+    const { backend } = context;
+    const { outboxes } = backend as OutboxEngine<Tx>;
     if (outboxes === undefined) {
-      const message = `${engine.name} does not support outboxes, which need transactions: use the PostgreSQL or MySQL database that holds your data`;
+      const message = `${backend.name} does not support outboxes, which need transactions: use the PostgreSQL or MySQL database that holds your data`;
       throw new EngineError('unsupported', message);
     }
     this.#store = outboxes;
-    const key = engine as unknown as Backend<never>;
-    this.#bells = bells.get(key) ?? new Bells();
+    const key = backend as unknown as Backend<never>;
+    this.#bells = bells.get(key) ?? new Notifier();
     bells.set(key, this.#bells);
   }
 
@@ -125,9 +125,9 @@ export class Outbox<Tx = never, M = unknown> {
       const { key, body, ...surplus } = message ?? {};
       if (body !== undefined && Object.keys(surplus).length > 0 && !warned.has(this.#bells)) {
         warned.add(this.#bells);
-        warnOfSurplus(surplus, 'a message has only key and body');
+        warnOfIgnored(surplus, 'a message has only key and body');
       }
-      return { id: drawId(this.#place.env), key: checkName(key, 'key'), body: checkJson('body', body) };
+      return { id: randomId(this.#context.env), key: checkName(key, 'key'), body: checkJson('body', body) };
     });
     if (written.length > 0) await this.#store.append(tx as Tx, this.name, written);
     else if (isMessage(tx)) throw invalid('send() needs the transaction first, then the message');
@@ -149,10 +149,11 @@ export class Outbox<Tx = never, M = unknown> {
     if (rest.delayMs !== undefined) checkFunction('delayMs', rest.delayMs);
     if (![undefined, 'hold-key', 'skip'].includes(rest.whenPoisoned))
       throw invalid(`whenPoisoned must be 'hold-key' or 'skip', not ${shown(rest.whenPoisoned)}`);
-    const { env, engine } = this.#place;
-    const lock = new Lock(this.#place, `outbox/${this.name}`, ttlMs === undefined ? {} : { ttlMs });
+    const { env, backend } = this.#context;
+    const lock = new Lock(this.#context, `outbox/${this.name}`, ttlMs === undefined ? {} : { ttlMs });
     const own = { store: this.#store, outbox: this.name, bells: this.#bells };
-    const parts = { ...own, env, engine: engine.name, records: engine.records, deliver, pollMs };
+    const runCallback = <T>(callback: () => Promise<T>): Promise<T> => this.#context.runCallback(callback);
+    const parts = { ...own, env, runCallback, engine: backend.name, records: backend.records, deliver, pollMs };
     const serve = async (term: LockHandle<Tx>): Promise<void> => {
       for (let isOver = false; !isOver; ) isOver = await new RelayTerm(parts, rest, term).run();
     };
@@ -197,14 +198,16 @@ export class Outbox<Tx = never, M = unknown> {
   async #unpark(key: string, drops: boolean): Promise<number> {
     checkName(key, 'key');
     const unpark = (): Promise<number> => this.#inTime().unpark(this.name, key, drops);
-    const count = await Calls.at(this.#place, 'outbox').run(`${key} of ${this.name}`, ANSWER_MS, unpark);
+    const count = await this.#context.limiters
+      .calls('outbox')
+      .run(unpark, { what: `${key} of ${this.name}`, shedAfterMs: REQUEST_TIMEOUT_MS });
     this.#bells.ring(this.name);
     return count;
   }
 
   /** For questions; what is written in the caller's transaction takes its time. */
   #inTime(timeoutMs?: number): OutboxStore<never> {
-    return inTime(this.#place.env, this.#store as unknown as OutboxStore<never>, timeoutMs);
+    return withTimeouts(this.#context.env, this.#store as unknown as OutboxStore<never>, timeoutMs);
   }
 }
 

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import type { MemoryBackend } from '../../backends/memory/index.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { type EngineEnv, pause } from '../../runtime/async/time.ts';
+import type { MemoryBackend } from '../../backends/memory/index.ts';
+import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import { ReadSize } from './read-size.ts';
 
 /** How long each read that brings something takes. */
@@ -11,7 +11,7 @@ function behindLink(env: EngineEnv, { outboxes }: MemoryBackend, delayMs: number
     const found = await read(...given);
     const ms = delayMs + found.reduce((sum, { body }) => sum + body.length, 0) / bytesPerMs;
     if (found.length > 0) times.push(ms);
-    await pause(env, ms);
+    await sleep(env, ms);
     return found;
   };
   return times;
@@ -29,7 +29,7 @@ test.each([
     await outbox.send(undefined, ...bodies.map((body) => ({ key: 'k', body })));
     const deliver = vi.fn(async ({ position }) => positions.push(position)).mockRejectedValueOnce(new Error('away'));
     void outbox.relay(deliver, { delayMs: () => 60_000, pollMs: 60_000 });
-    await pause(env, 120_000);
+    await sleep(env, 120_000);
     expect(positions).toEqual(bodies.map((_, at) => at + 1));
     expect(Math.max(...times)).toBeLessThan(2500);
     expect(times.length).toBeLessThan(most);

@@ -45,18 +45,3 @@ export class ReadSize {
     this.#max = Math.max(ROW, Math.min(USUAL, this.#max / 4));
   }
 }
-
-/** How many of the first fit; one in any case, if there is one. */
-export function countFitting(sizes: readonly number[], sizeMax: number): number {
-  let sum = 0;
-  for (const [at, size] of sizes.entries()) {
-    sum += size;
-    if (sum > sizeMax && at > 0) return at;
-  }
-  return sizes.length;
-}
-
-/** The first `count`, as the answer to a read that has no room for more. */
-export function cutAt(messages: readonly NumberedMessage[], count: number): readonly NumberedMessage[] {
-  return messages.slice(0, count).map((each, at) => (at === count - 1 ? { ...each, isLastThatFits: true } : each));
-}

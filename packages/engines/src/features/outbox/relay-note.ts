@@ -1,7 +1,8 @@
 /** The record `outbox/NAME`, by which a relay tells the next one what it was doing when it ended. A help and no condition: nothing here rejects. */
-import type { LockHandle } from '../lock/lock-handle.ts';
+
 import type { RecordStore } from '../../ports/backend.ts';
-import { type EngineEnv, limited } from '../../runtime/async/time.ts';
+import { type EngineEnv, withTimeout } from '../../runtime/async/time.ts';
+import type { LockHandle } from '../lock/lock-handle.ts';
 
 /** Stored as JSON. Messages are called by their position and id, so that `retry` makes a new one. */
 export interface Note {
@@ -24,19 +25,19 @@ const ANSWER_MS = 2000;
 
 /** For one term. */
 export class RelayNote<Tx> {
-  readonly #place: NotePlace;
+  readonly #context: NotePlace;
   readonly #term: LockHandle<Tx>;
   #revision = 0n;
   #writing: Promise<void> = Promise.resolve();
 
-  constructor(place: NotePlace, term: LockHandle<Tx>) {
-    this.#place = place;
+  constructor(context: NotePlace, term: LockHandle<Tx>) {
+    this.#context = context;
     this.#term = term;
   }
 
   /** Counts the relay before, if that has left its note, and writes this one's. Undefined when the record cannot be read. */
   async begin(): Promise<Note | undefined> {
-    const { records, outbox } = this.#place;
+    const { records, outbox } = this.#context;
     const answer = await this.#ask(async () => ({ stored: await records.get(`outbox/${outbox}`) }));
     if (answer === undefined) return undefined;
     this.#revision = answer.stored?.revision ?? 0n;
@@ -55,10 +56,10 @@ export class RelayNote<Tx> {
   }
 
   async #put(note: Note | undefined): Promise<boolean> {
-    const { records, outbox } = this.#place;
+    const { records, outbox } = this.#context;
     // A delivery may have computed beyond the lease. The engine would still take the write, if nobody else has come.
-    this.#term.readClock();
-    if (this.#term.isOver) return true;
+    this.#term.checkExpiry();
+    if (this.#term.hasEnded) return true;
     const value = note && new TextEncoder().encode(JSON.stringify(note));
     const { stored, revision } = await records.put(`outbox/${outbox}`, value, this.#revision, this.#term);
     this.#revision = revision;
@@ -66,7 +67,9 @@ export class RelayNote<Tx> {
   }
 
   #ask<T>(call: () => Promise<T>): Promise<T | undefined> {
-    return limited(this.#place.env, ANSWER_MS, "request for the relay's crash record", call).catch(() => undefined);
+    return withTimeout(this.#context.env, ANSWER_MS, "request for the relay's crash record", call).catch(
+      () => undefined,
+    );
   }
 }
 

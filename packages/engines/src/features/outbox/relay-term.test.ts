@@ -2,10 +2,10 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { expect, test, vi } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { MemoryBackend, memory } from '../../backends/memory/index.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 function simulated<T>(run: (env: Env) => Promise<T>): Promise<T> {
   const world = new World({ seed: 1n });
@@ -24,7 +24,7 @@ test('a delivery that close has waited for in vain is told to stop before anothe
       told = signal;
       return new Promise(() => {});
     });
-    await pause(env, 500);
+    await sleep(env, 500);
     await shared.close({ timeoutMs: 1000 });
     expect(told?.reason).toMatchObject({ code: 'closed' });
     await relaying;
@@ -61,7 +61,7 @@ test('a slow key with more messages than are read ahead holds up no other, and k
     const bodies: number[] = [];
     await outbox.relay(
       async ({ body }) => {
-        if (bodies.push(body) < 10) await pause(env, 100);
+        if (bodies.push(body) < 10) await sleep(env, 100);
         if (bodies.length > slow.length) controller.abort();
       },
       { signal: controller.signal },
@@ -92,8 +92,8 @@ test('of large messages a relay reads only some ahead', () =>
     const shared = new Coordinator(engine, env);
     const body = 'x'.repeat(999_998);
     for (let key = 0; key < 50; key++) await shared.outbox().send(undefined, { key: `${key}`, body });
-    void shared.outbox().relay(() => pause(env, 5000), { sendingMax: 1 });
-    await pause(env, 2000);
+    void shared.outbox().relay(() => sleep(env, 5000), { sendingMax: 1 });
+    await sleep(env, 2000);
     expect(count).toBe(32);
     await shared.close();
   }));
@@ -108,12 +108,12 @@ test('a slow key with large messages holds up no other, however many small ones 
     let hasCome = false;
     void outbox.relay(async ({ key, body }) => {
       if (body === 'fails') throw new Error('away');
-      if (key === 'slow') await pause(env, 5000);
+      if (key === 'slow') await sleep(env, 5000);
       else hasCome = true;
     });
-    await pause(env, 1000);
+    await sleep(env, 1000);
     await outbox.send(undefined, { key: 'well', body: 'tea' });
-    await pause(env, 1000);
+    await sleep(env, 1000);
     expect(hasCome).toBe(true);
     await shared.close();
   }));
@@ -140,17 +140,17 @@ test.each([0, 200, 700, 5000])(
         bodies.push(body);
       };
       void outbox.relay(deliver, { attemptsMax: 1, delayMs: () => 3000 });
-      while ((await outbox.deadLetters()).length === 0) await pause(env, 10);
-      await pause(env, retryMs);
+      while ((await outbox.deadLetters()).length === 0) await sleep(env, 10);
+      await sleep(env, retryMs);
       await outbox.retry('k');
-      await pause(env, 10_000);
+      await sleep(env, 10_000);
       expect(await outbox.deadLetters()).toMatchObject([{ body: 1 }]);
       isAway = false;
       await send(4);
-      await pause(env, 10_000);
+      await sleep(env, 10_000);
       expect(bodies).toEqual([]);
       await outbox.retry('k');
-      await pause(env, 10_000);
+      await sleep(env, 10_000);
       expect(bodies).toEqual([1, 2, 3, 4]);
       await shared.close();
     }),
@@ -166,10 +166,10 @@ test.each([2600, 4900])('a slow key holds up no other while %i keys fail', (fail
     let hasCome = false;
     void outbox.relay(async ({ body }) => {
       if (body === 'fails') throw new Error('away');
-      if (body === 'lasts') await pause(env, 50);
+      if (body === 'lasts') await sleep(env, 50);
       else hasCome = true;
     });
-    await pause(env, 900);
+    await sleep(env, 900);
     expect(hasCome).toBe(true);
     await shared.close();
   }),
@@ -189,7 +189,7 @@ test.each([
     const shared = new Coordinator(engine, env);
     await shared.outbox().send(undefined, { key: 'a', body: 1 });
     void shared.outbox<number>().relay(({ body }) => void bodies.push(body));
-    await pause(env, 90_000);
+    await sleep(env, 90_000);
     expect(bodies).toEqual(expected);
     expect(await shared.outboxes()).toEqual([]);
     await shared.close();
@@ -200,13 +200,13 @@ test('what was delivered of a key is gone before its next message is parked', ()
   simulated(async (env) => {
     const engine = new MemoryBackend(env);
     const shared = new Coordinator(engine, env);
-    vi.spyOn(engine.outboxes, 'remove').mockImplementationOnce(() => pause(env, 5000));
+    vi.spyOn(engine.outboxes, 'remove').mockImplementationOnce(() => sleep(env, 5000));
     const outbox = shared.outbox('x');
     await outbox.send(undefined, { key: 'a', body: 'good' }, { key: 'a', body: 'bad' });
     void outbox.relay(({ body }) => {
       if (body === 'bad') throw Object.assign(new Error('too large'), { retryable: false });
     });
-    await pause(env, 1000);
+    await sleep(env, 1000);
     expect(await engine.outboxes.list?.()).toEqual([{ name: 'x', waiting: 0, parked: 1 }]);
     await shared.close();
   }));
@@ -217,20 +217,20 @@ test('a relay that begins anew parks nothing more of before', () =>
     const shared = new Coordinator(engine, env);
     const park = engine.outboxes.park.bind(engine.outboxes);
     const later = async (...given: Parameters<typeof park>) => {
-      await pause(env, 10);
+      await sleep(env, 10);
       return (await park(...given)) !== false;
     };
     vi.spyOn(engine.outboxes, 'park')
       .mockImplementation(later)
-      .mockImplementationOnce((): Promise<boolean> => pause(env, 10).then(() => false));
+      .mockImplementationOnce((): Promise<boolean> => sleep(env, 10).then(() => false));
     const [outbox, refused] = [shared.outbox('x'), new Set<string>()];
     await outbox.send(undefined, ...[...'abcde'].map((key) => ({ key, body: 1 })));
     void outbox.relay(async ({ key }) => {
-      if (refused.has(key)) return pause(env, 100);
+      if (refused.has(key)) return sleep(env, 100);
       refused.add(key);
       throw Object.assign(new Error('refused'), { retryable: false });
     });
-    await pause(env, 1000);
+    await sleep(env, 1000);
     expect(await engine.outboxes.list?.()).toEqual([]);
     await shared.close();
   }));
@@ -241,7 +241,7 @@ test('many that are to be parked hold up no other key, are parked once each, and
     const shared = new Coordinator(engine, env);
     const park = vi
       .spyOn(engine.outboxes, 'park')
-      .mockImplementation((): Promise<boolean> => pause(env, 10).then(() => true));
+      .mockImplementation((): Promise<boolean> => sleep(env, 10).then(() => true));
     const [outbox, delivered] = [shared.outbox('x'), vi.fn()];
     const sendBad = (of: string) =>
       outbox.send(undefined, ...Array.from({ length: 500 }, (_, i) => ({ key: of + i, body: 0 })));
@@ -250,17 +250,17 @@ test('many that are to be parked hold up no other key, are parked once each, and
       attemptsMax: 1,
       sendMs: 1000,
     });
-    await pause(env, 500);
+    await sleep(env, 500);
     await outbox.send(undefined, { key: 'good', body: 1 });
-    await pause(env, 200);
+    await sleep(env, 200);
     expect(delivered).toHaveBeenCalledOnce();
-    await pause(env, 6000);
+    await sleep(env, 6000);
     expect(park).toHaveBeenCalledTimes(500);
     await sendBad('b');
-    await pause(env, 500);
+    await sleep(env, 500);
     await shared.close();
     park.mockClear();
-    await pause(env, 6000);
+    await sleep(env, 6000);
     expect(park).not.toHaveBeenCalled();
   }));
 
@@ -273,9 +273,9 @@ test('deliveries have the context of relay(), in whichever its timers fire', () 
     });
     const [outbox, seen] = [shared.outbox('x'), [] as unknown[]];
     void tenant.run('relay', () => outbox.relay(() => void seen.push(tenant.getStore())));
-    await pause(env, 1000);
+    await sleep(env, 1000);
     await outbox.send(undefined, { key: 'a', body: 1 });
-    await pause(env, 1000);
+    await sleep(env, 1000);
     expect(seen).toEqual(['relay']);
     await shared.close();
   }));
@@ -292,13 +292,13 @@ test.each([
     const read = engine.outboxes.read.bind(engine.outboxes);
     vi.spyOn(engine.outboxes, 'read').mockImplementation(async (...given) => {
       const found = await read(...given);
-      await pause(env, takesMs(found.length));
+      await sleep(env, takesMs(found.length));
       return found;
     });
     const [outbox, deliver] = [shared.outbox('x'), vi.fn()];
     await outbox.send(undefined, ...Array.from({ length: 1500 }, (_, i) => ({ key: `${i}`, body: 0 })));
     void outbox.relay(deliver, { sendMs: 500 });
-    await pause(env, withinMs);
+    await sleep(env, withinMs);
     expect(deliver).toHaveBeenCalledTimes(1500);
     await shared.close();
   }),

@@ -7,30 +7,32 @@ import {
   type OutboxRelayInput,
   type OutboxRelayOptions,
 } from '@quorate/patterns/transactions';
-import { askedPauseMs } from '../../runtime/errors/asked-pause.ts';
-import type { Bells } from '../../runtime/async/notifier.ts';
-import { withBreath } from '../../runtime/process/event-loop.ts';
+import type { NumberedMessage, OutboxStore } from '../../ports/outbox-store.ts';
+import { cutAt } from '../../ports/outbox-store.ts';
+import type { Notifier } from '../../runtime/async/notifier.ts';
+import { orAborted } from '../../runtime/async/or-aborted.ts';
+import { backoffSeconds } from '../../runtime/async/retry.ts';
+import { sleepUnlessAborted } from '../../runtime/async/time.ts';
+import { isPermanent, requestedDelayMs } from '../../runtime/errors/classify.ts';
 import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
-import { isFinal } from '../../runtime/errors/failed-work.ts';
-import type { LockHandle } from '../lock/lock-handle.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
-import { warnOfUndone, whole } from '../../runtime/validation/results.ts';
-import { orAborted, rest, spreadPauseMs } from '../../runtime/async/time.ts';
+import { awaitAll, warnIfUnfinished } from '../../runtime/validation/results.ts';
+import type { LockHandle } from '../lock/lock-handle.ts';
 import type { Deliver, Delivery } from './delivery.ts';
 import { EarlyDeaths } from './early-deaths.ts';
 import { rejectFailedResponse } from './failed-response.ts';
 import { FailureWarnings } from './failure-warnings.ts';
-import type { NumberedMessage, OutboxStore } from '../../ports/outbox-store.ts';
-import { cutAt, ReadSize } from './read-size.ts';
+import { ReadSize } from './read-size.ts';
 import type { NotePlace } from './relay-note.ts';
 import { STORE_TIMEOUT_MS, StoreQuestions } from './store-questions.ts';
 
 export interface RelayParts<Tx, M> extends NotePlace {
   /** Its name. */
   readonly engine: string;
+  runCallback<T>(callback: () => Promise<T>): Promise<T>;
   readonly store: OutboxStore<Tx>;
   /** Ring when something was sent in this process. */
-  readonly bells: Bells;
+  readonly bells: Notifier;
   readonly deliver: Deliver<M>;
   readonly pollMs: number;
 }
@@ -124,8 +126,8 @@ export class RelayTerm<Tx, M> {
     this.#parts = parts;
     this.#term = term;
     this.#questions = new StoreQuestions(parts.env, parts.outbox, term.signal);
-    const defaultDelayMs: Delay = (attempt) => spreadPauseMs(parts.env, attempt, PAUSE_MAX_MS);
-    const { sendMs = SEND_MS, attemptsMax = ATTEMPTS_MAX, delayMs = defaultDelayMs, ...rest } = options;
+    const defaultDelayMs: Delay = (attempt) => backoffSeconds(parts.env, attempt, PAUSE_MAX_MS);
+    const { sendMs = SEND_MS, attemptsMax = ATTEMPTS_MAX, delayMs = defaultDelayMs, ...sleepUnlessAborted } = options;
     this.#sendMs = sendMs;
     this.#warnings = new FailureWarnings(parts.env, parts.outbox);
     this.#deaths = new EarlyDeaths(parts, term, {
@@ -144,7 +146,7 @@ export class RelayTerm<Tx, M> {
       acknowledges: 'each',
       keysMax: parts.store.readOf === undefined ? 1 : KEYS_MAX,
     } as const;
-    this.#kernel = new OutboxRelay({ ...rest, ...own });
+    this.#kernel = new OutboxRelay({ ...sleepUnlessAborted, ...own });
   }
 
   /** Until the office is lost, or this instance is to leave it: then what is being delivered is waited for. False when another term has to read all anew. */
@@ -158,7 +160,7 @@ export class RelayTerm<Tx, M> {
     const stop = (): void => this.#stop(signal.reason);
     signal.addEventListener('abort', stop, { once: true });
     // Also when it is taken away while deliveries are waited for.
-    this.#term.whenOver(this.#settle);
+    this.#term.onEnded(this.#settle);
     void this.#listen(over.signal);
     void this.#lookBack(over.signal);
     try {
@@ -237,7 +239,7 @@ export class RelayTerm<Tx, M> {
     if (this.#isStopping) return;
     // No answer is not an empty one.
     if (found === undefined) {
-      await rest(env, pollMs, this.#term.signal);
+      await sleepUnlessAborted(env, pollMs, this.#term.signal);
       return this.#step({ kind: 'unread', id });
     }
     this.#readTo = Math.max(this.#readTo, found.at(-1)?.position ?? 0);
@@ -276,10 +278,10 @@ export class RelayTerm<Tx, M> {
         return (await store.park(outbox, position, holdsKey, why, this.#term)) !== false;
       });
     await this.#inTurn(async () => {
-      if (this.#isAstray || this.#term.isOver) return;
+      if (this.#isAstray || this.#term.hasEnded) return;
       let isFound = await park();
       for (; isFound === undefined && !this.#isStopping; isFound = await park())
-        await rest(env, pollMs, this.#term.signal);
+        await sleepUnlessAborted(env, pollMs, this.#term.signal);
       if (isFound === true) this.#warnings.parked(why);
       if (this.#isStopping) return;
       if (isFound === true || !holdsKey) return this.#step({ kind: 'parked', position, isDone: true });
@@ -292,7 +294,7 @@ export class RelayTerm<Tx, M> {
   async #lookBack(over: AbortSignal): Promise<void> {
     const { env, pollMs } = this.#parts;
     for (;;) {
-      await rest(env, LOOK_BACK_POLLS * Math.max(pollMs, SOON_MS), over);
+      await sleepUnlessAborted(env, LOOK_BACK_POLLS * Math.max(pollMs, SOON_MS), over);
       if (this.#isStopping) return;
       const passed = await this.#oldestIfPassed();
       // The first answer may have crossed its removal.
@@ -332,11 +334,10 @@ export class RelayTerm<Tx, M> {
   }
 
   #sendInTurn(effect: Effect<'send'>): Promise<unknown> {
-    const { env, engine } = this.#parts;
     const { position, message } = effect.entry;
     return this.#deaths.admit({
       name: `${position} ${message.id}`,
-      send: () => this.#context.run(() => withBreath(env, engine, () => this.#send(effect))),
+      send: () => this.#context.run(() => this.#parts.runCallback(() => this.#send(effect))),
       park: (why) => this.#step({ kind: 'failed', position, isPoison: true, why, attempt: effect.attempt }, message),
     });
   }
@@ -344,7 +345,7 @@ export class RelayTerm<Tx, M> {
   /** Gives whether it was taken. */
   async #send({ entry, attempt }: Effect<'send'>): Promise<boolean> {
     // It may have waited behind others.
-    this.#term.readClock();
+    this.#term.checkExpiry();
     if (this.#isStopping) return false;
     const { env } = this.#parts;
     const { position, message } = entry;
@@ -368,10 +369,10 @@ export class RelayTerm<Tx, M> {
       answer = {
         kind: 'failed',
         position,
-        isPoison: isFinal(error),
+        isPoison: isPermanent(error),
         why,
         attempt,
-        retryAfterMs: askedPauseMs(error, ASKED_PAUSE_MAX_MS),
+        retryAfterMs: requestedDelayMs(error, ASKED_PAUSE_MAX_MS),
       };
     }
     timer[Symbol.dispose]();
@@ -383,7 +384,7 @@ export class RelayTerm<Tx, M> {
   async #deliver(delivery: Delivery<M>): Promise<void> {
     const { engine, env, outbox, deliver } = this.#parts;
     const { id, key, attempt, signal } = delivery;
-    const send = async (): Promise<unknown> => rejectFailedResponse(env, await whole(await deliver(delivery)));
+    const send = async (): Promise<unknown> => rejectFailedResponse(env, await awaitAll(await deliver(delivery)));
     let delivered: Promise<unknown> | undefined;
     const begin = (): Promise<unknown> => {
       delivered = send();
@@ -391,7 +392,7 @@ export class RelayTerm<Tx, M> {
       return orAborted(delivered, signal);
     };
     if (DELIVER.isObserved) DELIVER.trace({ engine, name: outbox, id, key, attempt }, begin).catch(() => {});
-    warnOfUndone('the delivery of a message', await (delivered ?? send()));
+    warnIfUnfinished('the delivery of a message', await (delivered ?? send()));
   }
 
   #leave(controller: AbortController): void {

@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
 
 test('a burst gets through to a receiver that takes one a second, and refuses the others', () =>
   simulated(async (shared, env) => {
@@ -11,7 +11,7 @@ test('a burst gets through to a receiver that takes one a second, and refuses th
       if (env.clock.wall() - (taken.at(-1) ?? 0) < 1000) throw new Error('too many');
       taken.push(env.clock.wall());
     });
-    await pause(env, 400_000);
+    await sleep(env, 400_000);
     await shared.close();
     expect(taken).toHaveLength(40);
   }));
@@ -25,7 +25,7 @@ test.each([
     const [outbox, limit] = [shared.outbox(), shared.limit('mail', { perSecond: 1, burst: 1 })];
     for (let i = 0; i < 64; i++) await outbox.send(undefined, { key: `${i}`, body: i });
     void outbox.relay(({ signal }) => limit.acquire({ signal }), { sendingMax });
-    await pause(env, 100_000);
+    await sleep(env, 100_000);
     await shared.close();
     expect(warned.mock.calls.filter(([text]) => /lower sendingMax/.test(`${text}`))).toHaveLength(count);
   }),
@@ -41,9 +41,9 @@ test('deliveries that all fail are one warning with the reason, and a moment of 
     for (const awayMs of [2000, 120_000, 120_000]) {
       isAway = true;
       for (let i = 0; i < 20; i++) await outbox.send(undefined, { key: `${i}`, body: i });
-      await pause(env, awayMs);
+      await sleep(env, awayMs);
       isAway = false;
-      await pause(env, 200_000);
+      await sleep(env, 200_000);
       counts.push(warned.mock.calls.length);
     }
     await shared.close();
@@ -61,7 +61,7 @@ test('messages that are parked are one warning an hour, with the reason', () =>
     const counts: number[] = [];
     for (const key of ['a', 'b', 'c']) {
       await outbox.send(undefined, { key, body: 1 });
-      await pause(env, 2_000_000);
+      await sleep(env, 2_000_000);
       counts.push(warned.mock.calls.length);
     }
     await shared.close();

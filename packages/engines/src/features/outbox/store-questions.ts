@@ -1,6 +1,6 @@
 import type { Instant } from '@quorate/patterns/base';
+import { type EngineEnv, withTimeout } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { type EngineEnv, limited } from '../../runtime/async/time.ts';
 
 export const STORE_TIMEOUT_MS = 10_000;
 /** More than one question's time. */
@@ -24,7 +24,7 @@ export class StoreQuestions {
   async ask<T>(what: string, call: () => Promise<T>): Promise<T> {
     const since = this.#failingSince.get(what) ?? this.#env.clock.monotonic();
     try {
-      const answer = await limited(this.#env, STORE_TIMEOUT_MS, `${what} outbox ${this.#outbox}`, call);
+      const answer = await withTimeout(this.#env, STORE_TIMEOUT_MS, `${what} outbox ${this.#outbox}`, call);
       this.#failingSince.delete(what);
       if (this.#failingSince.size === 0) this.#isTold = false;
       return answer;

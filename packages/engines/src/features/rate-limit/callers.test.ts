@@ -2,7 +2,7 @@
 import { PassThrough } from 'node:stream';
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import { limitDispatch } from './limit-dispatch.ts';
 import { limitFetch } from './limit-fetch.ts';
 
@@ -12,12 +12,12 @@ test('a rate is used up, and not exceeded, though far more come than it allows, 
     const passed: number[] = [];
     for (let i = 0; i < 500; i++) {
       const patience = new AbortController();
-      void pause(env, 1003).then(() => patience.abort());
+      void sleep(env, 1003).then(() => patience.abort());
       limit.acquire(patience).then(
         () => passed.push(env.clock.monotonic()),
         () => {},
       );
-      await pause(env, 20);
+      await sleep(env, 20);
     }
     expect(passed.length).toBeGreaterThan(95);
     expect(Math.min(...passed.slice(1).map((at, i) => at - passed[i]!))).toBeGreaterThan(99);
@@ -43,7 +43,7 @@ test('a request whose body fails while it waits is not sent, and fails with that
     const [body, failure, told] = [new PassThrough(), new Error('no such file'), [] as unknown[]];
     limitDispatch(limit)(() => told.push('sent') > 0)({ body }, { onError: (error: Error) => told.push(error) });
     body.emit('error', failure);
-    await pause(env, 2000);
+    await sleep(env, 2000);
     expect(told).toEqual([failure]);
   }));
 
@@ -57,7 +57,7 @@ test.each([
       let served = 0;
       for (let i = 0; i < 20_000 / everyMs; i++) {
         const [patience, amount] = [new AbortController(), amountOf(i)];
-        void pause(env, patienceMs).then(() => patience.abort());
+        void sleep(env, patienceMs).then(() => patience.abort());
         const taken = shared
           .limit('model', { perSecond: 1000, burst: 400 })
           .acquire({ amount, signal: patience.signal });
@@ -65,7 +65,7 @@ test.each([
           () => (served += amount),
           () => {},
         );
-        await pause(env, everyMs);
+        await sleep(env, everyMs);
       }
       expect(served).toBeGreaterThan(18_000);
       expect(served).toBeLessThanOrEqual(20_400);
@@ -103,12 +103,12 @@ test.each([0, 8])(
   (awayMs) =>
     simulated(async (shared, env, { meters }) => {
       const consume = meters.consume.bind(meters);
-      if (awayMs > 0) meters.consume = (...all) => consume(...all).finally(() => pause(env, awayMs));
+      if (awayMs > 0) meters.consume = (...all) => consume(...all).finally(() => sleep(env, awayMs));
       const limit = shared.limit('mail', { perSecond: 200, burst: 1 });
       const [order, calls] = [[] as number[], [] as Promise<unknown>[]];
       for (let i = 0; i < 40; i++) {
         calls.push(limit.run(() => order.push(i)));
-        await (awayMs > 0 ? pause(env, 1) : undefined);
+        await (awayMs > 0 ? sleep(env, 1) : undefined);
       }
       await Promise.all(calls);
       expect(order).toEqual([...calls.keys()]);
@@ -130,11 +130,11 @@ test.each([{ perSecond: 1 }, { max: 1, windowMs: 1000 }])(
 test('behind a backlog that an engine slower than the rate makes, priority, waitMaxMs and tryTake count as ever', () =>
   simulated(async (shared, env, { meters }) => {
     const consume = meters.consume.bind(meters);
-    meters.consume = (...all) => consume(...all).finally(() => pause(env, 15));
+    meters.consume = (...all) => consume(...all).finally(() => sleep(env, 15));
     const limit = shared.limit('mail', { perSecond: 100, burst: 1 });
     let passed = 0;
     const backlog = Promise.all(Array.from({ length: 200 }, () => limit.run(() => passed++)));
-    await pause(env, 1);
+    await sleep(env, 1);
     const bounded = limit.acquire({ waitMaxMs: 100 }).catch(({ code }) => code);
     const after = await Promise.all(
       [limit.tryAcquire(), limit.acquire({ priority: 9 }), bounded].map((call) => call.then(() => passed)),
@@ -147,7 +147,7 @@ test('behind a backlog that an engine slower than the rate makes, priority, wait
 test('of a crowd that does not wait, all beyond a quota hear when there is more', () =>
   simulated(async (shared, env, { meters }) => {
     const consume = meters.consumeWithin!.bind(meters);
-    meters.consumeWithin = (...all) => consume(...all).finally(() => pause(env, 15));
+    meters.consumeWithin = (...all) => consume(...all).finally(() => sleep(env, 15));
     const limit = shared.limit('mail', { max: 10, windowMs: 60_000 });
     const calls = Array.from({ length: 100 }, (_, i) =>
       i % 2 === 0 ? limit.tryAcquire() : limit.acquire({ waitMaxMs: 0 }).catch((error) => error),
@@ -168,7 +168,7 @@ test('calls that are granted together go on in their order, with a signal and wi
 test('no later call that costs as much or more passes an earlier one, though the limit fills while they are asked for', () =>
   simulated(async (shared, env, { meters }) => {
     const consume = meters.consumeWithin!.bind(meters);
-    meters.consumeWithin = (...all) => consume(...all).finally(() => pause(env, 3));
+    meters.consumeWithin = (...all) => consume(...all).finally(() => sleep(env, 3));
     const limit = shared.limit('mail', { max: 10, windowMs: 20 });
     const amounts = Array.from({ length: 100 }, (_, i) => 1 + ((i * 7) % 9));
     const order: number[] = [];
@@ -194,8 +194,8 @@ test.each([
 ])('in a flood, %j answers who does not wait within some rounds, with amounts up to %i', (rule, most, passedMax) =>
   simulated(async (shared, env, { meters }) => {
     const [consume, within] = [meters.consume.bind(meters), meters.consumeWithin!.bind(meters)];
-    meters.consume = (...all) => consume(...all).finally(() => pause(env, 2));
-    meters.consumeWithin = (...all) => within(...all).finally(() => pause(env, 2));
+    meters.consume = (...all) => consume(...all).finally(() => sleep(env, 2));
+    meters.consumeWithin = (...all) => within(...all).finally(() => sleep(env, 2));
     const limit = shared.limit('door', rule);
     const calls: Promise<number>[] = [];
     let passed = 0;
@@ -207,7 +207,7 @@ test.each([
           return env.clock.monotonic() - since;
         }),
       );
-      if (i % 6 === 0) await pause(env, 1);
+      if (i % 6 === 0) await sleep(env, 1);
     }
     expect(Math.max(...(await Promise.all(calls)))).toBeLessThan(200);
     expect(passed).toBeLessThanOrEqual(passedMax * 1.1);
@@ -218,7 +218,7 @@ test('all who stand in line have waited for the same silence', () =>
   simulated(async (shared, env, { meters }) => {
     const limit = shared.limit('mail', { perSecond: 1, onFailure: 'allow' });
     const calls = Array.from({ length: 20 }, () => limit.acquire());
-    await pause(env, 100);
+    await sleep(env, 100);
     meters.consume = () => new Promise(() => {});
     const since = env.clock.monotonic();
     await Promise.all(calls);
@@ -241,15 +241,15 @@ test.each([
 ])('%j is used up by callers who give up, with an engine that is far', (rule) =>
   simulated(async (shared, env, { meters }) => {
     const [consume, within] = [meters.consume.bind(meters), meters.consumeWithin!.bind(meters)];
-    meters.consume = (...all) => consume(...all).finally(() => pause(env, 20));
-    meters.consumeWithin = (...all) => within(...all).finally(() => pause(env, 20));
+    meters.consume = (...all) => consume(...all).finally(() => sleep(env, 20));
+    meters.consumeWithin = (...all) => within(...all).finally(() => sleep(env, 20));
     const limit = shared.limit('bank', rule);
     let passed = 0;
     for (let i = 0; i < 1000; i++) {
       const patience = new AbortController();
-      void pause(env, 503).then(() => patience.abort());
+      void sleep(env, 503).then(() => patience.abort());
       limit.run(() => passed++, patience).catch(() => {});
-      await pause(env, 10);
+      await sleep(env, 10);
     }
     expect(passed).toBeGreaterThan(70);
   }),
@@ -258,7 +258,7 @@ test.each([
 test('who does not wait is answered soon behind thousands who are granted of what comes in meanwhile', () =>
   simulated(async (shared, env, { meters }) => {
     const consume = meters.consume.bind(meters);
-    meters.consume = (...all) => consume(...all).finally(() => pause(env, 2));
+    meters.consume = (...all) => consume(...all).finally(() => sleep(env, 2));
     const limit = shared.limit('mail', { perSecond: 2000 });
     let passed = 0;
     const backlog = Promise.all(Array.from({ length: 8000 }, () => limit.run(() => passed++)));
@@ -271,7 +271,7 @@ test('a silence that is over before their turn fails none who stand in line', ()
   simulated(async (shared, env, { meters }) => {
     const limit = shared.limit('mail', { max: 1, windowMs: 60_000 });
     const calls = Promise.all([limit.acquire(), limit.acquire(), limit.acquire()]);
-    await pause(env, 2000);
+    await sleep(env, 2000);
     vi.spyOn(meters, 'consumeWithin').mockReturnValueOnce(new Promise(() => {}));
     await expect(limit.tryAcquire()).rejects.toMatchObject({ code: 'timed-out' });
     await expect(calls).resolves.toHaveLength(3);

@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { troubledWorld } from '../../backends/memory/troubled-world.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { RateLimiterOptions } from './limit.ts';
 
 const TROUBLE_MS = 20_000;
@@ -23,7 +23,7 @@ async function callsUnder(seed: bigint, options: RateLimiterOptions): Promise<Ca
       const limit = shared.limit('x', options);
       const random = env.random.stream('calls');
       for (;;) {
-        await pause(env, random.below(200));
+        await sleep(env, random.below(200));
         const askedAt = nowMs();
         try {
           if (random.below(4) === 0) await limit.acquire();

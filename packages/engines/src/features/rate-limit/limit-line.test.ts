@@ -1,8 +1,8 @@
 /** The line of a limit, with an engine that is near and one that is slower than the rate. */
 import { describe, expect, test, vi } from 'vitest';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 const HOUR = { max: 100, windowMs: 3_600_000 };
 
@@ -11,8 +11,8 @@ describe.each([1, 20])('with an engine that is %i ms away', (awayMs) => {
     simulated((shared, env, engine) => {
       const { meters } = engine;
       const [consume, within] = [meters.consume.bind(meters), meters.consumeWithin!.bind(meters)];
-      meters.consume = (...all) => pause(env, awayMs).then(() => consume(...all));
-      meters.consumeWithin = (...all) => pause(env, awayMs).then(() => within(...all));
+      meters.consume = (...all) => sleep(env, awayMs).then(() => consume(...all));
+      meters.consumeWithin = (...all) => sleep(env, awayMs).then(() => within(...all));
       return run(shared, env, engine);
     });
 
@@ -21,7 +21,7 @@ describe.each([1, 20])('with an engine that is %i ms away', (awayMs) => {
       const [limit, stop] = [shared.limit('x', HOUR), new AbortController()];
       const all = Promise.allSettled(Array.from({ length: 100 }, () => limit.acquire(stop)));
       stop.abort();
-      await Promise.all([all, pause(env, 1000)]);
+      await Promise.all([all, sleep(env, 1000)]);
       expect(await limit.remaining()).toBe(100);
     }));
 
@@ -53,7 +53,7 @@ describe.each([1, 20])('with an engine that is %i ms away', (awayMs) => {
       for (let i = 0; i < 1500; i++) {
         const [priority, amount, stop] = [random.below(2), 1 + random.below(5), new AbortController()];
         const waitMaxMs = [0, 30, 300, Number.POSITIVE_INFINITY][random.below(4)]!;
-        if (random.below(3) === 0) void pause(env, random.below(100)).then(() => stop.abort({ code: 'enough' }));
+        if (random.below(3) === 0) void sleep(env, random.below(100)).then(() => stop.abort({ code: 'enough' }));
         const since = env.clock.monotonic();
         const call = shared.limit('x', rule).acquire({ priority, amount, waitMaxMs, signal: stop.signal });
         const ended = call.then(
@@ -61,7 +61,7 @@ describe.each([1, 20])('with an engine that is %i ms away', (awayMs) => {
           ({ code }) => expect(['enough', 'rate-limited']).toContain(code),
         );
         calls.push(ended.then(() => expect(env.clock.monotonic() - since).toBeLessThan(waitMaxMs + 15 * awayMs)));
-        if (random.below(3) === 0) await pause(env, random.below(50));
+        if (random.below(3) === 0) await sleep(env, random.below(50));
       }
       await Promise.all(calls);
       expect(passed.length).toBeGreaterThan(300);
@@ -81,7 +81,7 @@ describe.each([1, 20])('with an engine that is %i ms away', (awayMs) => {
       const limit = shared.limit('x', { perSecond: 100, burst: 1, onFailure: 'allow' });
       let passed = 0;
       const all = Promise.all(Array.from({ length: 200 }, () => limit.run(() => passed++).catch(({ code }) => code)));
-      await pause(env, 105);
+      await sleep(env, 105);
       const before = passed;
       await shared.close();
       expect((await all).slice(before)).toEqual(Array(200 - before).fill('closed'));
@@ -93,9 +93,9 @@ describe.each([1, 20])('with an engine that is %i ms away', (awayMs) => {
       let passed = 0;
       for (let i = 0; i < 2500; i++) {
         const stop = new AbortController();
-        void pause(env, 500).then(() => stop.abort());
+        void sleep(env, 500).then(() => stop.abort());
         limit.run(() => passed++, stop).catch(() => {});
-        await pause(env, 4);
+        await sleep(env, 4);
       }
       expect(passed).toBeGreaterThan(1050);
     }));
@@ -137,16 +137,16 @@ test('each bears a silence for the timeoutMs of the limit that he has asked', ()
         .limit('x', { perSecond: 10, timeoutMs })
         .acquire()
         .catch(() => env.clock.monotonic() - since);
-    const times = await Promise.all([failed(100), failed(3000), pause(env, 500).then(() => failed(100))]);
+    const times = await Promise.all([failed(100), failed(3000), sleep(env, 500).then(() => failed(100))]);
     expect(times).toEqual([100, 3000, 600]);
   }));
 
 test('who does not wait is answered soon while another process takes all that comes', () =>
   simulated(async (shared, env, { meters }) => {
-    meters.consume = (_name, amount) => pause(env, 20).then(() => ({ waitMs: 5 * amount }));
+    meters.consume = (_name, amount) => sleep(env, 20).then(() => ({ waitMs: 5 * amount }));
     const limit = shared.limit('x', { perSecond: 200, burst: 20 });
     const calls: Promise<number>[] = [];
-    for (; calls.length < 600; await pause(env, 5)) {
+    for (; calls.length < 600; await sleep(env, 5)) {
       const since = env.clock.monotonic();
       calls.push(limit.tryAcquire({ amount: 1 + (calls.length % 3) }).then(() => env.clock.monotonic() - since));
     }
@@ -155,7 +155,7 @@ test('who does not wait is answered soon while another process takes all that co
 
 test('nobody sits through more than two failures that take their time', () =>
   simulated(async (shared, env, { meters }) => {
-    meters.consume = () => pause(env, 1000).then(() => Promise.reject(new EngineError('unavailable', 'away')));
+    meters.consume = () => sleep(env, 1000).then(() => Promise.reject(new EngineError('unavailable', 'away')));
     const limit = shared.limit('x', { perSecond: 50, burst: 5, onFailure: 'allow' });
     const since = env.clock.monotonic();
     await Promise.all(Array.from({ length: 100 }, () => limit.acquire()));
@@ -169,7 +169,7 @@ test('a thousand limits at which somebody waits look for a reset a hundred times
     await Promise.all(limits.map((limit) => limit.acquire()));
     const waiting = Promise.all(limits.map((limit) => limit.acquire()));
     const left = vi.spyOn(meters, 'left');
-    await pause(env, 30_000);
+    await sleep(env, 30_000);
     expect(left.mock.calls.length).toBeLessThan(4000);
     const resetAt = env.clock.monotonic();
     for (const { name } of limits) await meters.reset!(name);

@@ -1,10 +1,10 @@
 import { World } from '@quorate/sim/world';
 import { describe, expect, test } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { MemoryBackend } from '../../backends/memory/index.ts';
+import { Coordinator } from '../../coordinator.ts';
 import type { ConsumeResult, RateLimitStore } from '../../ports/backend.ts';
-import { type EngineEnv, pause } from '../../runtime/async/time.ts';
+import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { limitFetch } from './limit-fetch.ts';
 
 type Work = (shared: Coordinator, env: EngineEnv, engine: MemoryBackend) => Promise<void>;
@@ -26,9 +26,9 @@ test.each([
 ])('who is refused more than another was is told his own time: %o', (options) =>
   simulated(async (shared, env) => {
     const limit = shared.limit('x', options);
-    for (const _ of [1, 2, 3]) await pause(env, 100).then(() => limit.acquire());
+    for (const _ of [1, 2, 3]) await sleep(env, 100).then(() => limit.acquire());
     expect(await limit.tryAcquire()).toMatchObject({ taken: false });
-    await pause(env, (await limit.tryAcquire({ amount: 3 })).retryAfterMs);
+    await sleep(env, (await limit.tryAcquire({ amount: 3 })).retryAfterMs);
     expect(await limit.tryAcquire({ amount: 3 })).toMatchObject({ taken: true });
   }),
 );
@@ -38,7 +38,7 @@ describe('a quota whose engine takes 1.2 s to count', () => {
     simulated((shared, env, { meters }) => {
       const consumeWithin = meters.consumeWithin!.bind(meters);
       meters.consumeWithin = (...asked) =>
-        consumeWithin(...asked).then((spent) => pause(env, spent.waitMs === 0 ? 1200 : 0).then(() => spent));
+        consumeWithin(...asked).then((spent) => sleep(env, spent.waitMs === 0 ? 1200 : 0).then(() => spent));
       return work(shared, env);
     });
 
@@ -73,7 +73,7 @@ test('a quota is not late for the statements before the one that counts', () =>
     const meters: RateLimitStore = engine.meters;
     const consumeWithin = meters.consumeWithin!.bind(meters);
     meters.consumeWithin = async (name, amount, quota, again) => {
-      await pause(env, 1200);
+      await sleep(env, 1200);
       again?.();
       return consumeWithin(name, amount, quota);
     };
@@ -87,7 +87,7 @@ describe('a limit', () => {
       const { name, guarantees, leases, records, logs, meters } = engine;
       const consume: typeof meters.consume = async (...asked) => {
         const spent = await meters.consume(...asked);
-        await pause(env, 2);
+        await sleep(env, 2);
         return spent;
       };
       const busy = new Coordinator({ name, guarantees, leases, records, logs, meters: { consume } }, env).limit(
@@ -98,7 +98,7 @@ describe('a limit', () => {
       const others = [1, 2, 3].map(async () => {
         while (!isServed) await busy.acquire();
       });
-      await pause(env, 310);
+      await sleep(env, 310);
       const before = env.clock.monotonic();
       await shared.limit('x', rule).acquire({ amount });
       expect(env.clock.monotonic() - before).toBeLessThan(2 * amount * 20 + 60);
@@ -115,7 +115,7 @@ describe('a limit', () => {
       const limit = shared.limit('x', rule);
       await limit.acquire({ amount: 2 });
       const waiting = limit.acquire();
-      await pause(env, 5500);
+      await sleep(env, 5500);
       await new Coordinator(engine, env).limit('x', rule).reset();
       await limit.acquire({ waitMaxMs: 2000 });
       await waiting;
@@ -152,7 +152,7 @@ describe('a limit', () => {
         ['high', 5],
       ] as const;
       const come = async ([name, priority]: (typeof waiting)[number], i: number): Promise<void> => {
-        await pause(env, 10 * i);
+        await sleep(env, 10 * i);
         await limit.acquire({ priority });
         order.push(`${name} ${Math.round((env.clock.monotonic() - since) / 100)}`);
       };
@@ -169,7 +169,7 @@ describe('a limit', () => {
         await limit.acquire({ amount: 5 });
         const since = env.clock.monotonic();
         const large = limit.acquire({ amount: 10 });
-        await pause(env, 100);
+        await sleep(env, 100);
         await limit.acquire({ ...options, priority: 1 });
         expect(env.clock.monotonic() - since).toBeLessThan(200);
         await large;
@@ -187,18 +187,18 @@ describe('a limit', () => {
           const controller = new AbortController();
           const taking = limit.acquire({ ...options, signal: controller.signal });
           const from = env.clock.monotonic();
-          void pause(env, 300).then(() => controller.abort(new Error('enough')));
+          void sleep(env, 300).then(() => controller.abort(new Error('enough')));
           await expect(taking).rejects.toThrow('enough');
           return env.clock.monotonic() - from;
         };
         engine.meters.consume = () => new Promise(() => {});
         expect(await give()).toBe(300);
         engine.meters.consume = consume;
-        await pause(env, 10_000);
+        await sleep(env, 10_000);
         await limit.acquire();
         // It was told to wait for a second, and nobody answers then.
         const first = limit.acquire().catch(() => {});
-        await pause(env, 900);
+        await sleep(env, 900);
         engine.meters.consume = () => new Promise(() => {});
         expect(await give()).toBe(300);
         await first;
@@ -227,7 +227,7 @@ describe('a limit', () => {
     simulated(async (shared, env) => {
       await shared.limit('x', options).acquire();
       const next = shared.limit('x', options).acquire();
-      await pause(env, 1000);
+      await sleep(env, 1000);
       const refused = { code: 'rate-limited', retryAfterMs: 58_900 };
       await expect(shared.limit('x', options).acquire({ waitMaxMs: 100 })).rejects.toMatchObject(refused);
       await next;
@@ -264,9 +264,9 @@ describe('a limit', () => {
       expect(asked).toBe(2);
       // There may be enough for who wants less.
       expect((await limit.tryAcquire()).taken).toBe(true);
-      await pause(env, 2000);
+      await sleep(env, 2000);
       expect(await limit.tryAcquire({ amount: 3 })).toEqual({ taken: false, retryAfterMs: 1000 });
-      await pause(env, 1000);
+      await sleep(env, 1000);
       expect((await limit.tryAcquire({ amount: 3 })).taken).toBe(true);
     }));
 
@@ -296,7 +296,7 @@ describe('a limit', () => {
       const last = [acquire(), Promise.resolve().then(() => Promise.all(Array.from({ length: 9 }, acquire)))];
       expect((await Promise.all(last)).flat()).toEqual([...Array(5).fill(true), ...Array(5).fill(false)]);
       expect(asked.length).toBeLessThan(10);
-      await pause(env, 20_000);
+      await sleep(env, 20_000);
       // No more than there can be at once.
       asked.length = 0;
       expect((await Promise.all(Array.from({ length: 30 }, acquire))).filter(Boolean)).toHaveLength(20);
@@ -310,15 +310,15 @@ describe('a limit', () => {
       let asked = 0;
       engine.meters.consume = async (...parameters) => {
         asked += 1;
-        await pause(env, 1);
+        await sleep(env, 1);
         const spent = await consume(...parameters);
-        await pause(env, 1);
+        await sleep(env, 1);
         return spent;
       };
       const limit = shared.limit('x', { perSecond: 10_000, burst: 100 });
       const before = env.clock.monotonic();
       const calls: Promise<unknown>[] = [];
-      for (; calls.length < 2100; await pause(env, 1)) for (let i = 0; i < 15; i++) calls.push(limit.acquire());
+      for (; calls.length < 2100; await sleep(env, 1)) for (let i = 0; i < 15; i++) calls.push(limit.acquire());
       await Promise.all(calls);
       // 2000 beyond the burst.
       const tookMs = env.clock.monotonic() - before;
@@ -335,7 +335,7 @@ describe('a limit', () => {
       const before = env.clock.monotonic();
       const first = limit.tryAcquire();
       first.catch(() => {});
-      await pause(env, 50);
+      await sleep(env, 50);
       await expect(limit.tryAcquire()).rejects.toMatchObject({ code: 'timed-out' });
       await expect(first).rejects.toMatchObject({ code: 'timed-out' });
       expect(env.clock.monotonic() - before).toBe(100);

@@ -1,11 +1,10 @@
-import { checkAbove, checkFunction, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
-import type { Backend } from '../../ports/backend.ts';
-import type { EngineEnv } from '../../runtime/async/time.ts';
+import { checkAbove, checkFunction, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
 import type { Wish } from './callers.ts';
 import { LimitLine } from './limit-line.ts';
-import type { Limits } from './limits.ts';
+import { Limits } from './limits.ts';
 import { Meter } from './meter.ts';
 
 const WAIT: Names<WaitOptions> = { amount: true, signal: true, priority: true, waitMaxMs: true };
@@ -83,13 +82,9 @@ export class RateLimiter {
   #lastLine: LimitLine;
 
   /** @internal */
-  constructor(
-    engine: Backend<never>,
-    env: EngineEnv,
-    limits: Limits<LimitLine>,
-    name: string,
-    options: RateLimiterOptions,
-  ) {
+  constructor(context: Context<unknown>, name: string, options: RateLimiterOptions) {
+    const { backend: engine, env } = context;
+    const limits = context.state(Limits<LimitLine>);
     const { timeoutMs = 5000, onFailure = 'reject' } = options ?? {};
     this.#timeoutMs = checkAbove('timeoutMs', timeoutMs, 0);
     if (onFailure !== 'reject' && onFailure !== 'allow')

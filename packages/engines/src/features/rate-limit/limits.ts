@@ -1,11 +1,12 @@
 import { onAbort } from '@quorate/patterns/base';
 import { LruMap } from '@quorate/patterns/resilience';
-import type { Lines } from '../lock/wait-queues.ts';
-import type { Questions } from './questions.ts';
+import type { Context } from '../../runtime/context.ts';
+import type { Shutdown } from '../../runtime/shutdown.ts';
+import { Questions } from './questions.ts';
 
 const LOST_COUNTS_MAX = 1000;
 
-export type Closing = Pick<Lines, 'closing' | 'refuse'>;
+export type Closing = Pick<Shutdown, 'closing' | 'refuse'>;
 
 /** What the limits of one coordinator know together. Not in a `RateLimiter`, of which a program may make one for each call or customer. */
 export class Limits<Line extends { close(reason: unknown): void }> {
@@ -25,8 +26,8 @@ export class Limits<Line extends { close(reason: unknown): void }> {
   /** Until when, by name; the oldest first. */
   readonly #impatient = new Map<string, number>();
 
-  constructor(end: Closing, questions: Questions) {
-    this.questions = questions;
+  constructor({ env, backend, shutdown: end }: Context<unknown>) {
+    this.questions = Questions.to(env, backend.meters?.pool);
     this.end = end;
     onAbort(end.closing, {
       handleEvent: () => {

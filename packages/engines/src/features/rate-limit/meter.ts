@@ -1,8 +1,9 @@
 /** One limit in its engine: a smooth rate or a strict quota, and the questions about it. */
-import { checkAbove, withinReach } from '../../runtime/validation/arguments.ts';
-import { asUnknown, EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+
 import type { Backend, ConsumeResult, Quota, RateLimitStore, TokenBucket } from '../../ports/backend.ts';
-import { type EngineEnv, limited, rest } from '../../runtime/async/time.ts';
+import { type EngineEnv, sleepUnlessAborted, withTimeout } from '../../runtime/async/time.ts';
+import { asUnknown, EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { checkAbove, clampDuration } from '../../runtime/validation/arguments.ts';
 import type { Limits } from './limits.ts';
 import { KNOWN_MAX_MS } from './refusals.ts';
 
@@ -58,7 +59,7 @@ export class Meter {
 
   /** What `question` gives, or `timed-out`. */
   within<T>(timeoutMs: number, question: () => Promise<T>): Promise<T> {
-    return limited(this.#env, timeoutMs, `request for ${this.name}`, question);
+    return withTimeout(this.#env, timeoutMs, `request for ${this.name}`, question);
   }
 
   #ask<T>(timeoutMs: number, question: () => Promise<T>): Promise<T> {
@@ -91,13 +92,13 @@ export class Meter {
     for (let owedMs = 0; this.#meters.left !== undefined && at - clock.monotonic() > 2 * KNOWN_MAX_MS; ) {
       const roundMs = ++this.#pace.looking * LOOKS_APART_MS;
       owedMs = (owedMs > 0 ? Math.min(owedMs, roundMs) : roundMs) - KNOWN_MAX_MS;
-      await rest(this.#env, KNOWN_MAX_MS, stop);
+      await sleepUnlessAborted(this.#env, KNOWN_MAX_MS, stop);
       this.#pace.looking -= 1;
       if (stop.aborted) return false;
       if (owedMs > 0) continue;
       if ((await this.left(KNOWN_MAX_MS).catch(() => Number.NEGATIVE_INFINITY)) >= enough) return true;
     }
-    await rest(this.#env, Math.max(0, at - clock.monotonic()), stop);
+    await sleepUnlessAborted(this.#env, Math.max(0, at - clock.monotonic()), stop);
     return false;
   }
 
@@ -146,7 +147,7 @@ function ruleOf(engine: Backend<never>, options: MeterOptions): TokenBucket | Qu
     throw invalid(`max must be an integer from 1 to ${MAX}, not ${shown(max)}: use perSecond for higher limits`);
   if (meters.consumeWithin === undefined)
     throw unsupported(`${engine.name} supports only limits with perSecond, not with max`);
-  return { max: max!, windowMs: withinReach(checkAbove('windowMs', windowMs!, 0)) };
+  return { max: max!, windowMs: clampDuration(checkAbove('windowMs', windowMs!, 0)) };
 }
 
 const unsupported = (why: string): EngineError =>

@@ -1,10 +1,10 @@
 import type { Env } from '@quorate/env';
 import { expect, test } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
+import { simulated } from '../../api/simulated.fixture.ts';
 import type { MemoryBackend } from '../../backends/memory/index.ts';
 import { metered } from '../../backends/sql/pool.ts';
-import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
 
 /** A pool that answers a hundred a second, from `freeAt` on, and sends all that it is given. */
 function pooled(env: Env, engine: MemoryBackend) {
@@ -25,7 +25,7 @@ function pooled(env: Env, engine: MemoryBackend) {
       const now = env.clock.monotonic();
       pool.freeAt = Math.max(pool.freeAt, now) + pool.eachMs;
       pool.longestMs = Math.max(pool.longestMs, pool.freeAt - now);
-      await pause(env, pool.freeAt - now + pool.wayMs);
+      await sleep(env, pool.freeAt - now + pool.wayMs);
       pool.onAnswer();
     }
     return consume(...all);
@@ -47,7 +47,7 @@ function pooled(env: Env, engine: MemoryBackend) {
           ({ outcome }) => outcome,
         ),
       );
-      if (apartMs > 0) await pause(env, apartMs);
+      if (apartMs > 0) await sleep(env, apartMs);
     }
     const counts: Record<string, number> = {};
     for (const end of await Promise.all(ends)) counts[end] = (counts[end] ?? 0) + 1;
@@ -122,7 +122,7 @@ test.each([0, 170, 420])('a burst of new names passes behind other work, begun a
   simulated(async (_, env, engine) => {
     const { pool, calls } = pooled(env, engine);
     Object.assign(pool, { statements: 4, eachMs: 5, wayMs: 650 });
-    await pause(env, beganMs);
+    await sleep(env, beganMs);
     expect(await calls(100, 0)).toEqual({ taken: 100 });
   }),
 );
@@ -142,7 +142,7 @@ test('a quick pool is given no more of a batch than a slow one could bear', () =
     const { pool, calls } = pooled(env, engine);
     pool.eachMs = 1;
     const batch = calls(3000, 0);
-    await pause(env, 1000);
+    await sleep(env, 1000);
     expect(pool.longestMs).toBeLessThanOrEqual(161 * pool.eachMs);
     expect(await batch).toEqual({ taken: 3000 });
   }));

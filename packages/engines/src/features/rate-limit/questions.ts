@@ -3,9 +3,9 @@
  * work; the rest waits here, within its own time limit, and is dropped with that. See docs/decisions/0016.
  */
 import { Instant } from '@quorate/patterns/base';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { PoolLimits } from '../../ports/backend.ts';
-import { type EngineEnv, limited, stallSince } from '../../runtime/async/time.ts';
+import { type EngineEnv, pauseNote, withTimeout } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { Capacity } from './capacity.ts';
 
 /** Beyond its minimum a pool is given more only as it answers: so little piles up in one that has just become slow. */
@@ -48,12 +48,12 @@ export class Questions {
 
   /** What `question` gives, or `timed-out` after `timeoutMs` from now: `not-applied` if it was never sent. */
   ask<T>(what: string, timeoutMs: number, question: () => Promise<T>): Promise<T> {
-    if (this.#pool === undefined) return limited(this.#env, timeoutMs, what, question);
+    if (this.#pool === undefined) return withTimeout(this.#env, timeoutMs, what, question);
     const send = (): Promise<T> => this.#send(what, timeoutMs, question);
     this.#pool.onAnswer = this.#answered;
     if (this.#underWay >= this.#pool.minInFlight) return this.#askInTurn(what, timeoutMs, send);
     this.#underWay += 1;
-    return timeoutMs < UNDER_WAY_MS ? limited(this.#env, timeoutMs, what, send) : send();
+    return timeoutMs < UNDER_WAY_MS ? withTimeout(this.#env, timeoutMs, what, send) : send();
   }
 
   #askInTurn<T>(what: string, timeoutMs: number, send: () => Promise<T>): Promise<T> {
@@ -68,7 +68,7 @@ export class Questions {
       const timer = this.#env.timers.at(end, () => {
         this.#overloadedUntil = Math.max(this.#overloadedUntil, end + timeoutMs);
         const isUnsent = this.#waiting.get(place) === waiter && this.#waiting.delete(place);
-        const message = `${what}: no response within ${timeoutMs} ms: the server is not responding, or the client is overloaded with rate limit requests${stallSince(this.#env, end)}`;
+        const message = `${what}: no response within ${timeoutMs} ms: the server is not responding, or the client is overloaded with rate limit requests${pauseNote(this.#env, end)}`;
         reject(new EngineError('timed-out', message, { outcome: isUnsent ? 'not-applied' : 'unknown' }));
       });
       const answer = turn.then(send);
@@ -78,7 +78,7 @@ export class Questions {
 
   async #send<T>(what: string, timeoutMs: number, question: () => Promise<T>): Promise<T> {
     try {
-      return await limited(this.#env, Math.max(timeoutMs, UNDER_WAY_MS), what, question);
+      return await withTimeout(this.#env, Math.max(timeoutMs, UNDER_WAY_MS), what, question);
     } finally {
       this.#underWay -= 1;
       this.#admit(1);

@@ -1,8 +1,8 @@
 import type { Env } from '@quorate/env';
 import { expect } from 'vitest';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { troubledWorld } from '../../backends/memory/troubled-world.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Instances } from './instances.ts';
 import type { Settings } from './settings.ts';
 
@@ -14,7 +14,7 @@ async function insist<T>(env: Env, call: () => Promise<T>): Promise<T> {
     } catch (error) {
       if (!(error instanceof EngineError && error.retryable)) throw error;
     }
-    await pause(env, 100);
+    await sleep(env, 100);
   }
 }
 
@@ -34,7 +34,7 @@ export async function settingsInTrouble(seed: bigint): Promise<void> {
       for (let next = done.get(name) ?? 1; next <= 20; next++) {
         await insist(env, () => settings.set({ [name]: next }));
         done.set(name, next);
-        await pause(env, 300);
+        await sleep(env, 300);
       }
       await new Promise(() => {});
     },

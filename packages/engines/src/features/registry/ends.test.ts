@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 test('an instance that is refused half way is not listed', () =>
   simulated(async (shared, _env, { records }) => {
@@ -13,9 +13,9 @@ test('an instance that is refused half way is not listed', () =>
 test('at close(), a silent engine is asked for one removal only', () =>
   simulated(async (shared, env, { records }) => {
     await shared.register('web', 1);
-    await pause(env, 100);
+    await sleep(env, 100);
     const put = vi.spyOn(records, 'put').mockReturnValue(new Promise(() => {}));
     await shared.close();
-    await pause(env, 30_000);
+    await sleep(env, 30_000);
     expect(put).toHaveBeenCalledOnce();
   }));

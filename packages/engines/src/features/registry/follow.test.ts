@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
 
 test('onChange is told of what was set before, and of nothing that is found after close', () =>
   simulated(async (shared, env, { records }) => {
@@ -11,13 +11,13 @@ test('onChange is told of what was set before, and of nothing that is found afte
     const get = records.get.bind(records);
     const put = records.put.bind(records);
     records.put = (...asked) => {
-      records.get = (key) => pause(env, 3000).then(() => get(key));
+      records.get = (key) => sleep(env, 3000).then(() => get(key));
       return put(...asked);
     };
     await other.set({ n: 2 });
-    await pause(env, 2000);
+    await sleep(env, 2000);
     shop.close();
-    await pause(env, 5000);
+    await sleep(env, 5000);
     expect(told).toEqual([1]);
     await shared.close();
   }));

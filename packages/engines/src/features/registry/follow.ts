@@ -1,21 +1,21 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
+import { sleepUnlessAborted } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import type { Place } from '../lock/lock.ts';
 import { outsideAll } from '../lock/scopes.ts';
-import { rest } from '../../runtime/async/time.ts';
 
 /**
  * Calls `look` every `pollMs`, and sooner when the engine hints that something below `prefix` has changed, until `signal` aborts or all is closed. What a hint says is not
  * used: it may be late, repeated or missing. A look that fails is made again.
  */
 export async function follow<Tx>(
-  { engine, env, lines }: Pick<Place<Tx>, 'engine' | 'env' | 'lines'>,
+  { backend, env, shutdown }: Pick<Context<Tx>, 'backend' | 'env' | 'shutdown'>,
   prefix: string,
   pollMs: number,
   signal: AbortSignal,
   look: (unwanted: AbortSignal) => Promise<void>,
 ): Promise<void> {
-  const { records } = engine;
+  const { records } = backend;
   const ending = new AbortController();
   const end = { handleEvent: () => ending.abort() };
   let hint = new AbortController();
@@ -30,10 +30,10 @@ export async function follow<Tx>(
       isListening = false;
     }
   };
-  for (const each of [signal, lines.closing]) onAbort(each, end);
-  while (!signal.aborted && !lines.closing.aborted) {
+  for (const each of [signal, shutdown.closing]) onAbort(each, end);
+  while (!signal.aborted && !shutdown.closing.aborted) {
     if (!isListening && records.watch !== undefined) void listen();
-    await rest(env, pollMs, hint.signal, ending.signal);
+    await sleepUnlessAborted(env, pollMs, hint.signal, ending.signal);
     if (ending.signal.aborted) break;
     // What happens during the look is looked at again.
     hint = new AbortController();
@@ -42,7 +42,7 @@ export async function follow<Tx>(
     });
   }
   ending.abort();
-  for (const each of [signal, lines.closing]) offAbort(each, end);
+  for (const each of [signal, shutdown.closing]) offAbort(each, end);
 }
 
 /** Tells the application. Its own fault is told as one, and the rest goes on. */

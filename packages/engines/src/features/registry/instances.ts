@@ -1,12 +1,12 @@
 import { Instant } from '@quorate/patterns/base';
 import { ServiceRegistry } from '@quorate/patterns/discovery';
-import { boundIn, checkAbove } from '../../runtime/validation/arguments.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { inTime } from '../../runtime/intercept.ts';
-import type { Place } from '../lock/lock.ts';
-import { outsideAll } from '../lock/scopes.ts';
 import type { RecordStore, StoredRecord } from '../../ports/backend.ts';
-import { type EngineEnv, rest } from '../../runtime/async/time.ts';
+import { type EngineEnv, sleepUnlessAborted } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { withTimeouts } from '../../runtime/intercept.ts';
+import { boundOption, checkAbove } from '../../runtime/validation/arguments.ts';
+import { outsideAll } from '../lock/scopes.ts';
 import { follow, tell, untilClosed } from './follow.ts';
 import { checkService, type Registered, signsOf, valuesOf } from './registration.ts';
 
@@ -76,24 +76,24 @@ export class Instances<V> implements AsyncDisposable {
 
   /** Reads the current instances and starts watching for changes. @internal */
   static async open<Tx, V>(
-    place: Place<Tx>,
+    context: Context<Tx>,
     service: string,
     options: InstancesOptions<V> = {},
   ): Promise<Instances<V>> {
-    const instances = new Instances<V>(place as unknown as Place<unknown>, service, options);
+    const instances = new Instances<V>(context as unknown as Context<unknown>, service, options);
     await instances.#look();
     const { signal } = instances.#closing;
     void outsideAll(() =>
-      follow(place, valuesOf(service), instances.#pollMs, signal, (unwanted) => instances.#look(unwanted)),
+      follow(context, valuesOf(service), instances.#pollMs, signal, (unwanted) => instances.#look(unwanted)),
     );
     return instances;
   }
 
-  private constructor(place: Place<unknown>, service: string, options: InstancesOptions<V>) {
+  private constructor(context: Context<unknown>, service: string, options: InstancesOptions<V>) {
     this.service = checkService(service);
-    this.#env = place.env;
-    this.#records = inTime(place.env, place.engine.records);
-    this.#onChange = untilClosed(boundIn(options, 'onChange'), this.#closing.signal, place.lines.closing);
+    this.#env = context.env;
+    this.#records = withTimeouts(context.env, context.backend.records);
+    this.#onChange = untilClosed(boundOption(options, 'onChange'), this.#closing.signal, context.shutdown.closing);
     this.#pollMs = checkAbove('pollMs', options.pollMs ?? 1000, 0);
     this.#registry.watch(service, 0, ({ kind }) => {
       if (kind === 'events') this.#hasNews = true;
@@ -165,7 +165,11 @@ export class Instances<V> implements AsyncDisposable {
     // The engine may take writes again only since a moment: with that sign the count begins anew, for all who follow.
     if (state === 'excused') return false;
     // Where writes had to wait, so had its own.
-    await rest(this.#env, Math.min(this.#env.clock.monotonic() - askedAt, ttlMs / 2), this.#closing.signal);
+    await sleepUnlessAborted(
+      this.#env,
+      Math.min(this.#env.clock.monotonic() - askedAt, ttlMs / 2),
+      this.#closing.signal,
+    );
     const removal = proof.stored ? await this.#records.put(key, undefined, proof.revision) : proof;
     if (!removal.stored && removal.revision !== 0n) return false;
     await this.#records.put(valuesOf(this.service) + id, undefined, revision);

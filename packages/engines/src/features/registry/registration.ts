@@ -1,14 +1,17 @@
 import { Instant, reasonOf } from '@quorate/patterns/base';
-import { checkJson, checkName } from '../../runtime/validation/arguments.ts';
-import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
-import { inTime } from '../../runtime/intercept.ts';
-import { Election } from '../lock/election.ts';
-import type { LockHandle } from '../lock/lock-handle.ts';
-import { holderOf } from '../lock/holder.ts';
-import { Lock, type Place } from '../lock/lock.ts';
-import { ttlOn } from '../lock/ttl.ts';
 import type { RecordStore } from '../../ports/backend.ts';
-import { drawId, limited, rest } from '../../runtime/async/time.ts';
+import { sleepUnlessAborted, withTimeout } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
+import { withTimeouts } from '../../runtime/intercept.ts';
+import { randomId } from '../../runtime/random-id.ts';
+import { checkJson, checkName } from '../../runtime/validation/arguments.ts';
+import { Election } from '../lock/election.ts';
+import { holderOf } from '../lock/holder.ts';
+import { Lock } from '../lock/lock.ts';
+import type { LockHandle } from '../lock/lock-handle.ts';
+import { ttlOn } from '../lock/ttl.ts';
+import { WaitQueues } from '../lock/wait-queues.ts';
 
 /** Options of `shared.register()`. */
 export interface RegisterOptions {
@@ -92,7 +95,7 @@ export class Registration<V> implements AsyncDisposable {
   readonly id: string;
   /** One that was drawn nobody else has: it waits at most for an attempt of its own that came late. */
   readonly #isIdGiven: boolean;
-  readonly #place: Place<unknown>;
+  readonly #context: Context<unknown>;
   readonly #ttlMs: number;
   readonly #ending = new AbortController();
   /** As JSON: the application may change its object, and give it again. */
@@ -108,29 +111,29 @@ export class Registration<V> implements AsyncDisposable {
 
   /** Resolves when the entry is visible. Retries during an outage, and waits while the id is in use. @internal */
   static async open<Tx, V>(
-    place: Place<Tx>,
+    context: Context<Tx>,
     service: string,
     value: V,
     options: RegisterOptions = {},
   ): Promise<Registration<V>> {
-    const registration = new Registration(place as unknown as Place<unknown>, service, value, options);
+    const registration = new Registration(context as unknown as Context<unknown>, service, value, options);
     const warning = registration.#warnIfTaken();
     await new Promise<void>((resolve, reject) => {
       // `close` waits for what is held; this goes on under a lease that counts as lost, too.
-      registration.#running = place.lines.leaves(registration.#run(resolve).finally(() => registration.#tidy()));
+      registration.#running = context.shutdown.track(registration.#run(resolve).finally(() => registration.#tidy()));
       registration.#running.then(resolve, reject);
     }).finally(() => warning[Symbol.dispose]());
     return registration;
   }
 
-  private constructor(place: Place<unknown>, service: string, value: V, { id, ttlMs }: RegisterOptions) {
+  private constructor(context: Context<unknown>, service: string, value: V, { id, ttlMs }: RegisterOptions) {
     this.service = checkService(service);
-    this.id = id === undefined ? drawId(place.env) : checkName(id, 'id');
+    this.id = id === undefined ? randomId(context.env) : checkName(id, 'id');
     this.#isIdGiven = id !== undefined;
     checkName(`${service}/${this.id}`, 'the service name and id together');
     this.#value = checkJson('value', value);
-    this.#place = place;
-    this.#ttlMs = ttlOn(place.engine, ttlMs);
+    this.#context = context;
+    this.#ttlMs = ttlOn(context.backend, ttlMs);
   }
 
   /**
@@ -159,10 +162,10 @@ export class Registration<V> implements AsyncDisposable {
   }
 
   async #run(seen: () => void): Promise<void> {
-    const { env } = this.#place;
+    const { env } = this.#context;
     const { signal } = this.#ending;
     // Only one can write under it in any case, and an instance that lives must not be kept from its own id.
-    const lock = new Lock(this.#place, this.#name, { ttlMs: this.#ttlMs }, true);
+    const lock = new Lock(this.#context, this.#name, { ttlMs: this.#ttlMs }, { mayOverlap: true });
     let isSeen = false;
     const show = (term: LockHandle<unknown>): Promise<void> =>
       this.#show(term, () => {
@@ -177,14 +180,14 @@ export class Registration<V> implements AsyncDisposable {
         // From then on no caller waits who could be told, and the instance lives.
         if (!isSeen) throw error;
         this.#warn('could not register and keeps retrying', error);
-        await rest(env, REFUSED_MS, signal, this.#place.lines.closing);
+        await sleepUnlessAborted(env, REFUSED_MS, signal, this.#context.shutdown.closing);
       }
     }
   }
 
   /** Unless another has its id by now. */
   async #tidy(): Promise<void> {
-    const records = inTime(this.#place.env, this.#place.engine.records, TIDY_MS);
+    const records = withTimeouts(this.#context.env, this.#context.backend.records, TIDY_MS);
     for (const each of this.#left) if (!(await each.removeUnlessChanged(records).catch(() => false))) return;
   }
 
@@ -194,9 +197,10 @@ export class Registration<V> implements AsyncDisposable {
 
   /** Once the lease of one that has died would be over. */
   #warnIfTaken(): Disposable {
-    const { env, lines } = this.#place;
+    const { env } = this.#context;
+    const queues = this.#context.state(WaitQueues);
     return env.timers.at(Instant.add(env.clock.monotonic(), 1.5 * this.#ttlMs), () => {
-      if (this.#isIdGiven && (lines.isRefused(this.#name) || lines.hasWaiters(this.#name)))
+      if (this.#isIdGiven && (queues.isHeldElsewhere(this.#name) || queues.hasWaiters(this.#name)))
         this.#warn('is waiting to register', TAKEN);
     });
   }
@@ -224,16 +228,16 @@ export class Registration<V> implements AsyncDisposable {
   }
 
   async #isOver({ name, token }: LockHandle<unknown>): Promise<boolean> {
-    const { env, engine } = this.#place;
-    const holder = await limited(env, this.#ttlMs, `looking up the holder of ${name}`, () =>
-      holderOf(engine.leases, name),
+    const { env, backend } = this.#context;
+    const holder = await withTimeout(env, this.#ttlMs, `looking up the holder of ${name}`, () =>
+      holderOf(backend.leases, name),
     );
     return holder !== 'unknown' && holder !== token;
   }
 
   async #show(term: LockHandle<unknown>, seen: () => void): Promise<void> {
-    const { env, engine, lines } = this.#place;
-    const records = inTime(env, engine.records);
+    const { env, backend, shutdown } = this.#context;
+    const records = withTimeouts(env, backend.records);
     const [value, sign] = [valuesOf, signsOf].map((keysOf) => new Shown(keysOf(this.service) + this.id));
     const write = (text: string): Promise<boolean> =>
       value!.write(records, term, { value: JSON.parse(text), ttlMs: this.#ttlMs } satisfies Registered<V>);
@@ -241,7 +245,7 @@ export class Registration<V> implements AsyncDisposable {
     // The engine may have a lease still that is lost by this process's count: etcd gives each its full time when it starts. Nobody gets the id until then, so signs go on
     // for as long as the engine takes them.
     const ends = (): AbortSignal[] =>
-      isLost(term.signal.reason) ? [this.#ending.signal, lines.closing] : [term.signal];
+      isLost(term.signal.reason) ? [this.#ending.signal, shutdown.closing] : [term.signal];
     for (let count = 0, written: string | undefined; !ends().some(({ aborted }) => aborted); ) {
       try {
         // PostgreSQL takes them under a lease that is over, too, until somebody else has the id. So it is taken again, and what is shown stays meanwhile.
@@ -256,24 +260,24 @@ export class Registration<V> implements AsyncDisposable {
           for (const each of [value!, sign!]) await records.expire?.(each.key, SIGNS_KEPT * signMs);
         count += 1;
         seen();
-        await rest(env, written === undefined ? 0 : signMs, ...ends(), this.#change.signal);
+        await sleepUnlessAborted(env, written === undefined ? 0 : signMs, ...ends(), this.#change.signal);
       } catch (error) {
         if (isLost(error) && term.signal.aborted) break;
         if (!(isLost(error) || (error instanceof EngineError && error.retryable))) throw error;
         // The lost answer may be the one that said so.
         written = undefined;
-        await rest(env, AGAIN_MS, ...ends());
+        await sleepUnlessAborted(env, AGAIN_MS, ...ends());
       }
     }
     // When the lease is lost, whoever has it next writes there, or others remove it. An id that was drawn has no next but this instance.
-    const isEnding = this.#ending.signal.aborted || lines.closing.aborted;
+    const isEnding = this.#ending.signal.aborted || shutdown.closing.aborted;
     const under = isEnding && !this.#isIdGiven ? undefined : term;
     let isRefused = false;
     for (const each of [value!, sign!]) {
       const error = await each.remove(records, under).catch((thrown: unknown) => thrown);
       isRefused = isLost(error);
       // Each question to a silent engine keeps the process for seconds more.
-      if (lines.closing.aborted && Object(error).code === 'timed-out') break;
+      if (shutdown.closing.aborted && Object(error).code === 'timed-out') break;
     }
     if (isEnding && !isRefused) this.#left = [];
   }

@@ -1,12 +1,12 @@
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { describe, expect, test, vi } from 'vitest';
+import { MemoryBackend, memory } from '../../backends/memory/index.ts';
 import { PortLink } from '../../conformance/index.ts';
 import { Coordinator } from '../../coordinator.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { MemoryBackend, memory } from '../../backends/memory/index.ts';
 import type { RecordStore } from '../../ports/backend.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { registryInTrouble, settingsInTrouble } from './agreement.fixture.ts';
 import type { Instances } from './instances.ts';
 
@@ -39,11 +39,11 @@ test('an instance that has lost its lease, and lives, does not remove itself', (
   simulated(async (env, first, _second, engine) => {
     await first.shared.register('web', 1);
     const put = vi.spyOn(engine.records, 'put').mockImplementationOnce(async () => {
-      await pause(env, 4000);
+      await sleep(env, 4000);
       throw new EngineError('lease-lost', 'it is over');
     });
     using _lost = vi.spyOn(engine.leases, 'renew').mockResolvedValue(false);
-    await pause(env, 20_000);
+    await sleep(env, 20_000);
     const removals = put.mock.calls.filter(([, value]) => value === undefined);
     expect(removals.length).toBeGreaterThan(0);
     for (const [, , , under] of removals) expect(under).toBeDefined();
@@ -54,7 +54,7 @@ test('who waits for an id that a living instance has says so, and goes on when t
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const earlier = await first.shared.register('web', 1, { id: 'a' });
     const later = second.shared.register('web', 2, { id: 'a' });
-    await pause(env, 60_000);
+    await sleep(env, 60_000);
     expect(warn.mock.calls).toEqual([
       [expect.stringContaining('another instance has this id'), { code: 'QUORATE_REGISTRY' }],
     ]);
@@ -80,11 +80,11 @@ describe('an instance whose writes are refused', () => {
       const web = await second.shared.instances('web');
       isOver = false;
       registration.update('large'.repeat(100));
-      await pause(env, 20_000);
+      await sleep(env, 20_000);
       expect(web.all.map(({ value }) => value)).toEqual(meanwhile);
       isOver = true;
       registration.update('next');
-      await pause(env, 3000);
+      await sleep(env, 3000);
       expect(web.all.map(({ value }) => value)).toEqual(['next']);
       expect(warn).toHaveBeenCalledOnce();
       warn.mockRestore();
@@ -103,7 +103,7 @@ describe('settings', () => {
       by[0] = 'changed since';
       await Promise.all([...changes, others]);
       expect(here.values.at).toBe(20);
-      await pause(env, 1100);
+      await sleep(env, 1100);
       expect(there.values).toEqual(here.values);
       expect(['me', 'them']).toContain(here.values.by[0]);
       // An error is told to those whom it concerns, and the next change is made.
@@ -124,20 +124,20 @@ describe('settings', () => {
       expect(here.values).toEqual(defaults);
       await here.set({ color: 'blue', discount: 0.1 });
       expect(here.values).toEqual({ color: 'blue', discount: 0.1, days: ['mon'] });
-      await pause(env, 1100);
+      await sleep(env, 1100);
       expect(there.values).toEqual(here.values);
       await Promise.all([there.set({ color: undefined }), here.set({ days: [] })]);
-      await pause(env, 1100);
+      await sleep(env, 1100);
       expect([here.values, there.values]).toEqual(Array(2).fill({ color: 'green', discount: 0.1, days: [] }));
       expect(told[0]).toEqual({ color: 'blue', discount: 0.1, days: ['mon'] });
       const later = await first.shared.settings('shop', { color: 1, size: 2 });
       expect(later.values).toEqual({ color: 1, size: 2 });
       await later.set({ size: 3 });
-      await pause(env, 1100);
+      await sleep(env, 1100);
       expect(there.values.discount).toBe(0.1);
       there.close();
       await here.set({ discount: 0 });
-      await pause(env, 5000);
+      await sleep(env, 5000);
       expect(there.values.discount).toBe(0.1);
     }));
 
@@ -155,12 +155,12 @@ describe('settings', () => {
       const { records } = shared.backend;
       const copy = new MemoryBackend(env).records;
       await copy.put('settings/shop', new TextEncoder().encode('{"discount":1}'), 0n);
-      await pause(env, 1000);
+      await sleep(env, 1000);
       const shop = await shared.settings('shop', { discount: 0 });
       await shop.set({ discount: 1 });
       await shop.set({ discount: 2 });
       Object.assign(records, { get: copy.get.bind(copy), put: copy.put.bind(copy) });
-      await pause(env, 1100);
+      await sleep(env, 1100);
       expect(shop.values.discount).toBe(1);
       await shop.set({ discount: 3 });
       expect(shop.values.discount).toBe(3);
@@ -172,10 +172,10 @@ describe('settings', () => {
       const told: number[] = [];
       const shop = await shared.settings('shop', { n: 0 }, { onChange: ({ n }) => told.push(n) });
       const get = records.get.bind(records);
-      records.get = (key) => get(key).finally(() => pause(env, 500));
-      await pause(env, 1200);
+      records.get = (key) => get(key).finally(() => sleep(env, 500));
+      await sleep(env, 1200);
       await shop.set({ n: 1 });
-      await pause(env, 5000);
+      await sleep(env, 5000);
       expect(told).toEqual([1]);
     }));
 
@@ -217,7 +217,7 @@ describe('the registry', () => {
       };
       await using observer = new Coordinator({ ...second.shared.backend, records: seen }, env);
       const instances = await observer.instances('web');
-      await pause(env, 120_000);
+      await sleep(env, 120_000);
       expect([isBlind, instances.all.length]).toEqual([false, 1]);
     }));
 
@@ -231,18 +231,18 @@ describe('the registry', () => {
       const web = await second.shared.instances<string>('web', { onChange });
       expect(shown(web.all)).toBe('a:one');
       const b = await second.shared.register('web', 'two', { ...options, id: 'b' });
-      await pause(env, 60_000);
+      await sleep(env, 60_000);
       a.update('three');
-      await pause(env, 1500);
+      await sleep(env, 1500);
       first.link.set('hold');
-      await pause(env, 6000);
+      await sleep(env, 6000);
       expect(shown(web.all)).toBe('b:two');
       first.link.set('pass');
-      await pause(env, 6000);
+      await sleep(env, 6000);
       expect(shown(web.all)).toBe('a:three b:two');
       await a.deregister();
       await b[Symbol.asyncDispose]();
-      await pause(env, 1500);
+      await sleep(env, 1500);
       expect(told).toEqual(['a:one', 'a:one b:two', 'a:three b:two', 'b:two', 'a:three b:two', 'b:two', '']);
       expect(await second.shared.backend.records.list('instances/')).toEqual([]);
     }));
@@ -252,11 +252,11 @@ describe('the registry', () => {
       await first.shared.register('web', 1, { ttlMs: 3000 });
       let changes = 0;
       const web = await second.shared.instances('web', { onChange: () => (changes += 1) });
-      await pause(env, 1000);
+      await sleep(env, 1000);
       for (const { link } of [first, second]) link.set('cut');
-      await pause(env, 60_000);
+      await sleep(env, 60_000);
       for (const { link } of [second, first]) link.set('pass');
-      await pause(env, 60_000);
+      await sleep(env, 60_000);
       expect([web.all.length, changes]).toEqual([1, 1]);
     }));
 
@@ -268,9 +268,9 @@ describe('the registry', () => {
       const [held] = await second.shared.locks();
       await second.shared.backend.leases.renew(held!.name, held!.token!, 20_000);
       for (const { link } of [first, second]) link.set('cut');
-      await pause(env, 10_000);
+      await sleep(env, 10_000);
       for (const { link } of [second, first]) link.set('pass');
-      await pause(env, 60_000);
+      await sleep(env, 60_000);
       expect([web.all.length, changes]).toEqual([1, 1]);
       expect((await second.shared.locks())[0]!.token).toBeGreaterThan(held!.token!);
     }));
@@ -283,7 +283,7 @@ describe('the registry', () => {
       state.load = 2;
       registration.update(state);
       state.load = 3;
-      await pause(env, 5000);
+      await sleep(env, 5000);
       expect(web.all[0]!.value).toEqual({ load: 2 });
     }));
 
@@ -296,7 +296,7 @@ describe('the registry', () => {
       await earlier.deregister();
       await first.shared.register('web', 1, { id: 'a', ttlMs: 60_000 });
       second.link.set('pass');
-      await pause(env, 60_000);
+      await sleep(env, 60_000);
       expect(counts).toEqual([1]);
     }));
 
@@ -304,7 +304,7 @@ describe('the registry', () => {
     simulated(async (env, first, second) => {
       await first.shared.register('web', 1);
       await first.shared.close({ timeoutMs: 0 });
-      await pause(env, 1000);
+      await sleep(env, 1000);
       expect((await second.shared.instances('web')).all).toEqual([]);
     }));
 

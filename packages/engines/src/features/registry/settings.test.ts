@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
 
 test('fifty instances may each change a setting at the same moment', () =>
   simulated(async (shared, env) => {
@@ -8,7 +8,7 @@ test('fifty instances may each change a setting at the same moment', () =>
     const defaults = Object.fromEntries(names.map((name) => [name, false]));
     const all = await Promise.all(names.map(() => shared.settings('flags', defaults)));
     await Promise.all(names.map((name, i) => all[i]!.set({ [name]: true })));
-    await pause(env, 2000);
+    await sleep(env, 2000);
     expect(Object.values(all[0]!.values)).not.toContain(false);
   }));
 
@@ -32,7 +32,7 @@ test('a record that has changed under the same revision is followed', () =>
     await settings.set({ discount: 50 });
     const { revision } = (await records.get('settings/prices'))!;
     vi.spyOn(records, 'get').mockResolvedValue({ revision, value: new TextEncoder().encode('{"discount":5}') });
-    await pause(env, 2000);
+    await sleep(env, 2000);
     expect(settings.values.discount).toBe(5);
   }));
 

@@ -1,13 +1,13 @@
 import { hintFor } from '@quorate/patterns/base';
-import { boundIn, checkAbove, checkJson, checkName } from '../../runtime/validation/arguments.ts';
-import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
-import { inTime } from '../../runtime/intercept.ts';
-import { lossIn, partOf } from '../../runtime/validation/json.ts';
-import type { Place } from '../lock/lock.ts';
-import { outsideAll } from '../lock/scopes.ts';
 import type { RecordStore } from '../../ports/backend.ts';
-import { Rounds } from '../../runtime/async/coalescer.ts';
-import { type EngineEnv, pause } from '../../runtime/async/time.ts';
+import { Coalescer } from '../../runtime/async/coalescer.ts';
+import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { withTimeouts } from '../../runtime/intercept.ts';
+import { boundOption, checkAbove, checkJson, checkName } from '../../runtime/validation/arguments.ts';
+import { lossIn, partOf } from '../../runtime/validation/json.ts';
+import { outsideAll } from '../lock/scopes.ts';
 import { follow, tell, untilClosed } from './follow.ts';
 
 /** Options of `shared.settings()`. */
@@ -48,30 +48,30 @@ export class Settings<T extends object> implements AsyncDisposable {
   #values: Readonly<T>;
   /** What was asked for while the last change was under way, in one. */
   #unsent: Changed = {};
-  readonly #writes = new Rounds<void>();
+  readonly #writes = new Coalescer<void>();
 
   /** Reads the current values and starts watching for changes. @internal */
   static async open<Tx, T extends object>(
-    place: Place<Tx>,
+    context: Context<Tx>,
     name: string,
     defaults: T,
     options: SettingsOptions<T> = {},
   ): Promise<Settings<T>> {
-    const settings = new Settings(place as unknown as Place<unknown>, name, defaults, options);
+    const settings = new Settings(context as unknown as Context<unknown>, name, defaults, options);
     await settings.#look();
     const pollMs = checkAbove('pollMs', options.pollMs ?? 1000, 0);
     const { signal } = settings.#closing;
-    void outsideAll(() => follow(place, settings.#key, pollMs, signal, (unwanted) => settings.#look(unwanted)));
+    void outsideAll(() => follow(context, settings.#key, pollMs, signal, (unwanted) => settings.#look(unwanted)));
     return settings;
   }
 
-  private constructor(place: Place<unknown>, name: string, defaults: T, options: SettingsOptions<T>) {
+  private constructor(context: Context<unknown>, name: string, defaults: T, options: SettingsOptions<T>) {
     this.name = checkName(name);
     checkObject('the defaults', defaults);
-    this.#env = place.env;
-    this.#records = inTime(place.env, place.engine.records);
+    this.#env = context.env;
+    this.#records = withTimeouts(context.env, context.backend.records);
     this.#defaults = copyOf({ ...defaults });
-    this.#onChange = untilClosed(boundIn(options, 'onChange'), this.#closing.signal, place.lines.closing);
+    this.#onChange = untilClosed(boundOption(options, 'onChange'), this.#closing.signal, context.shutdown.closing);
     this.#values = Object.freeze(copyOf(this.#defaults));
   }
 
@@ -107,7 +107,7 @@ export class Settings<T extends object> implements AsyncDisposable {
       const { stored, revision } = await this.#records.put(this.#key, new TextEncoder().encode(text), known);
       if (stored) return this.#apply(text, revision, known);
       if (attempt >= ATTEMPTS_AT_ONCE)
-        await pause(this.#env, this.#env.random.stream('engine settings').float() * attempt * PAUSE_MS);
+        await sleep(this.#env, this.#env.random.stream('engine settings').float() * attempt * PAUSE_MS);
     }
     throw new EngineError(
       'unavailable',

@@ -1,12 +1,12 @@
 import { World } from '@quorate/sim/world';
 import { expect, test, vi } from 'vitest';
+import { simulated } from '../../api/simulated.fixture.ts';
+import { MemoryBackend } from '../../backends/memory/index.ts';
 import { PortLink } from '../../conformance/index.ts';
 import { Coordinator } from '../../coordinator.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { MemoryBackend } from '../../backends/memory/index.ts';
 import type { Backend } from '../../ports/backend.ts';
-import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 test('a question that is never answered ends in time, and settings and instances are followed again', async () => {
   const world = new World({ seed: 1n });
@@ -56,18 +56,18 @@ test('a question that is never answered ends in time, and settings and instances
       .outbox()
       .deadLetters({ timeoutMs: 9000 })
       .catch(() => env.clock.monotonic());
-    await pause(env, 6000);
+    await sleep(env, 6000);
     const soonest = env.clock.monotonic() + 2900;
     isSilent = false;
     for (const end of await ended) expect(end).toMatchObject({ status: 'rejected', reason: { code: 'timed-out' } });
     await there.set({ discount: 5 });
     await other.register('web', 2);
-    await pause(env, 15_000);
+    await sleep(env, 15_000);
     expect(await patient).toBeGreaterThan(soonest);
     expect(here.values).toEqual({ discount: 5 });
     expect([seen.all.length, seenThere.all.length]).toEqual([2, 2]);
     await registered.deregister();
-    await pause(env, 2000);
+    await sleep(env, 2000);
     expect(seenThere.all.length).toBe(1);
     await Promise.all([cut.close(), other.close()]);
   });
@@ -81,14 +81,14 @@ test.each([
 ])('an instance that has died is gone in time, and one that lives is not, where %s', (_why, pollMs, delayAt) =>
   simulated(async (shared, env, engine) => {
     const list = engine.records.list.bind(engine.records);
-    engine.records.list = (prefix) => pause(env, delayAt(env.clock.monotonic())).then(() => list(prefix));
+    engine.records.list = (prefix) => sleep(env, delayAt(env.clock.monotonic())).then(() => list(prefix));
     const link = new PortLink();
     await new Coordinator(link.before<never>(engine), env).register('web', 'dies');
     await shared.register('web', 'lives');
     const changes: unknown[][] = [];
     await shared.instances('web', { pollMs, onChange: (all) => changes.push(all.map(({ value }) => value).sort()) });
     link.set('hold');
-    await pause(env, delayAt(1000) < 3000 ? 20_000 : 60_000);
+    await sleep(env, delayAt(1000) < 3000 ? 20_000 : 60_000);
     expect(changes).toEqual([['dies', 'lives'], ['lives']]);
     await shared.close();
   }),
@@ -118,11 +118,11 @@ test.each(Array.from({ length: 12 }, (_, at) => 20_000 + 1000 * at))(
       const counts = await countsOf(shared);
       const full = new EngineError('unavailable', 'database space exceeded', { outcome: 'not-applied' });
       const until = env.clock.monotonic() + untilMs;
-      await pause(env, 1000);
+      await sleep(env, 1000);
       failWrites(engine, (isOfInstance) =>
         env.clock.monotonic() < until + (isOfInstance ? 3000 : 0) ? full : undefined,
       );
-      await pause(env, 80_000);
+      await sleep(env, 80_000);
       expect(counts).toEqual([1]);
       await shared.close();
     }),
@@ -136,11 +136,11 @@ test('who may only read sees an instance go, and come back', () =>
     await cut.register('web', 1);
     const counts = await countsOf(shared);
     link.set('hold');
-    await pause(env, 15_000);
+    await sleep(env, 15_000);
     expect(counts).toEqual([1, 0]);
-    await pause(env, 30_000);
+    await sleep(env, 30_000);
     link.set('pass');
-    await pause(env, 15_000);
+    await sleep(env, 15_000);
     expect(counts).toEqual([1, 0, 1]);
     await Promise.all([shared.close(), cut.close()]);
   }));
@@ -151,10 +151,10 @@ test('an instance stays when all writes have waited, and that of who follows it 
     const counts = await countsOf(shared);
     const [put, until] = [engine.records.put.bind(engine.records), env.clock.monotonic() + 15_000];
     engine.records.put = async (key, value, revision, under) => {
-      await pause(env, Math.max(0, until + (under === undefined ? 0 : 500) - env.clock.monotonic()));
+      await sleep(env, Math.max(0, until + (under === undefined ? 0 : 500) - env.clock.monotonic()));
       return put(key, value, revision, under);
     };
-    await pause(env, 40_000);
+    await sleep(env, 40_000);
     expect(counts).toEqual([1]);
     await shared.close();
   }));
@@ -167,8 +167,8 @@ test('many that die together are gone about as soon as one, also where writes ta
     const web = await shared.instances('web');
     link.set('hold');
     const put = engine.records.put.bind(engine.records);
-    engine.records.put = (...asked) => pause(env, 100).then(() => put(...asked));
-    await pause(env, 16_000);
+    engine.records.put = (...asked) => sleep(env, 100).then(() => put(...asked));
+    await sleep(env, 16_000);
     expect(web.all).toEqual([]);
     await shared.close();
   }));
@@ -178,9 +178,9 @@ test('close takes an instance out whose lease the engine has kept through an out
     const [acquire, put] = [engine.leases.acquire.bind(engine.leases), engine.records.put.bind(engine.records)];
     engine.leases.acquire = (request) => acquire({ ...request, ttlMs: 60_000 });
     engine.leases.renew = () => new Promise(() => {});
-    engine.records.put = (...asked) => pause(env, 10).then(() => put(...asked));
+    engine.records.put = (...asked) => sleep(env, 10).then(() => put(...asked));
     await shared.register('web', 1);
-    await pause(env, 12_000);
+    await sleep(env, 12_000);
     await shared.close();
     expect(await engine.records.list('instances/')).toEqual([]);
   }));
@@ -190,7 +190,7 @@ test('an instance that ends before it has its id again is not left behind', () =
     const me = await shared.register('web', 1, { id: 'a' });
     for (const call of ['renew', 'acquire'] as const)
       vi.spyOn(engine.leases, call).mockRejectedValue(new EngineError('unavailable', 'away'));
-    await pause(env, 15_000);
+    await sleep(env, 15_000);
     expect((await shared.instances('web')).all).toHaveLength(1);
     await me.deregister();
     expect((await shared.instances('web')).all).toEqual([]);
@@ -204,6 +204,6 @@ test('hundreds that die together are gone together', () =>
     const seen = await shared.instances('web');
     link.set('cut');
     expect(seen.all).toHaveLength(300);
-    await pause(env, 6500);
+    await sleep(env, 6500);
     expect(seen.all).toEqual([]);
   }));

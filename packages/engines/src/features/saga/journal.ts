@@ -1,11 +1,12 @@
 /** What is kept of sagas in the engine: their journals, who runs them, and how they ended. All of it is written under the lease of who runs them. */
 import type { SagaLog, SagaRecord } from '@quorate/patterns/transactions';
+import type { Backend } from '../../ports/backend.ts';
+import { type EngineEnv, sleep, withTimeout } from '../../runtime/async/time.ts';
 import { DENIED_MS, isDenied } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import type { ConcurrencyLimiter } from '../../runtime/limiter/concurrency-limiter.ts';
+import { randomId } from '../../runtime/random-id.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import type { Pace } from '../../runtime/limiter/concurrency-limiter.ts';
-import type { Backend } from '../../ports/backend.ts';
-import { drawId, type EngineEnv, limited, pause } from '../../runtime/async/time.ts';
 import type { Edition } from './steps.ts';
 
 /**
@@ -47,9 +48,9 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
   readonly #engine: Backend<Tx>;
   readonly #env: EngineEnv;
   readonly #held: LockHandle<Tx>;
-  readonly #pace: Pace;
+  readonly #pace: ConcurrencyLimiter;
 
-  constructor(engine: Backend<Tx>, env: EngineEnv, held: LockHandle<Tx>, pace: Pace) {
+  constructor(engine: Backend<Tx>, env: EngineEnv, held: LockHandle<Tx>, pace: ConcurrencyLimiter) {
     this.#pace = pace;
     this.#engine = engine;
     this.#env = env;
@@ -64,7 +65,7 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
     // What is under way may still say what came of it; nothing else is begun.
     if (record.kind === 'started') this.#held.signal.throwIfAborted();
     // Another runner may write the same record. No reader looks at the nonce, and earlier versions left it out.
-    const entry = encode({ ...record, nonce: drawId(this.#env) });
+    const entry = encode({ ...record, nonce: randomId(this.#env) });
     const { logs } = this.#engine;
     const write = async (): Promise<boolean> => {
       if (await logs.append(log, BigInt(position), entry, this.#held)) return true;
@@ -113,16 +114,16 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
   async #insist<T>(what: string, call: () => Promise<T>, bytes: number = 0): Promise<T> {
     for (let denials = 0, limitMs = TIMEOUT_MS; ; ) {
       try {
-        return await this.#pace.run(() => limited(this.#env, limitMs, what, call));
+        return await this.#pace.run(() => withTimeout(this.#env, limitMs, what, call));
       } catch (error) {
         // It may take several round trips, on a link that is quick enough for the one which keeps the lease.
         if (Object(error).code === 'timed-out') limitMs = Math.min(limitMs + TIMEOUT_MS, 5 * TIMEOUT_MS);
         const mayPass = isDenied(error, bytes)
           ? ++denials < DENIED_MS / AGAIN_MS
           : error instanceof EngineError && error.retryable;
-        if (!mayPass || this.#held.isOver) throw error;
+        if (!mayPass || this.#held.hasEnded) throw error;
       }
-      await pause(this.#env, AGAIN_MS);
+      await sleep(this.#env, AGAIN_MS);
     }
   }
 }

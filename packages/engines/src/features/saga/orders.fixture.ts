@@ -2,9 +2,9 @@
 import type { Env } from '@quorate/env';
 import { SagaRefusal } from '@quorate/patterns/transactions';
 import { expect } from 'vitest';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { troubledWorld } from '../../backends/memory/troubled-world.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Step } from './steps.ts';
 
 /** Services that heed the keys of what they are asked for. */
@@ -41,7 +41,7 @@ function stepsOf(
 ): Step<never, { id: string; isPoor: boolean }, string>[] {
   const random = env.random.stream('services');
   const trouble = async (): Promise<void> => {
-    await pause(env, random.below(300));
+    await sleep(env, random.below(300));
     if (random.below(8) === 0 && nowMs() < FAILING_MS) throw new Error('the line is bad');
   };
   const doing = async (key: string, what: string): Promise<string> => {
@@ -91,7 +91,7 @@ export async function ordered(seed: bigint): Promise<void> {
           next.set(name, number + 1);
         } catch (error) {
           if (!(error instanceof EngineError && error.retryable)) throw error;
-          await pause(env, 100);
+          await sleep(env, 100);
         }
       }
       await recovering;

@@ -1,12 +1,12 @@
 import { expect, test, vi } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { type EngineEnv, pause } from '../../runtime/async/time.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 /** Each takes as long as its input says. */
 const sagasOf = (shared: Coordinator, env: EngineEnv) =>
-  shared.sagas<number>('s', [{ name: 'a', run: ({ input }) => pause(env, input) }]);
+  shared.sagas<number>('s', [{ name: 'a', run: ({ input }) => sleep(env, input) }]);
 
 test.each([
   ['the end of its step', 7000],
@@ -16,12 +16,12 @@ test.each([
     const sagas = sagasOf(shared, env);
     const long = sagas.run('long', 100_000);
     const hit = sagas.run('hit', 1000).catch(({ code }) => code);
-    await pause(env, 500);
+    await sleep(env, 500);
     const spies = [vi.spyOn(logs, 'append'), vi.spyOn(records, 'list')];
     for (const spy of spies) spy.mockRejectedValue(new EngineError('refused', 'permission denied'));
-    await pause(env, refusedMs);
+    await sleep(env, refusedMs);
     for (const spy of spies) spy.mockRestore();
-    await pause(env, 10_000);
+    await sleep(env, 10_000);
     expect([await hit, await shared.openSagas()]).toMatchObject(['refused', [{ id: 'long' }]]);
     expect([await sagas.run('hit', 0), await long]).toMatchObject([{ kind: 'completed' }, { kind: 'completed' }]);
   }),
@@ -30,7 +30,7 @@ test.each([
 test('a place is found with few questions beside 200 that are taken', () =>
   simulated(async (shared, env, engine) => {
     const others = Array.from({ length: 200 }, (_, i) => sagasOf(new Coordinator(engine, env), env).run(`${i}`, 2000));
-    await pause(env, 1000);
+    await sleep(env, 1000);
     const acquire = vi.spyOn(engine.leases, 'acquire');
     await sagasOf(shared, env).run('one more', 0);
     expect(acquire.mock.calls.length).toBeLessThan(20);

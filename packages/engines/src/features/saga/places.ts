@@ -1,10 +1,10 @@
 /** The numbered places under which sagas run: that of this process, and those that others have left. */
 import { OwnContext, reasonOf } from '@quorate/patterns/base';
+import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { inTime } from '../../runtime/intercept.ts';
+import { withTimeouts } from '../../runtime/intercept.ts';
 import { Lock, type LockOptions } from '../lock/lock.ts';
 import { outsideAll } from '../lock/scopes.ts';
-import { rest } from '../../runtime/async/time.ts';
 import { StrangeEdition } from './steps.ts';
 import { type SagaParts, SagaWorker } from './worker.ts';
 
@@ -58,9 +58,9 @@ export class SagaPlaces<Tx, I, R> {
 
   /** Goes on with what is open at places that nobody has. */
   async adoptAll(): Promise<void> {
-    const { keys, place } = this.#parts;
+    const { keys, context } = this.#parts;
     const numbers = new Set<number>();
-    for (const { key } of await inTime(place.env, place.engine.records).list(keys.open)) {
+    for (const { key } of await withTimeouts(context.env, context.backend.records).list(keys.open)) {
       const [number = '', ...id] = key.slice(keys.open.length).split('/');
       if (!this.#strange.has(id.join('/'))) numbers.add(Number(number));
     }
@@ -77,10 +77,10 @@ export class SagaPlaces<Tx, I, R> {
 
   /** The lease of a place that nobody needs would keep a program from its end. */
   async #leaveIdle(): Promise<void> {
-    const { env, lines } = this.#parts.place;
+    const { env, shutdown } = this.#parts.context;
     this.#isIdle = true;
-    do await rest(env, IDLE_MS, lines.closing);
-    while (this.#uses > 0 && !lines.closing.aborted);
+    do await sleepUnlessAborted(env, IDLE_MS, shutdown.closing);
+    while (this.#uses > 0 && !shutdown.closing.aborted);
     this.#isIdle = false;
     const worker = this.#worker;
     this.#worker = undefined;
@@ -106,7 +106,7 @@ export class SagaPlaces<Tx, I, R> {
 
   /** With a low number that is free. Where many are taken, it is drawn from twice as many each time. */
   async #takePlace(): Promise<SagaWorker<Tx, I, R>> {
-    const random = this.#parts.place.env.random.stream('engine places');
+    const random = this.#parts.context.env.random.stream('engine places');
     for (let tries = 0; tries < NUMBERS_MAX; tries++) {
       const among = Math.min(NUMBERS_MAX - FIRST_NUMBERS, FIRST_NUMBERS * 2 ** (tries - FIRST_NUMBERS));
       const number = tries < FIRST_NUMBERS ? tries : FIRST_NUMBERS + random.below(among);
@@ -122,8 +122,8 @@ export class SagaPlaces<Tx, I, R> {
   }
 
   async #acquire(number: number): Promise<SagaWorker<Tx, I, R> | undefined> {
-    const { name, place } = this.#parts;
-    const held = await new Lock(place, `saga/${name}/${number}`, this.#lockOptions).tryAcquire();
+    const { name, context } = this.#parts;
+    const held = await new Lock(context, `saga/${name}/${number}`, this.#lockOptions).tryAcquire();
     if (held === undefined) return undefined;
     const worker = new SagaWorker(this.#parts, number, held);
     // Everything may have been closed since it was won.
@@ -144,7 +144,7 @@ export class SagaPlaces<Tx, I, R> {
   async #lookAgain(worker: SagaWorker<Tx, I, R>): Promise<void> {
     if (this.#lookingAgain.has(worker)) return;
     this.#lookingAgain.add(worker);
-    await rest(this.#parts.place.env, LOOK_AGAIN_MS, worker.signal);
+    await sleepUnlessAborted(this.#parts.context.env, LOOK_AGAIN_MS, worker.signal);
     this.#lookingAgain.delete(worker);
     if (!worker.isOver) await this.#adopt(worker);
   }

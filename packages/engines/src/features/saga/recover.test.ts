@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { simulated } from '../../api/simulated.fixture.ts';
 import { PortLink } from '../../conformance/index.ts';
 import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
 import type { Sagas } from './sagas.ts';
 
 test('a saga goes on once the engine takes again what it has refused while the saga was taken over', () =>
@@ -11,16 +11,16 @@ test('a saga goes on once the engine takes again what it has refused while the s
     let [isUp, done] = [false, 0];
     const steps = [{ name: 'a', run: () => (isUp ? ++done : Promise.reject(new Error('away'))) }];
     void Promise.allSettled([dying.sagas('s', steps).run('x', 1)]);
-    await pause(env, 500);
+    await sleep(env, 500);
     await dying.close();
     isUp = true;
     const { append } = engine.logs;
     engine.logs.append = () => Promise.reject(new EngineError('refused', 'permission denied'));
     const other = new Coordinator(engine, env);
     void other.sagas('s', steps).recover();
-    await pause(env, 12_000);
+    await sleep(env, 12_000);
     engine.logs.append = append;
-    await pause(env, 60_000);
+    await sleep(env, 60_000);
     expect(done).toBe(1);
     await other.close();
   }));
@@ -32,20 +32,20 @@ test.each(['idle', 'busy'])(
       let [isUp, done] = [false, 0];
       const steps = [{ name: 'a', run: () => (isUp ? ++done : Promise.reject(new Error('away'))) }];
       const [dying, other] = [new Coordinator(engine, env), new Coordinator(engine, env)];
-      const first = old.sagas('s', [{ name: 'a', run: () => pause(env, 400) }]);
+      const first = old.sagas('s', [{ name: 'a', run: () => sleep(env, 400) }]);
       void first.recover();
       void Promise.allSettled([dying.sagas('s', steps, { version: 2 }).run('x', 1)]);
-      await pause(env, 500);
+      await sleep(env, 500);
       await dying.close();
       isUp = true;
       // The older one takes the place that is free now, and has work for it all the time.
       const work = Array.from({ length: older === 'busy' ? 300 : 0 }, async (_, i) => {
-        await pause(env, 200 * i);
+        await sleep(env, 200 * i);
         return (await first.run(`old ${i}`, 1)).kind;
       });
-      await pause(env, 100);
+      await sleep(env, 100);
       void other.sagas('s', steps, { version: 2 }).recover();
-      await pause(env, 30_000);
+      await sleep(env, 30_000);
       expect(done).toBe(1);
       expect((await Promise.all(work)).filter((kind) => kind !== 'completed')).toEqual([]);
       await Promise.all([old.close(), other.close()]);
@@ -67,11 +67,11 @@ test('an instance warns once for each version that it lacks, with the id of a sa
       const sagas = dying.sagas('s', steps, { version });
       void Promise.allSettled(['x', 'y', 'z'].map((id) => sagas.run(`${id}${version}`, 1)));
     }
-    await pause(env, 500);
+    await sleep(env, 500);
     await dying.close();
     const other = new Coordinator(engine, env);
     void other.sagas('s', steps).recover();
-    await pause(env, 30_000);
+    await sleep(env, 30_000);
     const told = warn.mock.calls.map(
       ([text]) => /^saga [xyz](\d) of s was started with version \1/.exec(`${text}`)?.[1],
     );
@@ -116,7 +116,7 @@ test.each(['began it', 'let it go on'])(
   (what) =>
     simulated(async (dying, env, engine) => {
       let [isUp, calls] = [what === 'began it', 0];
-      const run = (): Promise<unknown> => (isUp ? pause(env, 60_000 * ++calls) : Promise.reject(new Error('away')));
+      const run = (): Promise<unknown> => (isUp ? sleep(env, 60_000 * ++calls) : Promise.reject(new Error('away')));
       const steps = [
         { name: 'first', run() {} },
         { name: 'slow', run },
@@ -127,10 +127,10 @@ test.each(['began it', 'let it go on'])(
       isUp = true;
       vi.spyOn(engine.logs, 'append').mockReturnValueOnce(new Promise(() => {}));
       void Promise.allSettled([ask(dying)]);
-      await pause(env, 100);
+      await sleep(env, 100);
       const [living, third] = [new Coordinator(engine, env), new Coordinator(engine, env)];
       const ended = ask(living);
-      await pause(env, 100);
+      await sleep(env, 100);
       await dying.close({ timeoutMs: 1 });
       void third.sagas('s', steps).recover();
       expect([(await ended).kind, calls]).toEqual(['completed', 1]);
@@ -144,10 +144,10 @@ test('a saga whose step ends its process again and again is undone, and not thos
     const start = (): Sagas<never, string> => {
       const link = new PortLink();
       const run = async ({ input }: { readonly input: string }): Promise<void> => {
-        await pause(env, 300);
+        await sleep(env, 300);
         if (input === 'bad') link.set('hold');
         if (input === 'bad') start();
-        await pause(env, 1200);
+        await sleep(env, 1200);
       };
       const sagas = new Coordinator(link.before<never>(engine), env).sagas<string>('s', [
         { name: 'a', run, compensate() {} },
@@ -157,7 +157,7 @@ test('a saga whose step ends its process again and again is undone, and not thos
     };
     const first = start();
     for (const id of ids) first.run(id, id).catch(() => {});
-    await pause(env, 120_000);
+    await sleep(env, 120_000);
     const onlooker = new Coordinator(engine, env).sagas('s', [{ name: 'a', run() {} }]);
     const ends = await Promise.all(ids.map((id) => onlooker.run(id, id)));
     expect(ends.map(({ kind }) => kind)).toEqual(['completed', 'compensated', 'completed', 'completed']);

@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest';
-import type { Coordinator } from '../../coordinator.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { type EngineEnv, pause } from '../../runtime/async/time.ts';
+import type { Coordinator } from '../../coordinator.ts';
+import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 /** With a saga that is stuck at its only step, which takes a second from then on. */
 async function stuck(shared: Coordinator, env: EngineEnv) {
@@ -10,12 +10,12 @@ async function stuck(shared: Coordinator, env: EngineEnv) {
   const run = async (): Promise<void> => {
     tries.count += 1;
     if (tries.count === 1) throw new Error('the carrier is down');
-    await pause(env, 1000);
+    await sleep(env, 1000);
   };
   const steps = [{ name: 'ship', attemptsMax: 1, run }];
   expect((await shared.sagas('s', steps).run('1', 0)).kind).toBe('stuck');
   // Until its place is given back.
-  await pause(env, 5000);
+  await sleep(env, 5000);
   return { steps, tries };
 }
 
@@ -23,8 +23,8 @@ test.each([0, 100])('a saga that is retried twice, %i ms apart, stays open for w
   simulated(async (shared, env, engine) => {
     const { steps, tries } = await stuck(shared, env);
     const sagas = shared.sagas('s', steps);
-    const ends = Promise.all([sagas.retry('1'), pause(env, apartMs).then(() => sagas.retry('1'))]);
-    await pause(env, 500);
+    const ends = Promise.all([sagas.retry('1'), sleep(env, apartMs).then(() => sagas.retry('1'))]);
+    await sleep(env, 500);
     expect(await engine.records.list('saga/s/open/')).toHaveLength(1);
     expect([(await ends).map(({ kind }) => kind), tries.count]).toEqual([['completed', 'completed'], 2]);
     expect(await engine.records.list('saga/s/open/')).toEqual([]);
@@ -35,8 +35,8 @@ test('a retry is not undone by the look for what was left at its place', () =>
   simulated(async (shared, env, engine) => {
     const { steps, tries } = await stuck(shared, env);
     const [list, append] = [engine.records.list.bind(engine.records), engine.logs.append.bind(engine.logs)];
-    engine.records.list = (...given) => pause(env, 100).then(() => list(...given));
-    engine.logs.append = (...given) => pause(env, 200).then(() => append(...given));
+    engine.records.list = (...given) => sleep(env, 100).then(() => list(...given));
+    engine.logs.append = (...given) => sleep(env, 200).then(() => append(...given));
     expect([(await shared.sagas('s', steps).retry('1')).kind, tries.count]).toEqual(['completed', 2]);
   }));
 
@@ -57,7 +57,7 @@ test.each([{ step: 'pay' }, {}])('a verdict that is said again counts for no lat
       });
       await expect(sagas.retry('1', verdict)).rejects.toThrow('cut off');
     }
-    await pause(env, 5000);
+    await sleep(env, 5000);
     expect(await sagas.retry('1', verdict)).toMatchObject({ kind: 'stuck', step: 'ship' });
     expect(await sagas.retry('1', { ...verdict, step: 'ship' })).toMatchObject({ kind: 'completed' });
   }),
@@ -65,15 +65,15 @@ test.each([{ step: 'pay' }, {}])('a verdict that is said again counts for no lat
 
 test('a late note that a saga is stuck does not outlast a verdict', () =>
   simulated(async (shared, env, { records }) => {
-    const run = (): Promise<never> => pause(env, 1000).then(() => Promise.reject(new Error('no answer')));
+    const run = (): Promise<never> => sleep(env, 1000).then(() => Promise.reject(new Error('no answer')));
     const steps = ['pay', 'ship'].map((name) => ({ name, attemptsMax: 1, run }));
     const [here, there] = [shared.sagas('s', steps), shared.sagas('s', steps)];
     const put = records.put.bind(records);
     records.put = (key, value, ...rest) =>
-      pause(env, key.includes('/stuck/') && value ? 300 : 0).then(() => put(key, value, ...rest));
+      sleep(env, key.includes('/stuck/') && value ? 300 : 0).then(() => put(key, value, ...rest));
     await Promise.all([
       here.run('1', 0),
-      pause(env, 1100).then(() => there.retry('1', { kind: 'applied', result: 1 })),
+      sleep(env, 1100).then(() => there.retry('1', { kind: 'applied', result: 1 })),
     ]);
     expect(await there.stuck()).toMatchObject([{ step: 'ship' }]);
   }));
@@ -82,14 +82,14 @@ test.each([0, 50])(
   'a step that is said to be done %i ms after a plain retry counts when that has failed, and for no other',
   (apartMs) =>
     simulated(async (shared, env) => {
-      const run = (): Promise<never> => pause(env, 100).then(() => Promise.reject(new Error('no answer')));
+      const run = (): Promise<never> => sleep(env, 100).then(() => Promise.reject(new Error('no answer')));
       const sagas = shared.sagas(
         's',
         ['pay', 'ship'].map((name) => ({ name, attemptsMax: 2, run })),
       );
       await sagas.run('1', 0);
       const plain = sagas.retry('1');
-      await pause(env, apartMs);
+      await sleep(env, apartMs);
       const say = () => sagas.retry('1', { kind: 'applied', result: 'by hand' });
       expect(await Promise.all([plain, say(), say()])).toMatchObject([
         { step: 'pay' },
@@ -102,7 +102,7 @@ test.each([0, 50])(
 test('a removal whose answer comes after it was given up takes no later note away', () =>
   simulated(async (shared, env, { records }) => {
     const run = ({ input }: { input: number }): Promise<never> =>
-      pause(env, input).then(() => Promise.reject(new Error('no')));
+      sleep(env, input).then(() => Promise.reject(new Error('no')));
     const sagas = shared.sagas('s', [{ name: 'ship', attemptsMax: 1, run }]);
     await sagas.run('1', 0);
     const keepingThePlace = sagas.run('2', 60_000);
@@ -110,7 +110,7 @@ test('a removal whose answer comes after it was given up takes no later note awa
     records.put = (key, ...rest) => {
       if (!key.includes('/stuck/')) return put(key, ...rest);
       records.put = put;
-      return put(key, ...rest).finally(() => pause(env, 7000));
+      return put(key, ...rest).finally(() => sleep(env, 7000));
     };
     await sagas.retry('1');
     await keepingThePlace;
@@ -122,7 +122,7 @@ test('a note that arrives after the saga was let go on does not make it stuck', 
     const sagas = shared.sagas('s', (await stuck(shared, env)).steps);
     const note = (await records.get('saga/s/stuck/1'))!;
     const retried = sagas.retry('1');
-    await pause(env, 500);
+    await sleep(env, 500);
     await records.put('saga/s/stuck/1', note.value, 0n);
     expect([await sagas.stuck(), await sagas.run('1', 0)]).toEqual([[], await retried]);
   }));

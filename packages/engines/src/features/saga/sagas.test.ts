@@ -1,10 +1,10 @@
 import { SagaRefusal } from '@quorate/patterns/transactions';
 import { describe, expect, test } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { memory } from '../../backends/memory/index.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { memory } from '../../backends/memory/index.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { ordered } from './orders.fixture.ts';
 import type { SagaResult } from './worker.ts';
 
@@ -22,7 +22,7 @@ describe('sagas', () => {
         {
           name: 'add',
           async run({ input }) {
-            await pause(env, 100);
+            await sleep(env, 100);
             return `${input} ${++count}`;
           },
         },
@@ -128,7 +128,7 @@ describe('sagas', () => {
       });
       for (const input of ['old', 'new']) {
         expect(shown(await sagas.run('1', input))).toEqual([['a', input]]);
-        await pause(env, 2000);
+        await sleep(env, 2000);
         await records.removeIfOver!('saga/echo/ended/1');
       }
       for (const { key } of await records.list('')) expect(await records.removeIfOver!(key), key).toBe(true);
@@ -148,7 +148,7 @@ describe('sagas', () => {
     simulated(async (shared, env) => {
       const sagas = shared.sagas('mail', [{ name: 'post', run: () => 'sent' }]);
       await sagas.run('1', 'a');
-      await pause(env, 2000);
+      await sleep(env, 2000);
       expect(await shared.locks()).toEqual([]);
       expect(shown(await sagas.run('2', 'b'))).toEqual([['post', 'sent']]);
     }));
@@ -161,7 +161,7 @@ describe('sagas', () => {
       ]);
       const controller = new AbortController();
       const from = env.clock.monotonic();
-      void pause(env, 300).then(() => controller.abort(new Error('enough')));
+      void sleep(env, 300).then(() => controller.abort(new Error('enough')));
       await expect(sagas.run('1', 'a', { signal: controller.signal })).rejects.toThrow('enough');
       expect(env.clock.monotonic() - from).toBe(300);
     }));
@@ -224,10 +224,10 @@ describe('sagas', () => {
       isOpen = true;
       const put = engine.records.put.bind(engine.records);
       engine.records.put = async (key, ...rest) => {
-        if (key.includes('/stuck/')) await pause(env, 1000);
+        if (key.includes('/stuck/')) await sleep(env, 1000);
         return put(key, ...rest);
       };
-      const ends = await Promise.all([one!.retry('1'), pause(env, 100).then(() => other!.retry('1'))]);
+      const ends = await Promise.all([one!.retry('1'), sleep(env, 100).then(() => other!.retry('1'))]);
       expect(ends.map(({ kind }) => kind)).toEqual(['completed', 'completed']);
     }));
 
@@ -270,7 +270,7 @@ describe('sagas', () => {
       const books = shared.sagas('books', [...steps, { name: 'c', run() {} }], { keepMs: 1000 });
       const results = [...steps.map(({ name }) => [name, name.repeat(600)]), ['c', undefined]];
       expect(shown(await books.run('1', 'x'))).toEqual(results);
-      await pause(env, 5000);
+      await sleep(env, 5000);
       expect(shown(await books.run('1', 'x'))).toEqual(results);
       expect(shown(await books.retry('1'))).toEqual(results);
       expect([done, await shared.openSagas()]).toEqual([['a', 'b'], []]);
@@ -323,12 +323,12 @@ describe('sagas', () => {
           name: 'count',
           async run() {
             count += 1;
-            await pause(env, 1000);
+            await sleep(env, 1000);
           },
         },
       ];
       const ending = shared.sagas('s', steps).run('1', 0);
-      await pause(env, 100);
+      await sleep(env, 100);
       const other = new Coordinator(engine, env).sagas('s', steps);
       const end = [['count', undefined]];
       expect([shown(await other.retry('1')), shown(await ending), count]).toEqual([end, end, 1]);
@@ -337,7 +337,7 @@ describe('sagas', () => {
 
   test('with steps that were changed, one that has begun goes on only where its own are known', () =>
     simulated(async (shared, env, engine) => {
-      const wait = { name: 'wait', run: () => pause(env, 1000) };
+      const wait = { name: 'wait', run: () => sleep(env, 1000) };
       const old = [wait, { name: 'b', run: () => 'old' }];
       const now = [wait, { name: 'a', run: () => 'new' }, { name: 'b', run: () => 'new' }];
       const first = new Coordinator(engine, env);
@@ -345,7 +345,7 @@ describe('sagas', () => {
         .sagas('s', old)
         .run('1', 'x')
         .catch((error: EngineError) => error.code);
-      await pause(env, 500);
+      await sleep(env, 500);
       await first.close();
       expect(await ended).toBe('closed');
       const warnings: string[] = [];
@@ -353,7 +353,7 @@ describe('sagas', () => {
       process.on('warning', warn);
       const unaware = new Coordinator(engine, env);
       void unaware.sagas('s', now, { version: 2 }).recover({ pollMs: 100 });
-      await pause(env, 2000);
+      await sleep(env, 2000);
       await unaware.close();
       await new Promise((resolve) => process.nextTick(resolve));
       process.off('warning', warn);
@@ -374,11 +374,11 @@ describe('sagas', () => {
     simulated(async (shared, env) => {
       const sagas = shared.sagas(
         's',
-        ['a', 'b'].map((name) => ({ name, run: () => pause(env, 1000) })),
+        ['a', 'b'].map((name) => ({ name, run: () => sleep(env, 1000) })),
       );
-      const ends = [sagas.run('1', 0), pause(env, 100).then(() => sagas.retry('1'))];
+      const ends = [sagas.run('1', 0), sleep(env, 100).then(() => sagas.retry('1'))];
       const errors = Promise.all(ends.map((end) => end.catch((error: unknown) => error)));
-      await pause(env, 500);
+      await sleep(env, 500);
       await shared.close();
       expect(await errors).toMatchObject(Array(2).fill({ code: 'closed', outcome: 'unknown' }));
       await expect(sagas.run('2', 0)).rejects.toMatchObject({ code: 'closed', outcome: 'not-applied' });
@@ -391,7 +391,7 @@ describe('sagas', () => {
     simulated(async (first, env, engine) => {
       const times: number[] = [];
       const run = async (): Promise<void> => {
-        if (times.length === 0) await pause(env, stepMs);
+        if (times.length === 0) await sleep(env, stepMs);
         if (times.push(env.clock.monotonic()) === 1) throw Object.assign(new Error('429'), { retryAfterMs: 20_000 });
       };
       const steps = [{ name: 'reserve', run, compensate: () => {} }];
@@ -400,7 +400,7 @@ describe('sagas', () => {
         const sagas = shared.sagas('s', steps);
         void sagas.recover({ pollMs: 100 });
         ends.push(sagas.run('1', 0).then(shown, ({ code }: EngineError) => code));
-        await pause(env, ends.length < 3 ? 5000 : 30_000);
+        await sleep(env, ends.length < 3 ? 5000 : 30_000);
         await shared.close();
       }
       expect(await Promise.all(ends)).toEqual(['closed', 'closed', [['reserve', undefined]]]);
@@ -435,7 +435,7 @@ test('a thousand that begin at once leave an engine that answers one question at
       for (const name of names) {
         const ask = (port[name] as (...all: unknown[]) => unknown).bind(port);
         const inTurn = (...all: unknown[]): Promise<unknown> => {
-          last = last.then(() => pause(env, 10));
+          last = last.then(() => sleep(env, 10));
           return last.then(() => ask(...all));
         };
         Object.assign(port, { [name]: inTurn });
@@ -458,14 +458,14 @@ test('a saga that its caller has left behind within a lock waits for that lock',
     const step = {
       name: 'book',
       attemptsMax: 1,
-      run: () => pause(env, 200).then(() => shared.lock('x').run(() => {})),
+      run: () => sleep(env, 200).then(() => shared.lock('x').run(() => {})),
     };
     const sagas = shared.sagas('orders', [step]);
     await shared.lock('x').run(async () => {
       const patience = new AbortController();
-      void pause(env, 100).then(() => patience.abort());
+      void sleep(env, 100).then(() => patience.abort());
       await sagas.run('1', 0, { signal: patience.signal }).catch(() => {});
-      await pause(env, 5000);
+      await sleep(env, 5000);
     });
     expect((await sagas.run('1', 0)).kind).toBe('completed');
   }));

@@ -1,19 +1,19 @@
 import { LruMap } from '@quorate/patterns/resilience';
 import { resumeSaga, type SagaRecord, settleSaga } from '@quorate/patterns/transactions';
-import { checkAbove, checkJson, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import type { RecordStore } from '../../ports/backend.ts';
+import { orAborted } from '../../runtime/async/or-aborted.ts';
+import { readEach } from '../../runtime/async/read-each.ts';
+import { sleep, sleepUnlessAborted } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
 import { isTooLarge } from '../../runtime/errors/classify.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
-import { inTime } from '../../runtime/intercept.ts';
-import { readEach } from '../inspection/read-each.ts';
+import { fingerprintOf } from '../../runtime/fingerprint.ts';
+import { withTimeouts } from '../../runtime/intercept.ts';
+import { checkAbove, checkJson, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
 import { Election } from '../lock/election.ts';
+import { Lock, type LockOptions } from '../lock/lock.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
 import { whileAwaited } from '../lock/scopes.ts';
-import { fingerprintOf } from '../once/fingerprint.ts';
-import { Pace } from '../../runtime/limiter/concurrency-limiter.ts';
-import { paceOfPool } from '../../runtime/limiter/request-limiters.ts';
-import type { RecordStore } from '../../ports/backend.ts';
-import { orAborted, rest, wait } from '../../runtime/async/time.ts';
 import { type Begun, type Claim, decode, readJournal } from './journal.ts';
 import { SagaPlaces } from './places.ts';
 import { checkSteps, planOf, type Step } from './steps.ts';
@@ -93,7 +93,7 @@ const UNCONFIRMED_MAX = 1000;
 export class Sagas<Tx = never, I = unknown, R = unknown> {
   /** The name of the definition. */
   readonly name: string;
-  readonly #place: Place<Tx>;
+  readonly #context: Context<Tx>;
   readonly #records: RecordStore;
   readonly #parts: SagaParts<Tx, I, R>;
   readonly #lockOptions: LockOptions;
@@ -111,7 +111,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
 
   /** @internal */
   constructor(
-    place: Place<Tx>,
+    context: Context<Tx>,
     name: string,
     steps: readonly Step<Tx, I, R>[],
     { version = 1, before = {}, ttlMs, keepMs = MONTH }: SagaOptions<Tx, I, R>,
@@ -120,8 +120,8 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     if (name.includes('/')) throw invalid(`name must not contain "/": ${name}`);
     checkAbove('version', version, 0);
     checkAbove('keepMs', keepMs, 0);
-    this.#place = place;
-    this.#records = inTime(place.env, place.engine.records);
+    this.#context = context;
+    this.#records = withTimeouts(context.env, context.backend.records);
     this.#lockOptions = ttlMs === undefined ? {} : { ttlMs };
     const versions = new Map(Object.entries(before).map(([key, each]) => [Number(key), each]));
     versions.set(version, steps);
@@ -138,11 +138,11 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     const edition = { version, steps: steps.map((step) => step.name) };
     this.#parts = {
       name,
-      place,
+      context,
       keys,
       edition,
       keepMs,
-      pace: new Pace(paceOfPool(place.env, place.engine, 'saga')),
+      pace: context.limiters.background('saga'),
       suspects: new Suspects(),
       stepsOf: (number) => versions.get(number),
     };
@@ -164,7 +164,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     this.#checkId(id);
     // As it is now: the caller may go on changing it.
     const kept = input === undefined ? input : (JSON.parse(checkJson('input', input)) as I);
-    const { closing, closed } = this.#place.lines;
+    const { closing, closed } = this.#context.shutdown;
     const isTooLate = closing.aborted;
     let mayHaveBegun = false;
     const end = async (): Promise<SagaResult<R> | undefined> => {
@@ -196,9 +196,9 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
         failures += 1;
         if (!(error instanceof EngineError && error.retryable) || failures === FAILURES_MAX) throw error;
       }
-      const { env, lines } = this.#place;
-      lines.closing.throwIfAborted();
-      await wait(env, lookMs, signal, lines.closed);
+      const { env, shutdown } = this.#context;
+      shutdown.closing.throwIfAborted();
+      await sleep(env, lookMs, signal, shutdown.closed);
     }
   }
 
@@ -210,7 +210,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     checkKnown('sagas.recover', options, RECOVER);
     const { signal, pollMs = 5000 } = options;
     checkAbove('pollMs', pollMs, 0);
-    const { env } = this.#place;
+    const { env } = this.#context;
     this.#places.adoptHere();
     const serve = async (term: LockHandle<Tx>): Promise<void> => {
       while (!term.signal.aborted) {
@@ -219,11 +219,11 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
         } catch (error) {
           if (!(error instanceof EngineError && error.retryable)) throw error;
         }
-        await rest(env, pollMs, term.signal);
+        await sleepUnlessAborted(env, pollMs, term.signal);
       }
     };
     try {
-      await new Election(new Lock(this.#place, this.#election, this.#lockOptions), env).run(serve, { signal });
+      await new Election(new Lock(this.#context, this.#election, this.#lockOptions), env).run(serve, { signal });
     } catch (error) {
       const isClosed = error instanceof EngineError && error.code === 'closed';
       if (!isClosed && signal?.aborted !== true) throw error;
@@ -287,8 +287,8 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
           const last = (await journal.read(log)).at(-1);
           const found = await this.run(id, begun.input);
           if (found.kind !== 'stuck' || last?.kind === 'stuck') return found;
-          await rest(this.#place.env, LOOK_MIN_MS, undefined);
-          this.#place.lines.closing.throwIfAborted();
+          await sleepUnlessAborted(this.#context.env, LOOK_MIN_MS, undefined);
+          this.#context.shutdown.closing.throwIfAborted();
         }
       } catch (error) {
         throw mayGoOn(id, error);
@@ -329,7 +329,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   }
 
   #journalOf(id: string): Promise<readonly SagaRecord<I, R>[]> {
-    const logs = inTime(this.#place.env, this.#place.engine.logs);
+    const logs = withTimeouts(this.#context.env, this.#context.backend.logs);
     return readJournal((from, limit) => logs.read(this.#parts.keys.log(id), from, limit));
   }
 
@@ -350,13 +350,13 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     worker: { go(id: string): Promise<SagaResult<R> | undefined> },
     id: string,
   ): Promise<SagaResult<R> | undefined> {
-    return orAborted(worker.go(id), this.#place.lines.closed);
+    return orAborted(worker.go(id), this.#context.shutdown.closed);
   }
 
   async #begin(id: string, input: I): Promise<SagaResult<R> | undefined> {
     try {
       return await this.#places.working(async (worker) => {
-        const { closed } = this.#place.lines;
+        const { closed } = this.#context.shutdown;
         // It waits for one of that id that runs here.
         const isNew = await orAborted(worker.begin(id, input), closed);
         return isNew ? this.#endAt(worker, id) : undefined;
@@ -396,10 +396,10 @@ function checkStuckAt({ step, direction }: StuckAt, names: ReadonlySet<string>, 
 function checkVerdict(verdict: StepVerdict<unknown>): void {
   if (typeof verdict !== 'object' || verdict === null)
     throw invalid(`verdict must be { kind: 'applied', result } or { kind: 'not-applied', why }, not ${shown(verdict)}`);
-  const { kind, ...rest } = verdict;
+  const { kind, ...sleepUnlessAborted } = verdict;
   if (kind !== 'applied' && kind !== 'not-applied')
     throw invalid(`verdict.kind must be 'applied' or 'not-applied', not ${shown(kind)}`);
-  const { result, why } = rest as { readonly result?: unknown; readonly why?: unknown };
+  const { result, why } = sleepUnlessAborted as { readonly result?: unknown; readonly why?: unknown };
   if (kind === 'not-applied' && typeof why !== 'string') throw invalid(`why must be a string, not ${shown(why)}`);
   if (result !== undefined) checkJson('result', result);
 }

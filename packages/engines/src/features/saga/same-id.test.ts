@@ -1,8 +1,8 @@
 import { SagaRefusal } from '@quorate/patterns/transactions';
 import { expect, test } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { type EngineEnv, pause } from '../../runtime/async/time.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 
 /** Ports that answer slowly, and after so many questions no more. */
 function dying(env: EngineEnv, questions: number): <Port extends object>(port: Port) => Port {
@@ -15,7 +15,7 @@ function dying(env: EngineEnv, questions: number): <Port extends object>(port: P
           ? async (...given: unknown[]) => {
               if (left-- <= 0) return never;
               const answer = await Reflect.apply(Reflect.get(port, name) as () => unknown, port, given);
-              return pause(env, 10).then(() => answer);
+              return sleep(env, 10).then(() => answer);
             }
           : undefined,
     });
@@ -36,10 +36,10 @@ test('of two who ask for one id, one dies at any question: no step comes after t
         void Promise.allSettled([other.sagas('s', steps).run('x', 1)]);
         const sagas = living.sagas('s', steps);
         void sagas.recover();
-        await pause(env, laterMs);
+        await sleep(env, laterMs);
         await sagas.run('x', 1);
         calls = 0;
-        await pause(env, 30_000);
+        await sleep(env, 30_000);
         const left = [
           ...(await engine.records.list('saga/s/open/')),
           ...(await engine.logs.read('saga/s/log/x', 0n, 1)),

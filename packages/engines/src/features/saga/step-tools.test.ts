@@ -1,9 +1,9 @@
 import { ResilienceError } from '@quorate/patterns/resilience';
 import { expect, test } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause, wait } from '../../runtime/async/time.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Step } from './steps.ts';
 
 test.each([
@@ -17,13 +17,13 @@ test.each([
       attemptsMax: 1,
       run: (_scope, { once }) =>
         Promise.all([
-          pause(env, afterMs).then(() => once(() => pause(env, 500).then(() => seen.push('done')))),
-          pause(env, 100).then(() => Promise.reject(new Error('away'))),
+          sleep(env, afterMs).then(() => once(() => sleep(env, 500).then(() => seen.push('done')))),
+          sleep(env, 100).then(() => Promise.reject(new Error('away'))),
         ]),
       compensate: () => seen.push('undone'),
     };
     await shared.sagas('order', [step]).run('1', 0);
-    await pause(env, 1000);
+    await sleep(env, 1000);
     expect(seen).toEqual(expected);
   }),
 );
@@ -37,7 +37,7 @@ test('once does nothing where the lease has been lost, also without transactions
       async run(_scope, { once }) {
         const call = ++calls;
         if (call === 1) engine.leases.forget();
-        await pause(env, 20_000);
+        await sleep(env, 20_000);
         await once(() => done.push(call));
       },
     };
@@ -51,7 +51,7 @@ test('sagas that go on failing do not hold up the others that an instance has le
     const first = new Coordinator(engine, env);
     const failing = first.sagas('order', [{ name: 'pay', run: () => Promise.reject(new Error('away')) }]);
     for (let i = 100; i <= 150; i++) failing.run(`${i}`, i).catch(() => {});
-    await pause(env, 500);
+    await sleep(env, 500);
     await first.close();
     const step: Step = {
       name: 'pay',
@@ -61,7 +61,7 @@ test('sagas that go on failing do not hold up the others that an instance has le
       },
     };
     void shared.sagas('order', [step]).recover();
-    await pause(env, 20_000);
+    await sleep(env, 20_000);
     await shared.close();
     expect(isDone).toBe(true);
   }));
@@ -81,14 +81,14 @@ test('a step that is cut off by one deployment after another uses up no attempt'
       attemptsMax: 1,
       async run(_scope, { key, signal }) {
         keys.push(key);
-        await wait(env, 60_000, signal);
+        await sleep(env, 60_000, signal);
       },
       compensate: () => keys.push('undone'),
     };
     for (const _ of [1, 2, 3]) {
       const instance = new Coordinator(engine, env);
       const ended = Promise.allSettled([instance.sagas('order', [step]).run('1', 0)]);
-      await pause(env, 1000);
+      await sleep(env, 1000);
       await instance.close();
       await ended;
     }
@@ -100,7 +100,7 @@ test('each call of a step has a signal of its own', () =>
   simulated(async (shared, env) => {
     const signals = new Set<AbortSignal>();
     const sagas = shared.sagas('order', [
-      { name: 'pay', run: (_scope, { signal }) => signals.add(signal) && pause(env, 100) },
+      { name: 'pay', run: (_scope, { signal }) => signals.add(signal) && sleep(env, 100) },
     ]);
     await Promise.all(['1', '2', '3'].map((id) => sagas.run(id, 0)));
     expect(signals.size).toBe(3);
@@ -160,9 +160,9 @@ test('a once that got no connection does not ask again after its step has ended'
         ? Promise.reject(new EngineError('unavailable', 'no connection', { outcome: 'not-applied' }))
         : acquire(request);
     let done = 0;
-    const late = () => pause(env, 8000).then(() => Promise.reject(new Error('too late')));
+    const late = () => sleep(env, 8000).then(() => Promise.reject(new Error('too late')));
     const run: Step['run'] = (_scope, { once }) => Promise.race([once(() => ++done), late()]);
     await shared.sagas('order', [{ name: 'reserve', attemptsMax: 1, run, compensate() {} }]).run('1', 0);
-    await pause(env, 60_000);
+    await sleep(env, 60_000);
     expect(done).toBe(0);
   }));

@@ -1,16 +1,15 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
-import { NAME_MAX_BYTES } from '../../runtime/validation/arguments.ts';
-import { withBreath } from '../../runtime/process/event-loop.ts';
+import { orAborted } from '../../runtime/async/or-aborted.ts';
+import { settle } from '../../runtime/async/settled.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
-import { inTime } from '../../runtime/intercept.ts';
+import { fingerprintOf } from '../../runtime/fingerprint.ts';
+import { withTimeouts } from '../../runtime/intercept.ts';
+import { NAME_MAX_BYTES } from '../../runtime/validation/arguments.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import type { Place } from '../lock/lock.ts';
 import { recordName } from '../once/claims.ts';
-import { fingerprintOf } from '../once/fingerprint.ts';
 import { once } from '../once/once.ts';
-import { paceOfPool } from '../../runtime/limiter/request-limiters.ts';
-import { endOf } from '../../runtime/async/settled.ts';
-import { orAborted, wait } from '../../runtime/async/time.ts';
 import type { CallTools } from './steps.ts';
 
 /** Longer than the claim of a process that has vanished lasts on any engine. */
@@ -39,28 +38,28 @@ export interface StepNotes {
 }
 
 /** An answer whose time is up is that of a saga which had this id before, and is forgotten. */
-async function onceAnew<Tx, T>(place: Place<Tx>, key: string, fn: (tx: Tx) => Promise<T>): Promise<T> {
+async function onceAnew<Tx, T>(context: Context<Tx>, key: string, fn: (tx: Tx) => Promise<T>): Promise<T> {
   let isDone = false;
   const work = (tx: Tx): Promise<T> => {
     isDone = true;
     return fn(tx);
   };
-  const answer = await once(place, onceKeyOf(key), work, {});
-  if (isDone || place.engine.records.removeIfOver === undefined) return answer;
+  const answer = await once(context, onceKeyOf(key), work, {});
+  if (isDone || context.backend.records.removeIfOver === undefined) return answer;
   try {
-    await inTime(place.env, place.engine.records).removeIfOver?.(onceRecordOf(key));
+    await withTimeouts(context.env, context.backend.records).removeIfOver?.(onceRecordOf(key));
   } catch (error) {
     // Older tables keep everything, and so does who may not delete.
     if (error instanceof EngineError && !error.retryable) return answer;
     throw error;
   }
   // Also when somebody else has removed it just now.
-  return once(place, onceKeyOf(key), fn, {});
+  return once(context, onceKeyOf(key), fn, {});
 }
 
 /** Hundreds of steps may go on together, as when a service is back, and the renewal of their lease would wait behind all their transactions. */
-async function inTurn<Tx, T>({ env, engine }: Place<Tx>, signal: AbortSignal, call: () => Promise<T>): Promise<T> {
-  const pace = paceOfPool(env, engine, 'step transaction');
+async function inTurn<Tx, T>({ limiters }: Context<Tx>, signal: AbortSignal, call: () => Promise<T>): Promise<T> {
+  const pace = limiters.pool('step transaction');
   if (pace === undefined) return call();
   let [hasBegun, hasLeft] = [false, false];
   const begin = async (): Promise<T> => {
@@ -69,7 +68,7 @@ async function inTurn<Tx, T>({ env, engine }: Place<Tx>, signal: AbortSignal, ca
     return call();
   };
   // The pace would hand a time-out to all who wait, also one of the step's own work.
-  const turn = pace.run(() => endOf(begin()));
+  const turn = pace.run(() => settle(begin()));
   const end = await orAborted(turn, signal).catch((reason: unknown) => {
     hasLeft = !hasBegun;
     return hasLeft ? Promise.reject(reason) : turn;
@@ -80,7 +79,7 @@ async function inTurn<Tx, T>({ env, engine }: Place<Tx>, signal: AbortSignal, ca
 
 /** The claim of who had the saga before may outlast his lease, and other sagas may have all connections. Neither is a failure of the step, or to use up its attempts. */
 async function afterFormer<Tx, T>(
-  place: Place<Tx>,
+  context: Context<Tx>,
   key: string,
   fn: (tx: Tx) => Promise<T>,
   signal: AbortSignal,
@@ -91,13 +90,13 @@ async function afterFormer<Tx, T>(
     hasBegun = true;
     return fn(tx);
   };
-  for (const since = place.env.clock.monotonic(); ; ) {
+  for (const since = context.env.clock.monotonic(); ; ) {
     try {
-      return await inTurn(place, signal, () => onceAnew(place, key, work));
+      return await inTurn(context, signal, () => onceAnew(context, key, work));
     } catch (error) {
       const isHindered = error instanceof EngineError && (hasBegun ? isConflict(error) : HINDRANCES.has(error.code));
-      if (!isHindered || place.env.clock.monotonic() - since >= FORMER_MS) throw error;
-      await wait(place.env, LOOK_MS, signal);
+      if (!isHindered || context.env.clock.monotonic() - since >= FORMER_MS) throw error;
+      await sleep(context.env, LOOK_MS, signal);
       // What a former holder is still doing is waited for all the same: it may have to be undone.
       if (hasStepEnded() && (error as EngineError).code !== 'in-progress') throw error;
     }
@@ -108,7 +107,12 @@ async function afterFormer<Tx, T>(
  * For one call of a step. All its `once` have one key. Numbering them would do the work twice for a step that repeats itself, so one that comes after another is
  * refused if it is other code, and warned of if it is the same: a repetition cannot be told from a loop over several things.
  */
-export function stepTools<Tx>(place: Place<Tx>, held: LockHandle<Tx>, key: string, notes: StepNotes): CallTools<Tx> {
+export function stepTools<Tx>(
+  context: Context<Tx>,
+  held: LockHandle<Tx>,
+  key: string,
+  notes: StepNotes,
+): CallTools<Tx> {
   /** Under way, or done. */
   let first: unknown;
   let hasEnded = false;
@@ -121,8 +125,8 @@ export function stepTools<Tx>(place: Place<Tx>, held: LockHandle<Tx>, key: strin
   return {
     signal: own.signal,
     begin: (work) =>
-      withBreath(place.env, place.engine.name, async () => {
-        held.readClock();
+      context.runCallback(async () => {
+        held.checkExpiry();
         held.signal.throwIfAborted();
         return work();
       }),
@@ -147,14 +151,14 @@ export function stepTools<Tx>(place: Place<Tx>, held: LockHandle<Tx>, key: strin
       }
       notes.keys.add(key);
       const guarded = async (tx: Tx): Promise<T> => {
-        if (place.engine.joined !== undefined) await held.guard(tx);
-        else if (held.isOver) throw new EngineError('lease-lost', `${key} was handed over to another instance`);
+        if (context.backend.joined !== undefined) await held.guard(tx);
+        else if (held.hasEnded) throw new EngineError('lease-lost', `${key} was handed over to another instance`);
         return fn(tx);
       };
       try {
         const doing = isFirst
-          ? afterFormer(place, key, guarded, own.signal, () => hasEnded)
-          : onceAnew(place, key, guarded);
+          ? afterFormer(context, key, guarded, own.signal, () => hasEnded)
+          : onceAnew(context, key, guarded);
         begun.push(doing);
         return await doing;
       } catch (error) {

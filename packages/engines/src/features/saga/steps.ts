@@ -1,12 +1,12 @@
 /** What an application says of its sagas, as a plan of the kernel. */
 import { fieldOf, reasonOf } from '@quorate/patterns/base';
 import { type SagaCall, SagaPlan, type SagaScope, type SagaStep, type SagaUndo } from '@quorate/patterns/transactions';
-import { checkAbove, checkFunction, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { isPermanent, isQuorateError } from '../../runtime/errors/classify.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
-import { isFinal, isOfOurCall } from '../../runtime/errors/failed-work.ts';
-import { checkResult } from '../../runtime/validation/json.ts';
 import { Operation, type OperationCall } from '../../runtime/tracing/operation.ts';
-import { warnOfUndone, whole } from '../../runtime/validation/results.ts';
+import { checkAbove, checkFunction, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { checkResult } from '../../runtime/validation/json.ts';
+import { awaitAll, warnIfUnfinished } from '../../runtime/validation/results.ts';
 
 /** What a saga step receives from the coordinator. */
 export interface StepTools<Tx> {
@@ -95,8 +95,8 @@ const OPERATION = new Operation('saga.step');
  */
 function ofWholeStep(error: unknown): unknown {
   const [outcome, retryable] = [fieldOf(error, 'outcome'), fieldOf(error, 'retryable')];
-  const isRefusal = retryable === false && !isOfOurCall(error);
-  const mayPass = retryable === false && !isFinal(error);
+  const isRefusal = retryable === false && !isQuorateError(error);
+  const mayPass = retryable === false && !isPermanent(error);
   if (!mayPass && (outcome !== 'not-applied' || isRefusal)) return error;
   return Object.assign(new Error(reasonOf(error), { cause: error }), {
     outcome: 'unknown',
@@ -113,7 +113,7 @@ async function outcome<Tx, R>(
   let result: R;
   try {
     try {
-      result = await whole(await begin(() => work(tools)));
+      result = await awaitAll(await begin(() => work(tools)));
     } finally {
       await end();
     }
@@ -123,10 +123,10 @@ async function outcome<Tx, R>(
       throw Object.assign(new Error('the step was interrupted on this instance', { cause: tools.signal.reason }), {
         name: 'AbortError',
       });
-    throw isOfOurCall(error) || mayHaveWritten() ? ofWholeStep(error) : error;
+    throw isQuorateError(error) || mayHaveWritten() ? ofWholeStep(error) : error;
   }
   try {
-    warnOfUndone('a saga step', result, true);
+    warnIfUnfinished('a saga step', result, true);
     // Later steps get it as they would after a crash, and all who ask for the end as those who come later.
     return result === undefined
       ? result
@@ -167,7 +167,11 @@ export function planOf<Tx, I, R>(
       return { ...shared, kind: step.kind ?? (index === pivot ? 'pivot' : 'retriable') };
     const compensate = async (scope: SagaScope<I, R>, call: SagaUndo): Promise<void> => {
       const undo = async (tools: StepTools<Tx>): Promise<void> =>
-        warnOfUndone('a saga step', await whole(await step.compensate!(ownCopy(scope), { ...call, ...tools })), true);
+        warnIfUnfinished(
+          'a saga step',
+          await awaitAll(await step.compensate!(ownCopy(scope), { ...call, ...tools })),
+          true,
+        );
       await observed(name, 'back', call, () => outcome(step, toolsOf(call.key), undo));
     };
     return { ...shared, kind: 'compensatable', compensate };

@@ -2,7 +2,7 @@
  * A step may be what ends its process. All that run beside it die with it, are taken up together, and would use up their attempts together. So those whose last two starts were cut
  * off go on one at a time, and the next death counts against one.
  */
-import { type EngineEnv, rest } from '../../runtime/async/time.ts';
+import { type EngineEnv, sleepUnlessAborted } from '../../runtime/async/time.ts';
 
 /** Then the next begins beside it: a step may take hours. */
 const ALONE_MS = 5000;
@@ -15,7 +15,7 @@ export class Suspects {
     if (!records.slice(-2).every(({ kind }) => kind === 'started')) return () => {};
     const ended = new AbortController();
     const before = this.#last;
-    this.#last = before.then(() => rest(env, ALONE_MS, ended.signal, stop));
+    this.#last = before.then(() => sleepUnlessAborted(env, ALONE_MS, ended.signal, stop));
     await before;
     return () => ended.abort();
   }

@@ -1,11 +1,12 @@
 import { runSaga, type SagaEnd, type SagaPlan, type SagaRecord } from '@quorate/patterns/transactions';
-import { askedPauseMs } from '../../runtime/errors/asked-pause.ts';
-import { isTooLarge } from '../../runtime/errors/classify.ts';
-import { inTime } from '../../runtime/intercept.ts';
+import { backoffSeconds } from '../../runtime/async/retry.ts';
+import { sleepUnlessAborted } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { isTooLarge, requestedDelayMs } from '../../runtime/errors/classify.ts';
+import { withTimeouts } from '../../runtime/intercept.ts';
+import type { ConcurrencyLimiter } from '../../runtime/limiter/concurrency-limiter.ts';
+import { randomId } from '../../runtime/random-id.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import type { Place } from '../lock/lock.ts';
-import type { Pace } from '../../runtime/limiter/concurrency-limiter.ts';
-import { drawId, rest, spreadPauseMs } from '../../runtime/async/time.ts';
 import { type Begun, type Claim, encode, SagaJournal } from './journal.ts';
 import { onceRecordOf, type StepNotes, stepTools } from './step-tools.ts';
 import { type Edition, planOf, type Step, StrangeEdition } from './steps.ts';
@@ -29,11 +30,11 @@ export interface SagaKeys {
 
 export interface SagaParts<Tx, I, R> {
   readonly name: string;
-  readonly place: Place<Tx>;
+  readonly context: Context<Tx>;
   readonly keys: SagaKeys;
   readonly edition: Edition;
   /** For all questions about single sagas: thousands may begin at once. */
-  readonly pace: Pace;
+  readonly pace: ConcurrencyLimiter;
   readonly suspects: Suspects;
   /** Ends. */
   readonly keepMs: number;
@@ -65,7 +66,7 @@ export class SagaWorker<Tx, I, R> {
     this.number = number;
     this.#parts = parts;
     this.#held = held;
-    this.#journal = new SagaJournal(parts.place.engine, parts.place.env, held, parts.pace);
+    this.#journal = new SagaJournal(parts.context.backend, parts.context.env, held, parts.pace);
   }
 
   /** Aborts when the place is lost, left, or to be left. */
@@ -115,12 +116,13 @@ export class SagaWorker<Tx, I, R> {
   }
 
   async #begin(id: string, input: I): Promise<boolean> {
-    const { keys, edition, place, pace } = this.#parts;
-    if ((await pace.run(() => inTime(place.env, place.engine.logs).read(keys.log(id), 0n, 1))).length > 0) return false;
+    const { keys, edition, context, pace } = this.#parts;
+    if ((await pace.run(() => withTimeouts(context.env, context.backend.logs).read(keys.log(id), 0n, 1))).length > 0)
+      return false;
     const open = this.#open(id);
     // First, so that a saga whose beginning is in its journal is found in any case.
-    const { by = drawId(place.env) } = await this.#claim(id);
-    const begun: Begun<I> = { kind: 'begun', input, by, at: place.env.clock.wall(), ...edition };
+    const { by = randomId(context.env) } = await this.#claim(id);
+    const begun: Begun<I> = { kind: 'begun', input, by, at: context.env.clock.wall(), ...edition };
     const isNew = await this.#journal.append(keys.log(id), 0, begun);
     const isEnded = isNew && (await this.#journal.get(keys.ended(id))) !== undefined;
     // Its journal was removed since this caller looked whether it had ended.
@@ -131,7 +133,7 @@ export class SagaWorker<Tx, I, R> {
 
   /** Notes it as open here. What is there already counts. */
   async #claim(id: string): Promise<Claim> {
-    const claim = { by: drawId(this.#parts.place.env) };
+    const claim = { by: randomId(this.#parts.context.env) };
     if (await this.#journal.note(this.#open(id), claim)) return claim;
     return (await this.#claimOf(id)) ?? claim;
   }
@@ -170,7 +172,7 @@ export class SagaWorker<Tx, I, R> {
   /** Goes on with all that is open here, and does not run. `failed`: told what cannot be gone on with. */
   async adopt(failed: (id: string, error: unknown) => void): Promise<void> {
     const ids = (await this.#journal.list(this.#open(''))).values();
-    const { env } = this.#parts.place;
+    const { env } = this.#parts.context;
     const all: Promise<unknown>[] = [];
     const work = async (): Promise<void> => {
       for (const id of ids) {
@@ -187,7 +189,7 @@ export class SagaWorker<Tx, I, R> {
         };
         const going = this.#join(id, run).catch((error: unknown) => failed(id, error));
         all.push(going.finally(() => ended.abort()));
-        await rest(env, ADOPTED_TURN_MS, ended.signal);
+        await sleepUnlessAborted(env, ADOPTED_TURN_MS, ended.signal);
       }
     };
     await Promise.all(Array.from({ length: ADOPTED_MAX }, work));
@@ -200,7 +202,7 @@ export class SagaWorker<Tx, I, R> {
 
   /** `left`: by who had this place before. */
   async #run(id: string, left?: Claim): Promise<SagaResult<R> | undefined> {
-    const { keys, place } = this.#parts;
+    const { keys, context } = this.#parts;
     const log = keys.log(id);
     const records = await this.#journal.read(log);
     const [begun] = records;
@@ -216,7 +218,7 @@ export class SagaWorker<Tx, I, R> {
     }
     // Whoever let it go on leaves this to its runner, so that it is done also when he dies.
     if (records.some(({ kind }) => kind === 'resumed')) await this.#journal.forget(keys.stuck(id));
-    const survived = await this.#parts.suspects.turn(place.env, records, this.#held.signal);
+    const survived = await this.#parts.suspects.turn(context.env, records, this.#held.signal);
     let isReplaced = false;
     const notes: StepNotes = { keys: new Set() };
     let last = records.at(-1);
@@ -237,15 +239,15 @@ export class SagaWorker<Tx, I, R> {
     };
     // A start that was cut off does not count, so that no pause may follow it.
     if (last?.kind === 'unknown' && last.isInterrupted === true && 'retryAfterMs' in last) {
-      await rest(place.env, askedPauseMs(last, PAUSE_MAX_MS), this.#held.signal);
+      await sleepUnlessAborted(context.env, requestedDelayMs(last, PAUSE_MAX_MS), this.#held.signal);
       last = undefined;
     }
     const pauseMs = (starts: number): number =>
-      Math.max(spreadPauseMs(place.env, starts, PAUSE_MAX_MS), askedPauseMs(last, PAUSE_MAX_MS));
+      Math.max(backoffSeconds(context.env, starts, PAUSE_MAX_MS), requestedDelayMs(last, PAUSE_MAX_MS));
     const world = {
       log: { read: async () => records, append },
-      pause: (starts: number) => rest(place.env, pauseMs(starts), this.#held.signal),
-      isStopping: () => this.isOver && place.lines.closing.aborted,
+      pause: (starts: number) => sleepUnlessAborted(context.env, pauseMs(starts), this.#held.signal),
+      isStopping: () => this.isOver && context.shutdown.closing.aborted,
     };
     const end = await runSaga(this.planFor(id, begun as Begun<I>, notes), world, { id: log, input: begun.input });
     if (isReplaced) return this.#run(id);
@@ -262,7 +264,7 @@ export class SagaWorker<Tx, I, R> {
 
   /** The journal goes when all of the end is known without it, and only then. */
   async #close(id: string, end: SagaResult<R>, onceKeys: ReadonlySet<string>): Promise<void> {
-    const { keys, keepMs, place, pace } = this.#parts;
+    const { keys, keepMs, context, pace } = this.#parts;
     if (end.kind === 'stuck') await this.#noteStuck(id, end);
     else if (await this.#noteEnd(keys.ended(id), end)) {
       // Should either fail, the end stays for ever, which does no harm.
@@ -273,7 +275,7 @@ export class SagaWorker<Tx, I, R> {
           () => false,
         );
       await this.#journal.remove(keys.log(id));
-      const records = inTime(place.env, place.engine.records);
+      const records = withTimeouts(context.env, context.backend.records);
       if (mayGo) await pace.run(async () => records.expire?.(keys.ended(id), keepMs)).catch(() => {});
     }
     await this.#journal.forget(this.#open(id));
@@ -294,9 +296,9 @@ export class SagaWorker<Tx, I, R> {
 
   /** Before the end does: a saga that comes under the same id must not find them. */
   async #expireAnswers(onceKeys: ReadonlySet<string>): Promise<void> {
-    const { keepMs, place } = this.#parts;
-    if (place.engine.records.expire === undefined) return;
-    const records = inTime(place.env, place.engine.records);
+    const { keepMs, context } = this.#parts;
+    if (context.backend.records.expire === undefined) return;
+    const records = withTimeouts(context.env, context.backend.records);
     for (const name of [...onceKeys].map(onceRecordOf))
       if ((await records.get(name)) !== undefined) await records.expire?.(name, keepMs);
   }
@@ -319,9 +321,9 @@ export class SagaWorker<Tx, I, R> {
   planFor(id: string, begun: Edition, notes: StepNotes = { keys: new Set() }): SagaPlan<I, R> {
     const steps = this.#parts.stepsOf(begun.version);
     const isSame = steps?.length === begun.steps.length && steps.every(({ name }, i) => name === begun.steps[i]);
-    const { name, place } = this.#parts;
+    const { name, context } = this.#parts;
     if (!isSame) throw new StrangeEdition(name, id, begun);
-    return planOf(steps, (key) => stepTools(place, this.#held, key, notes), { engine: place.engine.name, name });
+    return planOf(steps, (key) => stepTools(context, this.#held, key, notes), { engine: context.backend.name, name });
   }
 }
 
@@ -330,7 +332,8 @@ function withAskedPause<I, R>(
   record: SagaRecord<I, R>,
   error: unknown,
 ): SagaRecord<I, R> & { readonly retryAfterMs?: number } {
-  const retryAfterMs = record.kind === 'failed' || record.kind === 'unknown' ? askedPauseMs(error, PAUSE_MAX_MS) : 0;
+  const retryAfterMs =
+    record.kind === 'failed' || record.kind === 'unknown' ? requestedDelayMs(error, PAUSE_MAX_MS) : 0;
   return retryAfterMs > 0 ? { ...record, retryAfterMs } : record;
 }
 

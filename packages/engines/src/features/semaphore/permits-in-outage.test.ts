@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 test('a permit that could not be asked for in an outage is asked for again, while the other stays taken', () =>
   simulated(async (shared, env, engine) => {
@@ -11,11 +11,11 @@ test('a permit that could not be asked for in an outage is asked for again, whil
     const own = await semaphore.acquire();
     await expect(semaphore.acquire({ waitMaxMs: 100 })).rejects.toThrow('another process holds it');
     const waiting = semaphore.run(() => 'admitted', { waitMaxMs: 30_000 });
-    await pause(env, 1000);
+    await sleep(env, 1000);
     const acquire = engine.leases.acquire.bind(engine.leases);
     engine.leases.acquire = () => Promise.reject(new EngineError('unavailable', 'away'));
     await own.release();
-    await pause(env, 20_000);
+    await sleep(env, 20_000);
     engine.leases.acquire = acquire;
     expect(await waiting).toBe('admitted');
   }));
@@ -26,10 +26,10 @@ test.each(['read', 'write'] as const)('who waits to %s behind the gate goes on a
       .readWriteLock('x', { readersMax: 1, ttlMs: 600_000 })
       .read.acquire();
     const waiting = shared.readWriteLock('x', { readersMax: 1 })[access].run(() => 'admitted');
-    await pause(env, 1000);
+    await sleep(env, 1000);
     const away = new EngineError('unavailable', 'away');
     const spies = (['acquire', 'renew'] as const).map((call) => vi.spyOn(engine.leases, call).mockRejectedValue(away));
-    await pause(env, 30_000);
+    await sleep(env, 30_000);
     for (const spy of spies) spy.mockRestore();
     await reader.release();
     expect(await waiting).toBe('admitted');

@@ -1,11 +1,11 @@
 /** Drives a `LeaseSemaphore` over locks, one for each permit. */
 import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import { LeaseSemaphore, type LeaseSemaphoreEffect, type LeaseSemaphoreInput } from '@quorate/patterns/leases';
-import type { LockHandle } from '../lock/lock-handle.ts';
-import type { Lines } from '../lock/wait-queues.ts';
-import type { Lock, Place } from '../lock/lock.ts';
-import { outsideAll } from '../lock/scopes.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import type { Lock } from '../lock/lock.ts';
+import type { LockHandle } from '../lock/lock-handle.ts';
+import { outsideAll } from '../lock/scopes.ts';
 
 interface Caller<Tx> {
   resolve(held: LockHandle<Tx> | undefined): void;
@@ -21,19 +21,21 @@ export interface Wish {
 /** After the last failure. */
 const AGAIN_MS = 2500;
 
-/** Those that somebody waits for. */
-const wanted = new WeakMap<Lines, Map<string, unknown>>();
+/** The semaphores that have waiting callers, by key. */
+class Wanted {
+  readonly all = new Map<string, unknown>();
+}
 
 /** All callers with that `key` stand in one line, also when each has made an object of its own: else each would ask for all permits. */
 export async function takePermit<Tx>(
-  { lines, env }: Place<Tx>,
+  context: Context<Tx>,
   key: string,
   locks: readonly Lock<Tx>[],
   wish: Wish,
 ): Promise<LockHandle<Tx> | undefined> {
-  const all = wanted.get(lines) ?? new Map<string, unknown>();
-  const permits = (all.get(key) as Permits<Tx> | undefined) ?? new Permits(env, locks);
-  wanted.set(lines, all.set(key, permits));
+  const { all } = context.state(Wanted);
+  const permits = (all.get(key) as Permits<Tx> | undefined) ?? new Permits(context.env, locks);
+  all.set(key, permits);
   permits.callers += 1;
   try {
     return await permits.acquire(wish);

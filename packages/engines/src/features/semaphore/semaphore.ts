@@ -1,11 +1,12 @@
-import { checkFunction, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
-import type { LockHandle } from '../lock/lock-handle.ts';
-import { inTurn } from '../lock/critical-section.ts';
-import { Lock, type LockOptions, type Place } from '../lock/lock.ts';
-import { type AcquireOptions, type LockAcquireOptions, patiently } from '../lock/wait-limit.ts';
-import { heldAround, runAndRelease } from '../lock/scopes.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
+import { checkFunction, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import { criticalSection } from '../lock/critical-section.ts';
+import { Lock, type LockOptions } from '../lock/lock.ts';
+import type { LockHandle } from '../lock/lock-handle.ts';
+import { heldInScope, runAndRelease } from '../lock/scopes.ts';
+import { type AcquireOptions, type LockAcquireOptions, withWaitLimit } from '../lock/wait-limit.ts';
 import { takePermit } from './permits.ts';
 
 /** Options of `shared.semaphore()`. */
@@ -40,16 +41,19 @@ export class Semaphore<Tx = never> {
   readonly #names: readonly string[];
   /** The same for all objects that may stand for each other. */
   readonly #key: string;
-  readonly #place: Place<Tx>;
+  readonly #context: Context<Tx>;
 
   /** @internal */
-  constructor(place: Place<Tx>, name: string, options: SemaphoreOptions) {
+  constructor(context: Context<Tx>, name: string, options: SemaphoreOptions) {
     const { size } = options ?? {};
     checkSize('size', size);
     this.name = name;
     this.size = size;
-    this.#place = place;
-    this.#locks = Array.from({ length: size }, (_, i) => Lock.permit(place, `semaphore/${i}/${name}`, options));
+    this.#context = context;
+    this.#locks = Array.from(
+      { length: size },
+      (_, i) => new Lock(context, `semaphore/${i}/${name}`, options, { isTraced: false }),
+    );
     this.#names = this.#locks.map((lock) => lock.name);
     this.#key = JSON.stringify([name, size, options.ttlMs, options.timeoutMs]);
   }
@@ -60,7 +64,7 @@ export class Semaphore<Tx = never> {
   async tryAcquire(options: AcquireOptions = {}): Promise<LockHandle<Tx> | undefined> {
     checkKnown('semaphore.tryAcquire', options, TRY);
     const held = await this.#acquire(false, options.signal);
-    if (held === undefined) await this.#place.lines.brake();
+    if (held === undefined) await this.#context.shutdown.throttleRefusal();
     return held;
   }
 
@@ -72,11 +76,11 @@ export class Semaphore<Tx = never> {
   /** Waits for a permit. Release the returned handle when you are done. */
   async acquire(options: LockAcquireOptions = {}): Promise<LockHandle<Tx>> {
     checkKnown('semaphore.acquire', options, TAKE);
-    const { holdings } = this.#place;
+    const { holdings } = this.#context;
     const isOurs = (): boolean => holdings.named(this.names).length >= this.size;
     this.#refuseWithinAll();
     const wanted = { name: `a permit of ${this.name}`, locks: this.names, isOurs };
-    return (await patiently(this.#place, options, wanted, (signal) => this.#acquire(true, signal)))!;
+    return (await withWaitLimit(this.#context, options, wanted, (signal) => this.#acquire(true, signal)))!;
   }
 
   /** @deprecated Use {@link Semaphore.acquire}. */
@@ -87,7 +91,7 @@ export class Semaphore<Tx = never> {
   /** Acquires a permit, runs `fn`, releases the permit, and returns the result of `fn`. */
   async run<T>(fn: (held: LockHandle<Tx>) => T | Promise<T>, options: LockAcquireOptions = {}): Promise<T> {
     checkFunction('fn', fn);
-    return runAndRelease(this.#place.lines, await this.acquire(options), inTurn(this.#place, fn, options));
+    return runAndRelease(this.#context, await this.acquire(options), criticalSection(this.#context, fn, options));
   }
 
   /**
@@ -105,18 +109,18 @@ export class Semaphore<Tx = never> {
   }
 
   #acquire(waits: boolean, signal: AbortSignal | undefined): Promise<LockHandle<Tx> | undefined> {
-    const first = Math.floor(this.#place.env.random.stream('engine permits').float() * this.size);
-    return this.#observed(waits, () => takePermit(this.#place, this.#key, this.#locks, { first, waits, signal }));
+    const first = Math.floor(this.#context.env.random.stream('engine permits').float() * this.size);
+    return this.#observed(waits, () => takePermit(this.#context, this.#key, this.#locks, { first, waits, signal }));
   }
 
   #observed<T>(waits: boolean, work: () => Promise<T>): Promise<T> {
-    const call = { engine: this.#place.engine.name, name: this.name, waits };
+    const call = { engine: this.#context.backend.name, name: this.name, waits };
     return OPERATION.isObserved ? OPERATION.trace(call, work) : work();
   }
 
   /** It would wait for itself, for ever. */
   #refuseWithinAll(): void {
-    if (heldAround(this.#place.lines, (name) => this.names.includes(name)).length < this.size) return;
+    if (heldInScope(this.#context, (name) => this.names.includes(name)).length < this.size) return;
     const what = this.size === 1 ? `the only permit of ${this.name}` : `all ${this.size} permits of ${this.name}`;
     throw invalid(
       `this code already holds ${what} and would deadlock: pass the handle along instead of acquiring another`,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Coordinator } from '../../coordinator.ts';
 import { memory } from '../../backends/memory/index.ts';
-import { fingerprintOf } from '../../features/once/fingerprint.ts';
+import type { Coordinator } from '../../coordinator.ts';
+import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import { type IdempotencyOptions, judge, keepAnswer } from './requests.ts';
 
 const RECORD = 'request ["","key"]';

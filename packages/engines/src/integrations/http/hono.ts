@@ -1,7 +1,7 @@
 import type { Coordinator } from '../../coordinator.ts';
-import { invalid } from '../../runtime/errors/engine-error.ts';
 import { TTL_MS } from '../../features/lock/ttl.ts';
-import { fingerprintOf } from '../../features/once/fingerprint.ts';
+import { invalid } from '../../runtime/errors/engine-error.ts';
+import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import { type Client, FollowedResponse } from './followed-response.ts';
 import { lastingClone } from './lasting-clone.ts';
 import { noteReads } from './leaving.ts';

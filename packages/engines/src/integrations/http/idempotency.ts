@@ -1,8 +1,8 @@
 import type { ServerResponse } from 'node:http';
-import { checkKnown, copyOf, type Names } from '../../runtime/validation/arguments.ts';
 import type { Coordinator } from '../../coordinator.ts';
-import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { checkKeep } from '../../features/once/claims.ts';
+import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { checkKnown, copyOf, type Names } from '../../runtime/validation/arguments.ts';
 import { answerExpress, type ExpressRequest, type Next } from './express.ts';
 import { type FastifyLike, hookInto } from './fastify.ts';
 import { answerHono, type HonoContext } from './hono.ts';

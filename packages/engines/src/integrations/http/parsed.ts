@@ -1,7 +1,7 @@
 /** What parsers have made of a body, as something that can be compared. Plain JSON stays as it is. */
 import { isBytes } from '@quorate/patterns/base';
 import { invalid } from '../../runtime/errors/engine-error.ts';
-import { fingerprintOf } from '../../features/once/fingerprint.ts';
+import { fingerprintOf } from '../../runtime/fingerprint.ts';
 
 type Members = Readonly<Record<string, unknown>>;
 

@@ -1,11 +1,11 @@
 import { brotliCompressSync, deflateSync, gzipSync } from 'node:zlib';
 import { expect, test, vi } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { memory } from '../../backends/memory/index.ts';
-import { observe } from '../../runtime/tracing/observe.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { memory } from '../../backends/memory/index.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { observe } from '../../runtime/tracing/observe.ts';
 import { type Answer, headerLists, type IdempotencyOptions, judge, keepAnswer } from './requests.ts';
 
 const payment = () => ({ method: 'POST', url: '/payments', key: 'a', body: '', exchange: {}, request: undefined });
@@ -65,7 +65,7 @@ test('a write that never shows is looked for ever more seldom', () =>
     const lost = new EngineError('unavailable', 'the connection broke', { outcome: 'unknown' });
     const put = vi.spyOn(engine.records, 'put').mockRejectedValueOnce(lost);
     await expect(judge(shared, payment(), {})).rejects.toMatchObject({ status: 503 });
-    await pause(env, 900_000);
+    await sleep(env, 900_000);
     expect(put.mock.calls.length).toBeLessThan(30);
   }));
 
@@ -74,11 +74,11 @@ test('a request that was not begun can be repeated, however late the write shows
     const put = engine.records.put.bind(engine.records);
     engine.records.put = (key, value, revision) => {
       engine.records.put = put;
-      void pause(env, 3000).then(() => put(key, value, revision));
+      void sleep(env, 3000).then(() => put(key, value, revision));
       return Promise.reject(new EngineError('unavailable', 'Query read timeout', { outcome: 'unknown' }));
     };
     await expect(judge(shared, payment(), {})).rejects.toMatchObject({ status: 503 });
-    await pause(env, 5000);
+    await sleep(env, 5000);
     expect(await judge(shared, payment(), {})).toHaveProperty('claim');
     await shared.close({ timeoutMs: 1 });
   }));

@@ -1,9 +1,10 @@
 /** What an idempotent request gets, whatever the framework: draft-ietf-httpapi-idempotency-key-header-07, section 2. */
-import { checkAbove, checkFunction, NAME_MAX_BYTES, warnIfMisread } from '../../runtime/validation/arguments.ts';
+
 import type { Coordinator } from '../../coordinator.ts';
-import { EngineError, invalid, isEngineError, shown } from '../../runtime/errors/engine-error.ts';
 import type { Claim } from '../../features/once/claims.ts';
-import { fingerprintOf } from '../../features/once/fingerprint.ts';
+import { EngineError, invalid, isEngineError, shown } from '../../runtime/errors/engine-error.ts';
+import { fingerprintOf } from '../../runtime/fingerprint.ts';
+import { checkAbove, checkFunction, NAME_MAX_BYTES, warnIfMisread } from '../../runtime/validation/arguments.ts';
 import { type Answer, after, without } from './answer.ts';
 import { acceptable } from './codings.ts';
 import { addLayer, isSame, layersOf, warnOfNesting, warnOfOwnClaim } from './layers.ts';

@@ -1,7 +1,7 @@
 import { World } from '@quorate/sim/world';
 import { describe, expect, test } from 'vitest';
 import { memory } from '../../backends/memory/index.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import { type KafkaProducer, kafkaTarget } from './index.ts';
 
 /** As `@platformatic/kafka` rejects when a broker has answered with an error. */
@@ -94,11 +94,11 @@ describe('a target in Kafka', () => {
       await outbox.send(undefined, { key: 'a', body: 1 }, large, { key: 'a', body: 2 }, { key: 'b', body: 3 });
       const controller = new AbortController();
       const relaying = outbox.relay(kafkaTarget(producer, { topic: 'orders' }), controller);
-      await pause(env, 5000);
+      await sleep(env, 5000);
       expect(await outbox.deadLetters()).toMatchObject([{ key: 'large', why: expect.stringContaining('too large') }]);
       expect(taken).toEqual([]);
       isAway = false;
-      await pause(env, 20_000);
+      await sleep(env, 20_000);
       controller.abort();
       await relaying;
     });

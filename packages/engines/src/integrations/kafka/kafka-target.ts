@@ -1,9 +1,9 @@
 /** Delivers the messages of an outbox to Kafka, by the application's own producer: recognised by its shape, nothing of a client is imported. */
 
 import { kafkaHash } from '@quorate/patterns/partitioning';
-import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';
-import { EngineError, invalid, messageOf, shown } from '../../runtime/errors/engine-error.ts';
 import type { Deliver } from '../../features/outbox/delivery.ts';
+import { EngineError, invalid, messageOf, shown } from '../../runtime/errors/engine-error.ts';
+import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';
 
 const OPTIONS: Names<KafkaTargetOptions> = { topic: true };
 

@@ -1,9 +1,9 @@
 import { type Attributes, context, SpanStatusCode, type Tracer, trace } from '@opentelemetry/api';
 import { fieldOf, reasonOf } from '@quorate/patterns/base';
-import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';
-import { invalid, isOf, shown } from '../../runtime/errors/engine-error.ts';
+import { invalid, isInstance, shown } from '../../runtime/errors/engine-error.ts';
 import { observeOnce } from '../../runtime/tracing/observe.ts';
 import type { OperationCall, OperationKind } from '../../runtime/tracing/operation.ts';
+import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';
 
 const OPTIONS: Names<TraceOptions> = { tracer: true };
 
@@ -71,7 +71,7 @@ export function traceOperations(options: TraceOptions = {}): Disposable {
       if (kind === 'once') span.setAttributes(attributesOf(call));
       span.setAttribute('quorate.outcome', outcome);
       if (outcome === 'failed') {
-        const error = isOf(Error, call.error) ? call.error : new Error(reasonOf(call.error));
+        const error = isInstance(Error, call.error) ? call.error : new Error(reasonOf(call.error));
         span.setAttribute('error.type', typeOf(error));
         try {
           span.recordException(error);

@@ -2,11 +2,11 @@
 import { createHmac } from 'node:crypto';
 import { reasonOf } from '@quorate/patterns/base';
 import { retryAfterMs } from '@quorate/patterns/resilience';
-import { checkFunction, checkKnown, type Names, warnOfSurplus } from '../../runtime/validation/arguments.ts';
-import { EngineError, invalid, shownAddress } from '../../runtime/errors/engine-error.ts';
 import type { Deliver, Delivery } from '../../features/outbox/delivery.ts';
 import { discardBody } from '../../features/outbox/failed-response.ts';
-import { ownEnv } from '../../runtime/process/process-env.ts';
+import { EngineError, invalid, shownAddress } from '../../runtime/errors/engine-error.ts';
+import { processEnv } from '../../runtime/process/process-env.ts';
+import { checkFunction, checkKnown, type Names, warnOfIgnored } from '../../runtime/validation/arguments.ts';
 
 /** The destination of a webhook. */
 export interface WebhookReceiver {
@@ -53,14 +53,14 @@ export function webhookTarget<M = unknown>(
   to: WebhookReceiver | ((delivery: Delivery<M>) => WebhookReceiver | Promise<WebhookReceiver>),
 ): Deliver<M> {
   // biome-ignore lint/complexity/noArguments: the types are to go on refusing it
-  warnOfSurplus(arguments[1], 'webhookTarget() takes only a receiver; pass options to relay()');
+  warnOfIgnored(arguments[1], 'webhookTarget() takes only a receiver; pass options to relay()');
   // What is wrong with the only receiver is said now.
   if (typeof to !== 'function') checked(to);
   return async (delivery) => {
     const { id, body, signal } = delivery;
     const { url: given, keys, fetch } = checked(typeof to === 'function' ? await to(delivery) : to);
     const { url, login } = withoutLogin(given);
-    const timestamp = String(Math.floor(ownEnv().clock.wall() / 1000));
+    const timestamp = String(Math.floor(processEnv().clock.wall() / 1000));
     const text = JSON.stringify(body);
     const headers = {
       ...login,
@@ -76,7 +76,7 @@ export function webhookTarget<M = unknown>(
       // Whoever redirects has moved, and a signed message is for nobody else.
       const answer = await fetch(url, { method: 'POST', headers, body: text, signal, redirect: 'manual' });
       status = answer.status;
-      pauseMs = retryAfterMs(answer, () => ownEnv().clock.wall());
+      pauseMs = retryAfterMs(answer, () => processEnv().clock.wall());
       // Cancelling waits for a clone that nobody may read.
       void discardBody(answer);
     } catch (cause) {

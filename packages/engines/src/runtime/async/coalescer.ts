@@ -4,7 +4,7 @@ interface Round<T> {
 }
 
 /** For calls that say the same, and would defeat each other's writes: one is under way for each key, and all who come meanwhile share the next. */
-export class Rounds<T> {
+export class Coalescer<T> {
   readonly #last = new Map<string, Round<T>>();
 
   /** Of all calls so far, unless they are done. */

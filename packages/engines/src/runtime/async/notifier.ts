@@ -1,5 +1,5 @@
 /** Tells those who wait under a name that something has happened there. What rings while nobody listens, or before the last ring was heard, is one or none. */
-export class Bells {
+export class Notifier {
   readonly #listeners = new Map<string, Set<() => void>>();
 
   #ends = 0;

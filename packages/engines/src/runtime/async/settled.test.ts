@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
-import { EngineError } from '../errors/engine-error.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
+import { EngineError } from '../errors/engine-error.ts';
 
 test('a release that fails is told, whatever shape the results of Promise.allSettled have', () =>
   simulated(async (shared, _env, { leases }) => {

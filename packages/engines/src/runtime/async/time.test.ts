@@ -1,6 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
-import { orAborted } from './time.ts';
+import { orAborted } from './or-aborted.ts';
 
 test('callers who give up do not pile up at a promise, and the others get its value', async () => {
   const promise = setImmediate(7);

@@ -1,20 +1,21 @@
 import { expect, test, vi } from 'vitest';
-import { certificateFault } from '../../backends/net/certificates.ts';
-import { Coordinator } from '../../coordinator.ts';
-import { isDenied, isTooLarge, LARGE_BYTES, reasonOfHttpRefusal } from './classify.ts';
-import { EngineError } from './engine-error.ts';
+import { simulated } from '../../api/simulated.fixture.ts';
 import { translated as fromMysql } from '../../backends/mysql/client.ts';
+import { certificateFault } from '../../backends/net/certificates.ts';
+import { translated as fromPostgres } from '../../backends/postgres/client.ts';
+import { reasonOfHttpRefusal } from '../../backends/support/server-refusals.ts';
+import { Coordinator } from '../../coordinator.ts';
 import type { Claim } from '../../features/once/claims.ts';
 import type { RecordStore } from '../../ports/backend.ts';
-import { translated as fromPostgres } from '../../backends/postgres/client.ts';
-import { simulated } from '../../api/simulated.fixture.ts';
-import { type EngineEnv, pause } from '../async/time.ts';
+import { type EngineEnv, sleep } from '../async/time.ts';
+import { isDenied, isTooLarge, LARGE_BYTES } from './classify.ts';
+import { EngineError } from './engine-error.ts';
 
 const denied = new EngineError('refused', 'no privilege', { reason: 'permission-denied' });
 
 function denyWrites(env: EngineEnv, records: RecordStore, forMs: number): void {
   const put = vi.spyOn(records, 'put').mockRejectedValue(denied);
-  void pause(env, forMs).then(() => put.mockRestore());
+  void sleep(env, forMs).then(() => put.mockRestore());
 }
 
 test.each([
@@ -27,7 +28,7 @@ test.each([
       return 'paid';
     };
     expect(await shared.once('k', pay).catch(({ code, outcome }) => `${code}, ${outcome}`)).toBe(first);
-    await pause(env, 30_000);
+    await sleep(env, 30_000);
     expect(await new Coordinator(engine, env).once('k', () => 'twice')).toBe('paid');
   }),
 );
@@ -37,7 +38,7 @@ test.each([300, 20_000])('so does a request, for %i ms', (forMs) =>
     const claim = () => shared.claim('k', 'f', undefined, undefined, 'broken off');
     const first = (await claim()) as Claim;
     denyWrites(env, records, forMs);
-    await Promise.allSettled([first.keep('paid', 'too large'), pause(env, 30_000)]);
+    await Promise.allSettled([first.keep('paid', 'too large'), sleep(env, 30_000)]);
     expect(await claim()).toBe('paid');
   }),
 );
@@ -50,7 +51,7 @@ test('a request that is refused before its handler leaves its key free', () =>
     records.put = (key, value, revision, under) => put(key, value, revision, under);
     vi.spyOn(records, 'expire').mockRejectedValueOnce(new EngineError('not-prepared', 'no table'));
     await expect(claim()).rejects.toMatchObject({ outcome: 'not-applied' });
-    await pause(env, 100);
+    await sleep(env, 100);
     expect(await claim()).toHaveProperty('keep');
   }));
 
@@ -58,7 +59,7 @@ test('a job is not run again for a right that was away as it ended', () =>
   simulated(async (shared, env, { records }) => {
     const job = await shared.job('x', { everyMs: 1e10 }, () => denyWrites(env, records, 3000));
     await job.runNow();
-    await pause(env, 200_000);
+    await sleep(env, 200_000);
     expect(await job.history()).toMatchObject([{ outcome: 'done', attempts: 1 }]);
   }));
 

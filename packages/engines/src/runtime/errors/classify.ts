@@ -1,5 +1,24 @@
-/** Decides whether a refused write is worth retrying, or was refused because of its size. */
-import { EngineError, type EngineErrorReason } from './engine-error.ts';
+/**
+ * Decides what an error means for retries. Every decision is based on the typed fields `code`, `reason` and
+ * `retryable`, which each backend sets when it translates its driver's errors.
+ */
+import { fieldOf } from '@quorate/patterns/base';
+import { EngineError, type EngineErrorReason, isInstance, nameOf } from './engine-error.ts';
+
+/** Whether the same request may succeed later. */
+export const isTransient = (error: unknown): error is EngineError => isInstance(EngineError, error) && error.retryable;
+
+/** Whether the backend was unreachable or did not respond. */
+export const isOutage = (error: unknown): error is EngineError =>
+  isInstance(EngineError, error) && (error.code === 'unavailable' || error.code === 'timed-out');
+
+const CAUSES_MAX = 4;
+
+/** Also inspects causes, because Node.js and many packages wrap the reason of a signal in an `AbortError`. */
+export function isCausedByClose(error: unknown, depth: number = CAUSES_MAX): boolean {
+  if (isInstance(EngineError, error)) return error.code === 'closed';
+  return depth > 0 && isCausedByClose(fieldOf(error, 'cause'), depth - 1);
+}
 
 /** Reasons that concern the user or the connection, not the data. */
 const ACCESS_REASONS: readonly (EngineErrorReason | undefined)[] = [
@@ -20,7 +39,7 @@ export const LARGE_BYTES = 32_768;
 export function isDenied(error: unknown, bytes: number = 0): boolean {
   if (!(error instanceof EngineError)) return false;
   const { code, reason } = error;
-  // PostgreSQL reports a table as missing if the user may not use its schema. An old schema, though, will not recover.
+  // A table can be reported as missing if the user may not use its schema. An old schema, though, will not recover.
   if (code === 'not-prepared') return reason !== 'expiry-table-missing';
   return code === 'refused' && (ACCESS_REASONS.includes(reason) || (bytes < LARGE_BYTES && reason !== 'too-large'));
 }
@@ -32,14 +51,32 @@ export const isTooLarge = (error: unknown, bytes: number): error is EngineError 
 /** How long a caller whose work is done waits for such a denial to end. */
 export const DENIED_MS = 5000;
 
-/** Classifies a refusal by wording that many servers and proxies share. Pass only their text, never our own. */
-export function reasonInServerText(text: string): EngineErrorReason | undefined {
-  if (/permission denied/i.test(text)) return 'permission-denied';
-  return /too (?:large|big)/i.test(text) ? 'too-large' : undefined;
+/** Quorate's error classes that have an `outcome`. Matched by name, because a bundle may contain several copies. */
+const QUORATE_ERRORS =
+  /^(?:Actor|Answer|Core|Engine|GaveUp|Group|QueueClosed|QueueFull|Register|Resilience|Saga|Transport)Error$/;
+
+/** Codes that are final for one call only. Another attempt of the work acquires a new lease or runs elsewhere. */
+const FINAL_FOR_ONE_CALL: readonly unknown[] = [
+  'lease-lost',
+  'session-expired',
+  'gave-up',
+  'closed',
+  'stopped',
+  'aborted',
+];
+
+/** Whether the application's work failed with the error of a Quorate call that it made. */
+export const isQuorateError = (error: unknown): boolean => QUORATE_ERRORS.test(nameOf(error));
+
+/** Whether the application's work threw an error that rules out another attempt. */
+export function isPermanent(error: unknown): boolean {
+  if (fieldOf(error, 'retryable') !== false) return false;
+  return !(isQuorateError(error) && FINAL_FOR_ONE_CALL.includes(fieldOf(error, 'code')));
 }
 
-/** Classifies a refusal by an HTTP server or proxy. */
-export function reasonOfHttpRefusal(status: number, body: string): EngineErrorReason | undefined {
-  if (status === 401 || status === 403) return 'permission-denied';
-  return status === 413 ? 'too-large' : reasonInServerText(body);
+/** The `retryAfterMs` of a thrown value, or of the last failure of a `retry()`, up to `maxMs`. 0 if it has none. */
+export function requestedDelayMs(error: unknown, maxMs: number): number {
+  const failure = fieldOf(error, 'name') === 'GaveUpError' ? fieldOf(error, 'cause') : error;
+  const retryAfterMs = fieldOf(failure, 'retryAfterMs');
+  return typeof retryAfterMs === 'number' && retryAfterMs > 0 ? Math.min(retryAfterMs, maxMs) : 0;
 }

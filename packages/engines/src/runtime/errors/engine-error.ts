@@ -114,7 +114,7 @@ export function nameOf(error: unknown): string {
 }
 
 /** `instanceof` for what the application has thrown: of a proxy that is revoked, as a draft of Immer, that throws. */
-export function isOf<T>(kind: abstract new (...parameters: never[]) => T, error: unknown): error is T {
+export function isInstance<T>(kind: abstract new (...parameters: never[]) => T, error: unknown): error is T {
   try {
     return error instanceof kind;
   } catch {
@@ -143,13 +143,13 @@ export function leaseLost({ name, token }: Fence, advice: string = '', cause?: u
 }
 
 /** Never half a character, which a column of JSON or `encodeURIComponent` refuses. */
-export const cutTo = (text: string, length: number): string => text.slice(0, length).replace(/\p{Surrogate}$/u, '');
+export const truncate = (text: string, length: number): string => text.slice(0, length).replace(/\p{Surrogate}$/u, '');
 
 /** For messages: what was given, short and in one line, and without the login of a URL. */
 export function shown(value: unknown): string {
   if (typeof value === 'string') {
     const text = value.replace(/^([a-z\d+]+:\/\/).*@/is, '$1…@').replace(/(password=).*/is, '$1…');
-    return text.length > 40 ? `'${cutTo(text, 40)}…'` : `'${text}'`;
+    return text.length > 40 ? `'${truncate(text, 40)}…'` : `'${text}'`;
   }
   if (typeof value === 'function') return value.name === '' ? 'a function' : `the function ${value.name}`;
   return typeof value === 'object' && value !== null ? (value.constructor?.name ?? 'an object') : String(value);
@@ -171,3 +171,8 @@ export function messageOf(error: unknown): string {
 
 /** For `leaseLost`, from a guard. */
 export const ROLL_BACK = ': roll back this transaction';
+
+export function inProgress(key: string): EngineError {
+  const message = `${key} is in progress: retry shortly to get its result`;
+  return new EngineError('in-progress', message, { outcome: 'not-applied' });
+}

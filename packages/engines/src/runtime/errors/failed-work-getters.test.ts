@@ -1,8 +1,8 @@
 import { describe, expect, test, vi } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
-import { observe } from '../tracing/observe.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../async/time.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../async/time.ts';
+import { observe } from '../tracing/observe.ts';
 
 const FIELDS = ['name', 'message', 'code', 'cause', 'status', 'retryable', 'retryAfterMs', 'outcome'];
 
@@ -41,7 +41,7 @@ describe.each(THROWN)('an error of work %s', (_what, thrown, why) => {
       const [outbox, deliver] = [shared.outbox(), vi.fn(async () => fail())];
       await outbox.send(undefined as never, { key: 'k', body: 1 });
       const relaying = outbox.relay(deliver, { attemptsMax: 2 });
-      await pause(env, 10_000);
+      await sleep(env, 10_000);
       expect([deliver.mock.calls.length, await outbox.deadLetters()]).toMatchObject([2, [{ why }]]);
       await shared.close();
       await relaying;
@@ -64,10 +64,10 @@ describe.each(THROWN)('an error of work %s', (_what, thrown, why) => {
   test.each([{}, { runMaxMs: 10 }])('is the end of its job: %o', (options) =>
     simulated(async (shared, env) => {
       const onError = vi.fn();
-      const work = (): Promise<never> => pause(env, 20).then(fail);
+      const work = (): Promise<never> => sleep(env, 20).then(fail);
       const job = await shared.job('report', { everyMs: 1e12, attemptsMax: 1, onError, ...options }, work);
       await job.runNow();
-      await pause(env, 1000);
+      await sleep(env, 1000);
       expect(await job.history()).toMatchObject([
         { outcome: 'failed', error: expect.not.stringContaining('response') },
       ]);
@@ -77,7 +77,7 @@ describe.each(THROWN)('an error of work %s', (_what, thrown, why) => {
 
   test('reaches the caller of a cache, and at once those of other instances', () =>
     simulated(async (shared, env, engine) => {
-      const load = vi.fn(() => pause(env, 200).then(fail));
+      const load = vi.fn(() => sleep(env, 200).then(fail));
       const since = env.clock.monotonic();
       const caches = [shared, new Coordinator(engine, env)].map((each) => each.cache('rates', load, { freshMs: 1000 }));
       const own = await Promise.all(caches.map((cache) => cache.get('EUR').catch((each) => each === error)));

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { isFinal, isOfOurCall } from './failed-work.ts';
+import { isPermanent, isQuorateError } from './classify.ts';
 
 test('each error of any package that says an outcome is known to speak of one call', () => {
   const packages = new URL('../../../../', import.meta.url);
@@ -15,7 +15,7 @@ test('each error of any package that says an outcome is known to speak of one ca
     )
     .map(([, name]) => name);
   expect(names).toContain('QueueFullError');
-  expect(names.filter((name) => !isOfOurCall({ name }))).toEqual([]);
+  expect(names.filter((name) => !isQuorateError({ name }))).toEqual([]);
 });
 
 test.each([
@@ -25,5 +25,5 @@ test.each([
   ['EngineError', 'invalid-argument', true],
   ['AccountError', 'closed', true],
 ])('a %s with the code %s that is not retryable ends all attempts: %s', (name, code, expected) => {
-  expect(isFinal({ name, code, retryable: false })).toBe(expected);
+  expect(isPermanent({ name, code, retryable: false })).toBe(expected);
 });

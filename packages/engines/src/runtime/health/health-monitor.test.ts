@@ -1,17 +1,17 @@
 import { afterEach, expect, test, vi } from 'vitest';
+import { simulated } from '../../api/simulated.fixture.ts';
 import { refusal as fromConsul } from '../../backends/consul/client.ts';
-import { Coordinator } from '../../coordinator.ts';
-import { EngineError } from '../errors/engine-error.ts';
 import { translated as fromEtcd, Refusal } from '../../backends/etcd/json-calls.ts';
 import { translated as fromMysql } from '../../backends/mysql/client.ts';
 import { mysql } from '../../backends/mysql/index.ts';
-import { tellingOutages } from './health-monitor.ts';
 import { translated as fromPostgres } from '../../backends/postgres/client.ts';
 import { postgres } from '../../backends/postgres/index.ts';
 import { translated as fromRedis } from '../../backends/redis/client.ts';
 import { redis } from '../../backends/redis/index.ts';
-import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../async/time.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../async/time.ts';
+import { Context } from '../context.ts';
+import { EngineError } from '../errors/engine-error.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 
@@ -28,9 +28,9 @@ test.each([
       engine.leases.acquire = fail;
       const led = Promise.all(['a', 'b'].map((name) => shared.election(name).run(() => {})));
       led.catch(() => {});
-      await pause(env, ms);
+      await sleep(env, ms);
       engine.leases.acquire = acquire;
-      await pause(env, 10_000);
+      await sleep(env, 10_000);
       return warn.mock.calls.length;
     };
     expect([await outage(4000), await outage(60_000)]).toEqual([0, 1]);
@@ -49,7 +49,7 @@ test.each(['is full, and renews leases', 'does not tell the time'])('a job whose
     const fail = () => Promise.reject(new EngineError('unavailable', why));
     if (why === 'does not tell the time') Object.assign(engine, { now: fail });
     else engine.leases.acquire = fail;
-    await pause(env, 30_000);
+    await sleep(env, 30_000);
     expect(warn.mock.calls).toEqual([[expect.stringContaining(why), { code: 'QUORATE_UNAVAILABLE' }]]);
     await shared.close({ timeoutMs: 1 });
   }),
@@ -62,7 +62,7 @@ test('limits that work do not hide that jobs fail', () =>
     await shared.job('often', { everyMs: 1000 }, () => {});
     Object.assign(engine, { now: () => Promise.reject(new EngineError('unavailable', 'its master is away')) });
     for (let i = 0; i < 60; i++)
-      await Promise.all([shared.limit('calls', { perSecond: 9 }).acquire(), pause(env, 500)]);
+      await Promise.all([shared.limit('calls', { perSecond: 9 }).acquire(), sleep(env, 500)]);
     expect(warn.mock.calls).toEqual([[expect.stringContaining('its master'), { code: 'QUORATE_UNAVAILABLE' }]]);
     await shared.close({ timeoutMs: 1 });
   }));
@@ -96,7 +96,7 @@ test('sagas that stand still on a full disk are a warning, though locks are stil
       .sagas('orders', [{ name: 'pay', run() {} }])
       .run('1', 0)
       .catch(() => {});
-    for (let i = 0; i < 10; i++) await shared.lock('stock').run(() => pause(env, 3000));
+    for (let i = 0; i < 10; i++) await shared.lock('stock').run(() => sleep(env, 3000));
     expect(warn.mock.calls).toEqual([[expect.stringContaining('no space left'), { code: 'QUORATE_UNAVAILABLE' }]]);
     await shared.close({ timeoutMs: 1 });
   }));
@@ -136,7 +136,7 @@ test('two failures twelve seconds apart are no outage', () =>
       await shared
         .limit('mail', { perSecond: 1 })
         .tryAcquire()
-        .catch(() => pause(env, ms));
+        .catch(() => sleep(env, ms));
     expect(warn).not.toHaveBeenCalled();
   }));
 
@@ -145,13 +145,13 @@ test.each([0, 5000])('limits whose names never come again tell of each outage, w
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
     const consume = engine.meters.consume.bind(engine.meters);
-    const fail = () => pause(env, ms).then(() => Promise.reject(new EngineError('unavailable', 'away')));
+    const fail = () => sleep(env, ms).then(() => Promise.reject(new EngineError('unavailable', 'away')));
     for (const [turn, answer] of [fail, consume, fail].entries()) {
       engine.meters.consume = answer;
       for (let user = 0; user < 60; user++) {
         const limit = shared.limit(`${turn} ${user}`, { perSecond: 1 });
         limit.tryAcquire().catch(() => {});
-        await pause(env, 200);
+        await sleep(env, 200);
       }
     }
     expect(warn).toHaveBeenCalledTimes(2);
@@ -170,16 +170,16 @@ test.each([
     await shared.job('often', { everyMs: 1000 }, () => {});
     await shared.settings('read', {});
     engine.records[method] = async () => {
-      await pause(env, how === 'ends' ? 3000 : 600_000);
+      await sleep(env, how === 'ends' ? 3000 : 600_000);
       throw new EngineError('unavailable', 'canceling statement due to lock timeout');
     };
-    for (let i = 0; i < 60; i++) await shared.lock('other').run(() => pause(env, 2000));
+    for (let i = 0; i < 60; i++) await shared.lock('other').run(() => sleep(env, 2000));
     expect(warn.mock.calls).toEqual([
       [expect.stringContaining(how === 'ends' ? 'lock timeout' : 'is locked'), { code: 'QUORATE_UNAVAILABLE' }],
     ]);
     const fail = () => Promise.reject(new EngineError('unavailable', 'ECONNREFUSED'));
     Object.assign(engine.records, { get: fail, put: fail });
-    await pause(env, 30_000);
+    await sleep(env, 30_000);
     expect(warn).toHaveBeenCalledTimes(2);
     await shared.close({ timeoutMs: 1 });
   }),
@@ -188,10 +188,10 @@ test.each([
 test('a second outage is told, though one kind of question was not asked in between', () =>
   simulated(async (_shared, env, engine) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    const { records } = tellingOutages(env, engine);
+    const { records } = new Context(engine, env).backend;
     vi.spyOn(engine.records, 'get').mockRejectedValue(new EngineError('unavailable', 'ECONNREFUSED'));
     for (const outages of [1, 2]) {
-      for (let i = 0; i < 10; i++) await records.get('x').catch(() => pause(env, 2000));
+      for (let i = 0; i < 10; i++) await records.get('x').catch(() => sleep(env, 2000));
       expect(warn).toHaveBeenCalledTimes(outages);
       await records.put(String(outages), Uint8Array.of(1), 0n);
     }
@@ -200,12 +200,12 @@ test('a second outage is told, though one kind of question was not asked in betw
 test('a second outage is told to who has only read since the first', () =>
   simulated(async (_shared, env, engine) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    const { records } = tellingOutages(env, engine);
+    const { records } = new Context(engine, env).backend;
     for (const outages of [1, 2]) {
       const away = vi.spyOn(engine.records, 'get').mockRejectedValue(new EngineError('unavailable', 'ECONNREFUSED'));
-      for (let i = 0; i < 10; i++) await records.get('x').catch(() => pause(env, 2000));
+      for (let i = 0; i < 10; i++) await records.get('x').catch(() => sleep(env, 2000));
       await records.get('never again').catch(() => away.mockRestore());
-      for (let i = 0; i < 2; i++) await records.get('x').then(() => pause(env, 2000));
+      for (let i = 0; i < 2; i++) await records.get('x').then(() => sleep(env, 2000));
       expect(warn).toHaveBeenCalledTimes(outages);
     }
   }));

@@ -1,8 +1,8 @@
 /** A question that was given up may be carried out all the same, and later than what was to undo it. */
 import { expect, test } from 'vitest';
-import { EngineError, leaseLost } from '../errors/engine-error.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../async/time.ts';
+import { sleep } from '../async/time.ts';
+import { EngineError, leaseLost } from '../errors/engine-error.ts';
 
 const away = (outcome: 'unknown' | 'not-applied'): EngineError => new EngineError('unavailable', 'away', { outcome });
 
@@ -15,16 +15,16 @@ test('a take whose answer was lost is given back, whatever the attempts after it
       throw away('unknown');
     };
     await expect(shared.lock('x', { ttlMs: 600_000 }).acquire()).rejects.toThrow('away');
-    await pause(env, 10);
+    await sleep(env, 10);
     expect(await shared.locks()).toEqual([]);
   }));
 
 test('the turn to fetch that a cache gets after it has given up is given back', () =>
   simulated(async (shared, env, { leases }) => {
     const acquire = leases.acquire.bind(leases);
-    leases.acquire = (request) => pause(env, 3000).then(() => acquire(request));
+    leases.acquire = (request) => sleep(env, 3000).then(() => acquire(request));
     expect(await shared.cache('rates', () => 1, { freshMs: 100 }).get('EUR')).toBe(1);
-    await pause(env, 1100);
+    await sleep(env, 1100);
     expect(await leases.held('cache/')).toEqual([]);
   }));
 
@@ -33,11 +33,11 @@ test('a request that was told to come again is carried out then, however late it
     const put = records.put.bind(records);
     records.put = (key, value, revision) => {
       records.put = put;
-      return pause(env, 7000).then(() => put(key, value, revision));
+      return sleep(env, 7000).then(() => put(key, value, revision));
     };
     const claim = () => shared.claim('x', '', undefined, undefined, 'broken off');
     await expect(claim()).rejects.toMatchObject({ retryable: true });
-    await pause(env, 3000);
+    await sleep(env, 3000);
     expect(await claim()).toHaveProperty('keep');
     await shared.close({ timeoutMs: 0 });
   }));
@@ -56,7 +56,7 @@ test('a full engine holds up no caller whose work is done, and gets the answer w
     await expect(shared.once('x', () => 'paid')).rejects.toMatchObject({ code: 'timed-out', outcome: 'applied' });
     await expect(shared.once('x', () => 'again')).rejects.toMatchObject({ code: 'in-progress' });
     records.put = put;
-    await pause(env, 2000);
+    await sleep(env, 2000);
     expect(await shared.once('x', () => 'again')).toBe('paid');
   }));
 
@@ -66,11 +66,11 @@ test('a job that is resumed stays so when a pause that has timed out arrives lat
     const put = records.put.bind(records);
     records.put = (key, value, revision) => {
       records.put = put;
-      return pause(env, 7000).then(() => put(key, value, revision));
+      return sleep(env, 7000).then(() => put(key, value, revision));
     };
     await expect(job.pause()).rejects.toMatchObject({ code: 'timed-out' });
     await job.resume();
-    await pause(env, 3000);
+    await sleep(env, 3000);
     expect((await shared.jobs()).filter(({ isPaused }) => isPaused)).toEqual([]);
     await job.stop();
   }));
@@ -80,7 +80,7 @@ test('calls whose answer comes late are no nearer to those of the next window', 
     const consume = meters.consumeWithin!.bind(meters);
     meters.consumeWithin = (...asked) => {
       meters.consumeWithin = consume;
-      return consume(...asked).then((spent) => pause(env, 3000).then(() => spent));
+      return consume(...asked).then((spent) => sleep(env, 3000).then(() => spent));
     };
     const limit = shared.limit('x', { max: 1, windowMs: 10_000 });
     const first = await limit.run(() => env.clock.monotonic());

@@ -1,44 +1,51 @@
-/** Longer than it takes until a whole engine counts as unavailable. */
+/** Longer than it takes for a whole backend to count as unavailable. */
 export const STALL_MS = 20_000;
-/** Silence counts in steps of at most that: a process that stood still has not listened. */
+/** The time between two requests counts for at most this much, because the process may have been paused. */
 export const SILENCE_STEP_MS = 6000;
-/** Questions further apart than that say nothing of the time between them. */
+/** Requests that are further apart say nothing about the time between them. */
 export const GAP_MS = 15_000;
 
-/** Finds methods of ports that are asked again and again in vain, whatever the others do: one table may be locked, or only against writes. */
-export class Stalls {
-  readonly #methods = new Map<PropertyKey, { lastedMs: number; last: number; isTold: boolean; why?: string }>();
+interface Stall {
+  lastedMs: number;
+  sentAt: number;
+  isReported: boolean;
+  error?: string;
+}
 
-  /** Whether that has lasted. */
-  asks(method: PropertyKey, now: number): boolean {
-    const stall = this.#methods.get(method);
-    if (stall === undefined || now - stall.last > GAP_MS) {
-      this.#methods.set(method, { lastedMs: 0, last: now, isTold: false });
+/** Detects one method that keeps failing while others work. One table may be locked, or locked only for writes. */
+export class StallDetector {
+  readonly #stalls = new Map<string, Stall>();
+
+  /** Returns true if the method has had no response for {@link STALL_MS}. */
+  sent(method: string, now: number): boolean {
+    const stall = this.#stalls.get(method);
+    if (stall === undefined || now - stall.sentAt > GAP_MS) {
+      this.#stalls.set(method, { lastedMs: 0, sentAt: now, isReported: false });
       return false;
     }
-    stall.lastedMs += Math.min(now - stall.last, SILENCE_STEP_MS);
-    stall.last = now;
+    stall.lastedMs += Math.min(now - stall.sentAt, SILENCE_STEP_MS);
+    stall.sentAt = now;
     return stall.lastedMs >= STALL_MS;
   }
 
-  failed(method: PropertyKey, why: string): void {
-    const stall = this.#methods.get(method);
-    if (stall !== undefined) stall.why = why;
+  failed(method: string, error: string): void {
+    const stall = this.#stalls.get(method);
+    if (stall !== undefined) stall.error = error;
   }
 
-  whyOf(method: PropertyKey): string | undefined {
-    return this.#methods.get(method)?.why;
+  responded(method: string): void {
+    this.#stalls.delete(method);
   }
 
-  answered(method: PropertyKey): void {
-    this.#methods.delete(method);
+  lastError(method: string): string | undefined {
+    return this.#stalls.get(method)?.error;
   }
 
-  /** A warning stands for all that wait now. False when an earlier one stands for one of them. */
-  noteWarning(now: number): boolean {
-    const stalls = [...this.#methods.values()].filter(({ last }) => now - last <= GAP_MS);
-    const isNews = stalls.every(({ isTold }) => !isTold);
-    for (const stall of stalls) stall.isTold = true;
-    return isNews;
+  /** One warning covers all the current stalls. Returns false if an earlier warning covered one of them. */
+  markReported(now: number): boolean {
+    const stalls = [...this.#stalls.values()].filter(({ sentAt }) => now - sentAt <= GAP_MS);
+    const isNew = stalls.every(({ isReported }) => !isReported);
+    for (const stall of stalls) stall.isReported = true;
+    return isNew;
   }
 }

@@ -1,12 +1,12 @@
 import { expect, test, vi } from 'vitest';
+import { simulated } from '../../api/simulated.fixture.ts';
 import { refusal as fromConsul } from '../../backends/consul/client.ts';
-import { Coordinator } from '../../coordinator.ts';
-import { Doubts } from './transient-refusals.ts';
-import { EngineError } from '../errors/engine-error.ts';
 import { translated as fromMysql } from '../../backends/mysql/client.ts';
 import { translated as fromPostgres } from '../../backends/postgres/client.ts';
 import { translated as fromRedis } from '../../backends/redis/client.ts';
-import { simulated } from '../../api/simulated.fixture.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { EngineError } from '../errors/engine-error.ts';
+import { TransientRefusals } from './transient-refusals.ts';
 
 test.each([
   [fromConsul({ status: 403, text: 'Permission denied' } as never), 1],
@@ -39,13 +39,14 @@ test.each([
 );
 
 test('the minute begins anew after an outage, and after a time without questions', () => {
-  const doubts = new Doubts();
+  const refusals = new TransientRefusals();
+  const request = { port: 'leases', method: 'acquire', key: () => 'x' } as const;
   const [refused, away] = [
     new EngineError('refused', 'odd', { reason: 'possibly-transient' }),
     new EngineError('unavailable', 'away'),
   ];
-  const codeAt = (seconds: number, error = refused) => Object(doubts.judge('acquire', 'x', error, seconds * 1000)).code;
-  doubts.answered('acquire', () => 'x');
+  const codeAt = (seconds: number, error = refused) => Object(refusals.classify(request, error, seconds * 1000)).code;
+  refusals.succeeded(request);
   expect([codeAt(0), codeAt(40), codeAt(50, away), codeAt(80), codeAt(900), codeAt(940)]).not.toContain('refused');
   expect(codeAt(980)).toBe('refused');
 });

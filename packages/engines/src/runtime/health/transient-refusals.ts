@@ -1,35 +1,51 @@
-/**
- * No list has all the errors with which servers and their proxies get over a restart or a change of leader, and a refusal ends leaders and relays for good. So where a call has
- * worked before, a refusal that says nothing certain counts as `unavailable`, until it has lasted for a minute.
- */
 import { LruMap } from '@quorate/patterns/resilience';
 import { EngineError } from '../errors/engine-error.ts';
+import type { Request } from './request.ts';
 
-const DOUBT_MS = 60_000;
-const QUESTIONS_MAX = 10_000;
+const WINDOW_MS = 60_000;
+const REQUESTS_MAX = 10_000;
 
-export class Doubts {
-  /** Methods that were answered. */
-  readonly #working = new Set<PropertyKey>();
-  /** By question: since when it has been refused so, without a break. */
-  readonly #since = new LruMap<{ readonly since: number; readonly last: number }>(QUESTIONS_MAX);
+/**
+ * Reclassifies ambiguous refusals as `unavailable`. No list covers every error that servers and proxies return during
+ * a restart or a failover, and a `refused` error stops leaders and relays permanently. So if a method has worked
+ * before, an unspecific refusal counts as transient until it has lasted a minute.
+ */
+export class TransientRefusals {
+  readonly #workingMethods = new Set<string>();
+  /** By request key: the period in which it has been refused without interruption. */
+  readonly #refused = new LruMap<{ readonly since: number; readonly last: number }>(REQUESTS_MAX);
+  #hasLoggedIn = false;
 
-  answered(method: PropertyKey, question: () => string): void {
-    this.#working.add(method);
-    if (this.#since.size > 0) this.#since.delete(question());
+  loggedIn(): void {
+    this.#hasLoggedIn = true;
   }
 
-  /** The error for the caller. */
-  judge(method: PropertyKey, question: string, error: unknown, now: number): unknown {
-    // What is done under a lease may be the first of its kind.
-    const hasWorked = this.#working.has(method) || this.#working.has('acquire');
-    if (Object(error).code === 'unavailable') this.#since.delete(question);
+  succeeded(request: Request): void {
+    this.#hasLoggedIn = true;
+    this.#workingMethods.add(request.method);
+    if (this.#refused.size > 0) this.#refused.delete(request.key());
+  }
+
+  /** Credentials that have worked before are probably being rotated. */
+  classifyLogin(error: unknown): unknown {
+    const isRejected = error instanceof EngineError && error.code === 'refused' && error.reason === 'login-rejected';
+    if (!this.#hasLoggedIn || !isRejected) return error;
+    const { message, reason, outcome, cause } = error;
+    return new EngineError('unavailable', message, { reason, outcome, cause });
+  }
+
+  /** Returns the error to give to the caller. */
+  classify(request: Request, original: unknown, now: number): unknown {
+    const [error, key] = [this.classifyLogin(original), request.key()];
+    // A request made under a lease may be the first of its kind.
+    const hasWorked = this.#workingMethods.has(request.method) || this.#workingMethods.has('acquire');
+    if (Object(error).code === 'unavailable') this.#refused.delete(key);
     if (!(hasWorked && error instanceof EngineError && error.code === 'refused')) return error;
     const { message, reason, cause } = error;
     if (reason !== 'possibly-transient' && reason !== 'permission-pending') return error;
-    const before = this.#since.get(question);
-    const since = before !== undefined && now - before.last < DOUBT_MS ? before.since : now;
-    this.#since.set(question, { since, last: now });
-    return now - since < DOUBT_MS ? new EngineError('unavailable', message, { reason, cause }) : error;
+    const before = this.#refused.get(key);
+    const since = before !== undefined && now - before.last < WINDOW_MS ? before.since : now;
+    this.#refused.set(key, { since, last: now });
+    return now - since < WINDOW_MS ? new EngineError('unavailable', message, { reason, cause }) : error;
   }
 }

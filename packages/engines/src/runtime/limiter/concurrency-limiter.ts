@@ -1,62 +1,138 @@
+/**
+ * Bounds the requests in flight. A database client queues whatever it is given, and sends it even if the caller has
+ * timed out. A burst of a thousand calls would delay lease renewals and look like an outage. So the excess waits here,
+ * where it can still be cancelled.
+ *
+ * The queue is the catalogue's `Gate`, and the limit is a number or any of its `ConcurrencyLimit` algorithms. A waiter
+ * resumes from its own promise, and therefore in its own async context.
+ */
+import { type ConcurrencyLimit, Gate } from '@quorate/patterns/resilience';
+import type { EngineEnv } from '../async/time.ts';
+import { isOutage } from '../errors/classify.ts';
 import { EngineError } from '../errors/engine-error.ts';
+import { Permit, type PermitOptions } from './permit.ts';
 
-export const AT_A_TIME = 64;
+/** An `unavailable` error that took this long counts as a timeout, because a client may have timeouts of its own. */
+const SLOW_FAILURE_MS = 1000;
 
-interface Waiter {
-  resolve(): void;
-  reject(error: unknown): void;
+export interface LimiterOptions {
+  readonly limit: number | ConcurrencyLimit;
+  /** The number of queues, which are served round-robin. Default 1. */
+  readonly lanes?: number;
+  /** Given the oldest waiter, returns true to admit the newest one instead. */
+  readonly prefersNewest?: (oldest: Permit) => boolean;
+  /**
+   * After this many consecutive rounds of timeouts, `run` rejects queued requests without sending them. Otherwise each
+   * would wait for its own timeout in turn. By default, every request is sent.
+   */
+  readonly shedAfter?: number;
+  /** A shared limiter that `run` also passes through. This one then bounds how much of its queue one user occupies. */
+  readonly parent?: ConcurrencyLimiter | undefined;
 }
 
-/**
- * Lets a thousand things that begin together ask the engine some at a time, in the order in which they came. Otherwise each question would wait behind a thousand
- * others, and so would renewals: time limits would take that for an engine that is away, and leases would end before they are used.
- *
- * Not a `Bulkhead`, which starts who waits in the asynchronous context of who leaves: that says which locks are held.
- */
-export class Pace {
-  /** How many at a time. A change counts when the next one ends. */
-  size: number = AT_A_TIME;
-  readonly #waiting = new Set<Waiter>();
-  #running = 0;
-  #answers = 0;
-  readonly #within: Pace | undefined;
+export interface RunOptions extends PermitOptions {
+  /** Describes the request in an error message. */
+  readonly what?: string;
+  /** The request is shed only if the backend has been silent for this long while it waited. Default 0. */
+  readonly shedAfterMs?: number;
+}
 
-  /** `within`: one that it shares with others, where none has more in line than its own size. */
-  constructor(within?: Pace) {
-    this.#within = within;
+export class ConcurrencyLimiter {
+  readonly #options: LimiterOptions;
+  readonly #source: { readonly env: EngineEnv; readonly gate: Gate; respondedAt: number };
+  #responses = 0;
+  /** Timeouts since the last response. A round counts only if it was sent after the previous round had failed. */
+  #timeouts: { readonly rounds: number; readonly at: number; readonly error: EngineError } | undefined;
+
+  constructor(env: EngineEnv, options: LimiterOptions) {
+    const { limit, lanes = 1, prefersNewest } = options;
+    const gate = new Gate(typeof limit === 'number' ? limit : limit.limit, Number.POSITIVE_INFINITY, {
+      lanes,
+      prefersNewest: prefersNewest && ((oldest) => prefersNewest(oldest as Permit)),
+    });
+    this.#options = options;
+    this.#source = { env, gate, respondedAt: Number.NEGATIVE_INFINITY };
   }
 
-  get hasWaiters(): boolean {
-    return this.#waiting.size > 0;
+  /** Whether a new request would have to wait. */
+  get isFull(): boolean {
+    const { gate } = this.#source;
+    return gate.running >= gate.limit;
   }
 
-  /** What `ask` gives once it is its turn. When one is `timed-out` and no other was answered meanwhile, all who wait reject with that, rather than each wait as long. */
-  async run<T>(ask: () => Promise<T>): Promise<T> {
-    if (this.#running < this.size && !this.hasWaiters) this.#running += 1;
-    else await new Promise<void>((resolve, reject) => this.#waiting.add({ resolve, reject }));
-    const before = this.#answers;
+  /** Changes a fixed limit. Raising it admits waiters immediately. */
+  setLimit(limit: number): void {
+    this.#source.gate.limit = limit;
+  }
+
+  /** Requests a slot for a caller that manages its request itself, and reports the result with `record`. */
+  enter(options: PermitOptions = {}): Permit {
+    return new Permit(this.#source, options);
+  }
+
+  /** Feeds the result of a request to the limit. `dropped` means that it timed out. */
+  record(rttMs: number, dropped: boolean): void {
+    const { env, gate } = this.#source;
+    if (!dropped && gate.waiting > 0) this.#source.respondedAt = env.clock.monotonic();
+    const { limit } = this.#options;
+    if (typeof limit === 'number') return;
+    limit.update({ rttMs, inFlight: gate.running + gate.waiting, dropped });
+    gate.limit = limit.limit;
+  }
+
+  /**
+   * Sends `request` when a slot is free. If it is never sent, rejects with a signal's reason, or with `timed-out` and
+   * the outcome `not-applied`.
+   */
+  async run<T>(request: () => Promise<T>, options: RunOptions = {}): Promise<T> {
+    const permit = this.enter(options);
     try {
-      const answer = await (this.#within?.run(ask) ?? ask());
-      this.#answers += 1;
-      return answer;
-    } catch (error) {
-      if (error instanceof EngineError && error.code === 'timed-out' && this.#answers === before) {
-        for (const waiter of this.#waiting) waiter.reject(error);
-        this.#waiting.clear();
+      if (permit.decided !== undefined) {
+        await permit.decided;
+        this.#checkAdmitted(permit, options);
       }
-      throw error;
+      const { clock } = this.#source.env;
+      const [sentAt, responses, rounds] = [clock.monotonic(), this.#responses, this.#timeouts?.rounds ?? 0];
+      try {
+        const response = await (this.#options.parent?.run(request) ?? request());
+        this.#responded(clock.monotonic() - sentAt);
+        return response;
+      } catch (error) {
+        const at = clock.monotonic();
+        if (!isOutage(error)) this.#responded(at - sentAt);
+        else if (error.code === 'timed-out' || at - sentAt >= SLOW_FAILURE_MS) {
+          // If others were answered meanwhile, only this request or its connection is at fault.
+          if (this.#responses === responses)
+            this.#timeouts = { rounds: Math.max(this.#timeouts?.rounds ?? 0, rounds + 1), at, error };
+          this.record(at - sentAt, true);
+        }
+        throw error;
+      }
     } finally {
-      this.#leave();
+      permit[Symbol.dispose]();
     }
   }
 
-  #leave(): void {
-    this.#running -= 1;
-    for (const next of this.#waiting) {
-      if (this.#running >= this.size) return;
-      this.#running += 1;
-      this.#waiting.delete(next);
-      next.resolve();
-    }
+  #responded(rttMs: number): void {
+    this.#responses += 1;
+    this.#timeouts = undefined;
+    this.record(rttMs, false);
+  }
+
+  #checkAdmitted(permit: Permit, { what = 'request', signals = [], shedAfterMs = 0 }: RunOptions): void {
+    const { shedAfter = Number.POSITIVE_INFINITY } = this.#options;
+    const timeouts = this.#timeouts;
+    const isShed =
+      timeouts !== undefined &&
+      timeouts.rounds >= shedAfter &&
+      permit.queuedAt <= timeouts.at &&
+      permit.silentMs >= shedAfterMs;
+    if (permit.isGranted && !isShed) return;
+    for (const signal of signals) signal?.throwIfAborted();
+    const why = isShed ? `an earlier one failed: ${timeouts.error.message}` : 'earlier requests are still waiting';
+    throw new EngineError('timed-out', `${what}: not sent, because ${why}`, {
+      outcome: 'not-applied',
+      cause: timeouts?.error,
+    });
   }
 }

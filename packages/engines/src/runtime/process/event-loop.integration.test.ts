@@ -1,8 +1,8 @@
 import { Instant } from '@quorate/patterns/base';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
 import { MemoryBackend } from '../../backends/memory/memory-engine.ts';
-import { ownEnv } from './process-env.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { processEnv } from './process-env.ts';
 
 const KEYS = [...'abcdefgh'];
 
@@ -27,8 +27,8 @@ const onces: Begin = (shared, work) => Promise.all(KEYS.map((key) => shared.once
 
 function onServer(): Coordinator {
   return new Coordinator<never>(
-    Object.defineProperty(new MemoryBackend(ownEnv()), 'name', { value: 'server' }),
-    ownEnv(),
+    Object.defineProperty(new MemoryBackend(processEnv()), 'isInProcess', { value: false }),
+    processEnv(),
   );
 }
 
@@ -138,7 +138,7 @@ test.each(Object.entries({ locks, permits, writers, joints, onces }))(
   '%s do not begin when the clock says that the lease is over, and no timer has yet',
   async (_what, begin) => {
     await using shared = onServer();
-    const { clock } = ownEnv();
+    const { clock } = processEnv();
     using monotonic = vi.spyOn(clock, 'monotonic');
     const work = vi.fn(() => {
       compute();

@@ -1,79 +1,90 @@
-/** Deliveries, steps, jobs and what is done under locks are begun by the dozen. Were they to compute one after the other in one turn of the event loop, no lease would be renewed meanwhile. */
-import { soon } from './next-iteration.ts';
-import { isOfProcess } from './signals.ts';
-import type { EngineEnv } from '../async/time.ts';
+/**
+ * Keeps application callbacks from starving lease renewals. Jobs, deliveries, saga steps and lock callbacks often start
+ * by the dozen. If all of them computed in one event-loop iteration, no lease would be renewed meanwhile. See
+ * docs/decisions/0018.
+ */
+import { onNextIteration } from './next-iteration.ts';
 
-const TURN_MAX_MS = 20;
-/** After work that has computed, of its time: one turn is too little for renewals that wait for a pool, or connect first. */
-const REST_PART = 0.1;
-const REST_MAX_MS = 200;
+/** The CPU time that callbacks may use in one iteration. */
+const BUDGET_MS = 20;
+/**
+ * After a callback that exceeded the budget, no other starts for this fraction of its duration. One iteration is too
+ * short for a renewal that must wait for the pool or connect first.
+ */
+const IDLE_FRACTION = 0.1;
+const IDLE_MAX_MS = 200;
 
-/** There is one event loop, whatever the number of engines. */
-let turnedAt = 0;
-let restUntil = 0;
-let turn: Promise<void> | undefined;
-/** What calls have computed since the last turn. Only for that do they wait: they have a lock that others may want. */
-let callsMs = 0;
-/** In every other turn. Else a delivery that takes a lock would wait behind all that have not begun, while its time runs. */
-let areCallsFirst = false;
-/** And for as long as the other line has computed. */
-let callsFirstUntil = 0;
+/** A lock handle or an options object. A handle creates its signal only when it is read. */
+export type Abortable = { readonly signal?: AbortSignal | undefined } | undefined;
 
-/** The signal of a lease is only made when it is read. */
-type Abortable = { readonly signal?: AbortSignal | undefined } | undefined;
-
-/** Fake timers leave it alone; the test of a health route may replace it later. */
+/** Fake timers leave `uptime` alone. It is bound now, because the test of a health route may replace it later. */
 const uptime = globalThis.process?.uptime?.bind(process);
 const realMs = (): number => uptime() * 1000;
 
-/**
- * Calls `work` at once, or after timers and sockets have had a turn. `caller`: for a call of the application, what ends its wait.
- * In a simulation work takes no time, and `memory()` must keep step with fake timers.
- */
-export function withBreath<T>(
-  env: EngineEnv,
-  engine: string,
-  work: () => Promise<T>,
-  ...caller: readonly Abortable[]
-): Promise<T> {
-  const isReal = engine !== 'memory' && isOfProcess(env) && typeof MessageChannel === 'function';
-  if (!isReal) return work();
-  const isCall = caller.length > 0;
-  return (isCall ? callsMs > TURN_MAX_MS : isDue()) ? later(work, caller) : timed(work, isCall);
+/** Foreground work has a caller that awaits it, such as a lock callback. Background work is started by Quorate. */
+class EventLoopBudget {
+  #iterationStartedAt = 0;
+  #idleUntil = 0;
+  #nextIteration: Promise<void> | undefined;
+  /** CPU time of foreground work in this iteration. It yields for nothing else, because it holds locks. */
+  #foregroundMs = 0;
+  /**
+   * Alternates between iterations. Otherwise a delivery that acquires a lock would wait behind all deliveries that
+   * have not started, while its timeout runs.
+   */
+  #isForegroundFirst = false;
+  /** Foreground work also goes first for as long as the last background callback computed. */
+  #foregroundFirstUntil = 0;
+
+  /** Calls `work` now, or after timers and sockets have been served. With `callers`, it is foreground work. */
+  run<T>(work: () => Promise<T>, callers: readonly Abortable[]): Promise<T> {
+    const isForeground = callers.length > 0;
+    const mustYield = isForeground ? this.#foregroundMs > BUDGET_MS : this.#isExhausted();
+    return mustYield ? this.#runLater(work, callers) : this.#measure(work, isForeground);
+  }
+
+  #isExhausted(): boolean {
+    return realMs() - this.#iterationStartedAt > BUDGET_MS;
+  }
+
+  async #runLater<T>(work: () => Promise<T>, callers: readonly Abortable[]): Promise<T> {
+    const isForeground = callers.length > 0;
+    do {
+      this.#nextIteration ??= this.#awaitIteration();
+      await this.#nextIteration;
+      // All waiters wake together. One more microtask lets the other class of work go first.
+      if (isForeground !== this.#isForegroundFirst) await undefined;
+      for (const caller of callers) caller?.signal?.throwIfAborted();
+    } while (this.#isExhausted());
+    return this.#measure(work, isForeground);
+  }
+
+  #measure<T>(work: () => T, isForeground: boolean): T {
+    const startedAt = realMs();
+    const result = work();
+    const now = realMs();
+    const tookMs = now - startedAt;
+    if (isForeground) this.#foregroundMs += tookMs;
+    else this.#foregroundFirstUntil = now + tookMs;
+    if (tookMs > BUDGET_MS) this.#idleUntil = now + Math.min(tookMs * IDLE_FRACTION, IDLE_MAX_MS);
+    return result;
+  }
+
+  #awaitIteration(): Promise<void> {
+    return new Promise((resolve) => {
+      const check = (): void => {
+        const now = realMs();
+        if (now < this.#idleUntil) return onNextIteration(check);
+        this.#iterationStartedAt = now;
+        this.#nextIteration = undefined;
+        this.#foregroundMs = 0;
+        this.#isForegroundFirst = !this.#isForegroundFirst || now < this.#foregroundFirstUntil;
+        resolve();
+      };
+      onNextIteration(check);
+    });
+  }
 }
 
-const isDue = (): boolean => realMs() - turnedAt > TURN_MAX_MS;
-
-async function later<T>(work: () => Promise<T>, caller: readonly Abortable[]): Promise<T> {
-  const isCall = caller.length > 0;
-  do {
-    turn ??= nextTurn();
-    await turn;
-    // All wake together: this lets the other line go first.
-    if (isCall !== areCallsFirst) await undefined;
-    for (const each of caller) each?.signal?.throwIfAborted();
-  } while (isDue());
-  return timed(work, isCall);
-}
-
-function timed<T>(work: () => T, isCall: boolean): T {
-  const since = realMs();
-  const result = work();
-  const tookMs = realMs() - since;
-  if (isCall) callsMs += tookMs;
-  else callsFirstUntil = realMs() + tookMs;
-  if (tookMs > TURN_MAX_MS) restUntil = realMs() + Math.min(tookMs * REST_PART, REST_MAX_MS);
-  return result;
-}
-
-function nextTurn(): Promise<void> {
-  return new Promise((resolve) => {
-    const look = (): void => {
-      if (realMs() < restUntil) return soon(look);
-      [turnedAt, turn, callsMs] = [realMs(), undefined, 0];
-      areCallsFirst = !areCallsFirst || turnedAt < callsFirstUntil;
-      resolve();
-    };
-    soon(look);
-  });
-}
+/** There is one event loop, whatever the number of coordinators. */
+export const eventLoop: Pick<EventLoopBudget, 'run'> = /* @__PURE__ */ new EventLoopBudget();

@@ -1,14 +1,11 @@
 import { createNodeEnv } from '@quorate/env/node';
-import { bindToProcess } from './signals.ts';
 import type { EngineEnv } from '../async/time.ts';
+import { markAsProcessEnv } from './real-env.ts';
 
 let env: EngineEnv | undefined;
 
-/** Time and chance of this process: what every engine uses unless it is given another. */
-export function ownEnv(): EngineEnv {
-  if (env === undefined) {
-    env = createNodeEnv({ restsWhenIdle: true });
-    bindToProcess(env);
-  }
+/** The clock, timers and random source of this process. Backends use it unless they are given another `env`. */
+export function processEnv(): EngineEnv {
+  env ??= markAsProcessEnv(createNodeEnv({ restsWhenIdle: true }));
   return env;
 }

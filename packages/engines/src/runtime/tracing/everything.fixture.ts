@@ -2,9 +2,9 @@
 import type { Env } from '@quorate/env';
 import { SagaRefusal } from '@quorate/patterns/transactions';
 import { World } from '@quorate/sim/world';
-import type { Coordinator } from '../../coordinator.ts';
 import { memory } from '../../backends/memory/index.ts';
-import { pause } from '../async/time.ts';
+import type { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../async/time.ts';
 
 export async function simulated(run: (shared: Coordinator, env: Env) => Promise<void>): Promise<void> {
   // Who looks on from outside has a clock of its own.
@@ -47,7 +47,7 @@ export function everything(within: (what: string) => void = () => {}): Promise<v
       within('job');
       throw new Error('no paper');
     });
-    await pause(env, 61_000);
+    await sleep(env, 61_000);
     await job.stop();
     await shared.close();
   });

@@ -1,5 +1,5 @@
 import { fieldOf } from '@quorate/patterns/base';
-import { EngineError, isOf } from '../errors/engine-error.ts';
+import { EngineError, isInstance } from '../errors/engine-error.ts';
 import { channelOf, OPERATION_KINDS, type OperationCall, type OperationKind } from './operation.ts';
 
 /** `refused`: nothing is wrong; it was somebody else's turn, or the caller gave up. */
@@ -21,11 +21,11 @@ function outcomeOf(kind: OperationKind, call: OperationCall): OperationOutcome {
   const { result } = call;
   // Node.js hands on the reason of a signal within an error of its own.
   const [name, cause] = [fieldOf(call.error, 'name'), fieldOf(call.error, 'cause')];
-  const error = name === 'AbortError' && isOf(EngineError, cause) ? cause : call.error;
+  const error = name === 'AbortError' && isInstance(EngineError, cause) ? cause : call.error;
   const takes = kind === 'lock.take' || kind === 'limit.take';
   if ('error' in call) {
     if (kind === 'job.run') return (call as OperationCall<'job.run'>).isInterrupted === true ? 'refused' : 'failed';
-    if (isOf(EngineError, error)) {
+    if (isInstance(EngineError, error)) {
       // Who waited as long as he wanted to, while somebody else had it.
       const hasGivenUp =
         takes && error.code === 'timed-out' && error.outcome === 'not-applied' && error.cause === undefined;

@@ -1,6 +1,6 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { describe, expect, test } from 'vitest';
-import { pause } from '../async/time.ts';
+import { sleep } from '../async/time.ts';
 import { everything, simulated } from './everything.fixture.ts';
 import { observe } from './observe.ts';
 import { OPERATION_KINDS, type OperationCall, type OperationKind } from './operation.ts';
@@ -56,7 +56,7 @@ describe('who subscribes to the channels of operations', () => {
         const held = await shared.lock('door', { ttlMs: 1000 }).acquire();
         const { leases } = shared.backend;
         leases.renew = () => Promise.reject(new Error('the network is gone'));
-        await pause(env, 1500);
+        await sleep(env, 1500);
         expect(held.signal.aborted).toBe(true);
       }),
     );

@@ -35,7 +35,7 @@ export function checkFrom(what: string, value: number, bound: number): number {
 }
 
 /** A hundred years for what is longer: people write `Number.MAX_VALUE` for no end, which no server can add to its time. */
-export const withinReach = (ms: number): number => Math.min(ms, 36_525 * 86_400_000);
+export const clampDuration = (ms: number): number => Math.min(ms, 36_525 * 86_400_000);
 
 export function checkFunction(what: string, value: unknown): void {
   if (typeof value !== 'function') throw invalid(`${what} must be a function, not ${shown(value)}`);
@@ -65,21 +65,21 @@ export function checkKnown(call: string, options: object | undefined, known: Rea
 }
 
 /** An option that may be a method, to be called later. */
-export function boundIn<O extends object, Name extends keyof O>(options: O, name: Name): O[Name] {
+export function boundOption<O extends object, Name extends keyof O>(options: O, name: Name): O[Name] {
   const value = options[name];
   return typeof value === 'function' ? value.bind(options) : value;
 }
 
 /** In place of `{ ...options }`, which lacks the getters and methods of a class. Without what is undefined. */
 export function copyOf<O extends object>(options: O, known: Names<O>): O {
-  const all = Object.keys(known).map((name) => [name, boundIn(options, name as keyof O)]);
+  const all = Object.keys(known).map((name) => [name, boundOption(options, name as keyof O)]);
   return Object.fromEntries(all.filter(([, value]) => value !== undefined));
 }
 
 /** For an option that says where data is, and that a copy leaves out: to heed it now would hide what has been stored without. */
 export function warnIfInherited<O extends object>(options: O, name: keyof O & string): void {
   if (options[name] !== undefined && !(name in { ...options }))
-    warnOfSurplus(
+    warnOfIgnored(
       { [name]: true },
       'it is inherited; set it in a plain object (changing a prefix or schema does not move existing data)',
     );
@@ -93,7 +93,7 @@ export function warnIfMisread(name: string, given: unknown, isOn: boolean): void
 }
 
 /** Of options where a call takes none, though others do. */
-export function warnOfSurplus(given: unknown, advice: string): void {
+export function warnOfIgnored(given: unknown, advice: string): void {
   if (typeof given !== 'object' || given === null) return;
   globalThis.process?.emitWarning?.(`${Object.keys(given).join(', ')}: ignored, because ${advice}`, {
     code: 'QUORATE_OPTIONS',

@@ -1,9 +1,9 @@
 import { SagaRefusal } from '@quorate/patterns/transactions';
 import { expect, test, vi } from 'vitest';
-import { memory } from '../../backends/memory/index.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { warnOfUndone } from './results.ts';
-import { pause } from '../async/time.ts';
+import { memory } from '../../backends/memory/index.ts';
+import { sleep } from '../async/time.ts';
+import { warnIfUnfinished } from './results.ts';
 
 test('work that gives an Observable or a failed Response is a warning, once', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
@@ -20,25 +20,26 @@ test('work that gives an Observable or a failed Response is a warning, once', as
 
 test('so is a generator', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  warnOfUndone('a job', (async function* () {})());
+  warnIfUnfinished('a job', (async function* () {})());
   expect(warn.mock.calls[0]?.[0]).toMatch(/a generator that is never iterated/);
 });
 
 test('and a function', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  warnOfUndone('a delivery', () => {});
+  warnIfUnfinished('a delivery', () => {});
   expect(warn.mock.calls[0]?.[0]).toMatch(/a function that is never called/);
 });
 
 test.each([Symbol.for('effect/Effect'), '~effect/Effect'])('and an Effect, but not its Exit: %s', (mark) => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  for (const _id of ['Exit', 'Effect']) warnOfUndone(`${_id} ${typeof mark}`, { [mark]: {}, toJSON: () => ({ _id }) });
+  for (const _id of ['Exit', 'Effect'])
+    warnIfUnfinished(`${_id} ${typeof mark}`, { [mark]: {}, toJSON: () => ({ _id }) });
   expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringMatching(/^Effect .*runPromise/)]);
 });
 
 test('and a process that still runs', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  warnOfUndone('a backup', { exitCode: null, kill() {} });
+  warnIfUnfinished('a backup', { exitCode: null, kill() {} });
   expect(warn.mock.calls[0]?.[0]).toMatch(/await its exit/);
 });
 
@@ -51,7 +52,7 @@ test('queries that are sent only when they are awaited are sent, also in a list'
     const failing = () => [query('job'), Promise.reject(new Error('no'))];
     await shared.job('j', { everyMs: 1000, onError: () => query('onError') }, failing);
     await shared.sagas('s', [{ name: 'a', run: () => [query('step')] }]).run('1', 0);
-    await pause(env, 2000);
+    await sleep(env, 2000);
     await shared.close();
     expect([...sent].sort()).toEqual(['delivery', 'job', 'onError', 'step']);
   }));
@@ -59,7 +60,7 @@ test('queries that are sent only when they are awaited are sent, also in a list'
 test('work that gives a list of which one fails has ended when all of it has', () =>
   simulated(async (shared, env) => {
     const ended = vi.fn();
-    const failing = shared.once('k', () => [pause(env, 100).then(ended), Promise.reject(new Error('no'))]);
+    const failing = shared.once('k', () => [sleep(env, 100).then(ended), Promise.reject(new Error('no'))]);
     await expect(failing).rejects.toThrow('no');
     expect(ended).toHaveBeenCalled();
   }));

@@ -9,7 +9,7 @@ const isPending = (answer: unknown): answer is unknown[] =>
   answer.some((each) => typeof each === 'object' && each !== null && typeof partOf(each, 'then') === 'function');
 
 /** Users of postgres.js give a list of queries, none of which is sent before it is awaited; others what `map` has made of an async function. */
-export function whole<T>(answer: T): T | Promise<T> {
+export function awaitAll<T>(answer: T): T | Promise<T> {
   return isPending(answer) ? (allEnded(answer) as Promise<T>) : answer;
 }
 
@@ -23,8 +23,8 @@ async function allEnded(list: readonly unknown[]): Promise<unknown[]> {
 }
 
 /** What the work of a lock gives. It is not awaited: a list is also how one hands a promise out, which may need the lock. */
-export function handedOut<T>(result: T): T {
-  if (GENERATORS.has(partOf(Object(result), Symbol.toStringTag))) warnOfUndone('the callback of a lock', result);
+export function checkLockResult<T>(result: T): T {
+  if (GENERATORS.has(partOf(Object(result), Symbol.toStringTag))) warnIfUnfinished('the callback of a lock', result);
   if (!isPending(result) || warned.has('list')) return result;
   warned.add('list');
   const message = 'a lock was released, but its callback returned an array of promises: return Promise.all() of it';
@@ -33,7 +33,7 @@ export function handedOut<T>(result: T): T {
 }
 
 /** Once for each `what` and doubt, of which there are few. */
-export function warnOfUndone(what: string, result: unknown, isSagaStep: boolean = false): void {
+export function warnIfUnfinished(what: string, result: unknown, isSagaStep: boolean = false): void {
   if (Object(result) !== result) return;
   const doubt = doubtAbout(result as object, isSagaStep);
   if (doubt === undefined || warned.has(what + doubt)) return;

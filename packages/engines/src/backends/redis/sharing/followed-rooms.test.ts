@@ -1,8 +1,8 @@
 import { Instant } from '@quorate/patterns/base';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { simulated } from '../../../api/simulated.fixture.ts';
-import { type EngineEnv, pause } from '../../../runtime/async/time.ts';
+import { type EngineEnv, sleep } from '../../../runtime/async/time.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { Ears } from './ears.ts';
 import { FollowedRooms } from './followed-rooms.ts';
 
@@ -19,9 +19,9 @@ test('a room that cannot be read for ten seconds is one warning, and another onl
     const warnings: number[] = [];
     for (const refusedMs of [8000, 8000, 60_000, 12_000]) {
       isRefused = true;
-      await pause(env, refusedMs);
+      await sleep(env, refusedMs);
       isRefused = false;
-      await pause(env, 2000);
+      await sleep(env, 2000);
       warnings.push(warn.mock.calls.length);
     }
     following[Symbol.dispose]();
@@ -37,10 +37,10 @@ test.each(['silent', 'refusing'])('after a %s server, only who does not come bac
     using _following = new FollowedRooms(env, new Ears(undefined), 'rooms', read).follow('lobby', (view) => {
       if (!(view instanceof EngineError)) seen.add([...view.keys()].join(''));
     });
-    if (how === 'silent') read.mockImplementationOnce(() => pause(env, 11_000).then(() => roomOf('')));
+    if (how === 'silent') read.mockImplementationOnce(() => sleep(env, 11_000).then(() => roomOf('')));
     else read.mockRejectedValueOnce(new EngineError('unavailable', 'MISCONF'));
     read.mockResolvedValueOnce(roomOf('')).mockResolvedValue(roomOf('a'));
-    await pause(env, 25_000);
+    await sleep(env, 25_000);
     expect([...seen]).toEqual(['ab', 'a']);
   }),
 );
@@ -50,9 +50,9 @@ test('a reading that gets no answer is warned of after ten seconds', () =>
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const rooms = new FollowedRooms(env, new Ears(undefined), 'rooms', () => new Promise(() => {}));
     using _following = rooms.follow('lobby', () => {});
-    await pause(env, 9000);
+    await sleep(env, 9000);
     expect(warn).not.toHaveBeenCalled();
-    await pause(env, 2000);
+    await sleep(env, 2000);
     expect(warn).toHaveBeenCalledOnce();
   }));
 
@@ -63,10 +63,10 @@ test('a process that has slept hears its answer before it warns', () =>
     const timers: EngineEnv['timers'] = {
       at: (when, fire) => env.timers.at(Instant.add(when, Math.max(0, wakesAt - when)), fire),
     };
-    const read = vi.fn(async () => new Map()).mockImplementationOnce(() => pause(env, 60_010).then(() => new Map()));
+    const read = vi.fn(async () => new Map()).mockImplementationOnce(() => sleep(env, 60_010).then(() => new Map()));
     const see = vi.fn();
     using _following = new FollowedRooms({ ...env, timers }, new Ears(undefined), 'rooms', read).follow('lobby', see);
-    await pause(env, 70_000);
+    await sleep(env, 70_000);
     expect(see).toHaveBeenCalled();
     expect(warn).not.toHaveBeenCalled();
   }));

@@ -1,7 +1,7 @@
 /** Reads the rooms that this process follows. A reading is of the whole room, so there is one at a time, for all its loops and all that has changed meanwhile. */
 import { Instant } from '@quorate/patterns/base';
-import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { Ears } from './ears.ts';
 import { Spared, type View } from './spared.ts';
 

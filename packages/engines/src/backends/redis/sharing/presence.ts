@@ -1,9 +1,9 @@
 /** Who is here: entries that end unless the process that made them goes on saying so. */
 import { Instant, wellFormedKey } from '@quorate/patterns/base';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
-import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { SharedPresence, SharedPresenceChange, SharedPresent } from '../../../ports/sharing.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { orderedScriptOf, type Run, type Script, type Stretch } from '../client.ts';
 import type { Ears } from './ears.ts';
 import { FollowedRooms } from './followed-rooms.ts';

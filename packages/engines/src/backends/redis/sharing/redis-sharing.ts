@@ -1,9 +1,10 @@
 import { wellFormedKey } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
-import { checkFrom } from '../../../runtime/validation/arguments.ts';
-import { EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import type { SharedChannel, SharedPresence, SharedSession, SharedTypes, Sharing } from '../../../ports/sharing.ts';
-import { drawId, type EngineEnv, limited } from '../../../runtime/async/time.ts';
+import { type EngineEnv, withTimeout } from '../../../runtime/async/time.ts';
+import { EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import { randomId } from '../../../runtime/random-id.ts';
+import { checkFrom } from '../../../runtime/validation/arguments.ts';
 import type { Run, Stretch } from '../client.ts';
 import type { RedisSubscriber } from '../subscriber.ts';
 import { RedisChannel } from './channel.ts';
@@ -43,7 +44,7 @@ export class RedisSharing implements Sharing {
       env,
       run,
       ears: this.#ears,
-      writer: new Writer(drawId(env)),
+      writer: new Writer(randomId(env)),
       order: new KeyOrder(),
       stretch,
     };
@@ -88,8 +89,8 @@ export class RedisSharing implements Sharing {
     const deaf = this.#ears.close();
     const { env, order } = this.#parts;
     // The application may end its client next.
-    const sent = limited(env, timeoutMs, 'closing', async () => order.ended());
-    const told = limited(env, Math.min(timeoutMs, UNSUBSCRIBE_MS), 'closing', () => deaf);
+    const sent = withTimeout(env, timeoutMs, 'closing', async () => order.ended());
+    const told = withTimeout(env, Math.min(timeoutMs, UNSUBSCRIBE_MS), 'closing', () => deaf);
     await Promise.all([Promise.allSettled([sent, told]), this.#presences.close(timeoutMs)]);
   }
 }

@@ -3,10 +3,10 @@
 import { objectionToNames, textKey, wellFormedKey } from '@quorate/patterns/base';
 import { deleteMany, getMany, scan, setMany } from '@quorate/patterns/channels';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
-import { checkAbove } from '../../../runtime/validation/arguments.ts';
-import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import type { ExpiryOptions, SessionOption, SharedCounter, SharedExpiring, SharedMap, SharedRegister, SharedSet, WatchableStore } from '../../../ports/sharing.ts'; // biome-ignore format: one import
-import { type EngineEnv, limited } from '../../../runtime/async/time.ts';
+import { type EngineEnv, withTimeout } from '../../../runtime/async/time.ts';
+import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import { checkAbove } from '../../../runtime/validation/arguments.ts';
 import { orderedScriptOf, type Run, type Script, type Stretch } from '../client.ts';
 import type { Ears } from './ears.ts';
 import type { KeyOrder } from './key-order.ts';
@@ -184,7 +184,7 @@ export abstract class RedisStore<V> implements WatchableStore<V> {
     if (options !== undefined) this.#warnOfUnused(options);
     const timeoutMs = options?.timeoutMs;
     if (timeoutMs === undefined) return call();
-    return limited(this.#env, checkAbove('timeoutMs', timeoutMs, 0), `store "${this.name}"`, call);
+    return withTimeout(this.#env, checkAbove('timeoutMs', timeoutMs, 0), `store "${this.name}"`, call);
   }
 
   /** A value with `{ ttl }` would stay for ever without a word. */

@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { wellFormedKey } from '@quorate/patterns/base';
 import { type ChangedPart, changedPart, decodeCrdt, encodeCrdt, type TextState, text } from '@quorate/patterns/crdt';
-import { invalid } from '../../../runtime/errors/engine-error.ts';
 import type { SessionOption, SharedTexts } from '../../../ports/sharing.ts';
+import { invalid } from '../../../runtime/errors/engine-error.ts';
 import { changeOf, GET, RedisStore } from './stores.ts';
 
 /** ARGV: digest of what was there, what is to be, and 1 when that is an empty text: then it only remembers what was removed. */

@@ -1,6 +1,6 @@
 import { isBytes } from '@quorate/patterns/base';
 import { SHA256 } from '@quorate/patterns/integrity';
-import { hex } from '../../runtime/async/time.ts';
+import { hex } from './random-id.ts';
 
 const encoder = new TextEncoder();
 

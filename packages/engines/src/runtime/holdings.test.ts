@@ -1,9 +1,10 @@
 import { expect, test } from 'vitest';
-import { Holds } from './holds.ts';
+import { Holdings } from './holdings.ts';
 
-test('holds are found by their names, each until it is gone', () => {
-  const holds = new Holds();
-  const [holder, guest, other] = [{ name: 'a' }, { name: 'a', isGuest: true }, { name: 'b' }];
+test('holdings are found by name until they are removed', () => {
+  const holds = new Holdings();
+  const holding = (name: string) => ({ name, interrupt() {}, release: async () => {} });
+  const [holder, guest, other] = [holding('a'), holding('a'), holding('b')];
   holds.add(holder).add(guest).add(other);
   expect(holds.named(['a', 'c'])).toEqual([holder, guest]);
   holds.delete(holder);

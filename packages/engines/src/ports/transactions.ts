@@ -1,7 +1,7 @@
-import { type EngineError, invalid } from '../../runtime/errors/engine-error.ts';
-import type { Backend, StoredRecord } from '../../ports/backend.ts';
-import { endOf } from '../../runtime/async/settled.ts';
-import { type EngineEnv, limited } from '../../runtime/async/time.ts';
+import { settle } from '../runtime/async/settled.ts';
+import { type EngineEnv, withTimeout } from '../runtime/async/time.ts';
+import { type EngineError, invalid } from '../runtime/errors/engine-error.ts';
+import type { Backend, StoredRecord } from './backend.ts';
 
 /** The state of one `once()` call after its claim. Each call has its own object. */
 export interface Claimed {
@@ -74,7 +74,7 @@ export const ROLLBACK_MS = 5000;
  * are ignored so that they cannot hide the error of the work.
  */
 export function undoing(env: EngineEnv, undo: () => Promise<unknown>): Promise<boolean> {
-  return limited(env, ROLLBACK_MS, 'undoing', () => endOf(undo())).then(
+  return withTimeout(env, ROLLBACK_MS, 'undoing', () => settle(undo())).then(
     () => true,
     () => false,
   );

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { simulated } from '../../api/simulated.fixture.ts';
-import { pause } from '../../runtime/async/time.ts';
+import { simulated } from '../api/simulated.fixture.ts';
+import { sleep } from '../runtime/async/time.ts';
 
 test('each part of a list of locks has its own time', () =>
   simulated(async (shared, env, engine) => {
     const heldPart = async (_prefix: string, from = 'bab') => {
-      await pause(env, 4000);
+      await sleep(env, 4000);
       return { held: [{ name: from[0], token: 1n }], next: from.slice(1) || undefined };
     };
     Object.assign(engine.leases, { heldPart });

@@ -1,7 +1,7 @@
 import { SHA256 } from '@quorate/patterns/integrity';
 import { expect, test } from 'vitest';
-import { hex } from '../../runtime/async/time.ts';
 import { fingerprintOf } from './fingerprint.ts';
+import { hex } from './random-id.ts';
 
 test.each([0, 1023, 1024, 70_000])('that of %i bytes is the one that is stored, whoever computes it', (length) => {
   const bytes = Uint8Array.from({ length: length + 3 }, (_, i) => i).subarray(3);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { LeaseStore } from '../../ports/backend.ts';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { type EngineEnv, pause } from '../../runtime/async/time.ts';
+import type { LeaseStore } from '../../ports/backend.ts';
+import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 
 /** One connection, on which each question takes so long. */
 function narrow(leases: LeaseStore, env: EngineEnv, questionMs = 20): void {
@@ -10,7 +10,7 @@ function narrow(leases: LeaseStore, env: EngineEnv, questionMs = 20): void {
   for (const name of ['acquire', 'renew', 'release'] as const) {
     const ask = leases[name].bind(leases) as (...given: unknown[]) => Promise<never>;
     leases[name] = (...given: unknown[]): Promise<never> => {
-      last = last.then(() => pause(env, questionMs));
+      last = last.then(() => sleep(env, questionMs));
       return last.then(() => ask(...given));
     };
   }
@@ -82,7 +82,7 @@ test('nor do many that are given back together, behind which a free one does not
     );
     let released = 0;
     const all = Promise.all(held.map((each) => each.release().then(() => released++)));
-    await using _free = await pause(env, 1).then(() => shared.lock('free').tryAcquire());
+    await using _free = await sleep(env, 1).then(() => shared.lock('free').tryAcquire());
     expect(released).toBeLessThan(40);
     await all;
     expect(office.signal.aborted).toBe(false);

@@ -1,4 +1,4 @@
-import type { HeldLease, LeaseStore } from '../../ports/backend.ts';
+import type { HeldLease, LeaseStore } from './backend.ts';
 
 /** What `held` gives, put together from its parts. */
 export async function allHeld(leases: LeaseStore, prefix: string): Promise<readonly HeldLease[]> {

@@ -1,0 +1,193 @@
+/** Takes one caller from the local wait queue to a `LockHandle`, and cleans up if the caller cancels on the way. */
+import { offAbort, onAbort } from '@quorate/patterns/base';
+import type { Context } from '../../runtime/context.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { Operation } from '../../runtime/tracing/operation.ts';
+import { LeaseDriver, type LeaseEvents, type LeaseRequest } from './lease-driver.ts';
+import { type Lease, LockHandle } from './lock-handle.ts';
+import { WaitQueues } from './wait-queues.ts';
+
+const HOLD = new Operation('lock.hold');
+
+export interface LockRequest extends Omit<LeaseRequest, 'yields'> {
+  /** Called when the holder releases a lock that had been lost. */
+  readonly onLost: ((reason: EngineError) => void) | undefined;
+}
+
+/** Resolves with undefined if another process holds the lock and `request.waits` is false. */
+export async function acquireLock<Tx>(
+  context: Context<Tx>,
+  request: LockRequest,
+  signal: AbortSignal | undefined,
+): Promise<LockHandle<Tx> | undefined> {
+  const leaveQueue = await context.state(WaitQueues).enter(request.name, signal);
+  const acquisition = new Acquisition(context, request, signal, leaveQueue);
+  try {
+    return await acquisition.start();
+  } finally {
+    acquisition.settled();
+  }
+}
+
+type State<Tx> =
+  | { readonly kind: 'acquiring' }
+  /** `cleanup` removes the lease or queue position that the backend may have for this caller. */
+  | { readonly kind: 'cancelled'; readonly cleanup: Promise<unknown> }
+  | { readonly kind: 'acquired'; readonly handle: LockHandle<Tx>; readonly endTrace?: (error?: unknown) => void };
+
+class Acquisition<Tx> implements LeaseEvents, Lease {
+  readonly #context: Context<Tx>;
+  readonly #request: LockRequest;
+  readonly #signal: AbortSignal | undefined;
+  readonly #queues: WaitQueues;
+  readonly #leaveQueue: () => void;
+  readonly #driver: LeaseDriver;
+  /** Whether the backend leaves fairness between processes to its clients. */
+  readonly #isUnfair: boolean;
+  #state: State<Tx> = { kind: 'acquiring' };
+  #loss: EngineError | undefined;
+  #resolve!: (handle: LockHandle<Tx> | undefined) => void;
+  #reject!: (error: unknown) => void;
+  /** Lets the process exit on SIGTERM again. */
+  #allowExit: (() => void) | undefined;
+
+  constructor(context: Context<Tx>, request: LockRequest, signal: AbortSignal | undefined, leaveQueue: () => void) {
+    const { name, ttlMs, timeoutMs, waits, mayOverlap } = request;
+    this.#context = context;
+    this.#request = request;
+    this.#signal = signal;
+    this.#queues = context.state(WaitQueues);
+    this.#leaveQueue = leaveQueue;
+    this.#isUnfair = waits && context.backend.guarantees.waiters === 'unfair';
+    const yields = this.#isUnfair && this.#queues.mustYield(name, context.env.clock.monotonic());
+    this.#driver = new LeaseDriver(context, { name, ttlMs, timeoutMs, waits, mayOverlap, yields }, this);
+  }
+
+  start(): Promise<LockHandle<Tx> | undefined> {
+    const { shutdown } = this.#context;
+    this.#signal?.throwIfAborted();
+    shutdown.closing.throwIfAborted();
+    return new Promise((resolve, reject) => {
+      this.#resolve = resolve;
+      this.#reject = reject;
+      onAbort(this.#signal, this);
+      onAbort(shutdown.closing, this);
+      this.#driver.start();
+      if (this.#request.waits && !this.#isUnfair)
+        this.#allowExit = shutdown.whileQueued((rejects) => this.#terminate(rejects));
+    });
+  }
+
+  /** The caller has its result. */
+  settled(): void {
+    offAbort(this.#signal, this);
+    offAbort(this.#context.shutdown.closing, this);
+    if (this.#state.kind !== 'acquired') this.#leaveQueue();
+    if (this.#state.kind !== 'cancelled') this.#allowExit?.();
+  }
+
+  /** The caller's signal has aborted, or the coordinator is closing. */
+  handleEvent(): void {
+    // An acquired lock belongs to the caller, which is about to receive it and will release it.
+    if (this.#state.kind === 'acquired') return;
+    this.#rejectWith(this.#signal?.aborted === true ? this.#signal.reason : this.#context.shutdown.closing.reason);
+    this.#cancel();
+  }
+
+  #terminate(rejects: boolean): void {
+    this.#cancel();
+    if (rejects) this.#rejectWith(new EngineError('closed', `${this.#request.name}: the process is shutting down`));
+  }
+
+  #cancel(): void {
+    if (this.#state.kind !== 'acquiring') return;
+    const cleanup = this.#context.shutdown.track(this.#driver.end().finally(() => this.#allowExit?.()));
+    this.#state = { kind: 'cancelled', cleanup };
+  }
+
+  /** After SIGTERM the rejection waits for the cleanup, because the caller might exit before the backend has it. */
+  #rejectWith(reason: unknown): void {
+    if (this.#state.kind === 'cancelled')
+      void Promise.allSettled([this.#state.cleanup]).then(() => this.#reject(reason));
+    else this.#reject(reason);
+  }
+
+  // Events of the lease driver.
+
+  acquired(token: bigint): void {
+    const { backend, holdings } = this.#context;
+    const { name } = this.#request;
+    this.#queues.noteResponse(name, false);
+    const handle = new LockHandle({ name, token, backend, lease: this });
+    this.#state = HOLD.isObserved
+      ? { kind: 'acquired', handle, endTrace: HOLD.begin({ engine: backend.name, name, token }) }
+      : { kind: 'acquired', handle };
+    holdings.add(handle);
+    this.#resolve(handle);
+  }
+
+  lost(reason: EngineError): void {
+    this.#loss = reason;
+    if (this.#state.kind === 'acquired') this.#state.handle.lose(reason);
+  }
+
+  refused(): void {
+    this.#queues.progress += 1;
+    this.#resolve(undefined);
+  }
+
+  waiting(): void {
+    this.#queues.noteResponse(this.#request.name, true);
+  }
+
+  retrying(error: EngineError): void {
+    this.#queues.noteFailure(this.#request.name, error);
+  }
+
+  failed(error: unknown): void {
+    this.#reject(error);
+  }
+
+  // The lease behind the handle.
+
+  get wasRenewed(): boolean {
+    return this.#driver.wasRenewed;
+  }
+
+  checkExpiry(): void {
+    this.#driver.checkExpiry();
+  }
+
+  async release(): Promise<void> {
+    // Work that has blocked the event loop ends before any timer can report the expiry.
+    let isValid = this.#driver.isHeld;
+    try {
+      isValid = (await this.#driver.end()) && isValid;
+    } finally {
+      if (!isValid) {
+        this.#loss = new EngineError(
+          'lease-lost',
+          `${this.#request.name}: the lease had already expired when it was released`,
+        );
+        this.#request.onLost?.(this.#loss);
+      }
+    }
+  }
+
+  abandon(): void {
+    this.#driver.abandon();
+    this.#request.onLost?.(this.#loss!);
+  }
+
+  ended(): void {
+    if (this.#state.kind !== 'acquired') return;
+    const { backend, holdings, env } = this.#context;
+    const { name } = this.#request;
+    holdings.delete(this.#state.handle);
+    this.#queues.progress += 1;
+    if (this.#isUnfair && (backend.leases.hadWaiters?.(name) ?? this.#driver.hasWaited))
+      this.#queues.noteContendedRelease(name, env.clock.monotonic());
+    this.#leaveQueue();
+    this.#state.endTrace?.(this.#loss);
+  }
+}

@@ -1,0 +1,42 @@
+import type { Backend } from '../../ports/backend.ts';
+import { intercept, viewOf } from '../intercept.ts';
+import type { HealthMonitor } from './health-monitor.ts';
+import type { PortName } from './request.ts';
+
+const PORTS: readonly PropertyKey[] = ['leases', 'records', 'logs', 'meters', 'outboxes'] satisfies PortName[];
+
+/** Returns a live view of `backend` that reports each request to `health`. */
+export function monitored<Tx>(backend: Backend<Tx>, health: HealthMonitor): Backend<Tx> {
+  const views = new Map<PropertyKey, { readonly port: object; readonly view: object }>();
+  const cached = (name: PropertyKey, port: object, create: () => object): object => {
+    const known = views.get(name);
+    if (known?.port === port) return known.view;
+    views.set(name, { port, view: create() });
+    return views.get(name)!.view;
+  };
+  return viewOf(backend, (name) => {
+    const member: unknown = Reflect.get(backend, name);
+    if (typeof member === 'function') {
+      if (name === 'prepare') return () => health.observeLogin(member.call(backend));
+      if (name === 'now') return () => health.observe('clock', name, undefined, member.call(backend));
+      return member.bind(backend);
+    }
+    if (typeof member !== 'object' || member === null) return member;
+    if (name === 'transactions') return cached(name, member, () => monitoredTransactions(member, health));
+    if (!PORTS.includes(name)) return member;
+    return cached(name, member, () =>
+      intercept(member, (method, subject, send) => health.observe(name as PortName, method, subject, send())),
+    );
+  });
+}
+
+/** A transaction lasts as long as the application's work and fails with it, so only its login is observed. */
+function monitoredTransactions(transactions: object, health: HealthMonitor): object {
+  return viewOf(transactions, (name) => {
+    const member: unknown = Reflect.get(transactions, name);
+    // The client of postgres.js is itself a function.
+    if (typeof member !== 'function' || name === 'client') return member;
+    if (name !== 'run') return member.bind(transactions);
+    return (...args: unknown[]) => health.observeLogin(member.apply(transactions, args));
+  });
+}

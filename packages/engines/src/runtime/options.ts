@@ -1,0 +1,28 @@
+import type { EngineEnv } from './async/time.ts';
+import { invalid, shown } from './errors/engine-error.ts';
+import { checkFunction, type Names } from './validation/arguments.ts';
+import type { WarningOptions } from './warnings.ts';
+
+/** Options that every coordinator accepts, whatever its backend. */
+export interface CoordinatorOptions extends WarningOptions {
+  /**
+   * Whether to handle SIGTERM while locks are held, if the program has no handler of its own. Holders then get two
+   * seconds to stop and release before the process ends. Default true.
+   */
+  readonly handleSignals?: boolean | undefined;
+}
+
+/** The options that all backend functions have in common. */
+export interface BackendOptions extends CoordinatorOptions {
+  /** Clock, timers and random source, for simulations and tests. Defaults to those of the process. */
+  readonly env?: EngineEnv;
+}
+
+export const BACKEND_OPTIONS: Names<BackendOptions> = { env: true, logger: true, onWarning: true, handleSignals: true };
+
+export function checkCoordinatorOptions({ logger, onWarning, handleSignals }: CoordinatorOptions): void {
+  if (logger !== undefined) checkFunction('logger.warn', logger?.warn);
+  if (onWarning !== undefined) checkFunction('onWarning', onWarning);
+  if (handleSignals !== undefined && typeof handleSignals !== 'boolean')
+    throw invalid(`handleSignals must be true or false, not ${shown(handleSignals)}`);
+}

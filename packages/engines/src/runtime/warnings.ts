@@ -1,0 +1,72 @@
+/** Reports problems that no caller would otherwise see. Every warning of this package goes through this class. */
+import { stateOf } from './process/shared-state.ts';
+
+/** The category of a {@link Warning}. More values may be added. */
+export type WarningCode = `QUORATE_${string}`;
+
+/** A problem that no caller sees, such as an outage, a failed job or a risky configuration. */
+export interface Warning {
+  /** The stable category, such as `QUORATE_UNAVAILABLE`. */
+  readonly code: WarningCode;
+  /** What happened, and what to do. The wording may change. */
+  readonly message: string;
+}
+
+/** A logger in the style of pino. `console` also fits. */
+export interface Logger {
+  /** Logs a warning with structured fields. */
+  warn(fields: object, message: string): void;
+}
+
+/** Where warnings go. If neither option is set, they go to `process.emitWarning()`. */
+export interface WarningOptions {
+  /** Receives each warning as `logger.warn({ code }, message)`. */
+  readonly logger?: Logger | undefined;
+  /** Called with each warning, in addition to `logger`. */
+  readonly onWarning?: ((warning: Warning) => void) | undefined;
+}
+
+/** The keys that have been reported for one scope. The oldest are dropped, and may then be reported again. */
+class Reported extends Set<string> {}
+
+const REPORTED_MAX = 1000;
+
+export class Warnings {
+  readonly #options: WarningOptions;
+
+  constructor(options: WarningOptions = {}) {
+    this.#options = options;
+  }
+
+  /** Never throws: if the application's handler fails, the warning goes to the process instead. */
+  emit(code: WarningCode, message: string): void {
+    const options = this.#options;
+    const toProcess = (): void => globalThis.process?.emitWarning?.(message, { code });
+    if (options.logger === undefined && options.onWarning === undefined) return toProcess();
+    try {
+      options.logger?.warn({ code }, message);
+      Promise.resolve(options.onWarning?.({ code, message })).catch(toProcess);
+    } catch {
+      toProcess();
+    }
+  }
+
+  /**
+   * Emits a warning unless one with the same `key` was emitted for `scope`.
+   *
+   * @param scope The object that the warning is about, such as the application's pool, which several coordinators may
+   * share. Pass `globalThis` for once per process.
+   */
+  once(code: WarningCode, message: string, { key = message, scope = this }: OnceScope = {}): void {
+    const reported = stateOf(scope, Reported);
+    if (reported.has(key)) return;
+    if (reported.size >= REPORTED_MAX) reported.delete(reported.values().next().value!);
+    reported.add(key);
+    this.emit(code, message);
+  }
+}
+
+interface OnceScope {
+  readonly key?: string;
+  readonly scope?: object;
+}
