@@ -38,17 +38,19 @@ export const jobCases: readonly EngineCase[] = [
     name: "an unreachable worker's run is taken over, and that worker cannot complete it later",
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
-        const options = { everyMs: 3_600_000, ttlMs: subject.ttlMs, timeoutMs: 2 * subject.ttlMs, onError: () => {} };
+        // Runs are due at multiples of the interval. This one puts the next run years away, whenever the case runs.
+        const everyMs = Math.max(3_600_000, Math.floor(subject.env.clock.wall() / 1.5));
+        const options = { everyMs, ttlMs: subject.ttlMs, timeoutMs: 2 * subject.ttlMs, onError: () => {} };
         const { records } = second!.shared.backend;
         const attempts: string[] = [];
         const job = await second!.shared.job('taken over', options, ({ attempt }) =>
           attempts.push(`second ${attempt}`),
         );
         await job.stop();
-        // Move the last completed run back by an hour, so that a run is due now.
+        // Move the last completed run back by one interval, so that a run is due now.
         const { value, revision } = (await records.get('job/taken over'))!;
         const record = JSON.parse(new TextDecoder().decode(value)) as { doneUntil: number };
-        const earlier = JSON.stringify({ ...record, doneUntil: record.doneUntil - 3_600_000 });
+        const earlier = JSON.stringify({ ...record, doneUntil: record.doneUntil - everyMs });
         await records.put('job/taken over', new TextEncoder().encode(earlier), revision);
         let isOver = false;
         const former = await first!.shared.job('taken over', options, async ({ attempt, signal }) => {

@@ -32,12 +32,12 @@ import {
   LATE_MS,
   register,
   reserve,
-  textOf,
   withoutOrphan,
   withPause,
 } from './job-record.ts';
 import { observed, observeFailure } from './observed-runs.ts';
 import { checked, type JobContext, type JobHandler, type JobOptions } from './options.ts';
+import { isStopped, warn } from './run-failure.ts';
 import { awaitRun } from './run-waits.ts';
 import { Running } from './running.ts';
 import { tellEnd } from './tell-end.ts';
@@ -491,18 +491,9 @@ export class Job<Tx = never> implements AsyncDisposable {
   #report(error: unknown, run?: KeptRun): void {
     const failed = (thrown: unknown): void => warn(this.name, thrown);
     try {
-      // It may be async: then it fails later.
-      const told: unknown = this.#onError(error, run && runOf(run));
-      Promise.resolve(told).catch(failed);
+      Promise.resolve(this.#onError(error, run && runOf(run))).catch(failed);
     } catch (thrown) {
       failed(thrown);
     }
   }
-}
-
-const isStopped = ({ aborted, reason }: AbortSignal): boolean =>
-  aborted && (reason as Partial<EngineError>).code !== 'timed-out';
-
-function warn(name: string, error: unknown): void {
-  process.emitWarning(`job ${name} failed: ${textOf(error)}`, { code: 'QUORATE_JOB' });
 }
