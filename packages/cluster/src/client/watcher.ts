@@ -87,7 +87,7 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
   /** The highest revision that the cluster is known to have reached. */
   #seenRevision = 0;
   /** The events received so far of a revision that spans several messages. */
-  #begun: readonly WatchEvent[] = [];
+  #begun: (readonly WatchEvent[])[] = [];
   #buffered: WatchBatch[] = [];
   readonly #readers: Reader[] = [];
   #paused = false;
@@ -202,11 +202,11 @@ export class Watcher implements AsyncIterableIterator<WatchBatch>, AsyncDisposab
 
   /** Handles events, and reassembles a revision that spans several messages. */
   #events({ revision, events }: WatchBatch): void {
-    const all = this.#begun.length === 0 ? events : [...this.#begun, ...events];
-    const complete = (all.at(-1)?.kv.modRevision ?? 0) <= revision;
-    this.#begun = complete ? [] : all;
     this.#saw(revision);
-    if (complete) this.#batch({ revision, events: all });
+    const last = events.at(-1) ?? this.#begun.at(-1)?.at(-1);
+    if ((last?.kv.modRevision ?? 0) > revision) return void this.#begun.push(events);
+    const all = this.#begun.length === 0 ? events : ([] as WatchEvent[]).concat(...this.#begun.splice(0), events);
+    this.#batch({ revision, events: all });
   }
 
   #saw(revision: number): void {

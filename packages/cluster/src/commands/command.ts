@@ -1,4 +1,5 @@
 import type { ByteReader, ByteWriter } from '@quorate/patterns/base';
+import type { Sliced } from '../core/machine/work-meter.ts';
 import type { CoreError } from '../protocol/errors.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 
@@ -36,8 +37,13 @@ export interface CommandDefinition<Q extends Kinded, A extends Answered> {
   check?(request: Q): CoreError | undefined;
   /** Whether it grows the state, and is therefore refused while the `no-space` alarm is active. */
   needsSpace?(request: Q): boolean;
-  /** Applies the command and never throws. An error leaves the state unchanged, unless its outcome is `applied`. */
-  apply(state: ReplicatedState, request: Q): A | CoreError;
+  /**
+   * Applies the command and never throws. An error leaves the state unchanged, unless its outcome is `applied`.
+   *
+   * A command that can touch many keys returns a generator. Clients are served between its slices, so it must keep its
+   * changes invisible until the last one.
+   */
+  apply(state: ReplicatedState, request: Q): A | CoreError | Sliced<A | CoreError>;
   /**
    * A fast path that replaces `read`, `check` and `apply` in the state machine, to avoid allocating a request object.
    */

@@ -27,25 +27,14 @@ export const leaseRevoke: CommandDefinition<LeaseRevokeRequest, LeaseRevokeRespo
    * An expiry carries the term of the leader that detected it. It is refused if a later leader has taken over the
    * leases, because that leader may have renewed this one.
    */
-  apply({ leases, space }, request) {
+  apply(state, request) {
+    const { leases } = state;
     const term = request.leaderTerm ?? 0;
     if (term !== 0 && term !== leases.epoch) {
       const detail = `expired in term ${term}, leases are kept by term ${leases.epoch}`;
       return coreError('leader-changed', { detail });
     }
     const lease = leases.get(request.id);
-    if (lease === undefined) return coreError('lease-not-found');
-    const keys = [...lease.keys].map((cell) => cell.key).sort(byBytes);
-    for (const key of keys) {
-      const version = space.at(key);
-      if (version !== undefined) space.delete(version);
-    }
-    space.commit();
-    leases.remove(request.id);
-    return { kind: 'lease-revoke', revision: space.revision };
+    return lease === undefined ? coreError('lease-not-found') : state.revokeLease(lease);
   },
 };
-
-function byBytes(a: string, b: string): number {
-  return a < b ? -1 : a > b ? 1 : 0;
-}

@@ -1,6 +1,7 @@
 import type { KeySpace } from '../core/machine/key-space.ts';
-import type { ReplicatedLeases } from '../core/machine/replicated-leases.ts';
+import type { Lease, ReplicatedLeases } from '../core/machine/replicated-leases.ts';
 import type { ReplicatedUsers } from '../core/machine/replicated-users.ts';
+import type { Sliced } from '../core/machine/work-meter.ts';
 import type { KeyedPut } from '../protocol/codec/key-requests.ts';
 import type { EpochRecord } from '../protocol/epoch-records.ts';
 import type { CoreError } from '../protocol/errors.ts';
@@ -9,6 +10,7 @@ import type {
   AlarmKind,
   DeleteRangeRequest,
   DeleteRangeResponse,
+  LeaseRevokeResponse,
   MemberRecord,
   PutResponse,
   TxnRequest,
@@ -37,6 +39,8 @@ export interface ReplicatedState {
   hasAlarm(kind: AlarmKind): boolean;
   /** Applies a validated put as one revision. Returns an error if its lease, or a key that it needs, does not exist. */
   putKey(put: KeyedPut): PutResponse | CoreError;
-  deleteKeys(request: DeleteRangeRequest): DeleteRangeResponse;
-  transact(request: TxnRequest): TxnResponse | CoreError;
+  deleteKeys(request: DeleteRangeRequest): Sliced<DeleteRangeResponse>;
+  transact(request: TxnRequest): Sliced<TxnResponse | CoreError>;
+  /** Deletes the lease and its keys, in key order and in one revision. */
+  revokeLease(lease: Lease): Sliced<LeaseRevokeResponse>;
 }

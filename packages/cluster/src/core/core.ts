@@ -142,6 +142,13 @@ export interface CoreUsers {
   tokenFor(caller: Caller): string;
   /** Returns the user that a token was issued to. Throws `invalid-token`. */
   callerOf(token: string): Caller;
+  /** Whether this node, in its current state, accepts the token. If not, see `catchUp`. */
+  accepts?(token: string): boolean;
+  /**
+   * Resolves once this node knows everything that a token issued before the call depends on. Call it, and check again,
+   * before refusing a token. Rejects with a retryable error if there is no leader.
+   */
+  catchUp?(options?: CallOptions): Promise<void>;
   /**
    * Returns a view of the core that enforces this caller's permissions. Its watches end when a permission is revoked.
    */

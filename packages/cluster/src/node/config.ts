@@ -46,6 +46,11 @@ export interface CoreNodeConfig {
   readonly raft?: GroupOptions;
   /** Creates the Raft state machine. Default: `Raft` from the patterns. Simulations substitute an instrumented one. */
   readonly createKernel?: CreateKernel;
+  /**
+   * For simulations: the units of work after which a request yields to the event loop, and the virtual time that each
+   * slice of a write takes.
+   */
+  readonly slices?: { readonly units: number; readonly pauseMs: number } | undefined;
   /** Options for the write-ahead log. */
   readonly storage?: Omit<LogStoreOptions, 'clusterId' | 'nodeId'>;
   /** The version that `status` reports. Default: this package's version. */

@@ -34,6 +34,7 @@ import {
 } from '../storage/index.ts';
 import { NodeTransport } from '../transport/index.ts';
 import type { ClientConnection, ClientHandler } from '../transport/types.ts';
+import { AddressRepair } from './address-repair.ts';
 import { logCatchingUp } from './catching-up-log.ts';
 import { type CoreNodeConfig, checkConfig } from './config.ts';
 import { identify, type NodeIdentity, ownRecord } from './identity.ts';
@@ -148,7 +149,7 @@ class RunningNode implements CoreNode {
     const membersFile = new MembersFile(this.#env, directory.path);
     this.#started.push(() => membersFile.close());
     const remembered = await membersFile.read();
-    const machine = new ServedMachine(this.#env.tasks);
+    const machine = new ServedMachine(this.#env.tasks, this.#config.slices?.units);
     const usersFile = await this.#followUsers(directory, machine);
     try {
       this.#transport = await this.#listen(machine);
@@ -165,7 +166,7 @@ class RunningNode implements CoreNode {
     });
     this.#server = new NativeServer(this.#env, this.#service, this.#config.audit);
     this.#started.push(async () => this.#server?.stop());
-    this.#startMembershipTasks(machine, group, this.#config.joinAs !== 'learner' && !waits);
+    this.#startMembershipTasks(machine, group, remembered, this.#config.joinAs !== 'learner' && !waits);
     this.#env.log.info('node started', {
       node: this.#config.name,
       id: this.#identity.nodeId,
@@ -228,6 +229,7 @@ class RunningNode implements CoreNode {
       log,
       snapshots,
       onFatal: (reason) => this.#fail(reason),
+      slicePauseMs: this.#config.slices?.pauseMs,
       ...(this.#config.createKernel === undefined ? {} : { createKernel: this.#config.createKernel }),
     });
     const group = await host.addGroup(CORE_GROUP, machine, this.#config.raft ?? {}, this.#identity.initial);
@@ -279,7 +281,12 @@ class RunningNode implements CoreNode {
     });
   }
 
-  #startMembershipTasks(machine: ServedMachine, group: RaftGroup, promote: boolean): void {
+  #startMembershipTasks(
+    machine: ServedMachine,
+    group: RaftGroup,
+    remembered: readonly MemberRecord[],
+    promote: boolean,
+  ): void {
     const { nodeId } = this.#identity;
     const registration = new MemberRegistration({
       env: this.#env,
@@ -287,6 +294,15 @@ class RunningNode implements CoreNode {
       self: ownRecord(this.#config, nodeId, this.address),
       recorded: () => machine.machine.members.find(({ id }) => id === nodeId),
       promote,
+    });
+    const repair = new AddressRepair({
+      env: this.#env,
+      view: this.#service.view,
+      clusterId: this.#identity.clusterId,
+      self: ownRecord(this.#config, nodeId, this.address),
+      // A node that no leader has ever reached has no member list, only what it was told when it joined.
+      members: () => (this.#service.members.length > 0 ? this.#service.members : remembered),
+      config: this.#config,
     });
     const watch = new RemovalWatch({
       env: this.#env,
@@ -303,6 +319,7 @@ class RunningNode implements CoreNode {
     });
     this.#started.push(async () => {
       registration[Symbol.dispose]();
+      repair[Symbol.dispose]();
       watch[Symbol.dispose]();
       missing[Symbol.dispose]();
     });

@@ -390,3 +390,18 @@ describe('a membership change is rejected', () => {
     await client.put('after', '1');
   });
 });
+
+test('a node that joined with an unreachable address takes part once it is restarted with the right one', async () => {
+  const cluster = new SimCluster({ nodes: 1 });
+  await cluster.untilLeader();
+  await cluster.run(async (app) => {
+    cluster.start('d', { join: [addressOf('a')], advertise: 'd:9' });
+    await app.until(() => cluster.running.has('d'));
+    await app.sleep(1000);
+    cluster.world.node('d').kill();
+    cluster.start('d', { join: [addressOf('a')], advertise: addressOf('d') });
+    const joined = () => cluster.running.get('a')!.core.members.find(({ name }) => name === 'd');
+    await app.until(() => joined()?.isLearner === false);
+    expect(joined()?.peerAddress).toBe(addressOf('d'));
+  });
+});

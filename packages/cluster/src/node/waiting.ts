@@ -61,6 +61,11 @@ export function logMissingMembers(env: Pick<Env, 'clock' | 'timers' | 'log'>, co
     const now = env.clock.monotonic();
     if (now < sayAt) return;
     sayAt = Instant.add(now, LOG_INTERVAL_MS);
+    if (members().length === 0) {
+      const message =
+        'waiting for the leader to connect: check that the others can reach this node at the address in advertise, and that its certificate covers that address';
+      return env.log.warn(message, { node: self.name });
+    }
     const missing = members().filter(({ id }) => id !== self.id && !isReachable(NodeId.of(id)));
     const names = missing.map(({ name, peerAddress }) => `${name} at ${peerAddress}`).join(', ');
     const withoutVote = membersWithoutData(company).join(', ');

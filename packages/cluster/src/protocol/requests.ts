@@ -261,6 +261,11 @@ export interface WatchRequest {
   /** The first revision to deliver, or 0 for the one after the current revision. */
   readonly startRevision?: number;
   readonly prevKv?: boolean;
+  /**
+   * With `prevKv`, cancels the watch as compacted if an event's previous version has been compacted. Otherwise that
+   * event arrives without it, as in etcd. Always set for native clients.
+   */
+  readonly requirePrevKv?: boolean;
   readonly withoutPuts?: boolean;
   readonly withoutDeletes?: boolean;
 }

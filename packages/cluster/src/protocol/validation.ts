@@ -18,7 +18,7 @@ import type {
 /**
  * Maximum number of comparisons, or of operations in a branch. Nested transactions share the limit with their parent.
  */
-const TXN_OPERATIONS_MAX: number = 128;
+export const TXN_OPERATIONS_MAX: number = 128;
 /** Maximum size of an encoded request. */
 export const REQUEST_BYTES_MAX: number = 1_572_864;
 const LEASE_TTL_SECONDS_MAX: number = 9_000_000_000;
@@ -91,23 +91,46 @@ function checkTxnSize(request: TxnRequest, max: number): CoreError | undefined {
   return undefined;
 }
 
+/** The keys from `low` up to but excluding `high`, as binary strings. */
 interface Span {
   readonly low: string;
-  /** The exclusive end of the range. */
   readonly high: string;
-  readonly single: boolean;
 }
 
 function spanOf(request: DeleteRangeRequest): Span {
   const low = binaryFromBytes(request.key);
   const high = request.rangeEnd === undefined ? '' : binaryFromBytes(request.rangeEnd);
-  return { low, high, single: high === '' };
+  return { low, high: high === '' ? `${low}\0` : high };
+}
+
+/** Merges two lists of spans. All three lists are sorted, and their spans do not overlap. */
+function union(a: readonly Span[], b: readonly Span[]): readonly Span[] {
+  if (a.length === 0 || b.length === 0) return a.length === 0 ? b : a;
+  const merged: Span[] = [];
+  for (let i = 0, j = 0; i < a.length || j < b.length; ) {
+    const next = j === b.length || (i < a.length && a[i]!.low <= b[j]!.low) ? a[i++]! : b[j++]!;
+    const last = merged.at(-1);
+    if (last === undefined || last.high < next.low) merged.push(next);
+    else if (last.high < next.high) merged[merged.length - 1] = { low: last.low, high: next.high };
+  }
+  return merged;
+}
+
+function contains(spans: readonly Span[], key: string): boolean {
+  let [from, to] = [0, spans.length];
+  while (from < to) {
+    const middle = (from + to) >>> 1;
+    if (spans[middle]!.low <= key) from = middle + 1;
+    else to = middle;
+  }
+  return from > 0 && key < spans[from - 1]!.high;
 }
 
 /** The keys that a branch, including its nested transactions, may write. */
 interface Footprint {
   readonly puts: Set<string>;
-  readonly deletes: Span[];
+  /** Sorted, so that checking a nested transaction with many puts and deletes is not quadratic. */
+  readonly deletes: readonly Span[];
 }
 
 function checkBranch(operations: readonly TxnOperation[]): CoreError | undefined {
@@ -123,11 +146,14 @@ function checkBranch(operations: readonly TxnOperation[]): CoreError | undefined
  * transactions, and an unbounded range (`[0]`) counts as empty.
  */
 function footprint(operations: readonly TxnOperation[]): Footprint | undefined {
-  const deletes: Span[] = [];
+  let deletes: readonly Span[] = [];
   const puts = new Set<string>();
-  for (const operation of operations) if (operation.kind === 'delete-range') deletes.push(spanOf(operation));
+  for (const operation of operations) {
+    const span = operation.kind === 'delete-range' ? spanOf(operation) : undefined;
+    if (span !== undefined && span.low < span.high) deletes = union(deletes, [span]);
+  }
   const add = (key: string): boolean => {
-    if (puts.has(key) || deletes.some((s) => (s.single ? key === s.low : key >= s.low && key < s.high))) return false;
+    if (puts.has(key) || contains(deletes, key)) return false;
     puts.add(key);
     return true;
   };
@@ -138,7 +164,7 @@ function footprint(operations: readonly TxnOperation[]): Footprint | undefined {
     if (success === undefined || failure === undefined) return undefined;
     for (const key of success.puts) if (!add(key)) return undefined;
     for (const key of failure.puts) if (!success.puts.has(key) && !add(key)) return undefined;
-    deletes.push(...success.deletes, ...failure.deletes);
+    deletes = union(deletes, union(success.deletes, failure.deletes));
   }
   for (const operation of operations) {
     if (operation.kind === 'put' && !add(binaryFromBytes(operation.key))) return undefined;

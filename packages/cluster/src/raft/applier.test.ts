@@ -163,3 +163,21 @@ describe('a snapshot is due', () => {
     expect(takenWhile(applier, 25, MEBIBYTE)).toEqual([10, 20]);
   });
 });
+
+test('a received snapshot is restored only after the entry that is being applied in slices', async () => {
+  const machine = Object.assign(new Stand(), {
+    *applyInSlices(index: number): Generator<undefined, void> {
+      yield undefined;
+      machine.log.push(index);
+    },
+  });
+  const applier = applierOn(machine, () => markAt(10));
+  applier.commit(entries(1, 2));
+  applier.run(budget());
+  applier.restore();
+  await settled();
+  expect([applier.applied.index, applier.hasWork, applier.isInTransition]).toEqual([0, true, true]);
+  applier.run(budget());
+  await settled();
+  expect([machine.log, applier.applied.index, applier.isInTransition]).toEqual([[1], 10, false]);
+});

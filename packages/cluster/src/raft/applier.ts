@@ -4,13 +4,13 @@ import { ApplyQueue } from './apply-queue.ts';
 import type { PendingProposals } from './pending-proposals.ts';
 import type { Restored } from './restart.ts';
 import { TrailingEntries } from './trailing-entries.ts';
-import type { StateMachine } from './types.ts';
+import type { Proposal, StateMachine } from './types.ts';
 
 /** How much all groups together may apply in one turn before I/O is served again. */
 export interface ApplyBudget {
   entries: number;
   bytes: number;
-  /** The time limit, checked once per entry. */
+  /** The time limit, checked once per entry or slice. */
   readonly until: Instant;
   readonly now: () => Instant;
 }
@@ -37,6 +37,8 @@ interface ApplierParts {
   readonly restore: () => Promise<Restored>;
   /** Called when `applied` has advanced, so that the owner reports it and checks for more work. */
   readonly moved: () => void;
+  /** If set, applying stops after each slice of an entry until this calls `resume`. */
+  readonly pauseAfterSlice?: ((resume: () => void) => void) | undefined;
   /** Called when a restore has failed and left the state machine unusable. */
   readonly failed: (error: unknown) => void;
 }
@@ -51,13 +53,28 @@ const SMALL_SNAPSHOT_BYTES: number = 4 * 1024 * 1024;
  */
 const LOG_GROWTH_FACTOR = { least: 1.5, range: 1 } as const;
 
+/** What one slice of an entry takes from the budget's `entries`. */
+const ENTRIES_PER_SLICE = 1024;
+
+/** An entry that the state machine has applied in part. */
+interface PartialEntry {
+  readonly slices: Iterator<undefined, void>;
+  readonly proposal: Proposal | undefined;
+  /** The state machine's position after the entry. */
+  readonly mark: SnapshotMark;
+}
+
 /** Applies committed entries to a group's state machine in slices, and decides when a snapshot is due. */
 export class Applier {
   readonly #parts: ApplierParts;
   readonly #committed: ApplyQueue = new ApplyQueue();
   /** The last applied entry and the configuration at that point. It can be ahead of the commit index: see `restore`. */
   #applied: SnapshotMark;
-  /** The number of restores in progress. Nothing is applied meanwhile. */
+  #partial: PartialEntry | undefined;
+  /** Starts a restore that is waiting for `#partial` to finish. */
+  #afterPartial: (() => void) | undefined;
+  #isPaused = false;
+  /** The number of restores in progress. No entry is started meanwhile. */
   #restores = 0;
   #restoring: Promise<void> = Promise.resolve();
   #entriesSinceSnapshot = 0;
@@ -84,11 +101,13 @@ export class Applier {
   }
 
   get hasWork(): boolean {
+    if (this.#partial !== undefined) return !this.#isPaused;
     return !this.#committed.isEmpty && this.#restores === 0;
   }
 
-  get isRestoring(): boolean {
-    return this.#restores > 0;
+  /** Whether the state machine is not exactly at `applied`, because of a restore or a partly applied entry. */
+  get isInTransition(): boolean {
+    return this.#restores > 0 || this.#partial !== undefined;
   }
 
   /** The oldest index to keep in the log, so that the applied entries from there on total about `trailingBytes`. */
@@ -103,12 +122,16 @@ export class Applier {
   /** Applies until nothing is left or the budget is spent. */
   run(budget: ApplyBudget): void {
     if (!this.hasWork) return;
+    let wasSliced: boolean;
     do {
-      this.#applyOne(this.#committed.shift()!, budget);
-    } while (!this.#committed.isEmpty && !isSpent(budget));
+      wasSliced = this.#partial !== undefined;
+      if (this.#partial === undefined) this.#applyOne(this.#committed.shift()!, budget);
+      else this.#applySlice(this.#partial, budget);
+      // If all entries are sliced, a turn rarely ends between two of them, and a snapshot can be taken only there.
+    } while (this.hasWork && !isSpent(budget) && !(wasSliced && this.#isSnapshotDue));
     this.#parts.machine.applied(this.#applied.index);
     this.#parts.moved();
-    this.#considerSnapshot();
+    if (this.#isSnapshotDue) this.#takeSnapshot();
   }
 
   /**
@@ -121,6 +144,7 @@ export class Applier {
     this.#committed.clear();
     this.#restores += 1;
     this.#restoring = this.#restoring
+      .then(() => this.#whenBetweenEntries())
       .then(() => this.#parts.restore())
       .then(
         (restored) => this.#restored(restored),
@@ -146,6 +170,16 @@ export class Applier {
   stop(): void {
     this.#stopped = true;
     this.#committed.clear();
+    const proposal = this.#partial?.proposal;
+    this.#partial = undefined;
+    proposal?.lost();
+  }
+
+  #whenBetweenEntries(): Promise<void> | undefined {
+    if (this.#partial === undefined) return undefined;
+    return new Promise((resolve) => {
+      this.#afterPartial = resolve;
+    });
   }
 
   #applyOne(entry: Entry, budget: ApplyBudget): void {
@@ -154,13 +188,36 @@ export class Applier {
     if (index <= this.#applied.index) return;
     const configuration = entry.kind === 'configuration' ? entry.configuration : this.#applied.configuration;
     this.#entriesSinceSnapshot += 1;
+    const mark = { index, term, configuration };
     if (entry.kind === 'data') {
       budget.bytes -= entry.data.length;
       this.#bytesSinceSnapshot += entry.data.length;
       this.#trail.add(index, entry.data.length);
-      this.#parts.machine.apply(index, entry.data, this.#parts.proposals.claim(index, term));
+      const { machine, proposals } = this.#parts;
+      const proposal = proposals.claim(index, term);
+      const slices = machine.applyInSlices?.(index, entry.data, proposal);
+      if (slices !== undefined) return this.#applySlice({ slices, proposal, mark }, budget);
+      machine.apply(index, entry.data, proposal);
     }
-    this.#applied = { index, term, configuration };
+    this.#applied = mark;
+  }
+
+  #applySlice(entry: PartialEntry, budget: ApplyBudget): void {
+    this.#partial = undefined;
+    if (entry.slices.next().done === true) {
+      this.#applied = entry.mark;
+      this.#afterPartial?.();
+      this.#afterPartial = undefined;
+      return;
+    }
+    this.#partial = entry;
+    budget.entries -= ENTRIES_PER_SLICE;
+    const { pauseAfterSlice, moved } = this.#parts;
+    this.#isPaused = pauseAfterSlice !== undefined;
+    pauseAfterSlice?.(() => {
+      this.#isPaused = false;
+      if (!this.#stopped) moved();
+    });
   }
 
   #restored({ mark, sizeBytes }: Restored): void {
@@ -173,12 +230,15 @@ export class Applier {
     this.#parts.moved();
   }
 
-  #considerSnapshot(): void {
-    const { snapshotEntries, snapshotBytes, takeSnapshot } = this.#parts;
-    if (this.#bytesSinceSnapshot < this.#growthBytes) return;
-    if (this.#entriesSinceSnapshot < snapshotEntries && this.#bytesSinceSnapshot < snapshotBytes) return;
+  get #isSnapshotDue(): boolean {
+    const { snapshotEntries, snapshotBytes } = this.#parts;
+    if (this.isInTransition || this.#bytesSinceSnapshot < this.#growthBytes) return false;
+    return this.#entriesSinceSnapshot >= snapshotEntries || this.#bytesSinceSnapshot >= snapshotBytes;
+  }
+
+  #takeSnapshot(): void {
     this.#entriesSinceSnapshot = 0;
     this.#bytesSinceSnapshot = 0;
-    takeSnapshot(this.#applied);
+    this.#parts.takeSnapshot(this.#applied);
   }
 }

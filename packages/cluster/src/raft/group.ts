@@ -39,6 +39,8 @@ export interface GroupPort {
   readonly counts: GroupCounts;
   now(): Instant;
   defer(fn: () => void): void;
+  /** See `RaftHostParts.slicePauseMs`. */
+  readonly pauseAfterSlice: ((resume: () => void) => void) | undefined;
   /** Schedules a step of the group at the end of this turn. */
   schedule(group: HostedGroup): void;
   send(to: NodeId, group: GroupId, message: RaftMessage): void;
@@ -213,11 +215,12 @@ export class HostedGroup implements RaftGroup {
   }
 
   /**
-   * The state machine's position. `undefined` during a restore, or if a snapshot has put it ahead of the commit index.
+   * The state machine's position. `undefined` during a restore or within an entry, or if a snapshot has put it ahead of
+   * the commit index.
    */
   get applied(): SnapshotMark | undefined {
-    const { isRestoring, applied } = this.#applier;
-    return isRestoring || applied.index > this.#commitIndex ? undefined : applied;
+    const { isInTransition, applied } = this.#applier;
+    return isInTransition || applied.index > this.#commitIndex ? undefined : applied;
   }
 
   get configuration(): Configuration {
@@ -335,6 +338,7 @@ export class HostedGroup implements RaftGroup {
       takeSnapshot: (at) => port.takeSnapshot(this, at),
       restore: () => port.restore(this),
       moved: () => port.schedule(this),
+      pauseAfterSlice: port.pauseAfterSlice,
       failed: (cause) => port.fatal(new Error(`group ${this.id}: a received snapshot cannot be restored`, { cause })),
     });
   }

@@ -33,6 +33,8 @@ export interface RaftHostParts {
   readonly snapshots: SnapshotStore;
   /** Creates the Raft state machine. Default: `Raft` from the patterns. Tests substitute faulty ones. */
   readonly createKernel?: CreateKernel;
+  /** The time between two slices of an entry. Simulations set it, because computing takes no time there. */
+  readonly slicePauseMs?: number | undefined;
   /** Above this log size, the groups that pin its oldest segment are forced to take a snapshot. Default 512 MiB. */
   readonly logBytesMax?: number;
   /**
@@ -291,12 +293,16 @@ export class RaftHost {
   // --- Services for groups
 
   #makePort(): GroupPort {
-    const { env, self } = this.#parts;
+    const { env, self, slicePauseMs } = this.#parts;
     return {
       self,
       counts: this.#counts,
       now: this.#now,
       defer: (fn) => env.tasks.defer(fn),
+      pauseAfterSlice:
+        slicePauseMs === undefined
+          ? undefined
+          : (resume) => env.timers.at(Instant.add(this.#now(), slicePauseMs), resume),
       schedule: (group) => this.#schedule(group),
       send: (to, group, message) => this.#outbox.add(to, group, message),
       persist: (group, ticket, request) => this.#batch.add(group, ticket, request),

@@ -10,6 +10,12 @@ export interface StateMachine {
    * `data` is never modified afterwards, so it may be kept.
    */
   apply(index: number, data: Uint8Array, local: Proposal | undefined): void;
+  /**
+   * If present, it is used instead of `apply`. The generator yields to let the event loop run, so that a long entry
+   * does not delay heartbeats. Nothing else is applied, and no snapshot is taken or restored, until it has returned. It
+   * must not yield after it has given `local` its complete result.
+   */
+  applyInSlices?(index: number, data: Uint8Array, local: Proposal | undefined): Iterator<undefined, void>;
   /** Called after a turn's entries have been applied, to flush responses and notify watchers. */
   applied(index: number): void;
   /**
@@ -25,7 +31,7 @@ export interface StateMachine {
 export interface Proposal {
   /** The entry is not in the log and never will be. */
   refused(reason: ProposalRefusal): void;
-  /** The entry was in the log of a deposed leader. It may or may not be applied. */
+  /** The entry was in the log of a deposed leader, or the node stopped while applying it. Its outcome is unknown. */
   lost(): void;
 }
 

@@ -1,5 +1,7 @@
 import { type Caller, type Core, CoreError, type CoreUsers, type Principal } from '@quorate/cluster/core';
-import type { CallContext, Method } from './grpc/method.ts';
+import type { CallContext, Method, ServerStream, StreamListener } from './grpc/method.ts';
+import { GrpcError } from './grpc/status.ts';
+import { callOptions } from './services/call-support.ts';
 
 type Methods = ReadonlyMap<string, Method>;
 
@@ -12,6 +14,8 @@ const CALLERS_MAX = 1000;
  * While authentication is disabled, calls use the anonymous methods, which only check that it is still disabled. A
  * member that is catching up may learn during a call that authentication is enabled. Callers are therefore also
  * identified while the member is behind, and whenever they present a certificate.
+ *
+ * A token may be newer than this member's state, so it is refused only after the member has caught up.
  */
 export class MethodsByCaller {
   readonly #make: (core: Core) => Methods;
@@ -37,12 +41,29 @@ export class MethodsByCaller {
         ? this.#methodsFor(context).get(path)!
         : method;
     if (method.kind === 'unary') {
+      const handle = (request: unknown, context: CallContext): Promise<unknown> =>
+        (of(context) as typeof method).handle(request, context);
       return {
         ...method,
-        handle: (request, context) => (of(context) as typeof method).handle(request, context),
+        handle(request, context) {
+          if (!isTokenInDoubt(users, context)) return handle(request, context);
+          // Try first, because some methods need no token, and work without a leader.
+          return (async () => handle(request, context))().catch(async (error: unknown) => {
+            if (!isAboutToken(error)) throw error;
+            await users.catchUp?.(callOptions(context));
+            return handle(request, context);
+          });
+        },
       };
     }
-    return { ...method, open: (stream) => (of(stream.context) as typeof method).open(stream) };
+    return {
+      ...method,
+      open(stream) {
+        const open = (): StreamListener<unknown> => (of(stream.context) as typeof method).open(stream);
+        if (!isTokenInDoubt(users, stream.context)) return open();
+        return openAfter(Promise.resolve(users.catchUp?.(callOptions(stream.context))), stream, open);
+      },
+    };
   }
 
   #methodsFor(context: CallContext): Methods {
@@ -60,6 +81,56 @@ export class MethodsByCaller {
   }
 }
 
+function tokenOf(context: CallContext): string | undefined {
+  return context.metadata('token') ?? context.metadata('authorization');
+}
+
+/** Whether the call has a token that this member does not accept in its current state. */
+function isTokenInDoubt(users: CoreUsers, context: CallContext): boolean {
+  const token = tokenOf(context);
+  return token !== undefined && users.accepts?.(token) === false;
+}
+
+/** Whether the error may be due to a token that was judged too early. `user-empty` means that it was ignored. */
+function isAboutToken(error: unknown): boolean {
+  const cause = error instanceof GrpcError ? error.cause : error;
+  return cause instanceof CoreError && (cause.code === 'invalid-token' || cause.code === 'user-empty');
+}
+
+/** Opens a stream once `ready` has resolved, and replays the client's messages that arrived meanwhile. */
+function openAfter(
+  ready: Promise<void>,
+  stream: ServerStream<unknown>,
+  open: () => StreamListener<unknown>,
+): StreamListener<unknown> {
+  const early: ((listener: StreamListener<unknown>) => void)[] = [];
+  let listener: StreamListener<unknown> | undefined;
+  let isClosed = false;
+  const pass = (event: (listener: StreamListener<unknown>) => void): void => {
+    if (listener !== undefined) return event(listener);
+    // Flow control bounds the number of waiting messages.
+    stream.hold();
+    early.push(event);
+  };
+  const start = (): void => {
+    if (isClosed) return;
+    stream.release();
+    listener = open();
+    if (isClosed) listener.closed();
+    for (const event of early.splice(0)) if (!isClosed) event(listener);
+  };
+  ready.then(start).catch((error: unknown) => stream.fail(error));
+  return {
+    message: (request) => pass((opened) => opened.message(request)),
+    ended: () => pass((opened) => opened.ended()),
+    drained: () => listener?.drained(),
+    closed() {
+      isClosed = true;
+      listener?.closed();
+    },
+  };
+}
+
 /**
  * Stands in for a caller with an invalid token. It looks like a deleted user, so the error arises where it does in
  * etcd: after request validation, and only for calls that require authentication.
@@ -68,7 +139,7 @@ const INVALID_TOKEN_CALLER: Caller = { name: 'stranger', generation: -1 };
 
 /** Identifies the caller of a request. A token takes precedence over a client certificate. */
 export function identifyCaller(users: CoreUsers, context: CallContext): Principal {
-  const token = context.metadata('token') ?? context.metadata('authorization');
+  const token = tokenOf(context);
   if (token === undefined) return context.caller?.certificate;
   try {
     return users.callerOf(token);

@@ -43,3 +43,20 @@ export function checkDuration(name: string, valueMs: number | undefined): void {
  * connections waiting for a callback that never runs.
  */
 export const endOfTurn: (act: () => void) => unknown = globalThis.setImmediate;
+
+/** Resolves after the slices that are already waiting, each of which gets its own event loop iteration. */
+let lastSlice: Promise<void> = Promise.resolve();
+
+/**
+ * Runs a generator that yields between slices, and resolves with its result, or with undefined once `isWanted` returns
+ * false. All such work in the process shares one slice per event loop iteration.
+ */
+export async function runInSlices<T>(work: Generator<undefined, T>, isWanted: () => boolean): Promise<T | undefined> {
+  for (;;) {
+    lastSlice = lastSlice.then(() => new Promise<void>((resolve) => endOfTurn(resolve)));
+    await lastSlice;
+    if (!isWanted()) return undefined;
+    const step = work.next();
+    if (step.done === true) return step.value;
+  }
+}

@@ -35,6 +35,8 @@ import { TimingWheel, WheelTimer } from './timing-wheel.ts';
 export interface LeaseTableOptions {
   /** Rate-limits mass expiry, so that revocations do not crowd out other work. Default 750. */
   readonly expiriesPerSecondMax?: number;
+  /** Limits the `expire` effects of one `tick`. If more leases are due, so is the next tick. Default: no limit. */
+  readonly expiriesPerTickMax?: number;
   /** How long to wait for `revoked` before emitting `expire` again. Default 1,000. */
   readonly retryMs?: number;
 }
@@ -87,6 +89,7 @@ const THROTTLE_MS = 50;
 /** Tracks the remaining time of leases on the leader, and reports those that expire. */
 export class LeaseTable {
   readonly #ratePerMs: number;
+  readonly #perTickMax: number;
   readonly #retryMs: number;
   readonly #leases = new Map<number, LeaseTimer>();
   /** The term and timers of the primary. Undefined while demoted. */
@@ -99,6 +102,8 @@ export class LeaseTable {
     const rate = options.expiriesPerSecondMax ?? 750;
     assert(rate > 0, `expiriesPerSecondMax must be > 0, not ${rate}`);
     this.#ratePerMs = rate / 1000;
+    this.#perTickMax = options.expiriesPerTickMax ?? Number.POSITIVE_INFINITY;
+    assert(this.#perTickMax >= 1, `expiriesPerTickMax must be >= 1, not ${this.#perTickMax}`);
     this.#retryMs = options.retryMs ?? 1000;
     assert(this.#retryMs > 0, `retryMs must be > 0, not ${this.#retryMs}`);
     this.#credit = this.#creditMax;
@@ -198,11 +203,12 @@ export class LeaseTable {
     if (earned > 0) this.#credit = Math.min(this.#creditMax, this.#credit + earned);
     this.#creditAt = now;
     this.#throttledUntil = Number.NEGATIVE_INFINITY;
-    while (this.#credit >= 1) {
-      const next = wheel.takeDue(now);
+    for (let left = this.#perTickMax; this.#credit >= 1; ) {
+      const next = left >= 1 ? wheel.takeDue(now) : undefined;
       if (next === undefined) return;
       if (next.expiresAt <= now) {
         this.#credit -= 1;
+        left -= 1;
         next.expiring = true;
         next.expiresAt = now;
         out.push({ kind: 'expire', id: next.id, term });

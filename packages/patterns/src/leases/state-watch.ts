@@ -31,7 +31,7 @@ import {
   type WatchRange,
 } from './watcher.ts';
 
-/** The store being watched. Its log must contain either all changes of a revision or none. */
+/** The store being watched. Its log must contain all changes up to `revision`. Later ones are not delivered yet. */
 export interface WatchSource<E extends { readonly revision: number }> {
   readonly revision: number;
   /** Changes below this revision may have been removed from the log. */
@@ -45,6 +45,20 @@ export interface StateWatchOptions<E> {
   readonly watchersMax?: number;
   /** Maximum number of changes in one notice, rounded up to a whole revision. Default 1,024. */
   readonly noticeEventsMax?: number;
+  /**
+   * Roughly the most changes that one `flush` scans for watchers that keep up, or for one that catches up. A larger
+   * revision is collected over several flushes, and still delivered in one notice. Default: no limit.
+   */
+  readonly sliceEventsMax?: number;
+  /** How many changes this one counts as in those limits, so that large values make smaller notices. Default 1. */
+  readonly weigh?: (event: E) => number;
+}
+
+/** A batch of the log that is being scanned, and what has been found in it so far. */
+interface Scan<T> {
+  next: number;
+  readonly until: number;
+  readonly found: T[];
 }
 
 /** Delivers the changes of a versioned store to watchers, in order and without gaps. */
@@ -52,7 +66,13 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
   readonly #keyOf: (event: E) => string;
   readonly #watchersMax: number;
   readonly #noticeEventsMax: number;
+  readonly #sliceEventsMax: number;
+  readonly #weigh: (event: E) => number;
   #source: WatchSource<E>;
+  /** The unfinished batch of the synced watchers. No watcher joins a group meanwhile. */
+  #scan: Scan<WatchGroup<E>> | undefined;
+  /** The unfinished batches of watchers that are catching up. */
+  readonly #replays = new Map<Watcher<E>, Scan<E>>();
   readonly #groups = new WatchGroups<E>();
   #created: Watcher<E>[] = [];
   /** The watchers that are catching up from the log. */
@@ -85,7 +105,10 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
     this.#noticeEventsMax = options.noticeEventsMax ?? 1024;
     assert(this.#watchersMax >= 1, `watchersMax must be >= 1, not ${options.watchersMax}`);
     assert(this.#noticeEventsMax >= 1, `noticeEventsMax must be >= 1, not ${options.noticeEventsMax}`);
-    this.#place = source.log.end;
+    this.#sliceEventsMax = options.sliceEventsMax ?? Number.POSITIVE_INFINITY;
+    assert(this.#sliceEventsMax >= 1, `sliceEventsMax must be >= 1, not ${options.sliceEventsMax}`);
+    this.#weigh = options.weigh ?? (() => 1);
+    this.#place = this.#committedEnd;
     this.#told = source.revision;
   }
 
@@ -120,8 +143,16 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
     for (const group of this.#groups.all()) {
       while (group.watchers.length > 0) this.fallBehind(group.watchers[group.watchers.length - 1]!);
     }
-    this.#place = this.#source.log.end;
+    this.#scan = undefined;
+    this.#replays.clear();
+    this.#place = this.#committedEnd;
     this.#told = this.#source.revision;
+  }
+
+  /** The log index after the last change of the source's revision. */
+  get #committedEnd(): number {
+    const { log, revision } = this.#source;
+    return log.size === 0 || log.at(log.end - 1).revision <= revision ? log.end : log.seek(revision + 1);
   }
 
   /**
@@ -132,6 +163,10 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
    */
   flush(budget: number = 8192): boolean {
     this.#notifySynced();
+    if (this.#place < this.#committedEnd) {
+      this.#throwFailures();
+      return true;
+    }
     const created = this.#created;
     this.#created = [];
     for (const watcher of created) this.#announce(watcher);
@@ -216,19 +251,29 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
   /** Delivers new changes to all groups, one batch of the log at a time. */
   #notifySynced(): void {
     const { log } = this.#source;
-    while (this.#place < log.end) {
+    let left = this.#sliceEventsMax;
+    while (this.#place < this.#committedEnd) {
       // Some undelivered changes have been compacted.
       if (this.#place < log.first) return this.#unsyncAll();
-      const until = this.#batchEnd(this.#place, this.#noticeEventsMax);
-      const hit: WatchGroup<E>[] = [];
+      if (this.#groups.isEmpty) {
+        this.#scan = undefined;
+        this.#place = this.#committedEnd;
+        break;
+      }
+      this.#scan ??= { next: this.#place, until: this.#batchEnd(this.#place), found: [] };
+      const scan = this.#scan;
+      const { until, found: hit } = scan;
       const gather = (group: WatchGroup<E>, event: E): void => {
         if (group.batch.length === 0) hit.push(group);
         group.batch.push(event);
       };
-      for (let place = this.#place; place < until; place++) {
-        const event = log.at(place);
+      for (; scan.next < until; scan.next++) {
+        if (left <= 0) return;
+        const event = log.at(scan.next);
+        left -= this.#weigh(event);
         this.#groups.find(this.#keyOf(event), (group) => gather(group, event));
       }
+      this.#scan = undefined;
       const { revision } = log.at(until - 1);
       for (const group of hit) this.#notifyGroup(group, revision);
       this.#place = until;
@@ -251,13 +296,13 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
     }
   }
 
-  /** Returns the end of a batch of `events` changes starting at `from`, extended to complete its last revision. */
-  #batchEnd(from: number, events: number): number {
+  /** Returns the end of the batch that starts at `from`, extended to complete its last revision. */
+  #batchEnd(from: number): number {
     const { log } = this.#source;
-    let until = Math.min(from + events, log.end);
-    const { revision } = log.at(until - 1);
-    while (until < log.end && log.at(until).revision === revision) until += 1;
-    return until;
+    const end = this.#committedEnd;
+    let until = from;
+    for (let left = this.#noticeEventsMax; left > 0 && until < end; until++) left -= this.#weigh(log.at(until));
+    return until === end ? end : log.seek(log.at(until - 1).revision + 1);
   }
 
   #announce(watcher: Watcher<E>): void {
@@ -320,20 +365,27 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
   #replayBatch(watcher: Watcher<E>): number {
     const { log } = this.#source;
     const from = log.seek(watcher.next);
-    const until = from === log.end ? from : this.#batchEnd(from, this.#noticeEventsMax);
-    const events: E[] = [];
-    for (let place = from; place < until; place++) {
-      const event = log.at(place);
+    const scan = this.#replays.get(watcher) ?? { next: from, until: this.#batchEnd(from), found: [] };
+    const { until, found: events } = scan;
+    let scanned = 0;
+    for (; scan.next < until; scan.next++) {
+      if (scanned >= this.#sliceEventsMax) {
+        this.#replays.set(watcher, scan);
+        return scanned;
+      }
+      const event = log.at(scan.next);
+      scanned += this.#weigh(event);
       if (covers(watcher.range, this.#keyOf(event))) events.push(event);
     }
-    const revision = until === log.end ? this.#told : log.at(until - 1).revision;
+    this.#replays.delete(watcher);
+    const revision = until === this.#place ? this.#told : log.at(until - 1).revision;
     watcher.next = revision + 1;
     if (watcher.next === this.#told + 1) {
       this.#delist(watcher);
       this.#join(watcher);
     }
     if (events.length > 0) this.#tell(watcher, { kind: 'events', revision, events });
-    return until - from + 1;
+    return scanned + 1;
   }
 
   /** Sends the requested progress notices. A watcher that has not caught up gets its notice in a later flush. */
@@ -361,6 +413,7 @@ export class StateWatch<E extends { readonly revision: number }> implements Watc
   }
 
   #delist(watcher: Watcher<E>): void {
+    this.#replays.delete(watcher);
     removeAt(watcher.state === 'behind' ? this.#behind : this.#resting, watcher.place);
   }
 

@@ -7,6 +7,10 @@ export class WatchGroups<E> {
   readonly #rangesByName = new Map<string, WatchGroup<E>>();
   readonly #ranges = new RangeIndex<WatchGroup<E>>();
 
+  get isEmpty(): boolean {
+    return this.#keys.size === 0 && this.#rangesByName.size === 0;
+  }
+
   *all(): Generator<WatchGroup<E>, void> {
     yield* this.#keys.values();
     yield* this.#rangesByName.values();

@@ -218,14 +218,14 @@ export class VersionedStore<K, V extends Version<K, V>> {
     };
   }
 
+  /** Takes a snapshot of the committed revisions. It leaves out the writes of an open transaction. */
   freeze(): FrozenStore<V> {
-    assert(this.#changes === 0, 'cannot take a snapshot in the middle of a transaction');
     this.#frozen += 1;
     let released = false;
     const compactRevision = this.#compactRevision;
     const cells = this.#cells.frozen();
     const log = this.#log;
-    const [from, to] = [log.seek(compactRevision), log.end];
+    const [from, to] = [log.seek(compactRevision), log.end - this.#changes];
     return {
       revision: this.#revision,
       compactRevision,

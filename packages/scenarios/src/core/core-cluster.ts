@@ -132,7 +132,7 @@ export class CoreCluster {
     const machineRole = this.roleOf(name);
     if (machineRole === 'out') return undefined;
     const { incarnation } = machine;
-    const { raft, segmentBytes, history, users } = this.#shape;
+    const { raft, segmentBytes, history, users, slices } = this.#shape;
     const founders = Object.fromEntries(this.names.map((each) => [each, addressOf(each)]));
     const membership =
       machineRole === 'founder'
@@ -144,6 +144,7 @@ export class CoreCluster {
       listen: { host: name, port: PORT },
       raft,
       history,
+      slices: slices?.units === 0 ? undefined : slices,
       storage: { segmentBytes, zeroAheadBytes: 4096 },
       createKernel: this.#createKernelOf(name),
       ...(users > 0 && { passwords: fakePasswords }),

@@ -54,6 +54,11 @@ export interface Shape {
   readonly segmentBytes: number;
   /** The cluster's automatic compaction settings. */
   readonly history: HistoryLimits;
+  /**
+   * The units of work after which a request yields, and the time that each slice of a write takes. With few units, even
+   * the workload's small requests are sliced. With 0 units, the nodes use their default.
+   */
+  readonly slices?: { readonly units: number; readonly pauseMs: number };
 }
 
 /** Derives the workload and cluster settings from a seed. */
@@ -66,6 +71,7 @@ export function drawShape(seed: string, nodes: number): Shape {
   const weights = { ...Object.fromEntries(drawn), add: adding.chance(0.3) ? adding.pick([1, 4]) : 0 };
   const sizes = new SeededStream(parseSeed(seed), 'shape of values');
   const compaction = new SeededStream(parseSeed(seed), 'shape of history');
+  const slicing = new SeededStream(parseSeed(seed), 'shape of slices');
   const snapshotEntries = random.pick([20, 60, 200, 1000]);
   return {
     nodes,
@@ -96,6 +102,7 @@ export function drawShape(seed: string, nodes: number): Shape {
     },
     segmentBytes: random.pick([8 * 1024, 32 * 1024, 1024 * 1024]),
     history: compaction.pick([{}, {}, { keepMs: 1000 }, { keepRevisions: 30 }]),
+    slices: { units: slicing.pick([0, 0, 0, 1, 6, 20]), pauseMs: slicing.pick([0.1, 0.5]) },
   };
 }
 
@@ -121,5 +128,7 @@ export function describeShape(shape: Shape): string {
     `membership changes ${shape.changesMembers ? 'on' : 'off'}, leadership transfers ${shape.transfersLead ? 'on' : 'off'}, every ${shape.meanOperationMs} ms`,
     `election ${raft.electionTimeoutMs} ms, reads by ${raft.reads}, pre-vote ${raft.preVote}, a snapshot every ${raft.snapshotEntries} entries with ${raft.trailingEntries} kept, ${raft.appendBytesMax} bytes per append, ${raft.inflightMessagesMax} in flight, segments of ${shape.segmentBytes} bytes, ${kept} kept`,
   ];
+  const { units = 0, pauseMs } = shape.slices ?? {};
+  if (units > 0) parts.push(`requests yield after ${units} units of work, and a slice of a write takes ${pauseMs} ms`);
   return parts.map((part) => `workload    ${part}`).join('\n');
 }

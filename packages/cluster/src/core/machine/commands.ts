@@ -9,15 +9,27 @@ import { malformed, unknownKind } from '../../protocol/codec/malformed.ts';
 import type { CoreError } from '../../protocol/errors.ts';
 import { LONG_LEASES_SINCE } from '../../protocol/lease-id.ts';
 import { coreError } from '../../protocol/messages.ts';
+import type { TxnOperationResponse } from '../../protocol/requests.ts';
+import { encodeInSlices, responseCost } from './large-responses.ts';
 import { checkPermissions } from './permission-checks.ts';
 import { Reply } from './reply.ts';
 import { assignSession, checkSessionOwner } from './session-owners.ts';
 import type { CoreState } from './state.ts';
+import type { Sliced } from './work-meter.ts';
+
+type Result = Response | CoreError;
 
 /**
  * Decodes the command in `input` from `start` to `end` and applies it, unless its session shows that it is a duplicate.
+ * Returns a generator if the command may take several slices. `isAwaited` says whether this node sends the response.
  */
-export function applyCommand(state: CoreState, input: Uint8Array, start: number, end: number): Reply {
+export function applyCommand(
+  state: CoreState,
+  input: Uint8Array,
+  start: number,
+  end: number,
+  isAwaited: boolean,
+): Reply | Sliced<Reply> {
   state.ordinal += 1;
   const reader = new ByteReader(input, start, end);
   // Refuse lease ids above 2^53 − 1 exactly as members of earlier releases do.
@@ -37,18 +49,15 @@ export function applyCommand(state: CoreState, input: Uint8Array, start: number,
     return Reply.of(refusal(error));
   }
   const kind = first & ~SESSION_FLAG;
-  if (header === undefined) return Reply.of(execute(state, kind, reader, input));
+  if (header === undefined) return replyTo(state, execute(state, kind, reader, input), undefined, isAwaited);
   const { session, sequence, acknowledgedBelow } = header;
   // Sequence numbers start at 1.
   if (sequence === 0)
     return Reply.of(coreError('invalid-request', { detail: 'sequence 0 is not in use', outcome: 'not-applied' }));
   const verdict = state.sessions.receive(session, sequence, acknowledgedBelow);
   switch (verdict) {
-    case 'new': {
-      const reply = Reply.of(execute(state, kind, reader, input)).kept();
-      state.sessions.record(session, sequence, reply);
-      return reply;
-    }
+    case 'new':
+      return replyTo(state, execute(state, kind, reader, input), header, true);
     case 'unknown-session':
       // The command may have been applied before the session was evicted.
       return Reply.of(coreError('session-expired', { outcome: 'unknown' }));
@@ -65,12 +74,57 @@ export function applyCommand(state: CoreState, input: Uint8Array, start: number,
   }
 }
 
+function isSliced(result: Result | Sliced<Result>): result is Sliced<Result> {
+  return 'next' in result;
+}
+
+/** Completes a command, and stores its response in the session, if there is one. */
+function replyTo(
+  state: CoreState,
+  result: Result | Sliced<Result>,
+  header: SessionHeader | undefined,
+  isNeeded: boolean,
+): Reply | Sliced<Reply> {
+  if (isSliced(result)) return replyInSlices(state, result, header, isNeeded);
+  if (isNeeded) state.meter.spend(responseCost(result, 0));
+  return record(state, Reply.of(result), header);
+}
+
+function* replyInSlices(
+  state: CoreState,
+  work: Sliced<Result>,
+  header: SessionHeader | undefined,
+  isNeeded: boolean,
+): Sliced<Reply> {
+  const { meter } = state;
+  let result: Result;
+  try {
+    result = yield* work;
+  } catch (error) {
+    result = refusal(error);
+  }
+  const units = isNeeded ? responseCost(result, meter.sliceUnits) : 0;
+  // Encode a large response now, because a later command could compact the versions that it points to.
+  if (units > meter.sliceUnits) {
+    return record(state, Reply.encoded(yield* encodeInSlices(result as TxnOperationResponse, meter)), header);
+  }
+  meter.spend(units);
+  return record(state, Reply.of(result), header);
+}
+
+function record(state: CoreState, reply: Reply, header: SessionHeader | undefined): Reply {
+  if (header === undefined) return reply;
+  const kept = reply.kept();
+  state.sessions.record(header.session, header.sequence, kept);
+  return kept;
+}
+
 function refusal(error: unknown): CoreError {
   if (error instanceof BytesError) return malformed('command', error) as CoreError;
   throw error;
 }
 
-function execute(state: CoreState, code: number, reader: ByteReader, input: Uint8Array): Response | CoreError {
+function execute(state: CoreState, code: number, reader: ByteReader, input: Uint8Array): Result | Sliced<Result> {
   const definition = commandOfCode(code);
   try {
     // Refuse the command exactly as a member that does not know it would, so that all states stay equal.
@@ -91,17 +145,17 @@ function execute(state: CoreState, code: number, reader: ByteReader, input: Uint
  * Applies a command that names its caller. Permissions are checked here, because the node that accepted the request may
  * not have seen the latest change to them.
  */
-function executeForCaller(state: CoreState, reader: ByteReader): Response | CoreError {
+function* executeForCaller(state: CoreState, reader: ByteReader): Sliced<Result> {
   const caller = readCaller(reader);
   const code = reader.u8();
   const definition = commandOfCode(code);
   if (definition === undefined || isTooNew(state, definition)) return unknownKind(reader, code, 'command');
   const command = readBody(reader, code);
-  const rejection = validateCommand(state, definition, command) ?? checkPermissions(state, caller, command);
+  const rejection = validateCommand(state, definition, command) ?? (yield* checkPermissions(state, caller, command));
   if (rejection !== undefined) return rejection;
   const answer = definition.apply(state, command);
   if (command.kind === 'session-open') assignSession(state, state.ordinal, caller);
-  return answer;
+  return isSliced(answer) ? yield* answer : answer;
 }
 
 /** Whether the command needs an authenticated caller. The members' own maintenance commands do not. */

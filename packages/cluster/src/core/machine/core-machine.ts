@@ -6,16 +6,20 @@
  * least recently used sessions are evicted when there are more than `SESSIONS_MAX`, or their responses exceed
  * `SESSION_REPLIES_BYTES_MAX`. A request in an evicted session fails with `session-expired`. Sessions never expire by
  * time.
+ *
+ * A command that touches many keys is applied in slices, between which clients are served. Its versions carry the next
+ * revision, which no reader or watcher sees until the command commits it.
  */
 import { ByteReader, BytesError } from '@quorate/patterns/base';
 import { malformed } from '../../protocol/codec/malformed.ts';
-import type { CoreError } from '../../protocol/errors.ts';
+import { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type {
   Alarm,
   MemberRecord,
   RangeRequest,
   RangeResponse,
+  TxnRequest,
   WatchMessage,
   WatchRequest,
 } from '../../protocol/requests.ts';
@@ -24,7 +28,9 @@ import type { Proposal, StateMachine } from '../../raft/types.ts';
 import type { WatchHandle } from '../core.ts';
 import type { StateView } from '../state-view.ts';
 import { applyCommand } from './commands.ts';
-import { readLongRange, readRange, takesLong } from './range.ts';
+import { copyCost, encodedBytesInSlices, encodeInSlices, responseCost } from './large-responses.ts';
+import { leaseKeys } from './lease-keys.ts';
+import { isPointRead, readPoint, readRange } from './range.ts';
 import type { Lease, LeaseListener } from './replicated-leases.ts';
 import type { ReplicatedUsers } from './replicated-users.ts';
 import { Reply } from './reply.ts';
@@ -34,7 +40,10 @@ import { storedUsers } from './snapshot-users.ts';
 import { freezeState, snapshotChunks } from './snapshot-writer.ts';
 import { CoreState } from './state.ts';
 import { hashKeySpace, type StateHash } from './state-hash.ts';
+import { plainKeyValue } from './stored-version.ts';
+import { checkComparisons } from './txn.ts';
 import { WatchHub } from './watch-hub.ts';
+import { Cost, mapInSlices, runToEnd, SLICE_UNITS, type Sliced, WorkMeter } from './work-meter.ts';
 
 /** Receives the responses to a batch of commands on the node that proposed it. */
 export interface CoreProposal extends Proposal {
@@ -50,25 +59,33 @@ export interface CoreMachineOptions {
    * this callback.
    */
   readonly wake?: () => void;
+  /** The amount of work between yields to the event loop. Tests lower it, to slice small requests too. */
+  readonly sliceUnits?: number | undefined;
 }
 
 /** The number of compacted versions freed per call of `work`, which takes about a millisecond. */
 const PRUNE_SLICE = 2048;
 
+/** A read's first slice is this share of a full one, because many reads can start in one event-loop turn. */
+const FIRST_READ_SLICE = 1 / 4;
+
 export class CoreMachine implements StateMachine {
   readonly #leaseListener: LeaseListener | undefined;
   readonly #wake: () => void;
   readonly #hub: WatchHub;
+  readonly #sliceUnits: number;
   #state: CoreState = new CoreState();
 
   constructor(options: CoreMachineOptions = {}) {
     this.#leaseListener = options.leases;
     this.#wake = options.wake ?? (() => {});
-    this.#hub = new WatchHub(this.#state.space, this.#wake);
+    this.#sliceUnits = options.sliceUnits ?? SLICE_UNITS;
+    this.#hub = new WatchHub(this.#state.space, this.#wake, this.#sliceUnits);
+    this.#state.meter = new WorkMeter(this.#sliceUnits);
     this.#state.leases.listener = this.#leaseListener;
   }
 
-  /** The index of the last entry applied. */
+  /** The index of the last entry that has been applied completely. */
   get appliedIndex(): number {
     return this.#state.appliedIndex;
   }
@@ -141,24 +158,37 @@ export class CoreMachine implements StateMachine {
    * malformed entry yields the same error on all members.
    */
   apply(index: number, data: Uint8Array, local: Proposal | undefined): void {
+    runToEnd(this.applyInSlices(index, data, local));
+  }
+
+  /** Like `apply`, but yields between slices. Run it to its end before applying anything else. */
+  *applyInSlices(index: number, data: Uint8Array, local: Proposal | undefined): Generator<undefined, void> {
     const proposal = local as CoreProposal | undefined;
     const state = this.#state;
-    state.appliedIndex = index;
+    const { meter, users } = state;
+    const wasProtected = users.enabled;
+    meter.nextSlice();
     const reader = new ByteReader(data);
     for (let nth = 0; reader.remaining > 0; nth++) {
-      let reply: Reply;
+      let reply: Reply | Sliced<Reply>;
       try {
         const length = reader.count();
         const start = reader.offset;
         reader.skip(length);
-        reply = applyCommand(state, data, start, start + length);
+        reply = applyCommand(state, data, start, start + length, proposal !== undefined);
       } catch (error) {
         if (!(error instanceof BytesError)) throw error;
-        proposal?.reply(nth, Reply.of(malformed('batch', error) as CoreError));
-        return;
+        reader.skip(reader.remaining);
+        reply = Reply.of(malformed('batch', error) as CoreError);
       }
+      if (!(reply instanceof Reply)) reply = yield* reply;
+      const isLast = reader.remaining === 0;
+      if (isLast) state.appliedIndex = index;
       proposal?.reply(nth, reply);
+      // `SigningKeyRotation` disables and re-enables authentication in one entry. No request may run in between.
+      if (meter.spend(Cost.command) && !isLast && (users.enabled || !wasProtected)) yield meter.nextSlice();
     }
+    state.appliedIndex = index;
   }
 
   /** Delivers the changes of this turn's entries to watchers. */
@@ -169,7 +199,7 @@ export class CoreMachine implements StateMachine {
   /** Runs one slice of background work: watch delivery and freeing compacted versions. Returns whether more remains. */
   work(): boolean {
     const behind = this.#hub.flush();
-    const prunable = this.#state.space.prune(PRUNE_SLICE);
+    const prunable = !this.#hub.holdsVersions && this.#state.space.prune(PRUNE_SLICE);
     return behind || prunable;
   }
 
@@ -178,23 +208,82 @@ export class CoreMachine implements StateMachine {
    * the event-loop turn ends.
    */
   range(request: RangeRequest): RangeResponse | CoreError {
-    const rejection = checkRange(request);
-    if (rejection !== undefined) return rejection;
-    if (this.#state.hasAlarm('corrupt')) return coreError('corrupt');
-    return readRange(this.#state.space, request);
+    const { space } = this.#state;
+    if (isPointRead(request)) return this.#checkRead(request) ?? readPoint(space, request, space.revision);
+    return runToEnd(this.longRange(request, false));
   }
 
-  /** Whether `range` would block the event loop for too long. Use `longRange` then. */
+  /** Whether `range` could block the event loop for too long. Use `longRange` then. */
   takesLong(request: RangeRequest): boolean {
-    return takesLong(this.#state.space, request);
+    return !isPointRead(request);
   }
 
-  /** Like `range`, but in slices. See `readLongRange`. */
-  *longRange(request: RangeRequest, copies: boolean): Generator<undefined, RangeResponse | CoreError> {
-    const rejection = checkRange(request);
+  /**
+   * Like `range`, but yields between slices. The response reflects the state when the first slice ran.
+   *
+   * With `copies`, the caller owns the keys and values; otherwise they are valid until the event-loop turn ends. Run
+   * the generator to its end or call `return`.
+   */
+  longRange(request: RangeRequest, copies: boolean): Generator<undefined, RangeResponse | CoreError> {
+    return this.#read(request, function* (response, meter) {
+      return copies ? { ...response, kvs: yield* mapInSlices(response.kvs, meter, copyCost, plainKeyValue) } : response;
+    });
+  }
+
+  /**
+   * Like `longRange`, for a response that is going to be encoded. `checkSize` receives a slight underestimate of its
+   * size first, and may refuse it. The reply is valid until the event-loop turn ends.
+   */
+  rangeReply(
+    request: RangeRequest,
+    checkSize: (bytes: number) => CoreError | undefined,
+  ): Generator<undefined, Reply | CoreError> {
+    return this.#read(request, function* (response, meter) {
+      if (responseCost(response, meter.sliceUnits) <= meter.sliceUnits) return Reply.of(response);
+      const rejection = checkSize(yield* encodedBytesInSlices(response.kvs, meter));
+      return rejection ?? Reply.encoded(yield* encodeInSlices(response, meter));
+    });
+  }
+
+  /** Returns a slight underestimate of the encoded size of a range, in slices. */
+  rangeBytes(request: RangeRequest): Generator<undefined, number | CoreError> {
+    return this.#read(request, ({ kvs }, meter) => encodedBytesInSlices(kvs, meter));
+  }
+
+  /** Reads a range and passes it to `finish`. No version is freed until that returns. */
+  *#read<T>(
+    request: RangeRequest,
+    finish: (response: RangeResponse, meter: WorkMeter) => Sliced<T>,
+  ): Sliced<T | CoreError> {
+    const rejection = this.#checkRead(request);
     if (rejection !== undefined) return rejection;
-    if (this.#state.hasAlarm('corrupt')) return coreError('corrupt');
-    return yield* readLongRange(this.#state.space, request, copies);
+    const { space } = this.#state;
+    const meter = this.#readMeter();
+    const pinned = space.pin(space.revision);
+    try {
+      const response = yield* readRange(space, request, space.revision, meter);
+      return response instanceof CoreError ? response : yield* finish(response, meter);
+    } finally {
+      pinned.release();
+    }
+  }
+
+  #readMeter(): WorkMeter {
+    return new WorkMeter(this.#sliceUnits, this.#sliceUnits * FIRST_READ_SLICE);
+  }
+
+  #checkRead(request: RangeRequest): CoreError | undefined {
+    return checkRange(request) ?? (this.#state.hasAlarm('corrupt') ? coreError('corrupt') : undefined);
+  }
+
+  /** Returns a lease's keys in order, as binary strings, in slices. */
+  leaseKeys(lease: Lease): Generator<undefined, readonly string[]> {
+    return leaseKeys(this.#state.space, lease, this.#readMeter());
+  }
+
+  /** Returns an error for a transaction that would take too long to apply. Call it before proposing one. */
+  checkTxnCost(request: TxnRequest): CoreError | undefined {
+    return checkComparisons(this.#state.space, request);
   }
 
   watch(request: WatchRequest, deliver: (message: WatchMessage) => void): WatchHandle {
@@ -240,6 +329,7 @@ export class CoreMachine implements StateMachine {
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const state = await readSnapshot(chunks);
     state.leases.listener = this.#leaseListener;
+    state.meter = new WorkMeter(this.#sliceUnits);
     this.#state = state;
     this.#hub.rebase(state.space);
     this.#wake();

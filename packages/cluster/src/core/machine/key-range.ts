@@ -16,3 +16,9 @@ export function keyRange(key: Uint8Array, rangeEnd: Uint8Array | undefined): Key
   const toEnd = rangeEnd.length === 1 && rangeEnd[0] === 0;
   return { low, high: toEnd ? undefined : binaryFromBytes(rangeEnd), single: false };
 }
+
+export const ALL_KEYS: KeyRange = { low: '', high: undefined, single: false };
+
+export function covers({ low, high, single }: KeyRange, key: string): boolean {
+  return single ? key === low : key >= low && (high === undefined || key < high);
+}

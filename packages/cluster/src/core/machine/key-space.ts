@@ -2,11 +2,12 @@
 
 import type { RevisionLog } from '@quorate/patterns/leases';
 import { type FrozenStore, type PinnedStore, VersionedStore } from '@quorate/patterns/transactions';
-import type { KeyRange } from './key-range.ts';
+import { covers, type KeyRange } from './key-range.ts';
 import { KeyTree } from './key-tree.ts';
 import type { ReplicatedLeases } from './replicated-leases.ts';
 import { type KeyCell, StoredVersion } from './stored-version.ts';
 import { type ByteSpan, spanOf, ValueArena } from './value-arena.ts';
+import { Cost, type Sliced, type WorkMeter } from './work-meter.ts';
 
 /** The memory that a version takes besides its key and value: its record and its slots in the tree and the log. */
 const VERSION_OVERHEAD_BYTES = 160;
@@ -35,12 +36,12 @@ export class KeySpace {
     );
   }
 
-  /** The latest revision, which is 1 before the first write. */
+  /** The latest committed revision, which is 1 before the first write. Clients read at this one. */
   get revision(): number {
     return this.#store.revision;
   }
 
-  /** The revision that reads see. Once the open transaction has written, this is its upcoming revision. */
+  /** The revision that the open transaction reads at. Once it has written, this is its upcoming revision. */
   get readRevision(): number {
     return this.#store.readRevision;
   }
@@ -90,40 +91,57 @@ export class KeySpace {
     return this.#store.cell(key);
   }
 
-  /** Visits the range's versions at `revision` in key order, until `visit` returns false. */
-  scan(range: KeyRange, revision: number, visit: (version: StoredVersion) => boolean): void {
-    if (!range.single) {
-      this.#store.scan(range.low, range.high, revision, visit);
-      return;
+  /**
+   * Visits the range's versions at `revision` in key order, until `visit` returns false. If the space can be compacted
+   * between slices, pin the revision first.
+   */
+  *scan(range: KeyRange, revision: number, meter: WorkMeter, visit: (version: StoredVersion) => boolean): Sliced<void> {
+    const high = range.single ? `${range.low}\0` : range.high;
+    let from: string | undefined = range.low;
+    /** How far the last slice got in the history of the key `from`. */
+    let reached: StoredVersion | undefined;
+    const visitCell = (cell: KeyCell): boolean => {
+      let version = reached?.cell === cell ? reached : cell.newest;
+      for (; !meter.isSpent; version = version.previous) {
+        meter.spend(Cost.visit);
+        if (version === undefined) return true;
+        if (version.revision <= revision) return version.deleted || visit(version);
+      }
+      from = cell.key;
+      reached = version;
+      return false;
+    };
+    for (;;) {
+      const low: string = from;
+      from = undefined;
+      this.#cells.scan(low, high, visitCell);
+      if (from === undefined) return;
+      yield meter.nextSlice();
     }
-    const version = this.#store.at(range.low, revision);
-    if (version !== undefined) visit(version);
+  }
+
+  /** Counts the keys in a range, including the open transaction's changes, in O(log n). */
+  countNow({ low, high, single }: KeyRange): number {
+    return this.#cells.count(low, single ? `${low}\0` : high);
   }
 
   /** Counts the versions that `scan` would visit, without scanning if that is faster. */
-  count(range: KeyRange, revision: number): number {
-    const { low, high, single } = range;
-    if (single) return this.#store.at(low, revision) === undefined ? 0 : 1;
+  *count(range: KeyRange, revision: number, meter: WorkMeter): Sliced<number> {
     const { log } = this.#store;
-    let count = this.#cells.count(low, high);
-    const from = log.seek(revision + 1);
-    if (log.end - from > CHANGES_PER_KEY * (count + 1)) {
+    let count = this.countNow(range);
+    const [from, to] = [log.seek(revision + 1), log.end];
+    if (to - from > CHANGES_PER_KEY * (count + 1)) {
       count = 0;
-      this.#store.scan(low, high, revision, () => ++count > 0);
+      yield* this.scan(range, revision, meter, () => ++count > 0);
       return count;
     }
     // Start from the current count, and undo the creations and deletions since `revision`.
-    for (let place = from; place < log.end; place++) {
+    for (let place = from; place < to; place++) {
       const { version, cell } = log.at(place);
-      if (version > 1 || cell.key < low || (high !== undefined && cell.key >= high)) continue;
-      count += version === 0 ? 1 : -1;
+      if (version <= 1 && covers(range, cell.key)) count += version === 0 ? 1 : -1;
+      if (meter.spend(Cost.visit)) yield meter.nextSlice();
     }
     return count;
-  }
-
-  changesSince(revision: number): number {
-    const { log } = this.#store;
-    return log.end - log.seek(revision + 1);
   }
 
   pin(revision: number): PinnedStore<string, StoredVersion> {

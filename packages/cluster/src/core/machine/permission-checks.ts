@@ -1,24 +1,27 @@
 /** Checks a caller's permissions for a command by etcd's rules, including the operations of nested transactions. */
-import { bytesFromBinary, unreachable } from '@quorate/patterns/base';
+import { unreachable } from '@quorate/patterns/base';
 import type { Command } from '../../commands/table.ts';
 import type { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type { DeleteRangeRequest, PutRequest, TxnOperation, TxnRequest } from '../../protocol/requests.ts';
 import type { Caller } from '../../protocol/users.ts';
 import type { CoreState } from './state.ts';
+import { Cost, type Sliced } from './work-meter.ts';
 
 /** Returns the error, or `undefined` if the caller may run the command. */
-export function checkPermissions(state: CoreState, caller: Caller, command: Command): CoreError | undefined {
+export function* checkPermissions(state: CoreState, caller: Caller, command: Command): Sliced<CoreError | undefined> {
   const { users } = state;
   if (!users.enabled || caller.name === '') return undefined;
   if (users.isStale(caller)) return coreError('invalid-token');
-  return users.isRoot(caller) || mayExecute(state, caller, command) ? undefined : coreError('permission-denied');
+  if (users.isRoot(caller)) return undefined;
+  const isAllowed = mayExecute(state, caller, command) && (yield* mayUseLeases(state, caller, leasesOf(command)));
+  return isAllowed ? undefined : coreError('permission-denied');
 }
 
 function mayExecute(state: CoreState, caller: Caller, command: Command): boolean {
   switch (command.kind) {
     case 'put':
-      return mayPut(state, caller, command) && mayUseLease(state, caller, command.lease ?? 0);
+      return mayPut(state, caller, command);
     case 'delete-range':
       return mayDelete(state, caller, command);
     case 'txn':
@@ -27,7 +30,6 @@ function mayExecute(state: CoreState, caller: Caller, command: Command): boolean
       // The response reveals the value, so this needs read permission too.
       return mayBoth(state, caller, command.key);
     case 'lease-revoke':
-      return mayUseLease(state, caller, command.id);
     case 'lease-grant':
     case 'compact':
     case 'session-open':
@@ -60,11 +62,22 @@ function mayDelete({ users }: CoreState, caller: Caller, { key, rangeEnd, prevKv
 }
 
 /** Revoking a lease deletes its keys, so using or revoking one requires write permission on all of them. */
-function mayUseLease({ users, leases }: CoreState, caller: Caller, id: number): boolean {
-  for (const cell of leases.get(id)?.keys ?? []) {
-    if (!users.may(caller, 'write', bytesFromBinary(cell.key))) return false;
+function* mayUseLeases({ users, leases, meter }: CoreState, caller: Caller, ids: ReadonlySet<number>): Sliced<boolean> {
+  for (const id of ids) {
+    for (const { key } of leases.get(id)?.keys ?? []) {
+      if (!users.mayIn(caller, 'write', { low: key, high: undefined, single: true })) return false;
+      if (meter.spend(Cost.copy)) yield meter.nextSlice();
+    }
   }
   return true;
+}
+
+/** Collects the ids of the leases that a command revokes or attaches keys to, in any branch. */
+function leasesOf(command: Command | TxnOperation, ids: Set<number> = new Set()): Set<number> {
+  if (command.kind === 'put') ids.add(command.lease ?? 0);
+  else if (command.kind === 'lease-revoke') ids.add(command.id);
+  else if (command.kind === 'txn') for (const part of [...command.success, ...command.failure]) leasesOf(part, ids);
+  return ids;
 }
 
 /** Checks both branches. Otherwise a permission error would reveal the result of the comparisons. */
@@ -74,7 +87,7 @@ function mayTransact(state: CoreState, caller: Caller, { compare, success, failu
       case 'range':
         return state.users.may(caller, 'read', operation.key, operation.rangeEnd);
       case 'put':
-        return mayPut(state, caller, operation) && mayUseLease(state, caller, operation.lease ?? 0);
+        return mayPut(state, caller, operation);
       case 'delete-range':
         return mayDelete(state, caller, operation);
       default:

@@ -1,8 +1,10 @@
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
+import type { RangeRequest } from '../../protocol/requests.ts';
 import { KeySpace } from './key-space.ts';
-import { readLongRange, readRange, takesLong } from './range.ts';
+import { readRange } from './range.ts';
 import { ReplicatedLeases } from './replicated-leases.ts';
 import { spanOf } from './value-arena.ts';
+import { runToEnd, WorkMeter } from './work-meter.ts';
 
 test('a page examines only the keys it returns and still reports the total, at any revision', () => {
   const space = new KeySpace(new ReplicatedLeases());
@@ -17,51 +19,15 @@ test('a page examines only the keys it returns and still reports the total, at a
     space.commit();
   }
   put(5000);
-  const scan = vi.spyOn(space, 'scan');
-  let looks = 0;
-  scan.mockImplementation((range, revision, visit) => {
-    KeySpace.prototype.scan.call(space, range, revision, (version) => {
-      looks += 1;
-      return visit(version);
-    });
-  });
+  /** Reads with a slice that is far too short for a scan of all keys. */
+  const readInOneSlice = (request: RangeRequest): unknown =>
+    readRange(space, request, space.revision, new WorkMeter(150)).next().value;
   const key = new TextEncoder().encode('key/0');
   const page = { kind: 'range', key, rangeEnd: new Uint8Array(1), limit: 10 } as const;
-  expect(readRange(space, page)).toMatchObject({ count: 1901, more: true });
-  expect(readRange(space, { ...page, revision: before })).toMatchObject({ count: 2000, more: true });
-  expect(readRange(space, { ...page, sortOrder: 'ascend' })).toMatchObject({ count: 1901, more: true });
-  expect(readRange(space, { ...page, countOnly: true })).toMatchObject({ count: 1901 });
-  expect(looks).toBe(33);
-});
-
-test('a long read sees one revision despite concurrent writes, compaction and pruning', () => {
-  const space = new KeySpace(new ReplicatedLeases());
-  const value = (text: string) => spanOf(new TextEncoder().encode(text));
-  const keys = Array.from({ length: 10_000 }, (_, i) => `key/${String(i).padStart(5, '0')}`);
-  for (const key of keys) space.put(key, value('before'), 0);
-  space.commit();
-  const all = { kind: 'range', key: new TextEncoder().encode('key/'), rangeEnd: new Uint8Array(1) } as const;
-  expect(takesLong(space, all)).toBe(true);
-  expect(takesLong(space, { ...all, limit: 1000 })).toBe(false);
-  const reading = readLongRange(space, all, true);
-  let pauses = 0;
-  let step = reading.next();
-  for (; step.done !== true; step = reading.next(), pauses++) {
-    for (const key of keys.slice(pauses * 500, pauses * 500 + 1000)) space.put(key, value('after'), 0);
-    space.put(`key/new/${pauses}`, value('after'), 0);
-    space.delete(space.at(keys[9999 - pauses]!)!);
-    space.commit();
-    space.compact(space.revision);
-    while (space.prune(10_000)) {}
-  }
-  expect(pauses).toBeGreaterThan(4);
-  const { kvs, count } = step.value as { kvs: readonly { value: Uint8Array }[]; count: number };
-  expect(count).toBe(10_000);
-  expect(new Set(kvs.map((kv) => new TextDecoder().decode(kv.value)))).toEqual(new Set(['before']));
-  // The read no longer pins the old versions.
-  const kept = space.log.size;
-  while (space.prune(10_000)) {}
-  expect(space.log.size).toBeLessThan(kept);
+  expect(readInOneSlice(page)).toMatchObject({ count: 1901, more: true });
+  expect(readInOneSlice({ ...page, revision: before })).toMatchObject({ count: 2000, more: true });
+  expect(readInOneSlice({ ...page, sortOrder: 'ascend' })).toMatchObject({ count: 1901, more: true });
+  expect(readInOneSlice({ ...page, countOnly: true })).toMatchObject({ count: 1901 });
 });
 
 test('yields while searching a long version history', () => {
@@ -71,7 +37,7 @@ test('yields while searching a long version history', () => {
     space.commit();
   }
   const old = { kind: 'range', key: new TextEncoder().encode('hot'), revision: 5 } as const;
-  expect(takesLong(space, old)).toBe(true);
-  const steps = [...readLongRange(space, old, true)];
-  expect(steps.length).toBeGreaterThan(10);
+  const read = () => readRange(space, old, space.revision, new WorkMeter(4096));
+  expect([...read()].length).toBeGreaterThan(10);
+  expect(runToEnd(read())).toMatchObject({ kvs: [{ modRevision: 5 }] });
 });

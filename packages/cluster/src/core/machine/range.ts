@@ -1,9 +1,11 @@
+import { binaryFromBytes } from '@quorate/patterns/base';
 import type { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type { KeyValue, RangeRequest, RangeResponse, SortTarget } from '../../protocol/requests.ts';
 import { keyRange } from './key-range.ts';
 import type { KeySpace } from './key-space.ts';
-import { KeyOnly, plainKeyValue, type StoredVersion } from './stored-version.ts';
+import { KeyOnly, type StoredVersion } from './stored-version.ts';
+import { Cost, mapInSlices, type Sliced, sortInSlices, unitsOfBytes, type WorkMeter } from './work-meter.ts';
 
 const NONE: readonly KeyValue[] = [];
 
@@ -12,88 +14,56 @@ const NONE: readonly KeyValue[] = [];
  *
  * The limit applies while keys are collected, unless there is a sort order or a filter. So with a sort target but no
  * order, only the first keys by name are sorted.
- */
-export function readRange(space: KeySpace, request: RangeRequest): RangeResponse | CoreError {
-  const revision = revisionOf(space, request);
-  if (typeof revision !== 'number') return revision;
-  const range = keyRange(request.key, request.rangeEnd);
-  if (request.countOnly === true) return counted(space.readRevision, space.count(range, revision));
-  const gatherMax = gatherMaxOf(request);
-  const found: StoredVersion[] = [];
-  space.scan(range, revision, (version) => found.push(version) < gatherMax);
-  const count = found.length < gatherMax ? found.length : space.count(range, revision);
-  return answerOf(request, space.readRevision, found, count);
-}
-
-/** A read that scans more keys than this is spread over several event-loop turns. */
-const LOOKS_MAX = 4096;
-/** So is a read of a revision more than this many changes ago, because they may all be versions of one key. */
-const CHANGES_MAX = 65_536;
-/** The maximum number of keys and bytes that a long read copies before it yields. */
-const COPIES_MAX = 2048;
-const COPIED_BYTES_MAX = 1024 * 1024;
-
-/** Whether `readRange` would block the event loop for more than a few milliseconds. */
-export function takesLong(space: KeySpace, request: RangeRequest): boolean {
-  const { revision = 0, limit = 0 } = request;
-  if (revision > 0 && space.changesSince(revision) > CHANGES_MAX) return true;
-  if (request.rangeEnd === undefined || request.rangeEnd.length === 0 || request.countOnly === true) return false;
-  if (limit > 0 && limit < LOOKS_MAX && !gathersAll(request)) return false;
-  return space.count(keyRange(request.key, request.rangeEnd), space.readRevision) > LOOKS_MAX;
-}
-
-/**
- * Like `readRange`, but yields between slices. The response reflects the state when the read started.
  *
- * With `copies`, the caller owns the keys and values; otherwise they are valid until the event-loop turn ends. Run the
- * generator to its end or call `return`.
+ * `present` is the latest revision that the reader may see. The response points into the key space.
  */
-export function* readLongRange(
+export function* readRange(
   space: KeySpace,
   request: RangeRequest,
-  copies: boolean,
-): Generator<undefined, RangeResponse | CoreError> {
-  const revision = revisionOf(space, request);
+  present: number,
+  meter: WorkMeter,
+): Sliced<RangeResponse | CoreError> {
+  const revision = revisionOf(space, request, present);
   if (typeof revision !== 'number') return revision;
-  const present = space.readRevision;
   const range = keyRange(request.key, request.rangeEnd);
-  const countOnly = request.countOnly === true;
-  const gatherMax = countOnly ? Number.POSITIVE_INFINITY : gatherMaxOf(request);
-  // Count now, because the revision may be compacted during the scan.
-  const inAll = gatherMax < Number.POSITIVE_INFINITY ? space.count(range, revision) : 0;
-  const pinned = space.pin(revision);
-  try {
-    const found: StoredVersion[] = [];
-    let count = 0;
-    for (const version of pinned.look(range.low, range.single ? `${range.low}\0` : range.high)) {
-      if (version === undefined) yield undefined;
-      else if (countOnly) count += 1;
-      else if (found.push(version) >= gatherMax) break;
-    }
-    if (countOnly) return counted(present, count);
-    const answer = answerOf(request, present, found, found.length < gatherMax ? found.length : inAll);
-    return copies ? { ...answer, kvs: yield* copied(answer.kvs) } : answer;
-  } finally {
-    pinned.release();
-  }
+  if (request.countOnly === true) return counted(present, yield* space.count(range, revision, meter));
+  const gatherMax = gatherMaxOf(request);
+  const accepts = filterOf(request);
+  let versions: StoredVersion[] = [];
+  let count = 0;
+  yield* space.scan(range, revision, meter, (version) => {
+    if (accepts === undefined || accepts(version)) versions.push(version);
+    return ++count < gatherMax;
+  });
+  if (count >= gatherMax) count = yield* space.count(range, revision, meter);
+  const order = versions.length > 1 ? orderOf(request, meter) : undefined;
+  if (order !== undefined) versions = yield* sortInSlices(versions, meter, order);
+  const limit = request.limit ?? 0;
+  const more = limit > 0 && versions.length > limit;
+  if (more) versions.length = limit;
+  const kvs = request.keysOnly === true ? yield* mapInSlices(versions, meter, () => Cost.visit, keyOnly) : versions;
+  return { kind: 'range', revision: present, kvs, more, count };
 }
 
-function* copied(kvs: readonly KeyValue[]): Generator<undefined, readonly KeyValue[]> {
-  const copies: KeyValue[] = [];
-  let bytes = 0;
-  for (const kv of kvs) {
-    const copy = plainKeyValue(kv);
-    copies.push(copy);
-    bytes += copy.value.length;
-    if (copies.length % COPIES_MAX !== 0 && bytes < COPIED_BYTES_MAX) continue;
-    bytes = 0;
-    yield undefined;
-  }
-  return copies;
+function keyOnly(version: StoredVersion): KeyOnly {
+  return new KeyOnly(version);
 }
 
-function revisionOf(space: KeySpace, request: RangeRequest): number | CoreError {
-  const present = space.readRevision;
+/** Whether the request is a plain read of one key's current version, which needs no slices. */
+export function isPointRead(request: RangeRequest): boolean {
+  const { rangeEnd, revision = 0 } = request;
+  return (rangeEnd === undefined || rangeEnd.length === 0) && revision <= 0 && !filters(request);
+}
+
+/** A faster `readRange` for requests that pass `isPointRead`. */
+export function readPoint(space: KeySpace, request: RangeRequest, present: number): RangeResponse {
+  const version = space.at(binaryFromBytes(request.key), present);
+  if (version === undefined || request.countOnly === true) return counted(present, version === undefined ? 0 : 1);
+  const kvs = [request.keysOnly === true ? keyOnly(version) : version];
+  return { kind: 'range', revision: present, kvs, more: false, count: 1 };
+}
+
+function revisionOf(space: KeySpace, request: RangeRequest, present: number): number | CoreError {
   const asked = request.revision ?? 0;
   if (asked > present) return coreError('future-revision');
   const revision = asked <= 0 ? present : asked;
@@ -109,16 +79,6 @@ function counted(revision: number, count: number): RangeResponse {
   return { kind: 'range', revision, kvs: NONE, more: false, count };
 }
 
-function answerOf(request: RangeRequest, present: number, found: StoredVersion[], count: number): RangeResponse {
-  const limit = request.limit ?? 0;
-  let versions = filtered(request, found);
-  sort(request, versions);
-  const more = limit > 0 && versions.length > limit;
-  if (more) versions = versions.slice(0, limit);
-  const kvs = request.keysOnly === true ? versions.map((version) => new KeyOnly(version)) : versions;
-  return { kind: 'range', revision: present, kvs, more, count };
-}
-
 /** Whether every key in the range must be collected before the limit applies, because of sorting or filtering. */
 export function gathersAll(request: RangeRequest): boolean {
   const order = request.sortOrder ?? 'none';
@@ -132,16 +92,14 @@ function filters(request: RangeRequest): boolean {
   return Boolean(minModRevision || maxModRevision || minCreateRevision || maxCreateRevision);
 }
 
-function filtered(request: RangeRequest, versions: StoredVersion[]): StoredVersion[] {
-  if (!filters(request)) return versions;
+function filterOf(request: RangeRequest): ((version: StoredVersion) => boolean) | undefined {
+  if (!filters(request)) return undefined;
   const minMod = request.minModRevision || Number.NEGATIVE_INFINITY;
   const maxMod = request.maxModRevision || Number.POSITIVE_INFINITY;
   const minCreate = request.minCreateRevision || Number.NEGATIVE_INFINITY;
   const maxCreate = request.maxCreateRevision || Number.POSITIVE_INFINITY;
-  return versions.filter(
-    (v) =>
-      v.revision >= minMod && v.revision <= maxMod && v.createRevision >= minCreate && v.createRevision <= maxCreate,
-  );
+  return (v) =>
+    v.revision >= minMod && v.revision <= maxMod && v.createRevision >= minCreate && v.createRevision <= maxCreate;
 }
 
 type Order = (a: StoredVersion, b: StoredVersion) => number;
@@ -154,14 +112,16 @@ const orders: Readonly<Record<SortTarget, Order>> = {
   value: (a, b) => compareBytes(a.slab.bytes, a.start, a.length, b.slab.bytes, b.start, b.length),
 };
 
-/** Sorts in place. The sort is stable, so ties stay in key order. */
-function sort(request: RangeRequest, versions: StoredVersion[]): void {
+/** Returns the requested order, or `undefined` if the scan's key order will do. Ties stay in key order. */
+function orderOf(request: RangeRequest, meter: WorkMeter): Order | undefined {
   const target = request.sortTarget ?? 'key';
-  const given = request.sortOrder ?? 'none';
-  const order = given === 'none' && target !== 'key' ? 'ascend' : given;
-  if (order === 'none' || versions.length < 2) return;
+  const descends = request.sortOrder === 'descend';
+  if (target === 'key' && !descends) return undefined;
   const ascending = orders[target];
-  versions.sort(order === 'ascend' ? ascending : (a, b) => ascending(b, a));
+  return (a, b) => {
+    if (target === 'value') meter.spend(unitsOfBytes(Math.min(a.length, b.length)));
+    return descends ? ascending(b, a) : ascending(a, b);
+  };
 }
 
 export function compareBytes(

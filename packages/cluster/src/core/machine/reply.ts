@@ -1,9 +1,13 @@
-import { ByteWriter } from '@quorate/patterns/base';
+import { ByteReader, BytesError, ByteWriter } from '@quorate/patterns/base';
 import { decodeResponse, writeResponse } from '../../commands/responses.ts';
 import { type Response, responseOfKind } from '../../commands/table.ts';
+import { Kind } from '../../protocol/codec/kinds.ts';
+import { malformed } from '../../protocol/codec/malformed.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import type { TxnOperationResponse } from '../../protocol/requests.ts';
+import { decodeInSlices } from './large-responses.ts';
 import { plainKeyValue } from './stored-version.ts';
+import { type Sliced, WorkMeter } from './work-meter.ts';
 
 /** The overhead counted for each response stored in a session. */
 const KEPT_REPLY_BYTES = 64;
@@ -12,6 +16,9 @@ const KEPT_REPLY_BYTES = 64;
 let encoding = new ByteWriter();
 /** The shared buffer is replaced after a response larger than this, to free its memory. */
 const ENCODING_BYTES_MAX = 64 * 1024;
+
+/** A response of more bytes than this can hold too many keys to decode in one piece. */
+const LARGE_BYTES = 32 * 1024;
 
 /** The response to one command. It is encoded or decoded on demand, at most once; followers usually need neither. */
 export class Reply {
@@ -54,10 +61,34 @@ export class Reply {
     return plainResponse(this.#response);
   }
 
+  /** The encoded size if the response is already encoded and too large for `value`, and otherwise 0. */
+  get largeBytes(): number {
+    const length = this.#bytes?.length ?? 0;
+    return length > LARGE_BYTES ? length : 0;
+  }
+
+  /** Like `value`, for a response of any size. */
+  *valueInSlices(): Sliced<Response | CoreError> {
+    try {
+      return yield* decodeInSlices(this.bytes, new WorkMeter());
+    } catch (error) {
+      if (error instanceof BytesError) return malformed('answer', error) as CoreError;
+      throw error;
+    }
+  }
+
+  /** The response's revision, or its error, without decoding any keys. */
+  get outcome(): number | CoreError {
+    if (this.#response === undefined && this.#bytes![0] !== Kind.error) return new ByteReader(this.#bytes!, 1).uint();
+    const response = this.#response ?? this.value;
+    return response instanceof CoreError ? response : response.revision;
+  }
+
   /** Returns a form of this response that can be stored, because it references no key versions. */
   kept(): Reply {
     if (this.#response !== undefined && isSmall(this.#response)) return this;
     if (this.#response === undefined) {
+      if (this.largeBytes > 0) return this;
       const decoded = decodeResponse(this.#bytes!);
       return isSmall(decoded) ? Reply.of(decoded) : this;
     }

@@ -1,6 +1,7 @@
 import { USERS_SINCE } from '../../commands/users.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import { LONG_LEASES_SINCE } from '../../protocol/lease-id.ts';
+import { ALL_KEYS } from './key-range.ts';
 import { readSnapshot } from './snapshot-reader.ts';
 import { withoutSecret } from './snapshot-users.ts';
 import { freezeState, snapshotChunks } from './snapshot-writer.ts';
@@ -29,17 +30,11 @@ export interface SnapshotSummary {
   readonly hash: number;
 }
 
-const EVERYTHING = { low: '', high: undefined, single: false } as const;
-
 /** Reads and summarises a whole snapshot. The chunks must not be modified. Rejects with `corrupt` if it is invalid. */
 export async function summarizeSnapshot(chunks: AsyncIterable<Uint8Array>): Promise<SnapshotSummary> {
   const state = await readSnapshot(chunks);
   const { space, leases, appliedIndex, users } = state;
-  let keys = 0;
-  space.scan(EVERYTHING, space.revision, () => {
-    keys += 1;
-    return true;
-  });
+  const keys = space.countNow(ALL_KEYS);
   const { revision, compactRevision, sizeBytes } = space;
   const { epoch, size } = leases;
   return {

@@ -8,16 +8,19 @@ import type {
   AlarmKind,
   DeleteRangeRequest,
   DeleteRangeResponse,
+  LeaseRevokeResponse,
   MemberRecord,
   PutResponse,
   TxnRequest,
   TxnResponse,
 } from '../../protocol/requests.ts';
 import { KeySpace } from './key-space.ts';
-import { ReplicatedLeases } from './replicated-leases.ts';
+import { deleteLeaseKeys } from './lease-keys.ts';
+import { type Lease, ReplicatedLeases } from './replicated-leases.ts';
 import { ReplicatedUsers } from './replicated-users.ts';
 import type { Reply } from './reply.ts';
 import { applyTxn } from './txn.ts';
+import { type Sliced, WorkMeter } from './work-meter.ts';
 import { applyDeleteRange, applyPut, validatePut } from './writes.ts';
 
 /** These limits are not options, because they must be equal on all members. */
@@ -44,29 +47,38 @@ export class CoreState implements ReplicatedState {
   commonVersion = 1;
   /** The number of commands applied so far. Ids are derived from it, so that none is issued twice. */
   ordinal = 0;
-  /** The index of the last entry applied. */
+  /** The index of the last entry that has been applied completely. */
   appliedIndex = 0;
+  /** Decides where applying yields to the event loop. It is local to this member. */
+  meter: WorkMeter = new WorkMeter();
   /** A scratch object that each put is decoded into. */
   readonly put: KeyedPut = new KeyedPut();
 
   putKey(put: KeyedPut): PutResponse | CoreError {
     const rejection = validatePut(this.space, this.leases, put);
     if (rejection !== undefined) return rejection;
-    const response = applyPut(this.space, put);
+    const response = applyPut(this.space, put, this.meter);
     this.space.commit();
     return response;
   }
 
-  deleteKeys(request: DeleteRangeRequest): DeleteRangeResponse {
-    const response = applyDeleteRange(this.space, request);
+  *deleteKeys(request: DeleteRangeRequest): Sliced<DeleteRangeResponse> {
+    const response = yield* applyDeleteRange(this.space, request, this.meter);
     this.space.commit();
     return response;
   }
 
-  transact(request: TxnRequest): TxnResponse | CoreError {
-    const response = applyTxn(this.space, this.leases, request);
+  *transact(request: TxnRequest): Sliced<TxnResponse | CoreError> {
+    const response = yield* applyTxn(this.space, this.leases, request, this.meter);
     this.space.commit();
     return response;
+  }
+
+  *revokeLease(lease: Lease): Sliced<LeaseRevokeResponse> {
+    yield* deleteLeaseKeys(this.space, lease, this.meter);
+    this.space.commit();
+    this.leases.remove(lease.id);
+    return { kind: 'lease-revoke', revision: this.space.revision };
   }
 
   hasAlarm(kind: AlarmKind): boolean {

@@ -165,12 +165,8 @@ export class KeyOnly implements SelfWritingKeyValue {
   }
 }
 
-/** A slight underestimate of the encoded size of `kvs`, computed without copying. */
-export function encodedBytes(kvs: readonly KeyValue[]): number {
-  let bytes = 0;
-  for (const kv of kvs) {
-    if (kv instanceof StoredVersion || kv instanceof KeyOnly) bytes += kv.sizeBytes;
-    else bytes += kv.key.length + kv.value.length + MARKS_BYTES_MIN;
-  }
-  return bytes;
+/** A slight underestimate of the encoded size of a key and its value, computed without copying. */
+export function encodedBytes(kv: KeyValue): number {
+  if (kv instanceof StoredVersion || kv instanceof KeyOnly) return kv.sizeBytes;
+  return kv.key.length + kv.value.length + MARKS_BYTES_MIN;
 }

@@ -1,9 +1,11 @@
 import type { CoreError, Outcome } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type { RangeRequest, RangeResponse } from '../../protocol/requests.ts';
+import { ALL_KEYS } from './key-range.ts';
 import type { KeySpace } from './key-space.ts';
+import { encodedBytesInSlices } from './large-responses.ts';
 import { gathersAll, readRange } from './range.ts';
-import { encodedBytes } from './stored-version.ts';
+import type { Sliced, WorkMeter } from './work-meter.ts';
 
 // These limits decide responses that sessions store, so they must be equal on all members and are not options.
 
@@ -14,7 +16,6 @@ export const TXN_EXTRA_KEYS_MAX: number = 100_000;
 /** The ranges may examine this many times more keys than they may return. Sorts and filters examine a whole range. */
 const EXAMINED_PER_RETURNED = 10;
 
-const ALL_KEYS = { low: '', high: undefined, single: false };
 const SKIPPED: RangeResponse = { kind: 'range', revision: 0, kvs: [], more: false, count: 0 };
 
 /**
@@ -38,11 +39,11 @@ export class TxnReadBudget {
   }
 
   /** Reads a range whose revision has been validated. Returns a placeholder once the budget is exceeded. */
-  read(request: RangeRequest): RangeResponse {
+  *read(request: RangeRequest, meter: WorkMeter): Sliced<RangeResponse> {
     if (this.#exceeded !== undefined) return SKIPPED;
-    const response = readRange(this.#space, request) as RangeResponse;
+    const response = (yield* readRange(this.#space, request, this.#space.readRevision, meter)) as RangeResponse;
     const { kvs, count } = response;
-    this.#bytes += encodedBytes(kvs);
+    this.#bytes += yield* encodedBytesInSlices(kvs, meter);
     this.#returned += kvs.length;
     this.#examined += gathersAll(request) && request.countOnly !== true ? count : kvs.length;
     this.#exceeded = this.#exceededLimit();
@@ -60,7 +61,7 @@ export class TxnReadBudget {
   #exceededLimit(): string | undefined {
     if (this.#bytes > TXN_READ_BYTES_MAX) return `return more than ${TXN_READ_BYTES_MAX} bytes`;
     if (this.#examined <= TXN_EXTRA_KEYS_MAX) return undefined;
-    const keysMax = TXN_EXTRA_KEYS_MAX + this.#space.count(ALL_KEYS, this.#space.readRevision);
+    const keysMax = TXN_EXTRA_KEYS_MAX + this.#space.countNow(ALL_KEYS);
     if (this.#returned > keysMax) return `return more than ${keysMax} keys`;
     const examinedMax = EXAMINED_PER_RETURNED * keysMax;
     return this.#examined > examinedMax ? `sort or filter more than ${examinedMax} keys` : undefined;

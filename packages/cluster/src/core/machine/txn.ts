@@ -2,7 +2,7 @@
  * Runs transactions in three passes, as etcd 3.4 does. First all comparisons, including nested ones, are evaluated on
  * the initial state. Then the chosen operations are validated. Then they run, and reads see earlier writes.
  */
-import { unreachable } from '@quorate/patterns/base';
+import { binaryFromBytes, unreachable } from '@quorate/patterns/base';
 import { KeyedPut } from '../../protocol/codec/key-requests.ts';
 import type { CoreError } from '../../protocol/errors.ts';
 import { compareLeaseIds } from '../../protocol/lease-id.ts';
@@ -15,12 +15,14 @@ import type {
   TxnRequest,
   TxnResponse,
 } from '../../protocol/requests.ts';
-import { keyRange } from './key-range.ts';
+import { TXN_OPERATIONS_MAX } from '../../protocol/validation.ts';
+import { ALL_KEYS, keyRange } from './key-range.ts';
 import type { KeySpace } from './key-space.ts';
 import { compareBytes } from './range.ts';
 import type { ReplicatedLeases } from './replicated-leases.ts';
 import type { StoredVersion } from './stored-version.ts';
-import { TxnReadBudget } from './txn-read-budget.ts';
+import { TXN_EXTRA_KEYS_MAX, TxnReadBudget } from './txn-read-budget.ts';
+import { Cost, type Sliced, unitsOfBytes, type WorkMeter } from './work-meter.ts';
 import { applyDeleteRange, applyPut, validatePutInTxn } from './writes.ts';
 
 /** The branch that runs at each nesting level. */
@@ -35,34 +37,74 @@ interface Plan {
  * Checks and runs a transaction that passed `checkTxn`. Does not commit. After an error nothing has been written,
  * unless its outcome is `applied`: see {@link TxnReadBudget}.
  */
-export function applyTxn(space: KeySpace, leases: ReplicatedLeases, request: TxnRequest): TxnResponse | CoreError {
-  const plan = planOf(space, request);
+export function* applyTxn(
+  space: KeySpace,
+  leases: ReplicatedLeases,
+  request: TxnRequest,
+  meter: WorkMeter,
+): Sliced<TxnResponse | CoreError> {
+  const plan = yield* planOf(space, request, meter);
   const rejection = validatePuts(space, leases, plan) ?? validateRanges(space, plan);
   if (rejection !== undefined) return rejection;
   const before = space.revision;
   const reads = new TxnReadBudget(space);
-  const response = run(space, plan, reads);
+  const response = yield* run(space, plan, reads, meter);
   const { changed } = space;
   return reads.error(changed ? 'applied' : 'not-applied') ?? { ...response, revision: changed ? before + 1 : before };
 }
 
-function planOf(space: KeySpace, request: TxnRequest): Plan {
-  const succeeded = request.compare.every((compare) => holds(space, compare));
+/**
+ * Refuses a transaction whose comparisons could examine more keys than any transaction without nesting. Call it before
+ * the transaction enters the log: comparisons decide the writes, so they cannot be cut short when it is applied, and
+ * all later writes would wait.
+ */
+export function checkComparisons(space: KeySpace, request: TxnRequest): CoreError | undefined {
+  const keysMax = TXN_OPERATIONS_MAX * (TXN_EXTRA_KEYS_MAX + space.countNow(ALL_KEYS));
+  if (comparedKeys(space, request) <= keysMax) return undefined;
+  const detail = `the transaction's comparisons examine more than ${keysMax} keys. Compare fewer or smaller ranges`;
+  return coreError('request-too-large', { detail });
+}
+
+function comparedKeys(space: KeySpace, { compare, success, failure }: TxnRequest): number {
+  let keys = 0;
+  for (const { key, rangeEnd } of compare) if (isRange(rangeEnd)) keys += space.countNow(keyRange(key, rangeEnd));
+  const nested = (operations: readonly TxnOperation[]): number =>
+    operations.reduce((sum, operation) => sum + (operation.kind === 'txn' ? comparedKeys(space, operation) : 0), 0);
+  return keys + Math.max(nested(success), nested(failure));
+}
+
+function isRange(rangeEnd: Uint8Array | undefined): boolean {
+  return rangeEnd !== undefined && rangeEnd.length > 0;
+}
+
+function* planOf(space: KeySpace, request: TxnRequest, meter: WorkMeter): Sliced<Plan> {
+  let succeeded = true;
+  for (const compare of request.compare) {
+    succeeded = isRange(compare.rangeEnd)
+      ? yield* holdsForRange(space, compare, meter)
+      : holds(compare, space.at(binaryFromBytes(compare.key)));
+    if (meter.spend(Cost.command)) yield meter.nextSlice();
+    if (!succeeded) break;
+  }
   const operations = succeeded ? request.success : request.failure;
   const nested: Plan[] = [];
-  for (const operation of operations) if (operation.kind === 'txn') nested.push(planOf(space, operation));
+  for (const operation of operations) if (operation.kind === 'txn') nested.push(yield* planOf(space, operation, meter));
   return { succeeded, operations, nested };
 }
 
-function holds(space: KeySpace, compare: Compare): boolean {
-  let all = true;
-  let found = false;
-  space.scan(keyRange(compare.key, compare.rangeEnd), space.readRevision, (version) => {
-    found = true;
-    all = accepts(compare, differs(compare, version));
+function* holdsForRange(space: KeySpace, compare: Compare, meter: WorkMeter): Sliced<boolean> {
+  const units = compare.target === 'value' ? unitsOfBytes(compare.operand.length) : 0;
+  let all: boolean | undefined;
+  yield* space.scan(keyRange(compare.key, compare.rangeEnd), space.readRevision, meter, (version) => {
+    meter.spend(units);
+    all = holds(compare, version);
     return all;
   });
-  if (found) return all;
+  return all ?? holds(compare, undefined);
+}
+
+function holds(compare: Compare, version: StoredVersion | undefined): boolean {
+  if (version !== undefined) return accepts(compare, differs(compare, version));
   // A missing key has version, revisions and lease 0, and no value, not even an empty one.
   if (compare.target === 'value') return false;
   return accepts(compare, compare.target === 'lease' ? compareLeaseIds(0, compare.operand) : 0 - compare.operand);
@@ -131,27 +173,28 @@ function validateRange(space: KeySpace, request: RangeRequest): CoreError | unde
   return revision < space.compactRevision ? coreError('compacted') : undefined;
 }
 
-function run(space: KeySpace, plan: Plan, reads: TxnReadBudget): TxnResponse {
+function* run(space: KeySpace, plan: Plan, reads: TxnReadBudget, meter: WorkMeter): Sliced<TxnResponse> {
   let nested = 0;
   const responses: TxnOperationResponse[] = [];
   for (const operation of plan.operations) {
     switch (operation.kind) {
       case 'put':
-        responses.push(applyPut(space, KeyedPut.of(operation)));
+        responses.push(applyPut(space, KeyedPut.of(operation), meter));
         break;
       case 'range':
         // The revision was validated above, and writes cannot invalidate it.
-        responses.push(reads.read(operation));
+        responses.push(yield* reads.read(operation, meter));
         break;
       case 'delete-range':
-        responses.push(applyDeleteRange(space, operation));
+        responses.push(yield* applyDeleteRange(space, operation, meter));
         break;
       case 'txn':
-        responses.push(run(space, plan.nested[nested++]!, reads));
+        responses.push(yield* run(space, plan.nested[nested++]!, reads, meter));
         break;
       default:
         unreachable(operation);
     }
+    if (meter.spend(Cost.write)) yield meter.nextSlice();
   }
   // As in etcd, nested responses have no revision. `applyTxn` sets the outermost one.
   return { kind: 'txn', revision: 0, succeeded: plan.succeeded, responses };

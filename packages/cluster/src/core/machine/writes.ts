@@ -9,6 +9,7 @@ import type { KeySpace } from './key-space.ts';
 import type { ReplicatedLeases } from './replicated-leases.ts';
 import type { StoredVersion } from './stored-version.ts';
 import { type ByteSpan, spanOf } from './value-arena.ts';
+import { Cost, type Sliced, unitsOfBytes, type WorkMeter } from './work-meter.ts';
 
 /** Validates a standalone put against the state. As in etcd, the lease is checked first. */
 export function validatePut(space: KeySpace, leases: ReplicatedLeases, put: KeyedPut): CoreError | undefined {
@@ -30,7 +31,7 @@ function validateKey(space: KeySpace, put: KeyedPut): CoreError | undefined {
 }
 
 /** Applies a validated put. */
-export function applyPut(space: KeySpace, put: KeyedPut): PutResponse {
+export function applyPut(space: KeySpace, put: KeyedPut, meter: WorkMeter): PutResponse {
   let value: ByteSpan = put;
   let { lease } = put;
   if (put.ignoreValue || put.ignoreLease) {
@@ -38,6 +39,7 @@ export function applyPut(space: KeySpace, put: KeyedPut): PutResponse {
     if (put.ignoreValue && present !== undefined) value = spanOf(present.value);
     if (put.ignoreLease && present !== undefined) lease = present.lease;
   }
+  meter.spend(unitsOfBytes(value.length));
   const prevKv = put.prevKv ? space.at(put.key) : undefined;
   const { revision } = space.put(put.key, value, lease);
   return { kind: 'put', revision, prevKv };
@@ -45,14 +47,20 @@ export function applyPut(space: KeySpace, put: KeyedPut): PutResponse {
 
 const NONE: readonly StoredVersion[] = [];
 
-export function applyDeleteRange(space: KeySpace, request: DeleteRangeRequest): DeleteRangeResponse {
-  const versions: StoredVersion[] = [];
-  space.scan(keyRange(request.key, request.rangeEnd), space.readRevision, (version) => versions.push(version) > 0);
-  for (const version of versions) space.delete(version);
-  return {
-    kind: 'delete-range',
-    revision: space.readRevision,
-    deleted: versions.length,
-    prevKvs: request.prevKv === true ? versions : NONE,
-  };
+export function* applyDeleteRange(
+  space: KeySpace,
+  request: DeleteRangeRequest,
+  meter: WorkMeter,
+): Sliced<DeleteRangeResponse> {
+  const prevKvs: StoredVersion[] | undefined = request.prevKv === true ? [] : undefined;
+  let deleted = 0;
+  // Deleting during the scan is safe, because it adds a tombstone to the key's cell and leaves the tree's shape alone.
+  yield* space.scan(keyRange(request.key, request.rangeEnd), space.readRevision, meter, (version) => {
+    space.delete(version);
+    prevKvs?.push(version);
+    deleted += 1;
+    meter.spend(Cost.write);
+    return true;
+  });
+  return { kind: 'delete-range', revision: space.readRevision, deleted, prevKvs: prevKvs ?? NONE };
 }

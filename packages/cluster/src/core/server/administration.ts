@@ -1,14 +1,20 @@
-import type { ByteReader, ByteWriter } from '@quorate/patterns/base';
+import { type ByteReader, ByteWriter } from '@quorate/patterns/base';
 import { readMember } from '../../protocol/codec/admin-requests.ts';
-import { readMemberStatus, writeLeaseStatus, writeMemberStatus } from '../../protocol/codec/statuses.ts';
+import { readMemberStatus, writeMemberStatus } from '../../protocol/codec/statuses.ts';
 import { readUserChange, writeAuthInfo } from '../../protocol/codec/users.ts';
 import { readLeaseId, writeLeaseId } from '../../protocol/lease-id.ts';
 import { asCoreError, coreError } from '../../protocol/messages.ts';
 import { Operation } from '../../protocol/operations.ts';
+import type { LeaseStatus } from '../../protocol/statuses.ts';
 import type { Core } from '../core.ts';
+import { Cost, type Sliced, WorkMeter } from '../machine/work-meter.ts';
 import type { CoreBackend } from '../service/core-backend.ts';
+import { encodeLeaseStatus } from '../service/lease-status.ts';
 import type { Body, ResponseSink } from './response-sink.ts';
+import { checkResponseSize } from './response-size.ts';
 import { SnapshotStreams } from './snapshot-streams.ts';
+
+const LEASE_ID_BYTES_MAX = 10;
 
 /** Serves the infrequent requests of a connection through the promise-based `Core` API. */
 export class Administration {
@@ -34,14 +40,9 @@ export class Administration {
       case Operation.members:
         return this.#answering.answer(id, (w) => writeMembers(w, core.members));
       case Operation.leaseStatus:
-        return this.#answer(id, core.leaseStatus(readLeaseId(body), { keys: body.boolean() }), (status) => (w) => {
-          writeLeaseStatus(w, status);
-        });
+        return this.#answerInSlices(id, core.leaseStatus(readLeaseId(body), { keys: body.boolean() }), encodeStatus);
       case Operation.leases:
-        return this.#answer(id, core.leases(), (leases) => (w) => {
-          w.uint(leases.length);
-          for (const lease of leases) writeLeaseId(w, lease);
-        });
+        return this.#answerInSlices(id, core.leases(), encodeLeases);
       case Operation.hash:
         return this.#answer(id, core.hash(body.uint()), ({ hash, revision, compactRevision }) => (w) => {
           w.uint(hash);
@@ -91,6 +92,17 @@ export class Administration {
     }
   }
 
+  #answerInSlices<T>(id: number, result: Promise<T>, encode: (value: T) => Sliced<Uint8Array>): void {
+    const encoded = result.then(
+      (value) => new Promise<Uint8Array>((resolve) => this.#backend.slices.start(encode(value), () => true, resolve)),
+    );
+    const checked = encoded.then((bytes) => {
+      const rejection = checkResponseSize(bytes.length);
+      return rejection === undefined ? bytes : Promise.reject(rejection);
+    });
+    this.#answer(id, checked, (bytes) => (w) => w.raw(bytes));
+  }
+
   #answer<T>(id: number, result: Promise<T>, body: (value: T) => Body): void {
     result.then(
       (value) => this.#answering.answer(id, body(value)),
@@ -103,6 +115,21 @@ export class Administration {
   close(): void {
     this.#snapshots.close();
   }
+}
+
+function encodeStatus(status: LeaseStatus): Sliced<Uint8Array> {
+  return encodeLeaseStatus(status, status.keys);
+}
+
+function* encodeLeases(ids: readonly number[]): Sliced<Uint8Array> {
+  const writer = new ByteWriter(LEASE_ID_BYTES_MAX * (ids.length + 1));
+  const meter = new WorkMeter();
+  writer.uint(ids.length);
+  for (const id of ids) {
+    writeLeaseId(writer, id);
+    if (meter.spend(Cost.visit)) yield meter.nextSlice();
+  }
+  return writer.take();
 }
 
 function writeMembers(writer: ByteWriter, members: CoreBackend['core']['members']): void {

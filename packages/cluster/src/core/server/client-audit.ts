@@ -40,9 +40,8 @@ export class ClientAudit {
   answered(id: number, reply?: Reply): void {
     const asked = this.#take(id);
     if (asked?.isChange !== true) return;
-    const value = reply?.value;
-    if (value instanceof CoreError) this.#record(asked, { error: value.message });
-    else this.#record(asked, { revision: value?.revision });
+    const outcome = reply?.outcome;
+    this.#record(asked, outcome instanceof CoreError ? { error: outcome.message } : { revision: outcome });
   }
 
   refused(id: number, error: CoreError): void {

@@ -8,9 +8,8 @@ import type { WatchMessage, WatchRequest } from '../../protocol/requests.ts';
 import type { WatchHandle } from '../core.ts';
 import type { CoreBackend } from '../service/core-backend.ts';
 import type { CheckedCore } from '../users/checked-core.ts';
-import { RESPONSE_BYTES_MAX } from './response-size.ts';
 import type { WatchEncoder } from './watch-encoder.ts';
-import { splitMessage } from './watch-parts.ts';
+import { partsOf } from './watch-parts.ts';
 
 /** Maximum number of watches per connection. */
 const CONNECTION_WATCHES_MAX = 65_536;
@@ -26,6 +25,8 @@ interface WatchSink {
 interface Watch {
   handle: WatchHandle | undefined;
   pausedByClient: boolean;
+  /** Whether the watch has failed or the client has ended it, so that its queued messages are dropped. */
+  isAbandoned: boolean;
 }
 
 /** The watches of one connection. */
@@ -38,6 +39,10 @@ export class ClientWatches {
   readonly #watches: Map<number, Watch> = new Map();
   /** Whether the socket's write buffer is full. */
   #congested = false;
+  /** A message that is being sent in parts, and all messages after it. All watches are paused meanwhile. */
+  #backlog: { readonly id: number; readonly watch: Watch; readonly parts: Iterator<WatchMessage> }[] = [];
+  #isSending = false;
+  #isHeld = false;
 
   constructor(backend: CoreBackend, core: () => CheckedCore, encoder: WatchEncoder, sink: WatchSink) {
     this.#backend = backend;
@@ -52,7 +57,7 @@ export class ClientWatches {
 
   /** Throws `BytesError` on a malformed body. */
   serve(id: number, operation: number, body: ByteReader): void {
-    if (operation === Operation.watch) return this.#begin(id, readWatchRequest(body));
+    if (operation === Operation.watch) return this.#begin(id, { ...readWatchRequest(body), requirePrevKv: true });
     const watch = this.#watches.get(id);
     // The watch has just ended, and the client does not know yet.
     if (watch === undefined) return;
@@ -66,14 +71,14 @@ export class ClientWatches {
         return watch.handle?.pause();
       default:
         watch.pausedByClient = false;
-        if (!this.#congested) watch.handle?.resume();
+        if (!this.#isHeld) watch.handle?.resume();
     }
   }
 
   #begin(id: number, request: WatchRequest): void {
     if (this.#watches.has(id)) return;
     if (this.#watches.size >= CONNECTION_WATCHES_MAX) return this.#refuse(id, coreError('too-many-requests'));
-    const watch: Watch = { handle: undefined, pausedByClient: false };
+    const watch: Watch = { handle: undefined, pausedByClient: false, isAbandoned: false };
     this.#watches.set(id, watch);
     if ((request.startRevision ?? 0) !== 0) return this.#start(id, watch, request);
     // A watch "from now" needs a read barrier, because this node may be behind what the client has seen. A confirmed
@@ -105,44 +110,81 @@ export class ClientWatches {
     if (refused !== undefined) return this.#refuse(id, refused);
     watch.handle = core.watch(request, (message) => {
       if (message.kind === 'canceled') {
-        this.#watches.delete(id);
         const rejection = core.access.toReading(request);
         if (rejection !== undefined) return this.#refuse(id, rejection);
+        this.#watches.delete(id);
         this.#sink.over(id);
       }
-      this.#deliver(id, message.kind === 'created' ? (created ?? message) : message);
+      this.#deliver(id, watch, message.kind === 'created' ? (created ?? message) : message);
     });
-    if (this.#congested || watch.pausedByClient) watch.handle.pause();
+    if (this.#isHeld || watch.pausedByClient) watch.handle.pause();
   }
 
-  #deliver(id: number, message: WatchMessage): void {
-    const encoded = this.#encoder.encode(message);
-    const parts = encoded.length > RESPONSE_BYTES_MAX ? splitMessage(message) : undefined;
-    if (parts !== undefined) for (const part of parts) this.#deliver(id, part);
-    else if (!this.#sink.message(id, encoded)) this.pauseAll();
+  #deliver(id: number, watch: Watch, message: WatchMessage): void {
+    if (this.#backlog.length === 0 && !this.#encoder.needsParts(message)) return this.#send(id, message);
+    this.#backlog.push({ id, watch, parts: partsOf(message) });
+    this.#regulate();
+  }
+
+  #send(id: number, message: WatchMessage): void {
+    if (!this.#sink.message(id, this.#encoder.encode(message))) this.pauseAll();
+  }
+
+  /** Sends the backlog until the socket is congested, and yields after each part with events. */
+  *#sendBacklog(): Generator<undefined, void> {
+    let sent = 0;
+    for (const backlog = this.#backlog; sent < backlog.length && !this.#congested; ) {
+      const { id, watch, parts } = backlog[sent]!;
+      const part = watch.isAbandoned ? undefined : parts.next();
+      if (part === undefined || part.done === true) sent += 1;
+      else {
+        this.#send(id, part.value);
+        if (part.value.kind === 'events') yield undefined;
+      }
+    }
+    this.#backlog.splice(0, sent);
+  }
+
+  /** Holds the watches back while the socket is congested or there is a backlog, and sends the backlog if it can. */
+  #regulate(): void {
+    const hasBacklog = this.#backlog.length > 0;
+    if (this.#isHeld !== (this.#congested || hasBacklog)) {
+      this.#isHeld = !this.#isHeld;
+      for (const { handle, pausedByClient } of this.#watches.values()) {
+        if (this.#isHeld) handle?.pause();
+        else if (!pausedByClient) handle?.resume();
+      }
+    }
+    if (!hasBacklog || this.#congested || this.#isSending) return;
+    this.#isSending = true;
+    const sent = (): void => {
+      this.#isSending = false;
+      this.#regulate();
+    };
+    this.#backend.slices.run(this.#sendBacklog(), () => this.#backlog.length > 0, sent);
   }
 
   /** Ends a watch with an error. The client may retry it later or on another server. */
   #refuse(id: number, error: CoreError): void {
-    this.#watches.delete(id);
+    const watch = this.#watches.get(id);
+    if (watch !== undefined) this.#end(id, watch);
     this.#sink.failed(id, error, this.#backend.view.leader);
   }
 
   #end(id: number, watch: Watch): void {
     this.#watches.delete(id);
+    watch.isAbandoned = true;
     watch.handle?.[Symbol.dispose]();
   }
 
   pauseAll(): void {
-    if (this.#congested) return;
     this.#congested = true;
-    for (const watch of this.#watches.values()) watch.handle?.pause();
+    this.#regulate();
   }
 
   resumeAll(): void {
-    if (!this.#congested) return;
     this.#congested = false;
-    for (const watch of this.#watches.values()) if (!watch.pausedByClient) watch.handle?.resume();
+    this.#regulate();
   }
 
   /** Sends each watch a progress message once it has caught up. */
@@ -152,14 +194,12 @@ export class ClientWatches {
 
   /** Ends all watches with an error. The client may resume them on another server. */
   end(error: CoreError): void {
-    for (const [id, { handle }] of [...this.#watches]) {
-      handle?.[Symbol.dispose]();
-      this.#refuse(id, error);
-    }
+    for (const id of [...this.#watches.keys()]) this.#refuse(id, error);
   }
 
   close(): void {
     for (const watch of this.#watches.values()) watch.handle?.[Symbol.dispose]();
     this.#watches.clear();
+    this.#backlog = [];
   }
 }

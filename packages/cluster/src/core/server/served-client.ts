@@ -9,22 +9,20 @@ import type { Env } from '@quorate/env';
 import { ByteReader, BytesError, ByteWriter } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { encodeCommand } from '../../commands/encoding.ts';
-import { writeResponse } from '../../commands/responses.ts';
 import { commandOfCode } from '../../commands/table.ts';
 import { readRange } from '../../protocol/codec/key-requests.ts';
-import { Kind, SESSION_FLAG } from '../../protocol/codec/kinds.ts';
+import { SESSION_FLAG } from '../../protocol/codec/kinds.ts';
 import { type ItemSink, ItemWriter, readItems } from '../../protocol/envelope.ts';
 import { CoreError, type Outcome } from '../../protocol/errors.ts';
 import { writeFailure } from '../../protocol/failures.ts';
 import { LONG_LEASES_SINCE, readLeaseId } from '../../protocol/lease-id.ts';
 import { asCoreError, coreError } from '../../protocol/messages.ts';
 import { ClientFrame, FORWARD, needsLeader, Operation, REQUEST_BYTES_MAX, Status } from '../../protocol/operations.ts';
-import type { RangeRequest, RangeResponse } from '../../protocol/requests.ts';
+import type { RangeRequest } from '../../protocol/requests.ts';
 import type { ClientConnection, ClientHandler } from '../../transport/types.ts';
 import { WireError } from '../../wire/index.ts';
 import type { Audit } from '../audit.ts';
-import type { Reply } from '../machine/reply.ts';
-import { encodedBytes } from '../machine/stored-version.ts';
+import { Reply } from '../machine/reply.ts';
 import type { CoreBackend } from '../service/core-backend.ts';
 import { encodedReadableByAll } from '../service/long-leases.ts';
 import type { ReadJob } from '../service/read-queue.ts';
@@ -35,8 +33,9 @@ import { allowsAnonymous, isRevisionProbe } from './anonymous-operations.ts';
 import { ClientAudit } from './client-audit.ts';
 import { ClientWatches } from './client-watches.ts';
 import type { Body, ResponseSink } from './response-sink.ts';
-import { deletesTooMuch, RESPONSE_BYTES_MAX, responseTooLarge } from './response-size.ts';
+import { checkResponseSize, RESPONSE_BYTES_MAX, responseTooLarge } from './response-size.ts';
 import type { WatchEncoder } from './watch-encoder.ts';
+import { WriteAdmission } from './write-admission.ts';
 
 /** Pending requests and bytes at which the connection stops being read. Reading resumes at half of these. */
 const CONNECTION_REQUESTS_MAX = 16_384;
@@ -65,6 +64,8 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Respons
   readonly #replies: ItemWriter = new ItemWriter(new ByteWriter(1024), ClientFrame.replies);
   readonly #watches: ClientWatches;
   readonly #administration: Administration;
+  readonly #admission: WriteAdmission;
+  readonly #isOpen: () => boolean = () => !this.#closed;
   /** The core for the current user: the name in the client certificate, if any, until the client logs in. */
   #core: CheckedCore;
   readonly #trail: ClientAudit | undefined;
@@ -89,6 +90,11 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Respons
     const core = (): CheckedCore => this.#core;
     this.#watches = new ClientWatches(parts.backend, core, parts.encoder, this);
     this.#administration = new Administration(parts.backend, core, this);
+    this.#admission = new WriteAdmission(parts.backend, {
+      isOpen: this.#isOpen,
+      submit: (id, command, forward) => this.#submit(id, command, forward),
+      refuse: (id, error) => this.refuse(id, error),
+    });
     const { host } = parts.audit === undefined ? { host: '' } : parts.connection.connection.remote;
     this.#trail = parts.audit && new ClientAudit(parts.audit, host, () => this.#core.access.name);
   }
@@ -227,7 +233,7 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Respons
     } else this.#administration.serve(id, operation, body);
   }
 
-  #write(id: number, payload: Uint8Array, start: number, end: number, forward: boolean): void {
+  #write(id: number, payload: Uint8Array, start: number, end: number, forward: boolean, isCurrent = false): void {
     const kind = start < end ? payload[start]! & ~SESSION_FLAG : 0;
     const definition = commandOfCode(kind);
     if (definition?.fromClients !== true) {
@@ -241,18 +247,20 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Respons
     const { command, since = definition.since } = (commonVersion.has(LONG_LEASES_SINCE)
       ? undefined
       : encodedReadableByAll(asked)) ?? { command: asked };
+    if (command !== asked && !isCurrent) {
+      // Catch up before concluding that a long lease id cannot exist.
+      const kept = asked.slice();
+      const again = (): void => this.#write(id, kept, 0, kept.length, forward, true);
+      return void this.#core.barrier('look up a lease').then(again, (error) => this.refuse(id, asCoreError(error)));
+    }
     if (since !== undefined && !commonVersion.has(since)) {
       const kept = command.slice();
-      const submit = (): void => this.#submit(id, kept, forward);
+      const submit = (): void => this.#admission.admit(id, kept, forward);
       const refuse = (error: unknown): void => this.refuse(id, asCoreError(error));
       commonVersion.raise(since).then(submit).catch(refuse);
       return;
     }
-    if (kind === Kind.deleteRange) {
-      const rejection = deletesTooMuch(this.#backend, command);
-      if (rejection !== undefined) return this.refuse(id, rejection);
-    }
-    this.#submit(id, command, forward);
+    this.#admission.admit(id, command, forward);
   }
 
   #submit(id: number, command: Uint8Array, forward: boolean): void {
@@ -273,6 +281,7 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Respons
   written(id: number, reply: Reply): void {
     if (this.#closed) return;
     this.#trail?.answered(id, reply);
+    if (reply.largeBytes > RESPONSE_BYTES_MAX) return this.refuse(id, responseTooLarge(reply.largeBytes, 'applied'));
     reply.writeTo(this.#replies.begin(id, Status.ok));
     this.#endAnswer(id, 'applied');
   }
@@ -300,23 +309,19 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Respons
     if (rejection !== undefined) {
       if (!isRevisionProbe(request)) return this.refuse(id, rejection);
       const { revision } = this.#backend;
-      return this.#found(id, { kind: 'range', revision, kvs: [], more: false, count: 0 });
+      return this.#found(id, Reply.of({ kind: 'range', revision, kvs: [], more: false, count: 0 }));
     }
-    const long = this.#backend.readLong(
-      request,
-      () => !this.#closed,
-      (answer) => this.#found(id, this.#core.access.toReading(request) ?? answer),
-    );
-    if (!long) this.#found(id, this.#backend.readNow(request));
+    let isLater = false;
+    this.#backend.readReply(request, checkResponseSize, this.#isOpen, (answer) => {
+      // The permission may have been revoked during a long read.
+      this.#found(id, (isLater ? this.#core.access.toReading(request) : undefined) ?? answer);
+    });
+    isLater = true;
   }
 
-  #found(id: number, answer: RangeResponse | CoreError): void {
-    if (answer instanceof CoreError) return this.refuse(id, answer);
-    const { kvs } = answer;
-    // One key always fits. For more, check the size first, because encoding a huge response is slow.
-    const sizeBytes = kvs.length > 1 ? encodedBytes(kvs) : 0;
-    if (sizeBytes > RESPONSE_BYTES_MAX) return this.refuse(id, responseTooLarge(sizeBytes, 'not-applied'));
-    this.answer(id, (writer) => writeResponse(writer, answer));
+  #found(id: number, answer: Reply | CoreError): void {
+    if (answer instanceof CoreError) this.refuse(id, answer);
+    else this.answer(id, (writer) => answer.writeTo(writer));
   }
 
   #keepAlive(id: number, lease: number, forward: boolean): void {
@@ -422,7 +427,7 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Respons
     const over =
       connection.congested ||
       this.#unanswered > CONNECTION_REQUESTS_MAX * share ||
-      this.#unansweredBytes > CONNECTION_BYTES_MAX * share;
+      this.#unansweredBytes + this.#admission.waitingBytes > CONNECTION_BYTES_MAX * share;
     if (over === this.#paused) return;
     this.#paused = over;
     if (over) connection.pause();

@@ -1,30 +1,37 @@
 import type { WatchEvent, WatchMessage } from '../../protocol/requests.ts';
 
-/**
- * Splits a message that is too large for a frame in two. Returns `undefined` if it cannot be split.
- *
- * It splits between revisions if possible. Within one revision, the first part reports the previous revision, so that
- * the client waits for the rest.
- */
-export function splitMessage(message: WatchMessage): readonly [WatchMessage, WatchMessage] | undefined {
-  if (message.kind !== 'events' || message.events.length < 2) return undefined;
-  const { events } = message;
-  const at = between(events) ?? events.length >> 1;
-  const last = events[at - 1]!.kv.modRevision;
-  const revision = events[at]!.kv.modRevision === last ? last - 1 : last;
-  return [
-    { kind: 'events', revision, events: events.slice(0, at) },
-    { ...message, events: events.slice(at) },
-  ];
+/** The most events, and roughly the most bytes, that are encoded and sent as one message. */
+const PART_EVENTS = 8192;
+const PART_BYTES = 4 * 1024 * 1024;
+
+/** Returns the index at which the part that starts at `from` ends. */
+function partEnd(events: readonly WatchEvent[], from: number): number {
+  let to = from;
+  for (let bytes = 0; to < events.length && to - from < PART_EVENTS && bytes < PART_BYTES; to++) {
+    const { kv, prevKv } = events[to]!;
+    bytes += kv.key.length + kv.value.length + (prevKv === undefined ? 0 : prevKv.key.length + prevKv.value.length);
+  }
+  return to;
 }
 
-/** Returns the revision boundary nearest to the middle, if there is one. */
-function between(events: readonly WatchEvent[]): number | undefined {
-  const begins = (at: number): boolean => events[at]!.kv.modRevision !== events[at - 1]!.kv.modRevision;
-  const middle = events.length >> 1;
-  for (let distance = 0; distance < middle; distance++) {
-    if (begins(middle - distance)) return middle - distance;
-    if (middle + distance < events.length && begins(middle + distance)) return middle + distance;
+/** Whether a message is too large for a frame, or to encode in one piece. */
+export function needsParts(message: WatchMessage): boolean {
+  return message.kind === 'events' && partEnd(message.events, 0) < message.events.length;
+}
+
+/**
+ * Splits a message into parts. A part that ends within a revision reports the previous revision, so that the client
+ * waits for the rest.
+ */
+export function* partsOf(message: WatchMessage): Generator<WatchMessage, void> {
+  if (message.kind !== 'events') return yield message;
+  const { events } = message;
+  for (let from = 0; from < events.length; ) {
+    const to = partEnd(events, from);
+    const last = events[to - 1]!.kv.modRevision;
+    const next = events[to]?.kv.modRevision;
+    const revision = next === undefined ? message.revision : next === last ? last - 1 : last;
+    yield { kind: 'events', revision, events: events.slice(from, to) };
+    from = to;
   }
-  return undefined;
 }

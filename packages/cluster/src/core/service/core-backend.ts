@@ -3,11 +3,13 @@ import type { NodeId } from '@quorate/patterns/consensus/raft';
 import type { CoreError } from '../../protocol/errors.ts';
 import type { RangeRequest, RangeResponse } from '../../protocol/requests.ts';
 import type { Core } from '../core.ts';
+import type { CoreMachine, Reply } from '../machine/index.ts';
 import type { UsersService } from '../users/users-service.ts';
 import type { CommonVersion } from './common-version.ts';
 import type { LeaderLeases } from './leader-leases.ts';
 import type { LeaderView } from './leader-view.ts';
 import type { ReadQueue } from './read-queue.ts';
+import type { SlicedJobs } from './sliced-jobs.ts';
 import type { WriteQueue } from './write-queue.ts';
 
 /** The parts of the core that the native server uses directly, to avoid a promise per request. */
@@ -25,11 +27,21 @@ export interface CoreBackend {
   readonly compactRevision: number;
   /** Reads this node's current state. */
   readNow(request: RangeRequest): RangeResponse | CoreError;
-  /**
-   * Reads a large range in slices, and passes `done` a response that is valid until the turn ends. Returns false, and
-   * does nothing, if `readNow` would be fast enough.
-   */
+  /** @deprecated Use {@link readReply}. */
   readLong(request: RangeRequest, isAwaited: () => boolean, done: (answer: RangeResponse | CoreError) => void): boolean;
+  /**
+   * Reads this node's current state, in slices if necessary. `done` may be called synchronously, with a reply that is
+   * valid until the turn ends. `checkSize` can refuse a large response before it is encoded.
+   */
+  readReply(
+    request: RangeRequest,
+    checkSize: (bytes: number) => CoreError | undefined,
+    isAwaited: () => boolean,
+    done: (answer: Reply | CoreError) => void,
+  ): void;
+  /** This node's state, for checks before a write is submitted. */
+  readonly state: Pick<CoreMachine, 'rangeBytes' | 'checkTxnCost'>;
+  readonly slices: SlicedJobs;
   /** Calls the listener after each turn's entries have been applied and their responses produced. */
   onApplied(listener: () => void): Disposable;
   /** Returns a member's native address, if it is known. */

@@ -34,6 +34,7 @@ import { SigningKeyRotation } from '../users/signing-key-rotation.ts';
 import type { UncheckedCore } from '../users/unchecked-core.ts';
 import { UsersService } from '../users/users-service.ts';
 import { AppliedReplies } from './applied-replies.ts';
+import { ClusterClock } from './cluster-clock.ts';
 import { CommonVersion } from './common-version.ts';
 import { Compactor, HISTORY_LIMITS_DEFAULT } from './compactor.ts';
 import type { CoreBackend } from './core-backend.ts';
@@ -46,7 +47,7 @@ import { LeaderRpc } from './leader-rpc.ts';
 import { LeaderView } from './leader-view.ts';
 import { LocalReads } from './local-reads.ts';
 import { LocalWrites } from './local-writes.ts';
-import { readableByAll } from './long-leases.ts';
+import { namesLongLease, readableByAll } from './long-leases.ts';
 import { MemberCalls } from './member-calls.ts';
 import { Membership } from './membership.ts';
 import { QuotaWatch } from './quota-watch.ts';
@@ -73,10 +74,10 @@ export class CoreService implements UncheckedCore, CoreBackend {
   readonly reads: ReadQueue;
   readonly leaderLeases: LeaderLeases;
   readonly commonVersion: CommonVersion;
+  readonly slices: SlicedJobs;
   readonly #parts: CoreServiceParts;
   readonly #calls: WaitingList;
   readonly #line: LeaderRpc;
-  readonly #slices: SlicedJobs;
   readonly #localReads: LocalReads;
   readonly #localWrites: LocalWrites;
   readonly #known: KnownMembers;
@@ -112,8 +113,8 @@ export class CoreService implements UncheckedCore, CoreBackend {
     });
     this.reads = new ReadQueue(group, this.view);
     this.#current = new FreshnessTracker(env, this.view, this.reads, parts.onCurrent);
-    this.#slices = new SlicedJobs(env);
-    this.#localReads = new LocalReads(this.#calls, this.reads, machine, this.#slices);
+    this.slices = new SlicedJobs(env);
+    this.#localReads = new LocalReads(this.#calls, this.reads, machine, this.slices);
     this.#localWrites = new LocalWrites(env, this.#calls, this.writes, this.view);
     const calls = new LeaderCalls(env, this.#calls, line);
     this.leaderLeases = new LeaderLeases({
@@ -124,6 +125,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
       reads: this.reads,
       line,
       calls,
+      slices: this.slices,
       extendMs: parts.electionTimeoutMs ?? 300,
     });
     const records = (): readonly MemberRecord[] => machine.members;
@@ -169,6 +171,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
     });
     this.users = new UsersService({
       env,
+      clusterClock: new ClusterClock(env.clock, this.view, line),
       machine,
       core: this,
       commonVersion: this.commonVersion,
@@ -196,6 +199,8 @@ export class CoreService implements UncheckedCore, CoreBackend {
       machine.onApplied(() => this.#known.refresh()),
       machine.onApplied(() => this.#lookAtUsers()),
       machine.onApplied(() => this.#compactor.check()),
+      this.view.onChange(() => this.users.syncClock()),
+      this.onUsersChanged(() => this.users.syncClock()),
       this.#compactor,
       this.#line,
     );
@@ -269,8 +274,14 @@ export class CoreService implements UncheckedCore, CoreBackend {
   }
 
   writeAs(asked: WriteRequest, access: Access | undefined, options: CallOptions | undefined): Promise<unknown> {
-    const rejection = checkWrite(asked);
+    const rejection = checkWrite(asked) ?? (asked.kind === 'txn' ? this.#machine.checkTxnCost(asked) : undefined);
     if (rejection !== undefined) return Promise.reject(rejection);
+    if (this.commonVersion.has(LONG_LEASES_SINCE) || !namesLongLease(asked))
+      return this.#writeAs(asked, access, options);
+    return this.#catchUpOnLeases(options).then(() => this.#writeAs(asked, access, options));
+  }
+
+  #writeAs(asked: WriteRequest, access: Access | undefined, options: CallOptions | undefined): Promise<unknown> {
     const { request, since = commandOfKind(asked.kind).since } = this.commonVersion.has(LONG_LEASES_SINCE)
       ? { request: asked }
       : readableByAll(asked);
@@ -324,14 +335,22 @@ export class CoreService implements UncheckedCore, CoreBackend {
     return this.#machine.range(request);
   }
 
+  readReply(...args: Parameters<CoreBackend['readReply']>): void {
+    this.#localReads.reply(...args);
+  }
+
+  get state(): CoreBackend['state'] {
+    return this.#machine;
+  }
+
+  /** @deprecated Use {@link readReply}. */
   readLong(
     request: RangeRequest,
     isAwaited: () => boolean,
     done: (answer: RangeResponse | CoreError) => void,
   ): boolean {
-    this.#localReads.count += 1;
     if (!this.#machine.takesLong(request)) return false;
-    this.#slices.run(this.#machine.longRange(request, false), isAwaited, done);
+    this.slices.run(this.#machine.longRange(request, false), isAwaited, done);
     return true;
   }
 
@@ -343,17 +362,18 @@ export class CoreService implements UncheckedCore, CoreBackend {
     return this.write({ kind: 'lease-grant', ...request }, options);
   }
 
-  keepAlive(
+  async keepAlive(
     leaseId: number,
     options?: CallOptions,
   ): Promise<{ readonly ttlSeconds: number; readonly revision: number }> {
-    if (this.#isUnheardOf(leaseId)) return Promise.resolve({ ttlSeconds: 0, revision: this.revision });
+    if (this.#isUnheardOf(leaseId)) await this.#catchUpOnLeases(options);
+    if (this.#isUnheardOf(leaseId)) return { ttlSeconds: 0, revision: this.revision };
     return this.leaderLeases.keepAliveCall(leaseId, options);
   }
 
-  leaseStatus(leaseId: number, options?: CallOptions & { keys?: boolean }): Promise<LeaseStatus> {
-    if (this.#isUnheardOf(leaseId))
-      return Promise.resolve({ id: leaseId, grantedSeconds: 0, remainingSeconds: -1, keys: [] });
+  async leaseStatus(leaseId: number, options?: CallOptions & { keys?: boolean }): Promise<LeaseStatus> {
+    if (this.#isUnheardOf(leaseId)) await this.#catchUpOnLeases(options);
+    if (this.#isUnheardOf(leaseId)) return { id: leaseId, grantedSeconds: 0, remainingSeconds: -1, keys: [] };
     return this.leaderLeases.statusCall(leaseId, options);
   }
 
@@ -363,6 +383,11 @@ export class CoreService implements UncheckedCore, CoreBackend {
    */
   #isUnheardOf(leaseId: number): boolean {
     return isLongLease(leaseId) && !this.commonVersion.has(LONG_LEASES_SINCE);
+  }
+
+  /** A member that lags may not know yet that the cluster supports long lease ids. */
+  #catchUpOnLeases(options: CallOptions | undefined): Promise<void> {
+    return this.barrier('look up a lease', options);
   }
 
   async leases(options?: CallOptions & { serializable?: boolean }): Promise<readonly number[]> {

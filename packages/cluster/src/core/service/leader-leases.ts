@@ -6,12 +6,10 @@
  * predecessor.
  */
 import type { Env } from '@quorate/env';
-import { type ByteReader, ByteWriter, bytesFromBinary, Instant } from '@quorate/patterns/base';
+import { type ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
 import { LeaseTable, type LeaseTableEffect, type LeaseTableInput } from '@quorate/patterns/leases';
 import { encodeCommand } from '../../commands/encoding.ts';
-import { readLeaseStatus, writeLeaseStatus } from '../../protocol/codec/statuses.ts';
-import { compareBytes } from '../../protocol/compare-bytes.ts';
-import type { CoreError } from '../../protocol/errors.ts';
+import { CoreError } from '../../protocol/errors.ts';
 import { readLeaseId, writeLeaseId } from '../../protocol/lease-id.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type { CallOptions, LeaseStatus } from '../../protocol/statuses.ts';
@@ -21,7 +19,9 @@ import { asCluster } from '../users/access.ts';
 import { DEFAULT_TIMEOUT_MS, type LeaderCalls } from './leader-calls.ts';
 import { LeaderRequest, type LeaderRpc } from './leader-rpc.ts';
 import type { LeaderView } from './leader-view.ts';
+import { decodeLeaseStatus, encodeLeaseStatus } from './lease-status.ts';
 import type { ReadQueue } from './read-queue.ts';
+import type { SlicedJobs } from './sliced-jobs.ts';
 import type { WriteSink } from './write-batch.ts';
 import type { WriteQueue } from './write-queue.ts';
 
@@ -33,6 +33,7 @@ export interface LeaderLeasesParts {
   readonly reads: ReadQueue;
   readonly line: LeaderRpc;
   readonly calls: LeaderCalls;
+  readonly slices: SlicedJobs;
   /**
    * Extra time for each lease after a leader change. It is the election timeout, because a deposed leader can take that
    * long to notice.
@@ -48,13 +49,27 @@ const RETRY_MS = 500;
 /** Maximum number of renewals waiting for the takeover. More are refused with `too-many-requests`. */
 const EARLY_RENEWALS_MAX = 65_536;
 
+/**
+ * Maximum number of revocations in flight. Further expiries wait for these, so a backlog drains as fast as the cluster
+ * commits, and leaves room for other writes.
+ */
+const REVOCATIONS_MAX = 4096;
+/** How often a lease is extended while its renewal waits. It is well below the shortest TTL. */
+const EXTEND_WAITING_MS = 500;
+
 export class LeaderLeases implements LeaseListener, Disposable {
   readonly #parts: LeaderLeasesParts;
-  readonly #table: LeaseTable = new LeaseTable();
+  readonly #table: LeaseTable = new LeaseTable({
+    expiriesPerSecondMax: Number.POSITIVE_INFINITY,
+    expiriesPerTickMax: REVOCATIONS_MAX / 4,
+  });
   readonly #effects: LeaseTableEffect[] = [];
   readonly #subscription: Disposable;
   /** Leases whose revocation is in flight in this term. A second revocation could hit a new lease with the same id. */
   #expiring = new Set<number>();
+  /** Renewals that wait for their read barrier, which a long write can delay by seconds. */
+  readonly #renewing = new Set<{ readonly id: number }>();
+  #extendedAt = Number.NEGATIVE_INFINITY;
   #timer: Disposable | undefined;
   #timerAt: Instant | undefined;
   #retry: Disposable | undefined;
@@ -142,13 +157,23 @@ export class LeaderLeases implements LeaseListener, Disposable {
 
   #arm(): void {
     const { deadline } = this.#table;
+    if (this.#expiring.size >= REVOCATIONS_MAX) return;
     if (deadline === undefined || this.#disposed || (this.#timerAt !== undefined && this.#timerAt <= deadline)) return;
     this.#timer?.[Symbol.dispose]();
     this.#timerAt = deadline;
     this.#timer = this.#parts.env.timers.at(deadline, () => {
       this.#timerAt = undefined;
+      this.#extendWaiting();
       this.#step({ kind: 'tick' });
     });
+  }
+
+  /** Keeps leases from expiring while their renewals wait. Extending a lease is always safe. */
+  #extendWaiting(): void {
+    const now = this.#parts.env.clock.monotonic();
+    if (now - this.#extendedAt < EXTEND_WAITING_MS) return;
+    this.#extendedAt = now;
+    for (const { id } of this.#renewing) this.#table.step({ kind: 'renew', id }, now, []);
   }
 
   /** Proposes a revocation. Failures are ignored, because the table reports the lease again if it still exists. */
@@ -157,7 +182,10 @@ export class LeaderLeases implements LeaseListener, Disposable {
     const expiring = this.#expiring;
     if (expiring.has(id)) return;
     expiring.add(id);
-    const over = (): void => void expiring.delete(id);
+    const over = (): void => {
+      expiring.delete(id);
+      this.#arm();
+    };
     const revoke = asCluster(machine.users, encodeCommand({ kind: 'lease-revoke', id, leaderTerm }));
     if (writes.add(revoke, { written: over, refused: over }, 0) !== undefined) over();
   }
@@ -188,7 +216,15 @@ export class LeaderLeases implements LeaseListener, Disposable {
   }
 
   #renew(id: number, done: KeptAlive): void {
-    this.#whileLeading(done, (now) => {
+    const waiting = { id };
+    this.#renewing.add(waiting);
+    this.#table.step({ kind: 'renew', id }, this.#parts.env.clock.monotonic(), []);
+    const failed = (error: CoreError): void => {
+      this.#renewing.delete(waiting);
+      done(error, 0, 0);
+    };
+    this.#whileLeading(failed, (now) => {
+      this.#renewing.delete(waiting);
       const { machine } = this.#parts;
       const lease = machine.lease(id);
       if (lease === undefined) return done(undefined, 0, machine.revision);
@@ -205,22 +241,30 @@ export class LeaderLeases implements LeaseListener, Disposable {
     else this.#early.push({ id, done });
   }
 
-  statusCall(id: number, options: (CallOptions & { keys?: boolean }) | undefined): Promise<LeaseStatus> {
+  async statusCall(id: number, options: (CallOptions & { keys?: boolean }) | undefined): Promise<LeaseStatus> {
     const writer = new ByteWriter(16);
     writeLeaseId(writer, id);
     writer.boolean(options?.keys ?? false);
     const call = { what: 'lease status', question: LeaderRequest.leaseStatus, body: writer.take() };
-    return this.#parts.calls.call({ ...call, decode: readLeaseStatus, inDoubt: 'not-applied' }, options);
+    const { calls, slices } = this.#parts;
+    const decode = (answer: ByteReader): Uint8Array => answer.rest();
+    const encoded = await calls.call({ ...call, decode, inDoubt: 'not-applied' }, options);
+    const status = await new Promise<LeaseStatus | CoreError>((resolve) => {
+      slices.start(decodeLeaseStatus(encoded), () => true, resolve);
+    });
+    if (status instanceof CoreError) throw status;
+    return status;
   }
 
-  #statusOf(id: number, keys: boolean, now: Instant): LeaseStatus {
-    const lease = this.#parts.machine.lease(id);
-    if (lease === undefined) return { id, grantedSeconds: 0, remainingSeconds: -1, keys: [] };
+  *#encodedStatus(id: number, withKeys: boolean, now: Instant): Generator<undefined, Uint8Array> {
+    const { machine } = this.#parts;
+    const lease = machine.lease(id);
+    if (lease === undefined) return yield* encodeLeaseStatus({ id, grantedSeconds: 0, remainingSeconds: -1 }, []);
     const { ttlSeconds } = lease;
     const remainingMs = this.#table.remainingMs(id, now);
     const remaining = remainingMs === undefined ? ttlSeconds : Math.floor(remainingMs / 1000);
-    const attached = keys ? [...lease.keys].map((cell) => bytesFromBinary(cell.key)).sort(compareBytes) : [];
-    return { id, grantedSeconds: ttlSeconds, remainingSeconds: Math.min(ttlSeconds, remaining), keys: attached };
+    const status = { id, grantedSeconds: ttlSeconds, remainingSeconds: Math.min(ttlSeconds, remaining) };
+    return yield* encodeLeaseStatus(status, withKeys ? yield* machine.leaseKeys(lease) : []);
   }
 
   /** Calls `then` once a read barrier confirms that this node has been the leader since this call. */
@@ -255,11 +299,9 @@ export class LeaderLeases implements LeaseListener, Disposable {
     line.respond(LeaderRequest.leaseStatus, (body, reply) => {
       const id = readLeaseId(body);
       const keys = body.boolean();
-      this.#whileLeading(reply, (now) => {
-        const writer = new ByteWriter(64);
-        writeLeaseStatus(writer, this.#statusOf(id, keys, now));
-        reply(writer.take());
-      });
+      this.#whileLeading(reply, (now) =>
+        this.#parts.slices.start(this.#encodedStatus(id, keys, now), () => true, reply),
+      );
     });
   }
 

@@ -13,6 +13,7 @@ import { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
 import { Channels } from '../../transport/channels.ts';
 import type { PeerTransport } from '../../transport/types.ts';
+import { FRAME_BYTES_MAX } from '../../wire/index.ts';
 import { fromTransportError } from './group-errors.ts';
 import type { LeaderView } from './leader-view.ts';
 
@@ -26,7 +27,11 @@ export const LeaderRequest = {
   removeMember: 6,
   updateMember: 7,
   moveLeader: 8,
+  time: 9,
 } as const;
+
+/** A frame, minus room for framing. */
+const RESPONSE_BYTES_MAX = FRAME_BYTES_MAX - 1024;
 
 const OK = 0;
 const FAILED = 1;
@@ -115,6 +120,11 @@ export class LeaderRpc implements Disposable {
 
   #asked(payload: Uint8Array, reply: (payload: Uint8Array) => void): void {
     const respond = (answer: CoreError | Uint8Array): void => {
+      // An oversized frame would close the connection between the nodes.
+      if (!(answer instanceof CoreError) && answer.length > RESPONSE_BYTES_MAX) {
+        const detail = `the response has ${answer.length} bytes, too many to forward between nodes: ask the leader`;
+        return respond(coreError('request-too-large', { detail }));
+      }
       const writer = new ByteWriter(answer instanceof CoreError ? 64 : answer.length + 1);
       if (answer instanceof CoreError) {
         writer.u8(FAILED);

@@ -3,7 +3,7 @@ import type { RangeRequest, RangeResponse } from '../../protocol/requests.ts';
 import type { CallOptions } from '../../protocol/statuses.ts';
 import { checkRange } from '../../protocol/validation.ts';
 import { Waiter, type WaitingList } from '../../protocol/waiting-list.ts';
-import { type CoreMachine, plainResponse } from '../machine/index.ts';
+import { type CoreMachine, plainResponse, Reply } from '../machine/index.ts';
 import { DEFAULT_TIMEOUT_MS } from './leader-calls.ts';
 import type { ReadJob, ReadQueue } from './read-queue.ts';
 import type { SlicedJobs } from './sliced-jobs.ts';
@@ -32,7 +32,7 @@ class LinearizableRange extends Waiter<RangeResponse> implements ReadJob {
     if (refused !== undefined) this.reject(refused);
     else if (this.#machine.takesLong(this.#request)) {
       const reading = this.#machine.longRange(this.#request, true);
-      this.#slices.run(
+      this.#slices.start(
         reading,
         () => !this.settled,
         (answer) => this.#answer(this.#rejection?.() ?? answer),
@@ -54,9 +54,9 @@ class Barrier extends Waiter<void> implements ReadJob {
   }
 }
 
-/** Serves the reads that this process makes through `Core`. */
+/** Serves reads from this node's state. */
 export class LocalReads {
-  /** Range reads received so far. `CoreService.readLong` adds those of the native protocol. */
+  /** Range reads received so far. */
   count = 0;
   readonly #calls: WaitingList;
   readonly #queue: ReadQueue;
@@ -82,6 +82,20 @@ export class LocalReads {
     return this.#wait(new LinearizableRange(request, this.#machine, this.#slices, rejection), options);
   }
 
+  /** See `CoreBackend.readReply`. */
+  reply(
+    request: RangeRequest,
+    checkSize: (bytes: number) => CoreError | undefined,
+    isAwaited: () => boolean,
+    done: (answer: Reply | CoreError) => void,
+  ): void {
+    const machine = this.#machine;
+    this.count += 1;
+    if (machine.takesLong(request)) return this.#slices.start(machine.rangeReply(request, checkSize), isAwaited, done);
+    const answer = machine.range(request);
+    done(answer instanceof CoreError ? answer : Reply.of(answer));
+  }
+
   /** Resolves once everything acknowledged before this call has been applied here. */
   barrier(what: string, options?: CallOptions): Promise<void> {
     return this.#wait(new Barrier(what), options);
@@ -93,7 +107,7 @@ export class LocalReads {
     if (refused !== undefined) throw refused;
     const answer = machine.takesLong(request)
       ? await new Promise<RangeResponse | CoreError>((resolve) => {
-          this.#slices.run(machine.longRange(request, true), () => true, resolve);
+          this.#slices.start(machine.longRange(request, true), () => true, resolve);
         })
       : plainResponse(machine.range(request));
     if (answer instanceof CoreError) throw answer;

@@ -6,6 +6,7 @@ import type { CallOptions } from '../../protocol/statuses.ts';
 import { Waiter, type WaitingList } from '../../protocol/waiting-list.ts';
 import type { Reply } from '../machine/reply.ts';
 import type { LeaderView } from './leader-view.ts';
+import { SlicedJobs } from './sliced-jobs.ts';
 import type { WriteSink } from './write-batch.ts';
 import type { WriteQueue } from './write-queue.ts';
 
@@ -27,6 +28,11 @@ class LocalWrite extends Waiter<unknown> {
 
   override get awaited(): boolean {
     return this.queued;
+  }
+
+  settle(answer: unknown): void {
+    if (answer instanceof CoreError) this.reject(answer);
+    else this.resolve(answer);
   }
 
   /** A write that never reached a leader fails with `no-leader` instead of a timeout. */
@@ -53,13 +59,15 @@ export class LocalWrites implements WriteSink, Disposable {
   readonly #calls: WaitingList;
   readonly #queue: WriteQueue;
   readonly #view: LeaderView;
+  readonly #slices: SlicedJobs;
   readonly #subscription: Disposable;
   readonly #parked: Set<LocalWrite> = new Set();
   #retry: Disposable | undefined;
   /** The number of writes that timed out without a leader. */
   leaderless = 0;
 
-  constructor(env: Pick<Env, 'clock' | 'timers'>, calls: WaitingList, queue: WriteQueue, view: LeaderView) {
+  constructor(env: Pick<Env, 'clock' | 'timers' | 'tasks'>, calls: WaitingList, queue: WriteQueue, view: LeaderView) {
+    this.#slices = new SlicedJobs(env);
     this.#env = env;
     this.#calls = calls;
     this.#queue = queue;
@@ -90,9 +98,13 @@ export class LocalWrites implements WriteSink, Disposable {
   written(tag: number, reply: Reply): void {
     const write = this.#heard(tag);
     if (write === undefined) return;
-    const answer = reply.value;
-    if (answer instanceof CoreError) write.reject(answer);
-    else write.resolve(answer);
+    if (reply.largeBytes === 0) return write.settle(reply.value);
+    write.outcome = 'applied';
+    this.#slices.start(
+      reply.valueInSlices(),
+      () => !write.settled,
+      (answer) => write.settle(answer),
+    );
   }
 
   refused(tag: number, error: CoreError): void {

@@ -41,7 +41,7 @@ export function encodedReadableByAll(encoded: Uint8Array): { command: Uint8Array
 }
 
 /** Whether the request contains a lease id that earlier releases cannot decode. */
-function namesLongLease(request: WriteRequest): boolean {
+export function namesLongLease(request: WriteRequest): boolean {
   switch (request.kind) {
     case 'put':
       return isLong(request.lease ?? 0);

@@ -11,7 +11,8 @@ export class ServedMachine implements StateMachine {
   #leases: LeaseListener | undefined;
   #working = false;
 
-  constructor(tasks: Tasks) {
+  /** For `sliceUnits`, see `CoreMachineOptions`. */
+  constructor(tasks: Tasks, sliceUnits?: number) {
     this.#tasks = tasks;
     this.machine = new CoreMachine({
       leases: {
@@ -19,6 +20,7 @@ export class ServedMachine implements StateMachine {
         revoked: (id) => this.#leases?.revoked(id),
       },
       wake: () => this.#work(),
+      sliceUnits,
     });
   }
 
@@ -39,6 +41,10 @@ export class ServedMachine implements StateMachine {
 
   apply(index: number, data: Uint8Array, local: Proposal | undefined): void {
     this.machine.apply(index, data, local);
+  }
+
+  applyInSlices(index: number, data: Uint8Array, local: Proposal | undefined): Iterator<undefined, void> {
+    return this.machine.applyInSlices(index, data, local);
   }
 
   applied(index: number): void {

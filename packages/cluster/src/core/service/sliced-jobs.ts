@@ -10,6 +10,7 @@ export class SlicedJobs {
   readonly #env: Pick<Env, 'tasks'>;
   #jobs: Job[] = [];
   #next = 0;
+  #isArmed = false;
 
   constructor(env: Pick<Env, 'tasks'>) {
     this.#env = env;
@@ -30,14 +31,24 @@ export class SlicedJobs {
       return false;
     };
     this.#jobs.push({ step });
-    if (this.#jobs.length === 1) this.#arm();
+    this.#arm();
+  }
+
+  /** Like `run`, but the first slice runs immediately. `done` is called synchronously if that is the only one. */
+  start<T>(work: Generator<undefined, T>, isAwaited: () => boolean, done: (result: T) => void): void {
+    const first = work.next();
+    if (first.done === true) done(first.value);
+    else this.run(work, isAwaited, done);
   }
 
   #arm(): void {
+    if (this.#isArmed) return;
+    this.#isArmed = true;
     this.#env.tasks.defer(() => this.#turn());
   }
 
   #turn(): void {
+    this.#isArmed = false;
     if (this.#next >= this.#jobs.length) this.#next = 0;
     const at = this.#next;
     const job = this.#jobs[at]!;

@@ -51,11 +51,11 @@ export class WriteBatch implements CoreProposal {
     this.#sinks[commandIndex]!.written(this.#tags[commandIndex]!, reply);
   }
 
-  /** Fails all commands with the same error. */
+  /** Fails all commands that have no response yet with the same error. */
   fail(error: CoreError, leader: NodeId | undefined): void {
     this.failed = true;
     this.#finish();
-    for (let i = 0; i < this.#sinks.length; i++) this.#sinks[i]!.refused(this.#tags[i]!, error, leader);
+    for (let i = this.#replied; i < this.#sinks.length; i++) this.#sinks[i]!.refused(this.#tags[i]!, error, leader);
   }
 
   refused({ reason, leader }: ProposalRefusal): void {

@@ -26,6 +26,9 @@ interface CheckedCoreParts {
   readonly tasks: Pick<Tasks, 'defer'>;
 }
 
+/** The number of keys whose permissions are checked before yielding to the event loop. */
+const CHECKS_PER_TURN = 4096;
+
 /** The core with one caller's permissions enforced. Status and the member list are open to everyone. */
 export class CheckedCore implements Core {
   readonly #parts: CheckedCoreParts;
@@ -55,6 +58,8 @@ export class CheckedCore implements Core {
       authenticateEarly: async (name, password, from) => users.authenticateEarly?.(name, password, from),
       tokenFor: (caller) => users.tokenFor(caller),
       callerOf: (token) => users.callerOf(token),
+      accepts: (token) => users.accepts?.(token) ?? true,
+      catchUp: async (options) => users.catchUp?.(options),
       as: (who) => users.as(who),
       objectionToReading: (range) => access.toReading(range),
       objectionToWriting: (range) => access.toWriting(range),
@@ -117,7 +122,10 @@ export class CheckedCore implements Core {
     permit(this.access.toAnything());
     const status = await this.#core.leaseStatus(leaseId, options);
     if (status.keys.length > 0) await this.#catchUp(options);
-    for (const key of status.keys) permit(this.access.toReading({ key }));
+    for (const [i, key] of status.keys.entries()) {
+      permit(this.access.toReading({ key }));
+      if ((i + 1) % CHECKS_PER_TURN === 0) await new Promise<void>((resolve) => this.#parts.tasks.defer(resolve));
+    }
     return status;
   }
 

@@ -1,4 +1,3 @@
-import type { Clock } from '@quorate/env';
 import type { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type { Caller } from '../../protocol/users.ts';
@@ -10,6 +9,11 @@ const TOKEN_MS = 300_000;
 /** Maximum number of tokens whose last use a member tracks. An evicted token is valid until its original expiry. */
 const REMEMBERED_MAX = 10_000;
 
+/** The clock by which tokens expire, in milliseconds since the Unix epoch. All members must agree on it. */
+export interface TokenClock {
+  now(): number;
+}
+
 interface Remembered {
   readonly caller: Caller;
   until: number;
@@ -20,25 +24,21 @@ interface Remembered {
  * the signing key, so any member accepts any token without storing it.
  */
 export class Tokens {
-  readonly #clock: Pick<Clock, 'wall' | 'monotonic'>;
+  readonly #clock: TokenClock;
   readonly #users: () => ReplicatedUsers;
   readonly #passwords: Pick<Passwords, 'sign'>;
   readonly #used: Map<string, Remembered> = new Map();
   /** The key that the tokens in `#used` were signed with. */
   #secret = '';
 
-  constructor(
-    clock: Pick<Clock, 'wall' | 'monotonic'>,
-    users: () => ReplicatedUsers,
-    passwords: Pick<Passwords, 'sign'>,
-  ) {
+  constructor(clock: TokenClock, users: () => ReplicatedUsers, passwords: Pick<Passwords, 'sign'>) {
     this.#clock = clock;
     this.#users = users;
     this.#passwords = passwords;
   }
 
   give({ name, generation }: Caller): string {
-    const text = `${encodeURIComponent(name)}.${generation}.${Math.ceil(this.#clock.wall() + TOKEN_MS)}`;
+    const text = `${encodeURIComponent(name)}.${generation}.${Math.ceil(this.#clock.now() + TOKEN_MS)}`;
     return `${text}.${this.#passwords.sign(this.#users().secret, text)}`;
   }
 
@@ -49,7 +49,7 @@ export class Tokens {
       this.#used.clear();
       this.#secret = secret;
     }
-    const now = this.#clock.monotonic();
+    const now = this.#clock.now();
     const known = this.#used.get(token);
     if (known !== undefined && now < known.until) {
       known.until = now + TOKEN_MS;
@@ -66,7 +66,7 @@ export class Tokens {
 
   #verified(token: string): Caller | undefined {
     const [, text, name, generation, end, signature] = /^((.*)\.(\d{1,15})\.(\d{1,15}))\.([^.]+)$/.exec(token) ?? [];
-    if (this.#secret === '' || text === undefined || Number(end) < this.#clock.wall()) return undefined;
+    if (this.#secret === '' || text === undefined || Number(end) < this.#clock.now()) return undefined;
     if (!isSame(this.#passwords.sign(this.#secret, text), signature!)) return undefined;
     return { name: decodeURIComponent(name!), generation: Number(generation) };
   }

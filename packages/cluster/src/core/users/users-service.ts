@@ -23,11 +23,13 @@ import { Access, asCluster } from './access.ts';
 import { CheckedCore } from './checked-core.ts';
 import { LoginThrottle } from './login-throttle.ts';
 import type { Passwords } from './passwords.ts';
-import { isSame, Tokens } from './tokens.ts';
+import { isSame, type TokenClock, Tokens } from './tokens.ts';
 import type { UncheckedCore, UncheckedUsers } from './unchecked-core.ts';
 
 interface UsersServiceParts {
   readonly env: Pick<Env, 'clock' | 'timers' | 'tasks'>;
+  /** `sync` adopts the leader's time, and never rejects. */
+  readonly clusterClock: TokenClock & { sync(): Promise<void> };
   readonly machine: CoreMachine;
   readonly core: UncheckedCore;
   readonly commonVersion: { has(version: number): boolean; raise(version: number, better?: number): Promise<void> };
@@ -38,6 +40,8 @@ interface UsersServiceParts {
 }
 
 const CATCH_UP_MS = 1000;
+/** How long a login waits on a member that has restarted and does not know the users yet. */
+const PENDING_LOGIN_MS = 2000;
 
 /** A fast digest of a verified password, so that later logins skip the slow hash. */
 interface Known {
@@ -59,7 +63,7 @@ export class UsersService implements UncheckedUsers {
     this.#parts = parts;
     const { env, machine, passwords } = parts;
     this.#attempts = new LoginThrottle(env);
-    this.#tokens = passwords && new Tokens(env.clock, () => machine.users, passwords);
+    this.#tokens = passwords && new Tokens(parts.clusterClock, () => machine.users, passwords);
   }
 
   get enabled(): boolean {
@@ -89,8 +93,22 @@ export class UsersService implements UncheckedUsers {
   }
 
   async authenticate(name: string, password: string, from: string): Promise<Caller> {
+    if (this.#isPending()) await this.catchUp({ timeoutMs: PENDING_LOGIN_MS });
     if (!this.enabled && !(await this.#areEnabledByNow())) throw coreError('users-off');
-    return this.#callerWith(name, password, from);
+    const caller = await this.#callerWith(name, password, from);
+    // The caller is about to get a token.
+    await this.#parts.clusterClock.sync();
+    return caller;
+  }
+
+  async catchUp(options?: CallOptions): Promise<void> {
+    await this.#parts.core.barrier('check the credentials', options);
+    await this.#parts.clusterClock.sync();
+  }
+
+  /** Keeps the clock for tokens in step with the leader's. Call it when the leader or the users change. */
+  syncClock(): void {
+    if (this.enabled) void this.#parts.clusterClock.sync();
   }
 
   async authenticateEarly(name: string, password: string, from: string): Promise<Caller | undefined> {
@@ -167,6 +185,12 @@ export class UsersService implements UncheckedUsers {
     const caller = this.#tokens?.read(token) ?? coreError('invalid-token');
     if (caller instanceof CoreError) throw caller;
     return caller;
+  }
+
+  accepts(token: string): boolean {
+    const { users } = this.#parts.machine;
+    const caller = users.enabled && !this.#isPending() ? this.#tokens?.read(token) : undefined;
+    return caller !== undefined && !(caller instanceof CoreError) && !users.isStale(caller);
   }
 
   as(who: Principal): Core {

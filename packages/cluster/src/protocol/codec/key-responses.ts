@@ -9,7 +9,7 @@ import type {
   TxnOperationResponse,
   TxnResponse,
 } from '../requests.ts';
-import { readKeyValues, readOptionalKeyValue, writeKeyValues, writeOptionalKeyValue } from './key-values.ts';
+import { readKeyValues, readOptionalKeyValue, writeKeyValue, writeOptionalKeyValue } from './key-values.ts';
 import { Kind } from './kinds.ts';
 import { unknownKind } from './malformed.ts';
 import { TXN_DEPTH_MAX } from './txn-requests.ts';
@@ -20,27 +20,34 @@ export function writeHead(writer: ByteWriter, kind: number, revision: number): v
 }
 
 export function writeKeyResponse(writer: ByteWriter, response: TxnOperationResponse): void {
+  if (response.kind === 'put') {
+    writeHead(writer, Kind.put, response.revision);
+    writeOptionalKeyValue(writer, response.prevKv);
+    return;
+  }
+  writeKeyResponseHead(writer, response);
+  if (response.kind === 'txn') for (const part of response.responses) writeKeyResponse(writer, part);
+  else for (const kv of response.kind === 'range' ? response.kvs : response.prevKvs) writeKeyValue(writer, kv);
+}
+
+/** Writes everything that precedes a response's keys or nested responses, including their number. */
+export function writeKeyResponseHead(writer: ByteWriter, response: Exclude<TxnOperationResponse, PutResponse>): void {
   switch (response.kind) {
-    case 'put':
-      writeHead(writer, Kind.put, response.revision);
-      writeOptionalKeyValue(writer, response.prevKv);
-      break;
     case 'delete-range':
       writeHead(writer, Kind.deleteRange, response.revision);
       writer.uint(response.deleted);
-      writeKeyValues(writer, response.prevKvs);
+      writer.uint(response.prevKvs.length);
       break;
     case 'range':
       writeHead(writer, Kind.range, response.revision);
       writer.boolean(response.more);
       writer.uint(response.count);
-      writeKeyValues(writer, response.kvs);
+      writer.uint(response.kvs.length);
       break;
     case 'txn':
       writeHead(writer, Kind.txn, response.revision);
       writer.boolean(response.succeeded);
       writer.uint(response.responses.length);
-      for (const part of response.responses) writeKeyResponse(writer, part);
   }
 }
 

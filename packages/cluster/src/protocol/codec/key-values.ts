@@ -34,11 +34,6 @@ export function readKeyValue(reader: ByteReader): KeyValue {
 /** The smallest encoded `KeyValue`: six one-byte fields. */
 const KEY_VALUE_BYTES_MIN = 6;
 
-export function writeKeyValues(writer: ByteWriter, kvs: readonly KeyValue[]): void {
-  writer.uint(kvs.length);
-  for (const kv of kvs) writeKeyValue(writer, kv);
-}
-
 export function readKeyValues(reader: ByteReader): KeyValue[] {
   const kvs: KeyValue[] = [];
   for (let left = reader.count(KEY_VALUE_BYTES_MIN); left > 0; left--) kvs.push(readKeyValue(reader));

@@ -23,7 +23,7 @@ export function writeWatchRequest(writer: ByteWriter, request: WatchRequest): vo
   writer.int(request.startRevision ?? 0);
 }
 
-export function readWatchRequest(reader: ByteReader): Required<WatchRequest> {
+export function readWatchRequest(reader: ByteReader): Required<Omit<WatchRequest, 'requirePrevKv'>> {
   const flags = readFlags(reader, WATCH_FLAGS);
   return {
     key: reader.bytes(),

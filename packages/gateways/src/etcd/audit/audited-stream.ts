@@ -37,6 +37,10 @@ export class AuditedStream<Response> implements ServerStream<Response> {
   send(message: Response): void {
     this.#stream.send(message);
   }
+  *sendInSlices(message: Response): Generator<undefined, void> {
+    if (this.#stream.sendInSlices === undefined) this.#stream.send(message);
+    else yield* this.#stream.sendInSlices(message);
+  }
   hold(): void {
     this.#stream.hold();
   }

@@ -3,8 +3,9 @@ import { type HeaderList, header } from '../h2/header-list.ts';
 import type { HeaderSet } from '../h2/hpack-encoder.ts';
 import type { Http2Stream } from '../h2/stream.ts';
 import type { MessageType } from '../protobuf/message.ts';
+import { encodeInSlices } from '../protobuf/slices.ts';
 import { Writer } from '../protobuf/writer.ts';
-import type { FrameFault } from './frames.ts';
+import { type FrameFault, PREFIX_BYTES } from './frames.ts';
 import type { CallContext, ConnectionCaller } from './method.ts';
 import { encodeMessage, GrpcCode, GrpcError } from './status.ts';
 import { parseTimeout } from './timeout.ts';
@@ -12,6 +13,9 @@ import { parseTimeout } from './timeout.ts';
 export const RESPONSE_HEADERS: HeaderSet = { fields: [':status', '200', 'content-type', 'application/grpc'] };
 export const OK_TRAILERS: HeaderSet = { fields: ['grpc-status', '0'] };
 const NOTHING: HeaderSet = { fields: [] };
+
+/** The largest message that etcd sends. */
+const MESSAGE_BYTES_MAX = 2 ** 31 - 1;
 
 const writer = new Writer();
 
@@ -26,6 +30,19 @@ export function frame<T>(type: MessageType<T>, message: T): Buffer {
     writer.discard();
     throw error;
   }
+}
+
+/** Like `frame`, for a large message. Yields between slices, and returns the bytes in parts. */
+export function* frameInSlices<T>(type: MessageType<T>, message: T): Generator<undefined, Buffer[]> {
+  const prefix = Buffer.alloc(PREFIX_BYTES);
+  const parts: Buffer[] = [prefix];
+  const size = yield* encodeInSlices(type, message, parts);
+  if (size > MESSAGE_BYTES_MAX) {
+    const text = `grpc: trying to send message larger than max (${size} vs. ${MESSAGE_BYTES_MAX})`;
+    throw new GrpcError(GrpcCode.resourceExhausted, text);
+  }
+  prefix.writeUInt32BE(size, 1);
+  return parts.filter(({ length }) => length > 0);
 }
 
 export class Context implements CallContext {

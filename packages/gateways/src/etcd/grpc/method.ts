@@ -29,11 +29,6 @@ export interface UnaryMethod<Request, Response> {
   readonly response: MessageType<Response>;
   /** Checks the size of the request before it is decoded, and throws to reject it. */
   readonly admitSize?: (sizeBytes: number) => void;
-  /**
-   * Splits a large response into messages whose concatenated encodings are equivalent to the whole, so that encoding
-   * does not block the event loop.
-   */
-  readonly inParts?: (response: Response) => Iterable<Response> | undefined;
   /** The method may block indefinitely, so no inactivity timeout applies. */
   readonly waits?: true;
   /** Handles a request. Errors, whether thrown or rejected, go through the server's `translateError`. */
@@ -45,6 +40,8 @@ export interface ServerStream<Response> {
   readonly context: CallContext;
   /** Sends a message. It is encoded before this returns, so the caller may modify and reuse it. */
   send(message: Response): void;
+  /** Like `send` for a large message, which it encodes in slices. Send nothing else until the generator has ended. */
+  sendInSlices?(message: Response): Generator<undefined, void>;
   /** True while the client is not keeping up. Stop sending until the listener's `drained` is called. */
   readonly congested: boolean;
   /**

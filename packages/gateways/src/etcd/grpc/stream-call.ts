@@ -2,7 +2,7 @@ import type { HeaderList } from '../h2/header-list.ts';
 import { ErrorCode } from '../h2/protocol.ts';
 import type { StreamListener as Http2Listener, Http2Stream } from '../h2/stream.ts';
 import { after } from '../timers.ts';
-import { Context, faultError, frame, OK_TRAILERS, RESPONSE_HEADERS, sendError } from './call.ts';
+import { Context, faultError, frame, frameInSlices, OK_TRAILERS, RESPONSE_HEADERS, sendError } from './call.ts';
 import { type BufferBudget, MessageAssembler } from './frames.ts';
 import type { CallContext, ServerStream, StreamListener, StreamMethod } from './method.ts';
 import type { GrpcServerOptions } from './server-options.ts';
@@ -76,6 +76,13 @@ export class ServerStreamCall<Request, Response> implements Http2Listener, Serve
     if (this.#over) return;
     this.#sendHeaders();
     this.#stream.data(frame(this.#method.response, message));
+  }
+
+  *sendInSlices(message: Response): Generator<undefined, void> {
+    const parts = yield* frameInSlices(this.#method.response, message);
+    if (this.#over) return;
+    this.#sendHeaders();
+    for (const part of parts) this.#stream.data(part);
   }
 
   #sendHeaders(): void {

@@ -1,8 +1,9 @@
 import type { Http2Connection } from '../h2/connection.ts';
 import type { HeaderList } from '../h2/header-list.ts';
 import type { Http2Stream, StreamListener } from '../h2/stream.ts';
-import { after, endOfTurn } from '../timers.ts';
-import { Context, faultError, frame, OK_TRAILERS, RESPONSE_HEADERS, sendError } from './call.ts';
+import { isLarge } from '../protobuf/slices.ts';
+import { after, runInSlices } from '../timers.ts';
+import { Context, faultError, frame, frameInSlices, OK_TRAILERS, RESPONSE_HEADERS, sendError } from './call.ts';
 import { type BufferBudget, isWhole, MessageAssembler, PREFIX_BYTES } from './frames.ts';
 import type { UnaryMethod } from './method.ts';
 import type { GrpcServerOptions } from './server-options.ts';
@@ -98,9 +99,10 @@ export class UnaryCall<Request, Response> implements StreamListener {
   }
 
   readonly #succeeded = (response: Response): void => {
-    const parts = this.#state === 'working' ? this.#method.inParts?.(response) : undefined;
-    if (parts !== undefined) {
-      this.#inParts(parts).then((messages) => this.#sendAll(messages), this.#failed);
+    const isWanted = (): boolean => this.#state === 'working';
+    if (isWanted() && isLarge(this.#method.response, response)) {
+      const encoded = runInSlices(frameInSlices(this.#method.response, response), isWanted);
+      encoded.then((parts) => this.#sendAll(parts ?? []), this.#failed);
       return;
     }
     if (!this.#finish()) return;
@@ -117,26 +119,9 @@ export class UnaryCall<Request, Response> implements StreamListener {
     this.#succeed();
   };
 
-  /** Encodes one part per event loop iteration. */
-  async #inParts(parts: Iterable<Response>): Promise<Buffer[]> {
-    const written: Buffer[] = [];
-    for (const part of parts) {
-      if (this.#state !== 'working') break;
-      written.push(frame(this.#method.response, part).subarray(PREFIX_BYTES));
-      await new Promise<void>((resolve) => endOfTurn(resolve));
-    }
-    return written;
-  }
-
   #sendAll(parts: readonly Buffer[]): void {
     if (!this.#finish()) return;
-    const prefix = Buffer.alloc(PREFIX_BYTES);
-    prefix.writeUInt32BE(
-      parts.reduce((sum, { length }) => sum + length, 0),
-      1,
-    );
     this.#stream.headers(RESPONSE_HEADERS);
-    this.#stream.data(prefix);
     for (const part of parts) this.#stream.data(part);
     this.#succeed();
   }

@@ -8,10 +8,11 @@ import type { CallContext, ConnectionCaller, Method, ServerStream, StreamMethod,
 import type { GrpcServerOptions } from '../grpc/server-options.ts';
 import { deadlineExceeded, GrpcCode, GrpcError } from '../grpc/status.ts';
 import { parseGatewayTimeout } from '../grpc/timeout.ts';
-import { fromJson, type Json, toJson } from '../protobuf/json.ts';
+import { fromJson, type Json, toJson, toJsonInSlices } from '../protobuf/json.ts';
 import type { MessageType } from '../protobuf/message.ts';
 import { ProtobufError } from '../protobuf/reader.ts';
-import { after, endOfTurn } from '../timers.ts';
+import { isLarge } from '../protobuf/slices.ts';
+import { after, runInSlices } from '../timers.ts';
 import { JsonSplitter } from './json-splitter.ts';
 import { httpStatusOf } from './routes.ts';
 
@@ -109,9 +110,12 @@ class JsonCall {
       this.#options.admit?.(this.#context);
       method.admitSize?.(sizeOf(method.request, request));
       const answer = await method.handle(request, this.#context);
-      const parts = method.inParts?.(answer);
-      if (parts === undefined) sendJson(this.#response, 200, toJson(method.response, answer));
-      else sendTexts(this.#response, await joined(method.response, parts));
+      const response = this.#response;
+      if (!isLarge(method.response, answer)) return sendJson(response, 200, toJson(method.response, answer));
+      const parts: Buffer[] = [];
+      const isWanted = (): boolean => !response.headersSent && !response.destroyed;
+      await runInSlices(toJsonInSlices(method.response, answer, parts), isWanted);
+      if (isWanted()) sendParts(response, parts);
     } catch (error) {
       this.#fail(error);
     }
@@ -126,6 +130,13 @@ class JsonCall {
         // The method learns of the end asynchronously, and a write after the end would raise an uncaught error.
         if (response.writableEnded) return;
         response.write(`${JSON.stringify({ result: toJson(method.response, message) })}\n`);
+      },
+      *sendInSlices(message) {
+        const parts = [Buffer.from('{"result":')];
+        yield* toJsonInSlices(method.response, message, parts);
+        if (response.writableEnded) return;
+        for (const part of parts) response.write(part);
+        response.write('}\n');
       },
       get congested() {
         return response.writableNeedDrain;
@@ -203,37 +214,10 @@ function sizeOf<T>(type: MessageType<T>, message: T): number {
   return frame(type, message).length - PREFIX_BYTES;
 }
 
-/** Merges the parts into the JSON text of one object, serialising one part per event loop iteration. */
-async function joined<T>(type: MessageType<T>, parts: Iterable<T>): Promise<string[]> {
-  const single: Record<string, Json> = {};
-  const lists = new Map<string, string[]>();
-  for (const part of parts) {
-    for (const [name, value] of Object.entries(toJson(type, part) as Record<string, Json>)) {
-      if (!Array.isArray(value)) {
-        single[name] = value;
-        continue;
-      }
-      const text = JSON.stringify(value).slice(1, -1);
-      const texts = lists.get(name);
-      if (texts === undefined) lists.set(name, [text]);
-      else texts.push(text);
-    }
-    await new Promise<void>((resolve) => endOfTurn(resolve));
-  }
-  const texts = [JSON.stringify(single).slice(0, -1)];
-  for (const [name, elements] of lists) {
-    texts.push(`${texts.length > 1 || Object.keys(single).length > 0 ? ',' : ''}${JSON.stringify(name)}:[`);
-    for (const [i, text] of elements.entries()) texts.push(i === 0 ? text : `,${text}`);
-    texts.push(']');
-  }
-  return [...texts, '}'];
-}
-
-function sendTexts(response: ServerResponse, texts: readonly string[]): void {
-  if (response.headersSent || response.destroyed) return;
-  const length = texts.reduce((sum, text) => sum + Buffer.byteLength(text), 0);
+function sendParts(response: ServerResponse, parts: readonly Buffer[]): void {
+  const length = parts.reduce((sum, part) => sum + part.length, 0);
   response.writeHead(200, { 'content-type': 'application/json', 'content-length': length });
-  for (const text of texts) response.write(text);
+  for (const part of parts) response.write(part);
   response.end();
 }
 

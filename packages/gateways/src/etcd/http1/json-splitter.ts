@@ -23,6 +23,9 @@ function parse(text: string): unknown {
   }
 }
 
+/** The deepest nesting of objects and arrays. Code that walks a deeper value could overflow the stack. */
+const NESTING_MAX = 1000;
+
 /** Splits text that arrives in chunks into a sequence of JSON objects. */
 export class JsonSplitter {
   readonly #maxLength: number;
@@ -30,6 +33,7 @@ export class JsonSplitter {
   /** The offset up to which `#text` has been scanned. */
   #at = 0;
   #depth = 0;
+  #arrayDepth = 0;
   #inString = false;
 
   /** `maxLength` is the maximum length of one object, in characters. */
@@ -42,7 +46,7 @@ export class JsonSplitter {
     return !['', 'null'].includes(this.#text.trim());
   }
 
-  /** @throws SyntaxError if an object is too long or is not valid JSON. */
+  /** @throws SyntaxError if an object is too long, is nested too deeply or is not valid JSON. */
   push(piece: string): unknown[] {
     this.#text += piece;
     const out: unknown[] = [];
@@ -66,9 +70,14 @@ export class JsonSplitter {
     }
     if (character === '"') this.#inString = true;
     else if (character === '{') this.#depth += 1;
+    else if (character === '[') this.#arrayDepth += 1;
+    else if (character === ']') this.#arrayDepth -= 1;
     else if (character === '}') {
       this.#depth -= 1;
       return this.#depth === 0;
+    }
+    if (this.#depth + this.#arrayDepth > NESTING_MAX) {
+      throw new SyntaxError(`the JSON is nested more than ${NESTING_MAX} levels deep`);
     }
     return false;
   }

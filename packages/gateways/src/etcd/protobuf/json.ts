@@ -4,7 +4,8 @@
  */
 import { isBytes } from '@quorate/patterns/base';
 import type { Field, MessageType } from './message.ts';
-import { ProtobufError } from './reader.ts';
+import { DEPTH_MAX, ProtobufError } from './reader.ts';
+import { runsOf } from './slices.ts';
 
 export type Json = null | boolean | number | string | readonly Json[] | { readonly [name: string]: Json };
 
@@ -18,6 +19,28 @@ export function toJson<T>(type: MessageType<T>, message: T): Json {
       : elementToJson(field, value);
   }
   return out;
+}
+
+/** Appends the text of `toJson`'s result to `parts`. Yields between slices. */
+export function* toJsonInSlices<T>(type: MessageType<T>, message: T, parts: Buffer[]): Generator<undefined, void> {
+  const write = (text: string): void => void parts.push(Buffer.from(text));
+  let opening = '{';
+  for (const field of type.fields) {
+    const value = (message as Record<string, unknown>)[field.name];
+    if (isAbsent(field, value)) continue;
+    const isList = field.type.repeated === true;
+    let before = `${opening}"${field.protoName}":${isList ? '[' : ''}`;
+    opening = ',';
+    for (const run of runsOf(field, value)) {
+      write(before);
+      before = ',';
+      if ('large' in run) yield* toJsonInSlices(field.type.message!(), run.large, parts);
+      else write(JSON.stringify(run.elements.map((element) => elementToJson(field, element))).slice(1, -1));
+      if (isList) yield undefined;
+    }
+    if (isList) write(']');
+  }
+  write(opening === '{' ? '{}' : '}');
 }
 
 function isAbsent(field: Field, value: unknown): boolean {
@@ -47,26 +70,27 @@ function elementToJson(field: Field, value: unknown): Json {
 const toBuffer = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 
 /** @throws ProtobufError if a field has an invalid value. The message names the field. */
-export function fromJson<T>(type: MessageType<T>, json: Json): T {
+export function fromJson<T>(type: MessageType<T>, json: Json, depth = 0): T {
+  if (depth > DEPTH_MAX) throw new ProtobufError(`messages are embedded more than ${DEPTH_MAX} deep`);
   if (json === null || typeof json !== 'object' || Array.isArray(json)) {
-    throw new ProtobufError(`${type.name}: expected a JSON object, got ${JSON.stringify(json)}`);
+    throw new ProtobufError(`${type.name}: expected a JSON object, got ${quoted(json)}`);
   }
   const out = type.create() as Record<string, unknown>;
   for (const [name, value] of Object.entries(json)) {
     const field = type.fields.find((one) => one.protoName === name || one.name === name);
     // Ignore nulls and unknown fields, which a newer client may send.
     if (field === undefined || value === null) continue;
-    out[field.name] = field.type.repeated ? listFromJson(type, field, value) : elementFromJson(type, field, value);
+    out[field.name] = (field.type.repeated ? listFromJson : elementFromJson)(type, field, value, depth);
   }
   return out as T;
 }
 
-function listFromJson<T>(type: MessageType<T>, field: Field, json: Json): unknown[] {
+function listFromJson<T>(type: MessageType<T>, field: Field, json: Json, depth: number): unknown[] {
   if (!Array.isArray(json)) throw mismatch(type, field, 'an array', json);
-  return json.map((element: Json) => elementFromJson(type, field, element));
+  return json.map((element: Json) => elementFromJson(type, field, element, depth));
 }
 
-function elementFromJson<T>(type: MessageType<T>, field: Field, json: Json): unknown {
+function elementFromJson<T>(type: MessageType<T>, field: Field, json: Json, depth: number): unknown {
   switch (field.type.kind) {
     case 'int':
     case 'uint':
@@ -83,7 +107,7 @@ function elementFromJson<T>(type: MessageType<T>, field: Field, json: Json): unk
     case 'enum':
       return enumFromJson(type, field, json);
     case 'message':
-      return fromJson(field.type.message!(), json);
+      return fromJson(field.type.message!(), json, depth + 1);
   }
 }
 
@@ -124,9 +148,16 @@ function enumFromJson<T>(type: MessageType<T>, field: Field, json: Json): number
   return value;
 }
 
+/** The most characters of an invalid value that an error message quotes. */
+const QUOTED_LENGTH_MAX = 200;
+
+function quoted(json: Json): string {
+  const text = JSON.stringify(json);
+  return text.length > QUOTED_LENGTH_MAX ? `${text.slice(0, QUOTED_LENGTH_MAX)}…` : text;
+}
+
 function mismatch<T>(type: MessageType<T>, field: Field, expected: string, json: Json): ProtobufError {
   // Never quote a password: clients write errors to their logs.
-  const got =
-    /password$/i.test(field.protoName) && field.type.kind === 'string' ? 'something else' : JSON.stringify(json);
+  const got = /password$/i.test(field.protoName) && field.type.kind === 'string' ? 'something else' : quoted(json);
   return new ProtobufError(`${type.name}.${field.protoName}: expected ${expected}, got ${got}`);
 }

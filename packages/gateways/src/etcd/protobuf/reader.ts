@@ -9,7 +9,7 @@ export class ProtobufError extends Error {
 
 const TWO_32 = 4294967296;
 /** The maximum nesting depth of messages. It protects the stack and is far above what valid requests need. */
-const DEPTH_MAX = 100;
+export const DEPTH_MAX = 100;
 
 /**
  * A protobuf decoder that returns integers as numbers. A 64-bit value outside ±(2^53 − 1) is rounded, but never to a

@@ -5,7 +5,7 @@ import type { MessageType } from '../protobuf/message.ts';
 import { Writer } from '../protobuf/writer.ts';
 import { endOfTurn } from '../timers.ts';
 import type { Headers } from './call-support.ts';
-import { fragment } from './fragments.ts';
+import { fragment, fragmentInSlices } from './fragments.ts';
 import { fromCoreEvent } from './watcher.ts';
 
 type EventsMessage = Extract<WatchMessage, { readonly kind: 'events' }>;
@@ -79,6 +79,17 @@ export const WatchResponseType: MessageType<pb.WatchResponse> = {
   },
 };
 
+/** A batch with more events or bytes than this is converted and encoded in slices. */
+const SLICE_EVENTS = 4096;
+const SLICE_BYTES = 4 * 1024 * 1024;
+
+function isLarge({ events }: EventsMessage): boolean {
+  if (events.length > SLICE_EVENTS) return true;
+  let bytes = 0;
+  for (const { kv, prevKv } of events) bytes += kv.key.length + kv.value.length + (prevKv?.value.length ?? 0);
+  return bytes > SLICE_BYTES;
+}
+
 /** Builds the responses for a batch of events once, for all watchers on any stream that receive that batch. */
 export class EventResponses {
   readonly #headers: Headers;
@@ -88,6 +99,19 @@ export class EventResponses {
 
   constructor(headers: Headers) {
     this.#headers = headers;
+  }
+
+  /** Whether `message` needs `inSlices` instead of `of`. */
+  isLarge(message: EventsMessage): boolean {
+    return this.#message !== message && isLarge(message);
+  }
+
+  /** Builds one watcher's responses for a batch of any size. Yields between slices. */
+  *inSlices(message: EventsMessage, watchId: number, inFragments: boolean): Generator<undefined, pb.WatchResponse[]> {
+    const events: pb.Event[] = [];
+    for (const event of message.events) if (events.push(fromCoreEvent(event)) % SLICE_EVENTS === 0) yield undefined;
+    const response = { ...BLANK, header: this.#headers.at(message.revision), watchId, events };
+    return inFragments ? yield* fragmentInSlices(response) : [response];
   }
 
   /** Returns the responses for `message`. They are valid until the end of this event loop iteration. */

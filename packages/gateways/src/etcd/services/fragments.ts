@@ -12,6 +12,10 @@ const RESPONSE_OVERHEAD_BYTES = 64;
 
 const writer = new Writer();
 
+/** The number of bytes that are measured between yields. Small events count as `EVENT_WORK_BYTES`. */
+const SLICE_BYTES = 1024 * 1024;
+const EVENT_WORK_BYTES = 256;
+
 function sizeOf(event: Event): number {
   Event.write(writer, event);
   const size = writer.written;
@@ -24,11 +28,24 @@ function sizeOf(event: Event): number {
  * the last are marked as fragments.
  */
 export function fragment(response: WatchResponse, maxBytes: number = FRAGMENT_BYTES): WatchResponse[] {
+  const slices = fragmentInSlices(response, maxBytes);
+  for (;;) {
+    const step = slices.next();
+    if (step.done === true) return step.value;
+  }
+}
+
+/** Like `fragment`, but yields between slices. */
+export function* fragmentInSlices(
+  response: WatchResponse,
+  maxBytes: number = FRAGMENT_BYTES,
+): Generator<undefined, WatchResponse[]> {
   const { events } = response;
   if (events.length < 2) return [response];
   const parts: Event[][] = [];
   let part: Event[] = [];
   let bytes = RESPONSE_OVERHEAD_BYTES;
+  let measured = 0;
   for (const event of events) {
     const size = sizeOf(event);
     if (part.length > 0 && bytes + size >= maxBytes) {
@@ -38,6 +55,10 @@ export function fragment(response: WatchResponse, maxBytes: number = FRAGMENT_BY
     }
     part.push(event);
     bytes += size;
+    measured += Math.max(size, EVENT_WORK_BYTES);
+    if (measured < SLICE_BYTES) continue;
+    measured = 0;
+    yield undefined;
   }
   parts.push(part);
   return parts.map((some, i) => ({ ...response, events: some, fragment: i < parts.length - 1 }));

@@ -15,27 +15,6 @@ import { callOptions, type Headers } from './call-support.ts';
 /** etcd's maximum size of a write request (1.5 MiB). */
 const WRITE_BYTES_MAX = 1_572_864;
 
-/** The maximum number of keys, and the approximate number of bytes, encoded in one event loop iteration. */
-const PART_KEYS = 2048;
-const PART_BYTES = 1024 * 1024;
-
-/** Splits a range response with more than `PART_KEYS` keys into parts. Returns undefined for any other. */
-function rangeInParts(response: pb.RangeResponse): Iterable<pb.RangeResponse> | undefined {
-  return response.kvs.length > PART_KEYS ? partsOf(response) : undefined;
-}
-
-function* partsOf(response: pb.RangeResponse): Generator<pb.RangeResponse, void> {
-  const { kvs } = response;
-  yield { ...response, kvs: [] };
-  for (let from = 0; from < kvs.length; ) {
-    let to = from;
-    for (let bytes = 0; to < kvs.length && to - from < PART_KEYS && bytes < PART_BYTES; to++)
-      bytes += kvs[to]!.value.length;
-    yield { header: undefined, kvs: kvs.slice(from, to), more: false, count: 0 };
-    from = to;
-  }
-}
-
 function admitWrite(sizeBytes: number): void {
   if (sizeBytes <= WRITE_BYTES_MAX) return;
   throw new CoreError(
@@ -59,7 +38,6 @@ export function kvService(core: Core, headers: Headers): [path: string, method: 
     kind: 'unary',
     request: pb.RangeRequest,
     response: pb.RangeResponse,
-    inParts: rangeInParts,
     handle(request, context) {
       const { serializable } = request;
       const options = serializable ? { ...callOptions(context), serializable } : callOptions(context);

@@ -2,7 +2,7 @@ import type { Core, CoreError, WatchMessage, WatchRequest } from '@quorate/clust
 import type { Method, ServerStream, StreamListener, StreamMethod } from '../grpc/method.ts';
 import type { ResponseHeader } from '../messages/kv.ts';
 import * as pb from '../messages/watch.ts';
-import { every } from '../timers.ts';
+import { every, runInSlices } from '../timers.ts';
 import { asStatusText } from '../translate/errors.ts';
 import type { Headers } from './call-support.ts';
 import { EventResponses, WatchResponseType } from './event-responses.ts';
@@ -45,6 +45,10 @@ class WatchStream implements StreamListener<pb.WatchRequest> {
   readonly #ticker: NodeJS.Timeout;
   #nextId = 0;
   #paused = false;
+  /** A large batch that is being sent in slices, and everything to send after it. The watchers are paused meanwhile. */
+  #backlog: (pb.WatchResponse | Generator<undefined, void>)[] = [];
+  #onDrained: (() => void) | undefined;
+  #closed = false;
 
   constructor(
     core: Core,
@@ -132,6 +136,9 @@ class WatchStream implements StreamListener<pb.WatchRequest> {
         return;
       case 'events':
         watcher.active = true;
+        if (this.#backlog.length > 0 || this.#responses.isLarge(message)) {
+          return this.#enqueue(this.#sendEvents(watcher, message));
+        }
         for (const response of this.#responses.of(message, watcher.fragment)) {
           response.watchId = watcher.id;
           this.#stream.send(response);
@@ -196,8 +203,40 @@ class WatchStream implements StreamListener<pb.WatchRequest> {
   }
 
   #send(header: ResponseHeader, what: Partial<pb.WatchResponse>): void {
-    this.#stream.send({ ...BLANK, ...what, header });
+    const response = { ...BLANK, ...what, header };
+    if (this.#backlog.length > 0) return this.#enqueue(response);
+    this.#stream.send(response);
     this.#throttle();
+  }
+
+  *#sendEvents({ id, fragment }: Watcher, message: WatchMessage & { kind: 'events' }): Generator<undefined, void> {
+    const stream = this.#stream;
+    for (const response of yield* this.#responses.inSlices(message, id, fragment)) {
+      if (stream.sendInSlices === undefined) stream.send(response);
+      else yield* stream.sendInSlices(response);
+    }
+  }
+
+  #enqueue(item: pb.WatchResponse | Generator<undefined, void>): void {
+    this.#backlog.push(item);
+    this.#throttle();
+    if (this.#backlog.length === 1) this.#sendBacklog().catch((error: unknown) => this.#stream.fail(error));
+  }
+
+  async #sendBacklog(): Promise<void> {
+    for (const item of this.#backlog) {
+      // Many watchers of one stream can share a large batch, so encode their responses only as fast as they are read.
+      while (this.#stream.congested && !this.#closed) {
+        await new Promise<void>((resolve) => {
+          this.#onDrained = resolve;
+        });
+      }
+      if (this.#closed) return;
+      if ('next' in item) await runInSlices(item, () => !this.#closed);
+      else this.#stream.send(item);
+    }
+    this.#backlog = [];
+    if (!this.#stream.congested) this.drained();
   }
 
   /**
@@ -205,14 +244,15 @@ class WatchStream implements StreamListener<pb.WatchRequest> {
    * drains.
    */
   #throttle(): void {
-    if (this.#paused || !this.#stream.congested) return;
+    if (this.#paused || (!this.#stream.congested && this.#backlog.length === 0)) return;
     this.#paused = true;
     this.#stream.hold();
     for (const watcher of this.#watchers.values()) watcher.pause();
   }
 
   drained(): void {
-    if (!this.#paused) return;
+    this.#onDrained?.();
+    if (!this.#paused || this.#backlog.length > 0) return;
     this.#paused = false;
     this.#stream.release();
     for (const watcher of this.#watchers.values()) watcher.resume();
@@ -222,6 +262,8 @@ class WatchStream implements StreamListener<pb.WatchRequest> {
   ended(): void {}
 
   closed(): void {
+    this.#closed = true;
+    this.#onDrained?.();
     clearInterval(this.#ticker);
     for (const watcher of this.#watchers.values()) watcher.dispose();
     this.#watchers.clear();

@@ -10,6 +10,8 @@ import { shownLeaseId } from './leases-page.ts';
 /** Inspecting a lease costs one request to the leader. */
 const LEASES_MAX = 500;
 const LOCKS_MAX = 100;
+/** The most keys that are inspected to find locks, and to find the waiters of one lock. */
+const KEYS_MAX = 10_000;
 const VALUE_BYTES_MAX = 200;
 /** The key of a coordinator's lock on the Quorate or etcd engine: `<prefix>/lock/<name>/<attempt id>`. */
 const ENGINE_KEY = /^(.+\/lock\/[^/]+\/)[0-9a-f]{24}$/s;
@@ -43,11 +45,21 @@ export async function locksPage(core: Source): Promise<LocksPage> {
   const ids = await core.leases();
   const inspect = (id: number) => core.leaseStatus(id, { keys: true }).catch(skipIfForbidden);
   const leases = (await Promise.all(ids.slice(0, LEASES_MAX).map(inspect))).flat();
-  const prefixes = [...new Set(leases.flatMap(({ id, keys }) => keys.flatMap((key) => queuePrefix(key, id) ?? [])))];
+  const found = new Set<string>();
+  let keysLeft = KEYS_MAX;
+  // Start with the small leases, so that one with very many keys does not hide the others.
+  for (const { id, keys } of leases.sort((one, other) => one.keys.length - other.keys.length)) {
+    for (const key of keys.slice(0, Math.max(0, keysLeft))) {
+      const prefix = queuePrefix(key, id);
+      if (prefix !== undefined) found.add(prefix);
+    }
+    keysLeft -= keys.length;
+  }
+  const prefixes = [...found];
   const read = (prefix: string) => readLock(core, prefix).catch(skipIfForbidden);
   return {
     locks: (await Promise.all(prefixes.sort().slice(0, LOCKS_MAX).map(read))).flat(),
-    isComplete: ids.length <= LEASES_MAX && prefixes.length <= LOCKS_MAX,
+    isComplete: ids.length <= LEASES_MAX && keysLeft >= 0 && prefixes.length <= LOCKS_MAX,
   };
 }
 
@@ -68,7 +80,8 @@ async function readLock(core: Source, prefix: string): Promise<LockView[]> {
   const name = prefix.slice(0, -1);
   // `0` is the character after `/`.
   const range = { key: Buffer.from(prefix, 'latin1'), rangeEnd: Buffer.from(`${name}0`, 'latin1') };
-  const { kvs } = await core.range({ kind: 'range', ...range, keysOnly: true });
+  const oldestFirst = { sortTarget: 'create', sortOrder: 'ascend', limit: KEYS_MAX } as const;
+  const { kvs } = await core.range({ kind: 'range', ...range, ...oldestFirst, keysOnly: true });
   const [holder, ...waiters]: KeyValue[] = kvs
     .filter(({ key, lease }) => queuePrefix(key, lease) === prefix)
     .sort((one, other) => one.createRevision - other.createRevision);

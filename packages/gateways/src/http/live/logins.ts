@@ -35,7 +35,7 @@ export class Logins {
   async enter(request: IncomingMessage): Promise<{ readonly core: Core; readonly user: string | undefined }> {
     const { users } = this.#core;
     if (users === undefined) return { core: this.#core, user: undefined };
-    const who = users.enabled ? await this.#authenticate(request) : undefined;
+    const who = users.enabled || users.isBehind === true ? await this.#authenticate(request) : undefined;
     return { core: users.as(who), user: typeof who === 'string' ? who : who?.name };
   }
 
@@ -54,7 +54,10 @@ export class Logins {
       throw new LoginNeeded('authentication is enabled: log in with a user name and password');
     }
     const [, encoded] = BASIC.exec(authorization) ?? [];
-    if (encoded === undefined) return users.callerOf(authorization);
+    if (encoded === undefined) {
+      if (users.accepts?.(authorization) === false) await users.catchUp?.();
+      return users.callerOf(authorization);
+    }
     const [, name = '', password = ''] = /^([^:]*):(.*)$/s.exec(Buffer.from(encoded, 'base64').toString()) ?? [];
     try {
       return await users.authenticate(name, password, socket.remoteAddress ?? '');
