@@ -133,11 +133,11 @@ test('commands that need consistency are rejected for other keys, and the error 
   const [client] = clients;
   for (const line of ['SET a x NX', 'SETNX a x', 'MSETNX a 1 b 2', 'RENAMENX a b', 'WATCH a'])
     expect(await answers(client, line), line).toEqual([
-      expect.stringMatching(/begin the key with 'consistent:', or use/),
+      expect.stringMatching(/start the key with 'consistent:', or use/),
     ]);
   expect(await answers(client, 'HSET consistent:h a b', 'MGET consistent:a b', 'KEYS consistent:*')).toEqual([
-    "ERR keys that begin with 'consistent:' hold texts and numbers alone: HSET is for others",
-    "ERR keys that begin with 'consistent:' cannot stand in one command with others",
+    "ERR keys that start with 'consistent:' hold only strings and numbers, and do not support HSET",
+    "ERR keys that start with 'consistent:' cannot be mixed with other keys in one command",
     [],
   ]);
   expect(await answers(client, 'MULTI', 'SET a 1', 'SET consistent:a 1', 'EXEC', 'EXISTS a')).toEqual([
@@ -196,14 +196,14 @@ test('a script is atomic, and can access only its declared keys', async () => {
     /not an integer/,
   );
   expect(await client.get(key)).toBe('x');
-  expect(await run('return redis.call("get", "consistent:other")', key)).toMatch(
-    /may ask for the keys that it was given/,
+  expect(await run('return redis.call("get", "consistent:other")', key)).toMatch(/can only access its declared keys/);
+  expect(await run('return redis.call("eval", "return 1", 1, KEYS[1])', key)).toMatch(
+    /can only access its declared keys/,
   );
-  expect(await run('return redis.call("eval", "return 1", 1, KEYS[1])', key)).toMatch(/may ask for the keys/);
-  expect(await run('return redis.call("hset", KEYS[1], 1, 2)', key)).toMatch(/texts and numbers alone/);
-  expect(await run('return redis.call("get")', key)).toMatch(/may ask for the keys/);
+  expect(await run('return redis.call("hset", KEYS[1], 1, 2)', key)).toMatch(/only strings and numbers/);
+  expect(await run('return redis.call("get")', key)).toMatch(/can only access its declared keys/);
   expect(await run('return redis.call("incr", KEYS[1])', 'elsewhere')).toMatch(
-    /begin the key with 'consistent:', or use/,
+    /start the key with 'consistent:', or use/,
   );
   expect(await client.script('EXISTS', (await client.script('LOAD', 'return 1')) as string, 'none')).toEqual([1, 0]);
 });

@@ -1,6 +1,6 @@
 import { connect, type Socket } from 'node:net';
 
-/** Says lines, and hears bytes. */
+/** A minimal client that sends inline commands and returns the raw replies. */
 export class Client {
   readonly #socket: Socket;
   #received = '';
@@ -15,7 +15,7 @@ export class Client {
     });
   }
 
-  /** The answers to some commands, as they came. */
+  /** Sends the commands as a pipeline, and returns all their replies. */
   async send(...commands: readonly string[]): Promise<string> {
     const end = '$3\r\nend\r\n';
     this.#socket.write(`${[...commands, 'ECHO end'].join('\r\n')}\r\n`);

@@ -1,4 +1,4 @@
-/** What the clients of one port have in common. */
+/** The state that all clients of one gateway share. */
 import type { Audit } from '@quorate/cluster/core';
 import type { DataNode } from '@quorate/cluster/store';
 import type { Env } from '@quorate/env';
@@ -20,14 +20,14 @@ const ESCAPES: Readonly<Record<string, string>> = {
   '\\': '\\',
 };
 
-/** As `redis-cli` reads it. */
+/** Quotes and escapes an argument as `MONITOR` does in Redis. */
 function quoted(binary: string): string {
   const escaped = (byte: string): string =>
     `\\${ESCAPES[byte] ?? `x${byte.charCodeAt(0).toString(16).padStart(2, '0')}`}`;
   return `"${binary.replace(/[^ -~]|["\\]/g, escaped)}"`;
 }
 
-/** A connected client, as others see it. */
+/** The view of a connection that other clients' commands have. */
 export interface Client {
   readonly id: number;
   readonly name: string;
@@ -40,9 +40,9 @@ export interface Client {
   readonly lastCommand: string;
   readonly counts: { readonly channel: number; readonly pattern: number };
   readonly queued: number;
-  /** Commands that were run, and are not answered yet. */
+  /** The number of commands that have run but whose replies are not sent yet. */
   readonly pendingReplies: number;
-  /** Of commands that are not done, or not complete. */
+  /** The size of queued and partly received commands. */
   readonly inputBytes: number;
   readonly outputBytes: number;
   push(reply: Reply): void;
@@ -60,20 +60,20 @@ interface GatewayContextOptions {
   readonly consistent?: ConsistentKeys | undefined;
 }
 
-/** Of commands that are not done, or not complete, for all clients together. */
+/** Limits the queued and partly received commands of all clients together. */
 const HELD_BYTES_MAX = 256 * 1024 * 1024;
 
 export class GatewayContext implements Disposable {
   readonly keyspace: Keyspace;
-  /** Keys of the core. */
+  /** Undefined if no keys are stored in the core. */
   readonly consistent: ConsistentKeys | undefined;
   readonly channels: Channels;
   readonly blocked: BlockedClients;
   readonly expiry: Expiry;
   readonly clients: Map<number, Client> = new Map();
-  /** They hear of every command. */
+  /** The clients that have sent `MONITOR`. */
   readonly monitors: Set<Client> = new Set();
-  /** How many nodes have a write before it is answered. */
+  /** How many nodes must store a write before it is acknowledged. */
   readonly copies: () => number;
   readonly connectionsMax: number | undefined;
   readonly audit: Audit | undefined;
@@ -81,14 +81,14 @@ export class GatewayContext implements Disposable {
   readonly random: () => number;
   readonly env: Env;
   readonly node: DataNode;
-  /** Known once the port is open. */
+  /** Set once the gateway is listening. */
   topology: Topology | undefined;
   port = 0;
   connections = 0;
   refused = 0;
   commands = 0;
   inputBytes = 0;
-  /** See `ReadAhead`. */
+  /** The total size of all `ReadAhead` buffers. */
   readAheadBytes = 0;
 
   constructor({ env, node, keyspace, copies, connectionsMax, audit, consistent }: GatewayContextOptions) {
@@ -111,12 +111,12 @@ export class GatewayContext implements Disposable {
     return this.env.clock.wall();
   }
 
-  /** For the command that somebody is sending now. */
+  /** The remaining budget for incoming commands. */
   get freeBytes(): number {
     return Math.max(0, HELD_BYTES_MAX - this.inputBytes);
   }
 
-  /** Tells those who watch. What says who somebody is they do not hear. */
+  /** Sends a command to the monitors. Commands that can contain a password are skipped. */
   notifyMonitors(
     client: Client,
     name: string,

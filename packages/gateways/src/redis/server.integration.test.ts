@@ -17,7 +17,7 @@ afterEach(async () => {
 
 const denied = new CoreError('permission-denied', 'denied');
 
-/** Users of a cluster: `root` with his password, and `ann` with hers, who may write what begins with `redis/ann:` and read `redis/news` too. */
+/** Two users: `root`, and `ann`, who may write keys under `redis/ann:` and also read `redis/news`. */
 const USERS = {
   enabled: true,
   authenticate: async (name: string, password: string) => {
@@ -54,7 +54,7 @@ async function connected(options: Partial<RedisGatewayOptions> = {}): Promise<Cl
   return client;
 }
 
-test('strings, numbers, hashes and sets are kept as Redis keeps them', async () => {
+test('strings, numbers, hashes and sets behave as in Redis', async () => {
   const client = await connected();
   expect(await client.send('SET user:1 ada', 'GET user:1', 'GET user:2')).toBe('+OK\r\n$3\r\nada\r\n$-1\r\n');
   expect(await client.send('INCR n', 'INCRBY n 5', 'SET n 10', 'DECR n', 'GET n')).toBe(
@@ -68,33 +68,33 @@ test('strings, numbers, hashes and sets are kept as Redis keeps them', async () 
   );
 });
 
-test('what needs somebody who decides is refused, and says what to use', async () => {
+test('a command that needs coordination fails and suggests an alternative', async () => {
   const client = await connected();
-  expect(await client.send('SET lock me NX')).toMatch(/^-ERR who comes first .* use a lock of the cluster/);
+  expect(await client.send('SET lock me NX')).toMatch(/^-ERR this command needs coordination.* use a cluster lock/);
 });
 
-test('a key that has expired is not there, and what follows begins anew', async () => {
+test('an expired key is absent, and the next write starts a new value', async () => {
   const client = await connected();
   expect(await client.send('SADD s old', 'PEXPIREAT s 1', 'EXISTS s', 'SADD s new', 'SMEMBERS s', 'TTL s')).toBe(
     ':1\r\n:1\r\n:0\r\n:1\r\n*1\r\n$3\r\nnew\r\n:-1\r\n',
   );
 });
 
-test('what has expired is taken away, also when nobody asks for it', async () => {
+test('expired keys are deleted without being accessed', async () => {
   const client = await connected();
   await client.send('SET a text PX 1', 'SET b text');
   const held = (): string[] => nodes.at(-1)!.cells('quorate/redis').names;
   await expect.poll(held, { timeout: 10_000 }).toEqual(['b']);
 });
 
-test('answers come in the order of the commands, also when some take longer', async () => {
+test('replies keep the order of the commands when some take longer', async () => {
   const client = await connected();
   const commands = Array.from({ length: 6_000 }, (_, i) => [`SET k ${i}`, 'GET k']).flat();
   const expected = Array.from({ length: 6_000 }, (_, i) => `+OK\r\n$${String(i).length}\r\n${i}\r\n`);
   expect(await client.send(...commands)).toBe(expected.join(''));
 });
 
-test('a client too many is told which limit it was', async () => {
+test('a client over the connection limit is told which limit it reached', async () => {
   const client = await connected({ connectionsMax: 1 });
   await client.send('PING');
   const received = await new Promise<string>((resolve) => {
@@ -108,7 +108,7 @@ test('a client too many is told which limit it was', async () => {
   expect(received).toMatch(/^-ERR max number of clients reached: 1 clients .* raise connectionsMax/);
 });
 
-test('where the cluster has users, each does what its permissions say, and what follows on a login waits for it', async () => {
+test('permissions are enforced, and commands pipelined behind AUTH wait for it', async () => {
   const client = await connected({ users: USERS });
   const root = 'AUTH root "of root"';
   expect(await client.send('GET a', 'AUTH root wrong', root)).toMatch(/^-NOAUTH .*\r\n-WRONGPASS .*\r\n\+OK\r\n$/);
@@ -118,14 +118,14 @@ test('where the cluster has users, each does what its permissions say, and what 
     ...['GET a', 'SET news 1', 'COPY news ann:3', 'SCAN 0', 'MONITOR', 'CLIENT KILL ID 1', 'FLUSHALL', 'PSUBSCRIBE a*'],
     ...['SINTERCARD 2 ann:1 a', 'ZUNIONSTORE ann:1 1 a', 'CONFIG GET save'],
   );
-  const answers = ann.split(/\r\n(?=[-+*$:])/);
-  expect(answers.slice(0, 2)).toEqual(['+OK', '+OK']);
-  expect(answers.filter((answer) => answer.startsWith('-NOPERM'))).toHaveLength(10);
+  const replies = ann.split(/\r\n(?=[-+*$:])/);
+  expect(replies.slice(0, 2)).toEqual(['+OK', '+OK']);
+  expect(replies.filter((answer) => answer.startsWith('-NOPERM'))).toHaveLength(10);
   expect(ann).toContain("-NOPERM denied: reading and writing 'redis/news'\r\n");
   expect(ann).toMatch(/\$4\r\nsave\r\n\$0\r\n\r\n$/);
 });
 
-test('MONITOR ends with the permission for it, and a crowd at the login is no wrong password', async () => {
+test('MONITOR ends when its permission is revoked, and a throttled login is not reported as a wrong password', async () => {
   let mayWatch = true;
   const users = {
     enabled: true,
@@ -158,8 +158,8 @@ test('MONITOR ends with the permission for it, and a crowd at the login is no wr
 
 test.each([
   ['AUTH root "of root"', '+OK\r\n:200000\r\n'],
-  ['AUTH root wrong', 'a command may have 65536 bytes here\r\n'],
-])('a large command right behind %s is judged after it', async (login, end) => {
+  ['AUTH root wrong', 'the command exceeds 65536 bytes\r\n'],
+])('the size limit of a command pipelined behind %s depends on its result', async (login, end) => {
   await connected({ users: USERS });
   const socket = connect(port, '127.0.0.1');
   const rest = login.endsWith('wrong') ? '' : `${'x'.repeat(200_000)}\r\nSTRLEN a\r\n`;
@@ -168,7 +168,7 @@ test.each([
   expect((await socket.toArray()).join('').slice(-end.length)).toBe(end);
 });
 
-test('INFO counts keys and channels only for who may ask DBSIZE and PUBSUB', async () => {
+test('INFO shows key and channel counts only to users who may run DBSIZE and PUBSUB', async () => {
   const client = await connected({ users: USERS });
   const root = await client.send('AUTH root "of root"', 'SET a 1', 'SET ann:1 1 EX 100', 'INFO');
   expect(root).toContain('db0:keys=2,expires=1,');
@@ -179,7 +179,7 @@ test('INFO counts keys and channels only for who may ask DBSIZE and PUBSUB', asy
   expect(ann).not.toMatch(/db0:|keys=|pubsub_/);
 });
 
-test('a client that waits for an item gets it when another pushes it, in the order in which they came', async () => {
+test('blocked clients receive pushed items in arrival order', async () => {
   const client = await connected();
   const waiting = [new Client(port), new Client(port)] as const;
   const received = [waiting[0].send('BLPOP jobs none 0')];
@@ -197,7 +197,7 @@ test('a client that waits for an item gets it when another pushes it, in the ord
   for (const each of waiting) await each.close();
 });
 
-test('a client waits on for its other keys when one of them has got another type', async () => {
+test('a client stays blocked on its other keys when one of them changes type', async () => {
   const [client, waiting] = [await connected(), new Client(port)];
   const received = waiting.send('BLPOP first second 0');
   await expect.poll(() => client.send('INFO clients')).toContain('blocked_clients:1');
@@ -206,19 +206,19 @@ test('a client waits on for its other keys when one of them has got another type
   await waiting.close();
 });
 
-test('QUIT is answered before the connection ends, and what follows it is not done', async () => {
+test('QUIT is answered before the connection closes, and later commands do not run', async () => {
   await connected();
   const socket = connect(port, '127.0.0.1').setEncoding('latin1');
   socket.write('QUIT\r\nPING\r\n');
   expect((await socket.toArray()).join('')).toBe('+OK\r\n');
 });
 
-test('each answer is in the protocol that held when it was asked for', async () => {
+test('each reply uses the protocol version that applied when its command ran', async () => {
   const client = await connected();
   expect(await client.send('HELLO 3', 'GETDEL none', 'HELLO 2', 'GET none')).toMatch(/^%7.*\n_\r\n\*14.*\$-1\r\n$/s);
 });
 
-test('messages are heard by name and by pattern', async () => {
+test('messages are delivered by channel and by pattern', async () => {
   const client = await connected();
   const other = new Client(port);
   expect(await other.send('HELLO 3', 'SUBSCRIBE news', 'PSUBSCRIBE n*')).toContain('psubscribe');
@@ -229,7 +229,7 @@ test('messages are heard by name and by pattern', async () => {
   await other.close();
 });
 
-test('clients and the channels of an application understand each other beyond ASCII', async () => {
+test('Redis clients and application channels exchange non-ASCII messages', async () => {
   const client = await connected();
   const channel = nodes.at(-1)!.channel('café');
   const received = channel[Symbol.asyncIterator]();
@@ -239,7 +239,7 @@ test('clients and the channels of an application understand each other beyond AS
   expect(Buffer.from(await client.send(), 'latin1').toString()).toContain('café\r\n$5\r\nmaté\r\n');
 });
 
-test('an audit hears who changes what, and who is refused, and no values or passwords', async () => {
+test('the audit log records writes and denials, but no values or passwords', async () => {
   const entries: AuditEntry[] = [];
   const client = await connected({ users: USERS, audit: (entry) => void entries.push(entry) });
   const received = (): unknown[] =>
@@ -269,7 +269,7 @@ test('an audit hears who changes what, and who is refused, and no values or pass
   ]);
 });
 
-test('names and passwords may have any letters', async () => {
+test('user names and passwords may contain any Unicode characters', async () => {
   const client = await connected({ users: USERS });
   const name = Buffer.from('zoë').toString('latin1');
   const enter = vi.spyOn(USERS, 'authenticate');
@@ -280,15 +280,15 @@ test('names and passwords may have any letters', async () => {
   enter.mockRestore();
 });
 
-test('a scan needs the permission for the pattern that it goes by', async () => {
+test('SCAN needs permission for its last MATCH pattern', async () => {
   const client = await connected({ users: USERS });
   await client.send('AUTH ann "of ann"');
   expect(await client.send('SCAN 0 MATCH ann:* MATCH *')).toMatch(/^-NOPERM/);
   expect(await client.send('SCAN 0 MATCH * NOVALUES MATCH ann:*')).toBe('*2\r\n$1\r\n0\r\n*0\r\n');
-  expect(await client.send('SCAN 0')).toContain("reading 'redis/' and what begins so");
+  expect(await client.send('SCAN 0')).toContain("reading 'redis/' and keys with that prefix");
 });
 
-test('who comes a moment before the node knows its users waits, and is served', async () => {
+test('a client that connects just before the node has loaded its users waits and is served', async () => {
   let looks = 0;
   const users = {
     enabled: false,
@@ -301,24 +301,24 @@ test('who comes a moment before the node knows its users waits, and is served', 
   expect(await client.send('SET a 1', 'GET a')).toBe('+OK\r\n$1\r\n1\r\n');
 });
 
-test('a permission that is taken away ends also for who waits with it, and for a transaction that was begun', async () => {
+test('a revoked permission also applies to blocked clients and open transactions', async () => {
   let isPermitted = true;
   const denial = (): CoreError | undefined => (isPermitted ? undefined : denied);
   const ann = { users: { objectionToReading: denial, objectionToWriting: denial } };
   const as = (who: { name: string }): unknown => (who.name === 'ann' ? ann : USERS.as(who as never));
   const root = await connected({ users: { ...USERS, as } as unknown as CoreUsers });
-  const [waiting, gathering] = [new Client(port), new Client(port)];
+  const [waiting, queuing] = [new Client(port), new Client(port)];
   const taken = waiting.send('AUTH ann "of ann"', 'BLPOP jobs 0');
-  // The end of what it says is gathered too, so it is heard with the answer to `EXEC`, or with what follows.
-  void gathering.send('AUTH ann "of ann"', 'MULTI', 'SET a 1');
+  // The client's end marker is queued in the transaction too, so it arrives with the reply to `EXEC` or later.
+  void queuing.send('AUTH ann "of ann"', 'MULTI', 'SET a 1');
   await root.send('AUTH root "of root"');
   await expect.poll(() => root.send('CLIENT LIST')).toMatch(/cmd=blpop.*cmd=echo|cmd=echo.*cmd=blpop/s);
   isPermitted = false;
   expect(await root.send('RPUSH jobs x')).toBe(':1\r\n');
   expect(await taken).toMatch(/^\+OK\r\n-NOPERM/);
-  expect(await gathering.send('EXEC')).toMatch(/QUEUED\r\n-NOPERM/);
+  expect(await queuing.send('EXEC')).toMatch(/QUEUED\r\n-NOPERM/);
   expect(await root.send('LLEN jobs', 'EXISTS a')).toBe(':1\r\n:0\r\n');
-  for (const each of [waiting, gathering]) await each.close();
+  for (const each of [waiting, queuing]) await each.close();
 });
 
 test.each([
@@ -329,14 +329,14 @@ test.each([
   'ZADD b CH GT 1 m',
   'EVAL "return 1" 1 b',
   'SUBSCRIBE b c',
-])('nothing is done of a transaction with %s, which cannot be had', async (command) => {
+])('a transaction that contains the unsupported command %s does nothing', async (command) => {
   const client = await connected();
   expect(await client.send('MULTI', 'SET a 1', command, 'EXEC', 'EXISTS a b')).toMatch(
     /^\+OK\r\n\+QUEUED\r\n-ERR .*\r\n-EXECABORT .*\r\n:0\r\n$/,
   );
 });
 
-test('the greatest number of 64 bits means all, as an index and as a count', async () => {
+test('the largest 64-bit integer means all, as an index and as a count', async () => {
   const client = await connected();
   const [all, one] = ['9223372036854775807', '*1\r\n$1\r\na\r\n'];
   await client.send('RPUSH l a', 'ZADD z 1 a', 'SET t a');
@@ -351,31 +351,31 @@ test('the greatest number of 64 bits means all, as an index and as a count', asy
   expect(await client.send('LRANGE l 0 9223372036854775808', `INCRBY n ${all}`)).toMatch(/^(-ERR .* range\r\n){2}$/);
 });
 
-test('fractions that are added and taken away again leave no dust', async () => {
+test('adding and subtracting fractions leaves no rounding error', async () => {
   const client = await connected();
   expect(await client.send('INCRBYFLOAT a 0.1', 'INCRBYFLOAT a 0.2', 'INCRBYFLOAT a -0.3')).toMatch(/\n0\r\n$/);
   expect(await client.send('HSET h f 100.1', 'HINCRBYFLOAT h f -100')).toBe(':1\r\n$3\r\n0.1\r\n');
 });
 
-test('without users, the default user takes any password when he is named, as in Redis', async () => {
+test('without users, the named default user accepts any password, as in Redis', async () => {
   const client = await connected();
-  const answers = await client.send('AUTH default any', 'AUTH any', 'AUTH ann any', 'HELLO 2 AUTH default any');
-  expect(answers).toMatch(/^\+OK\r\n(-ERR .*has no users\r\n){2}\*\d+\r\n/);
+  const replies = await client.send('AUTH default any', 'AUTH any', 'AUTH ann any', 'HELLO 2 AUTH default any');
+  expect(replies).toMatch(/^\+OK\r\n(-ERR .*has no users\r\n){2}\*\d+\r\n/);
 });
 
-test('a transaction cannot change the protocol of its answer', async () => {
+test('a transaction cannot change the protocol version', async () => {
   const client = await connected();
   expect(await client.send('MULTI', 'GET a', 'HELLO 3', 'EXEC')).toMatch(/-ERR .*inside a transaction\r\n-EXECABORT/);
   expect(await client.send('MULTI', 'HELLO', 'HELLO 2', 'EXEC')).toMatch(/^\+OK\r\n(\+QUEUED\r\n){2}\*2\r\n/);
 });
 
-test('COMMAND says which commands are about channels', async () => {
+test('COMMAND flags the pub/sub commands', async () => {
   const client = await connected();
   for (const name of ['publish', 'psubscribe']) expect(await client.send(`COMMAND INFO ${name}`)).toContain('pubsub');
   expect(await client.send('COMMAND INFO get')).not.toContain('pubsub');
 });
 
-test('what a waiting client moves goes to who waits for it there, before the next command', async () => {
+test('an item moved for one blocked client reaches the next before any further command', async () => {
   const [client, mover, taker] = [await connected(), new Client(port), new Client(port)];
   const received = [mover.send('BLMOVE jobs done LEFT RIGHT 0'), taker.send('BLPOP done 0')];
   await expect.poll(() => client.send('INFO clients')).toContain('blocked_clients:2');
@@ -384,7 +384,7 @@ test('what a waiting client moves goes to who waits for it there, before the nex
   for (const each of [mover, taker]) await each.close();
 });
 
-test.each(['MSET', 'MULTI'])('all keys of one %s win or lose together: they have one time', async (command) => {
+test.each(['MSET', 'MULTI'])('all keys of one %s share a timestamp, so they win or lose together', async (command) => {
   const client = await connected();
   const keys = Array.from({ length: 2000 }, (_, at) => `k${at}`);
   if (command === 'MSET') await client.send(`MSET ${keys.join(' v ')} v`);
@@ -393,36 +393,39 @@ test.each(['MSET', 'MULTI'])('all keys of one %s win or lose together: they have
   expect(new Set(keys.map((key) => store.read(key).writers('s')[0]!.atMs)).size).toBe(1);
 });
 
-test.each(['DEL a', 'PERSIST a', 'EXPIRE a 500 GT'])('%s fails again while no second node has it', async (command) => {
-  const client = await connected({ copies: 2 });
-  expect(await client.send('SET a 1 EX 1000', command, command)).toMatch(/^(-ERR 1 of 2 processes.*\r\n){3}$/);
-});
+test.each(['DEL a', 'PERSIST a', 'EXPIRE a 500 GT'])(
+  'a retried %s fails again while no second node has the write',
+  async (command) => {
+    const client = await connected({ copies: 2 });
+    expect(await client.send('SET a 1 EX 1000', command, command)).toMatch(/^(-ERR 1 of 2 processes.*\r\n){3}$/);
+  },
+);
 
-test('COPY may name the only database that there is', async () => {
+test('COPY accepts DB 0 only', async () => {
   const client = await connected();
   expect(await client.send('SET a 1', 'COPY a b DB 0', 'COPY a b DB 0', 'COPY a b DB 0 REPLACE')).toBe(
     '+OK\r\n:1\r\n:0\r\n:1\r\n',
   );
-  expect(await client.send('COPY a c DB 1')).toMatch(/^-ERR there is one database/);
+  expect(await client.send('COPY a c DB 1')).toMatch(/^-ERR only database 0/);
 });
 
-test('CLIENT INFO has the numbers that clients expect, also those that are not kept', async () => {
+test('CLIENT INFO has all numeric fields that clients expect', async () => {
   const info = await (await connected()).send('CLIENT INFO');
   for (const name of ['age', 'db', 'sub', 'multi', 'qbuf', 'qbuf-free', 'obl', 'oll', 'omem', 'tot-mem'])
     expect(info).toMatch(new RegExp(` ${name}=-?\\d+`));
 });
 
-test('millions of digits before a letter are no number, which takes no time by their square', () => {
+test('millions of digits followed by a letter are rejected in linear time', () => {
   expect(isNumber(Buffer.from(`${'1'.repeat(3_000_000)}x`))).toBe(false);
 });
 
-test('SET takes the same kind of expiry twice, and the last counts', async () => {
+test('SET accepts the same expiry option twice, and uses the last', async () => {
   expect(await (await connected()).send('SET a 1 EX 5 EX 650', 'TTL a', 'SET a 1 EX 5 PX 5')).toMatch(
     /^\+OK\r\n:6\d\d\r\n-ERR syntax/,
   );
 });
 
-test.each(['EXEC', 'DISCARD'])('who is refused his %s can log in', async (end) => {
+test.each(['EXEC', 'DISCARD'])('a client whose %s is denied can log in afterwards', async (end) => {
   const users = { ...USERS, enabled: false };
   await connected({ users });
   const socket = connect(port, '127.0.0.1').setEncoding('latin1');
@@ -435,7 +438,7 @@ test.each(['EXEC', 'DISCARD'])('who is refused his %s can log in', async (end) =
   socket.destroy();
 });
 
-test('a node that is catching up does not end a key for the others', async () => {
+test('a node that is catching up does not delete an expired key for the other nodes', async () => {
   const client = await connected();
   using isBehind = vi.spyOn(nodes.at(-1)!, 'isBehind', 'get');
   using _unswept = vi.spyOn(nodes.at(-1)!, 'heardUntilMs').mockReturnValue(0);
@@ -451,7 +454,7 @@ test('a node that is catching up does not end a key for the others', async () =>
   expect(await client.send('HSET cart milk 1')).toBe(':1\r\n');
 });
 
-test('nor by a move that has waited since before', async () => {
+test('a blocked move does not delete an expired key while the node is catching up', async () => {
   const client = await connected();
   const worker = new Client(port);
   closing.push(() => worker.close());
@@ -464,7 +467,7 @@ test('nor by a move that has waited since before', async () => {
   expect(await moved).toMatch(/\$1\r\nb\r\n$/);
 });
 
-test('a key that seems expired is deleted all the same: it may not seem so to others', async () => {
+test('DEL removes a key that has expired locally, because it may still exist elsewhere', async () => {
   const client = await connected();
   using _unswept = vi.spyOn(nodes.at(-1)!, 'heardUntilMs').mockReturnValue(0);
   await client.send('SET login ann PX 50');
@@ -473,7 +476,7 @@ test('a key that seems expired is deleted all the same: it may not seem so to ot
   expect(nodes.at(-1)!.cells('quorate/redis').names).toEqual([]);
 });
 
-test('writes are answered where the application has replaced Promise', async () => {
+test('writes are answered if the application has replaced Promise', async () => {
   const client = await connected();
   vi.stubGlobal('Promise', class extends Promise<unknown> {});
   expect(await client.send('INCR n').finally(() => vi.unstubAllGlobals())).toBe(':1\r\n');

@@ -44,7 +44,7 @@ export interface RedisGateway {
 }
 
 const STORE = 'quorate/redis';
-/** As long as a write waits for its copies. */
+/** The time that a write can wait for its replicas. */
 const DRAIN_MS = 2000;
 const POLL_MS = 10;
 
@@ -108,7 +108,7 @@ export async function startRedisGateway(env: Env, node: DataNode, options: Redis
   };
 }
 
-/** The item of a pop whose answer is cut off is gone. */
+/** Waits for pending replies, because an item is lost if the reply of its pop is never sent. */
 async function waitForReplies({ clock, timers }: Env, { clients }: GatewayContext): Promise<void> {
   const until = clock.monotonic() + DRAIN_MS;
   while ([...clients.values()].some(({ pendingReplies }) => pendingReplies > 0) && clock.monotonic() < until)
@@ -117,7 +117,7 @@ async function waitForReplies({ clock, timers }: Env, { clients }: GatewayContex
 
 const hostOf = (address: string): string => address.slice(0, address.lastIndexOf(':')).replace(/^\[(.*)\]$/, '$1');
 
-/** In the words that clients know. */
+/** Sends an error that Redis clients recognise, and closes the connection. */
 function rejectConnection(connection: Connection, message: string): ConnectionHandler {
   connection.write(encodeReply(new ErrorReply(message), 2));
   connection.close();

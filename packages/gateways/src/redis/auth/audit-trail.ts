@@ -7,10 +7,10 @@ import type { Login } from './login.ts';
 import { requiredPermissions } from './permissions.ts';
 
 const KEYS_MAX = 100;
-/** The end of a range that has none. */
+/** The `rangeEnd` of a range that extends to the last key. */
 const UNBOUNDED_END: Uint8Array = Uint8Array.of(0);
 
-/** Tells an audit what one client changes, and what he is refused for who he is. Never values. */
+/** Records one client's writes and denied commands in the audit log. Values are never recorded. */
 export class AuditTrail {
   readonly #audit: Audit;
   readonly #address: string;
@@ -22,7 +22,7 @@ export class AuditTrail {
     this.#login = login;
   }
 
-  /** Runs a command. What comes of it is told if it can change anything. */
+  /** Runs a command, and records its outcome if it is a write. */
   run(command: string, args: readonly Uint8Array[], run: Run): ReturnType<Run> {
     if (!isWrite(command, args)) return run();
     const record = (reply: unknown): void =>
@@ -57,7 +57,7 @@ export class AuditTrail {
   }
 }
 
-/** A message on a channel is heard, and changes nothing. */
+/** `PUBLISH` needs write permission but changes no data. */
 function isWrite(command: string, args: readonly Uint8Array[]): boolean {
   return (
     command !== 'PUBLISH' && (requiredPermissions(command, args)?.some(({ access }) => access === 'write') ?? false)

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { Login } from './login.ts';
 
 test.each(['isBehind', 'isUnknown'] as const)(
-  'nobody is served by a node that has not come to its users: %s',
+  'a node that has not loaded its users serves no client: %s',
   async (why) => {
     const users = { enabled: false, [why]: true };
     const login = new Login(users as unknown as CoreUsers, 'here');
@@ -20,7 +20,7 @@ test.each(['isBehind', 'isUnknown'] as const)(
   },
 );
 
-test('whose password was changed is asked for it anew', () => {
+test('a client must log in again after its password has changed', () => {
   const stale = (): CoreError => new CoreError('invalid-token', 'invalid auth token');
   const own = { users: { objectionToReading: stale, objectionToAdministration: stale } };
   const login = new Login({ enabled: true, as: () => own } as unknown as CoreUsers, 'here', 'ann');
@@ -31,7 +31,7 @@ test('whose password was changed is asked for it anew', () => {
 test.each([
   ['ann', 'ann'],
   [undefined, undefined],
-])('after RESET a client is the user of his certificate, if he has one: %s', async (certified, user) => {
+])('RESET restores the user of the client certificate, if any: %s', async (certified, user) => {
   const users = { enabled: true, as: () => ({ users: {} }), authenticate: async () => 'ben' };
   const login = new Login(users as unknown as CoreUsers, 'here', certified);
   await login.authenticate('ben', 'of ben');
@@ -40,7 +40,7 @@ test.each([
   expect(login.user).toBe(user);
 });
 
-test('who has said the right password before names count is served afterwards, and nobody else', async () => {
+test('a correct password sent before authentication is enabled stays valid, and a wrong one does not', async () => {
   const authenticateEarly = async (name: string, password: string) =>
     password === 'right' ? name : Promise.reject(new CoreError('wrong-password', 'wrong'));
   const users = { enabled: false, as: () => ({ users: {} }), authenticateEarly };

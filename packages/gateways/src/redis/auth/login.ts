@@ -5,15 +5,15 @@ import { bytesFromBinary, reasonOf } from '@quorate/patterns/base';
 import { ErrorReply, errorText, toErrorReply } from '../resp/reply.ts';
 import { type Permission, requiredPermissions } from './permissions.ts';
 
-/** Before each key and channel, where the cluster's permissions are asked. */
+/** Redis keys and channels are checked against the cluster's permissions under this prefix. */
 const PREFIX = 'redis/';
 
-/** Clients of Redis know the first word, and try again. */
-const LOADING = 'LOADING this node has just been started, and needs a majority of the members to know its users';
+/** Redis clients recognise the `LOADING` code and retry. */
+const LOADING = 'LOADING this node has just started and needs a majority of the members to load its users';
 
 const NOAUTH = 'NOAUTH Authentication required.';
 
-/** Who a client is, once he has said so, and what he may do. */
+/** The identity of one connection, and its permission checks. */
 export class Login {
   readonly #users: CoreUsers | undefined;
   readonly #from: string;
@@ -22,7 +22,10 @@ export class Login {
   #core: Core | undefined;
   #name = 'default';
 
-  /** `name`: that of his certificate, which counts until he says another. `audit` hears who says a name, and whether he is let in. */
+  /**
+   * `name` is the common name of the client's certificate, which applies until the client sends `AUTH`. `audit`
+   * receives every login attempt.
+   */
   constructor(users: CoreUsers | undefined, from: string, name?: string | undefined, audit?: Audit | undefined) {
     this.#audit = audit;
     this.#users = users;
@@ -39,36 +42,36 @@ export class Login {
     return this.#name;
   }
 
-  /** For those who write down who has done something: nobody while names do not count, or before he has said one. */
+  /** The user name for the audit log. Undefined if authentication is disabled or the client has not logged in. */
   get user(): string | undefined {
     return this.#users?.enabled === true && this.#scopedUsers !== undefined ? this.#name : undefined;
   }
 
-  /** The core for him: it asks for his permissions by itself. */
+  /** Returns a view of the core that enforces this client's permissions. */
   coreOf(core: Core): Core {
     return this.#core ?? core;
   }
 
-  /** This node cannot tell yet who may do what. */
+  /** Whether this node has yet to load the cluster's users and permissions. */
   get isLoading(): boolean {
     return this.#users?.isBehind === true || this.#users?.isUnknown === true;
   }
 
-  /** Why he is not served at all now. */
+  /** The error to send if the client may not run any command now. */
   get denial(): ErrorReply | undefined {
     if (this.isLoading) return new ErrorReply(LOADING);
     if (this.#users?.enabled !== true || this.#scopedUsers !== undefined) return undefined;
     return new ErrorReply(NOAUTH);
   }
 
-  /** Why he may not run a command now. */
+  /** Returns the error to send if the client may not run this command now. */
   checkCommand(command: string, args: readonly Uint8Array[]): ErrorReply | undefined {
     if (this.isLoading) return this.denial;
     if (this.#users?.enabled !== true) return undefined;
     const permissions = requiredPermissions(command, args);
     if (permissions !== undefined && permissions.length > 0) return this.denial ?? this.checkPermissions(permissions);
     const denial = this.#scopedUsers?.objectionToAdministration?.();
-    // What is about no key is for everybody whose login still holds.
+    // Any user with a valid login may run commands that access no keys.
     if (permissions !== undefined && denial?.code !== 'invalid-token') return this.denial;
     return this.denial ?? (denial && authErrorReply(denial, `only root may run ${command}`));
   }
@@ -84,19 +87,19 @@ export class Login {
       if (denial !== undefined)
         return authErrorReply(
           denial,
-          `${access === 'read' ? 'reading' : 'reading and writing'} '${PREFIX}${name}'${isPrefix ? ' and what begins so' : ''}`,
+          `${access === 'read' ? 'reading' : 'reading and writing'} '${PREFIX}${name}'${isPrefix ? ' and keys with that prefix' : ''}`,
         );
     }
     return undefined;
   }
 
-  /** He is who he was when he came. */
+  /** Restores the identity that the connection started with. */
   reset(): void {
     this.#core = this.#certificateName === undefined ? undefined : this.#users?.as(this.#certificateName);
     this.#name = this.#certificateName ?? 'default';
   }
 
-  /** `username`: undefined when he gives a password alone. */
+  /** `username` is undefined for the one-argument form of `AUTH`. */
   async authenticate(username: string | undefined, password: string): Promise<void> {
     const users = this.#users;
     const name = username ?? 'default';
@@ -113,7 +116,10 @@ export class Login {
     this.#name = name;
   }
 
-  /** Clients say their password when they connect, and not again when names begin to count. */
+  /**
+   * Handles `AUTH` while authentication is disabled. Clients send it only when they connect, so the login must still be
+   * valid if authentication is enabled later.
+   */
   async #authenticateEarly(username: string | undefined, password: string): Promise<void> {
     const name = username ?? 'default';
     const caller = await this.#users?.authenticateEarly?.(name, password, this.#from).catch(() => undefined);
@@ -121,7 +127,7 @@ export class Login {
       this.#core = this.#users!.as(caller);
       this.#name = name;
     }
-    // As in Redis, whose default user takes any password until he has one.
+    // Redis accepts any password for the default user until that user has one.
     else if (username !== 'default')
       throw new ErrorReply(
         'ERR AUTH called without any password configured for the default user: the cluster has no users',
@@ -136,7 +142,7 @@ export class Login {
   }
 }
 
-/** Whose password was changed lacks no permission: he has to say who he is anew. */
+/** A changed password invalidates the login, so the reply is `NOAUTH` rather than `NOPERM`. */
 function authErrorReply(error: CoreError, what: string): ErrorReply {
   return new ErrorReply(error.code === 'invalid-token' ? NOAUTH : `NOPERM ${errorText(error)}: ${what}`);
 }

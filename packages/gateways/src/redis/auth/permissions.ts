@@ -1,26 +1,28 @@
-/** What a command needs to be permitted, while the cluster has users: for keys and channels alike the keys of the cluster that begin with `redis/`. */
+/**
+ * Maps commands to the permissions that they need. Keys and channels are both checked as cluster keys under `redis/`.
+ */
 import { extractKeys, keySpecOf, scanPattern } from '../commands/key-specs.ts';
 import { toBinary } from '../data/keyspace.ts';
 
 export interface Permission {
-  /** Writing asks for reading too: its answers tell what was there. */
+  /** Write access includes read access, because the replies of writes reveal data. */
   readonly access: 'read' | 'write';
   readonly name: string;
-  /** All that begins with the name. */
+  /** Whether the permission covers every key that starts with `name`. */
   readonly isPrefix: boolean;
 }
 
-/** For whoever has said who he is. Not `CONFIG`: what it tells is the same everywhere. */
+/** Commands that any authenticated user may run. `CONFIG` is safe because it reveals no data and changes nothing. */
 const KEYLESS_COMMANDS: ReadonlySet<string> = new Set([
   ...['PING', 'ECHO', 'SELECT', 'MULTI', 'EXEC', 'DISCARD', 'UNWATCH', 'UNSUBSCRIBE', 'PUNSUBSCRIBE'],
   ...['COMMAND', 'INFO', 'TIME', 'ROLE', 'WAIT', 'CLUSTER', 'READONLY', 'READWRITE', 'ASKING', 'CONFIG', 'LATENCY'],
   ...['SLOWLOG', 'ACL', 'SCRIPT'],
 ]);
-/** Of `CLIENT`: what is about others. */
+/** The `CLIENT` subcommands that affect or reveal other clients. */
 const ADMIN_SUBCOMMANDS = /^(LIST|KILL)$/i;
 const ALL: Permission = { access: 'read', name: '', isPrefix: true };
 
-/** Undefined: only root may. */
+/** Returns undefined if only `root` may run the command. */
 export function requiredPermissions(command: string, args: readonly Uint8Array[]): readonly Permission[] | undefined {
   const names = args.map(toBinary);
   switch (command) {
@@ -50,7 +52,7 @@ export function requiredPermissions(command: string, args: readonly Uint8Array[]
   return extractKeys(spec, args).map((key) => ({ access, name: toBinary(key), isPrefix: false }));
 }
 
-/** What a pattern begins with, up to the first letter that stands for others. */
+/** Returns read permission for the literal prefix of a glob pattern. */
 export function patternPermission(pattern: string): Permission {
   return { access: 'read', name: /^[^*?[\\]*/.exec(pattern)![0], isPrefix: true };
 }

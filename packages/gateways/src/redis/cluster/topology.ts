@@ -1,4 +1,4 @@
-/** The Redis ports of all nodes, for clients that want to know them: each port is in a room with the others, and gone from it with its process. */
+/** The addresses of all Redis gateways, for cluster clients. Each gateway is registered in a presence room. */
 import type { DataNode, Presence } from '@quorate/cluster/store';
 import type { Address } from '@quorate/env';
 
@@ -8,7 +8,10 @@ export const SLOTS = 16_384;
 export interface GatewayNode extends Address {
   /** 40 hexadecimal digits. */
   readonly id: string;
-  /** Every node takes every key. Clients that ask want an owner of each slot: so all have equal parts. */
+  /**
+   * The node's range of hash slots. Every node serves every key, but cluster clients need one owner per slot, so the
+   * slots are divided evenly.
+   */
   readonly first: number;
   readonly last: number;
 }
@@ -35,7 +38,7 @@ export class Topology {
     return this.#room.leave(this.id);
   }
 
-  /** Sorted by their slots; this one at least. */
+  /** Returns the gateways in slot order. The list is never empty. */
   async list(): Promise<readonly GatewayNode[]> {
     const there = (await this.#room.list()).map(({ id, data }) => ({ ...data!, id }));
     const all = there.length > 0 ? there : [{ ...this.#self, id: this.id }];
@@ -44,7 +47,7 @@ export class Topology {
   }
 }
 
-/** The slot of a key: CRC-16 (XMODEM) of it, or of what it has between braces. */
+/** Returns the hash slot of a key: the CRC-16 (XMODEM) of its `{hash tag}`, or of the whole key if it has none. */
 export function slotOf(key: Uint8Array): number {
   const open = key.indexOf(0x7b);
   const close = open < 0 ? -1 : key.indexOf(0x7d, open + 1);

@@ -7,7 +7,7 @@ import type { Keyspace } from '../data/keyspace.ts';
 import type { Subscriptions } from '../pubsub/subscriptions.ts';
 import { ErrorReply, type Reply } from '../resp/reply.ts';
 
-/** What a command can reach: who has sent it, and what he shares with others. */
+/** What a command can access: its client's state, and the state shared by all clients. */
 export interface CommandContext extends Client {
   readonly gateway: GatewayContext;
   readonly keyspace: Keyspace;
@@ -17,56 +17,56 @@ export interface CommandContext extends Client {
   readonly transaction: Transaction;
   name: string;
   version: 2 | 3;
-  /** So many answers are not sent. */
+  /** The number of replies to suppress (`CLIENT REPLY`). */
   repliesToSkip: number;
-  /** What `attempt` finds as soon as one of the keys changes. Only for commands that are awaited. */
+  /** Retries `attempt` whenever one of the keys changes. Only for commands that set `blocksConnection`. */
   waitFor(keys: readonly string[], attempt: Attempt, timeoutMs: number, otherwise: Reply): Promise<Reply>;
 }
 
 export interface Command {
-  /** As Redis counts: with the name; at least so many when below 0. */
+  /** The number of arguments including the name, as in Redis. A negative number is a minimum. */
   readonly arity: number;
-  /** Also between `MULTI` and `EXEC`. */
+  /** Whether the command runs immediately between `MULTI` and `EXEC` instead of being queued. */
   readonly runsInMulti?: boolean;
-  /** It says why it cannot be had here: `COMMAND` leaves it out. */
+  /** Whether the command only replies with an error. `COMMAND` omits such commands. */
   readonly isUnsupported?: boolean;
-  /** With these arguments somebody must decide: but for keys of the core it says why it cannot be had, and does nothing. */
+  /** Whether these arguments need consensus, so that the command fails on any but consistent keys. */
   needsCore?(args: readonly Uint8Array[]): boolean;
-  /** For those too who have not said who they are. */
+  /** Whether the command is allowed before authentication. */
   readonly allowsAnonymous?: boolean;
-  /** What the client says next waits until it is done. */
+  /** Whether the client's later commands wait until this one has finished. */
   readonly blocksConnection?: boolean;
-  /** Undefined: it has answered by itself. */
+  /** Returns undefined if the command has sent its own replies. */
   run(args: readonly Uint8Array[], context: CommandContext): Reply | undefined | Promise<Reply | undefined>;
 }
 
 export type Commands = Readonly<Record<string, Command>>;
 
-/** Of a key that only one may take. */
-const UNDECIDED = 'ERR who comes first cannot be decided where every node answers by itself: ';
-const LOCK = 'use a lock of the cluster (quorate lock, etcdctl lock)';
+/** The start of the error for conditional writes such as `SETNX`. */
+const UNDECIDED = 'ERR this command needs coordination, but every node accepts writes independently: ';
+const LOCK = 'use a cluster lock (quorate lock, etcdctl lock)';
 export const NEEDS_COORDINATION: string = UNDECIDED + LOCK;
 
-/** The same of a text, which may be had where the core decides. */
+/** The same error for string commands, which also suggests consistent keys. */
 export const needsCoordination = ({ gateway }: CommandContext): ErrorReply =>
   new ErrorReply(UNDECIDED + consistentKeyHint(gateway) + LOCK);
 
-/** Where the core decides, if it does. */
+/** Returns advice to use a consistent key, or nothing if there are no consistent prefixes. */
 export function consistentKeyHint({ consistent }: GatewayContext): string {
-  return consistent === undefined ? '' : `begin the key with '${consistent.prefixes[0]}', or `;
+  return consistent === undefined ? '' : `start the key with '${consistent.prefixes[0]}', or `;
 }
 
-/** The same client, with other keys before him. */
+/** Returns the same context with another keyspace. */
 export const withKeyspace = (context: CommandContext, keyspace: Keyspace): CommandContext =>
   Object.create(context, { keyspace: { value: keyspace } });
 
-/** Throws when there are too few arguments, or too many. `name`: as it was given. */
+/** Throws if the number of arguments is wrong. */
 export function checkArity({ arity }: Command, name: string, { length }: readonly Uint8Array[]): void {
   if (arity < 0 ? length + 1 < -arity : length + 1 !== arity)
     throw new ErrorReply(`ERR wrong number of arguments for '${name.toLowerCase()}' command`);
 }
 
-/** A command that Redis has, and why it cannot be had here. */
+/** Defines a Redis command that always fails with the given explanation. */
 export const unsupported = (arity: number, why: string): Command => ({
   arity,
   isUnsupported: true,

@@ -1,6 +1,9 @@
 /**
- * Where each command has its keys, and whether it only reads them: for clients that ask (`COMMAND`), and for permissions. A line is
- * `r` or `w`, or `-` for what only looks but is not called reading, the first key, the last one (below 0 from the end), the step, and the commands. `#n`: argument n says how many keys follow.
+ * The key positions of each command, for `COMMAND`, permissions and routing.
+ *
+ * A line of the table has the access (`r` for read, `w` for write, `-` for a read without the `readonly` flag), the
+ * first key, the last key (negative from the end), the step, and the commands. `#n` means that argument n is the number
+ * of keys that follow it.
  */
 import { toBinary } from '../data/keyspace.ts';
 
@@ -32,12 +35,12 @@ w 1 1 1 #2: ZUNIONSTORE ZINTERSTORE ZDIFFSTORE
 
 export interface KeySpec {
   readonly reads: boolean;
-  /** As `COMMAND` shows it. */
+  /** The flag that `COMMAND` reports. */
   readonly flag: 'readonly' | 'write' | undefined;
   readonly first: number;
   readonly last: number;
   readonly step: number;
-  /** The argument that says how many follow. */
+  /** The position of the `numkeys` argument. */
   readonly counted: number | undefined;
 }
 
@@ -55,10 +58,10 @@ function specsOf(line: string): [string, KeySpec][] {
   return names.split(' ').map((name) => [name, spec]);
 }
 
-/** Undefined for a command without keys. */
+/** Returns undefined for a command without keys. */
 export const keySpecOf = (command: string): KeySpec | undefined => SPECS.get(command);
 
-/** The keys among the arguments, which are well-formed as far as their number goes. */
+/** Returns the keys among the arguments. The caller must have checked the arity. */
 export function extractKeys(
   { first, last, step, counted }: KeySpec,
   args: readonly Uint8Array[],
@@ -70,7 +73,7 @@ export function extractKeys(
   return [...found, ...args.slice(counted, counted + Math.max(0, count))];
 }
 
-/** The pattern that counts among the options of a scan: the last. Permissions are asked for this one. */
+/** Returns the last `MATCH` pattern of a scan. The permission check and the scan must use the same one. */
 export function scanPattern(options: readonly string[]): string {
   let pattern = '*';
   for (let at = 0; at < options.length; at += options[at]!.toUpperCase() === 'NOVALUES' ? 1 : 2)

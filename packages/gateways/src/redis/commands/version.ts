@@ -1,4 +1,4 @@
-/** Whose commands these are. Clients ask for it to know what they may use. */
+/** The Redis version that the gateway reports. Clients use it to detect features. */
 export const VERSION = '7.2.0';
-/** A byte for each part. */
+/** The same version with one byte per component. */
 export const VERSION_NUMBER = 0x07_02_00;

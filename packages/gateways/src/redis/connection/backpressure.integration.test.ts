@@ -26,7 +26,7 @@ async function connected(): Promise<Client> {
   return client;
 }
 
-test('of small commands that write much, few are under way at a time', async () => {
+test('only a few small commands that write much are in flight at a time', async () => {
   const client = await connected();
   const { edit } = Keyspace.prototype;
   let [open, most] = [0, 0];
@@ -34,15 +34,15 @@ test('of small commands that write much, few are under way at a time', async () 
     most = Math.max(most, ++open);
     return edit.apply(this, given).finally(() => open--);
   });
-  const answers = await client.send(...Array.from({ length: 20 }, (_, i) => `SETBIT seen ${8_000_000 - i} 1`));
-  expect([answers, most]).toEqual([':0\r\n'.repeat(20), 3]);
+  const replies = await client.send(...Array.from({ length: 20 }, (_, i) => `SETBIT seen ${8_000_000 - i} 1`));
+  expect([replies, most]).toEqual([':0\r\n'.repeat(20), 3]);
   await client.send(`SADD many ${Array.from({ length: 3000 }, (_, i) => i).join(' ')}`);
   most = 0;
   await client.send(...[...'abcdef'].map((key) => `COPY many ${key}`));
   expect(most).toBe(2);
 });
 
-test('a search looks no further than it must', async () => {
+test('a search stops at the last match that it needs', async () => {
   const client = await connected();
   const many = Array.from({ length: 1000 }, (_, i) => i).join(' ');
   await client.send(`RPUSH l ${many}`, `SADD large ${many}`, 'SADD small 7 x');
@@ -54,7 +54,7 @@ test('a search looks no further than it must', async () => {
   expect([item.mock.calls.length, names.mock.results.map(({ value }) => value.length)]).toEqual([3, [2, 2]]);
 });
 
-test('what is held back is done though its client has gone, who is forgotten then', async () => {
+test('delayed commands still run after their client disconnects, and the client is then removed', async () => {
   const client = await connected();
   const { edit } = Keyspace.prototype;
   using _ = vi.spyOn(Keyspace.prototype, 'edit').mockImplementation(function (this: Keyspace, ...given) {
@@ -68,7 +68,7 @@ test('what is held back is done though its client has gone, who is forgotten the
   await expect.poll(() => client.send('INFO clients'), { timeout: 20_000 }).toContain('connected_clients:1');
 });
 
-test('few answers are made while an earlier one is missing; all before a broken command are given', async () => {
+test('few replies are buffered behind a pending one, and all replies before a protocol error are sent', async () => {
   await (await connected()).send('SETBIT large 8000000 1');
   using read = vi.spyOn(Keyspace.prototype, 'read');
   const { edit } = Keyspace.prototype;
@@ -86,7 +86,7 @@ test('few answers are made while an earlier one is missing; all before a broken 
 });
 
 test.each([['GETEX large EX 600'], ['MULTI', 'GET large', 'EXEC']])(
-  'few are made before any is given: %s',
+  'few large replies are built before the first is sent: %s',
   async (...asked) => {
     const client = await connected();
     await client.send('SETBIT large 8000000 1');

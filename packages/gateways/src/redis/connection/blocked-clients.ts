@@ -1,10 +1,10 @@
-/** Clients that wait until there is something in a list or a sorted set, the one that has waited longest first. */
+/** Clients that are blocked until a list or sorted set has an element. They are served in arrival order. */
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import type { Keyspace } from '../data/keyspace.ts';
 import { ErrorReply, type Reply } from '../resp/reply.ts';
 
-/** Takes what there is, from any of its keys or from one of these; undefined when there is nothing. */
+/** Pops from one of the command's keys, or from one of `among`. Returns undefined if there is nothing to pop. */
 export type Attempt = (among?: readonly string[]) => Promise<Reply> | undefined;
 
 interface BlockedClient {
@@ -26,10 +26,10 @@ export class BlockedClients implements Disposable {
     this.#subscription = keyspace.onChange((key) => this.markReady(key));
   }
 
-  /** Those who wait for it try again. */
+  /** Schedules a retry for the clients that are blocked on `key`. */
   markReady(key: string): void {
     if (!this.#byKey.has(key)) return;
-    // Not within the change.
+    // Deferred, because a change listener must not write.
     if (this.#readyKeys.size === 0) this.#env.tasks.defer(() => this.serve());
     this.#readyKeys.add(key);
   }
@@ -42,7 +42,10 @@ export class BlockedClients implements Disposable {
     return new Set([...this.#byKey.values()].flatMap((blocked) => [...blocked])).size;
   }
 
-  /** What `attempt` has taken; `timeoutReply` after the time, of which 0 is without end, and when the wait is ended before. */
+  /**
+   * Blocks until `attempt` succeeds. The reply is `timeoutReply` after `timeoutMs` (0 means never), or if `end` is
+   * called without one.
+   */
   wait(
     keys: readonly string[],
     attempt: Attempt,
@@ -70,13 +73,13 @@ export class BlockedClients implements Disposable {
     return { reply: promise, end: (reply = timeoutReply) => client.end(reply) };
   }
 
-  /** After each command: else the next one of a pipeline would take what somebody waits for. */
+  /** Call this after each command, so that the next command of a pipeline cannot overtake a blocked client. */
   serve(): void {
     if (this.#readyKeys.size > 0) this.#keyspace.atOneTime(() => this.#serveAll());
   }
 
   #serveAll(): void {
-    // What one of them moves, another may wait for.
+    // A served `BLMOVE` can make another key ready.
     while (this.#readyKeys.size > 0) {
       const keys = this.#readyKeys;
       this.#readyKeys = new Set();
@@ -97,7 +100,7 @@ export class BlockedClients implements Disposable {
   }
 }
 
-/** What is of another type there now is no longer waited for. */
+/** A key that now has the wrong type leaves the client blocked. */
 function tryServe({ attempt }: BlockedClient, key: string): Reply | Promise<Reply> | undefined {
   try {
     return attempt([key]);

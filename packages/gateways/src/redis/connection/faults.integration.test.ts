@@ -1,4 +1,4 @@
-/** What one client does wrong, slowly or too much: he hears why, the node keeps little of it, and others are served meanwhile. */
+/** A faulty, slow or greedy client gets an error, uses bounded memory, and does not affect other clients. */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { DataNode } from '@quorate/cluster/store';
@@ -38,16 +38,16 @@ async function connected(name: string): Promise<Socket> {
   return socket;
 }
 
-/** All that comes until the node closes. */
+/** Returns everything received until the gateway closes the connection. */
 async function received(socket: Socket): Promise<string> {
   const texts: string[] = [];
   socket.on('data', (text) => texts.push(String(text))).on('end', () => socket.end());
-  // Not `once`, which an error would end: some are still sending when the node has had enough.
+  // `once` would reject on the error that a client gets if it is still sending.
   await new Promise((closed) => socket.on('close', closed));
   return texts.join('');
 }
 
-/** A number that `CLIENT LIST` shows of a client. */
+/** Returns a numeric field of a client in `CLIENT LIST`. */
 async function shown(name: string, what: string): Promise<number> {
   const line = (await other.send('CLIENT LIST')).split('\n').find((line) => line.includes(`name=${name} `));
   return Number(new RegExp(` ${what}=(\\d+)`).exec(line ?? '')?.[1]);
@@ -56,7 +56,7 @@ async function shown(name: string, what: string): Promise<number> {
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
 const command = (...words: readonly string[]): string => `*${words.length}\r\n${words.map(bulk).join('')}`;
 
-test('a command for another type is refused, and changes nothing', async () => {
+test('a command for another type fails and changes nothing', async () => {
   const commands = {
     string: ['GET k', 'APPEND k x', 'INCR k', 'SETRANGE k 1 x', 'GETEX k'],
     hash: ['HGET k a', 'HSET k a 1', 'HINCRBY k a 1', 'HDEL k a', 'HSCAN k 0'],
@@ -67,27 +67,27 @@ test('a command for another type is refused, and changes nothing', async () => {
   const makers = { string: 'SET k x', hash: 'HSET k a x', set: 'SADD k a', zset: 'ZADD k 1 a', list: 'RPUSH k a' };
   for (const [type, make] of Object.entries(makers)) {
     const others = Object.entries(commands).flatMap(([of, some]) => (of === type ? [] : some));
-    const said = await other.send('DEL k none', make, ...others, 'TYPE k', 'EXISTS none');
-    const answers = said.split('\r\n').slice(2, -1);
+    const replies = await other.send('DEL k none', make, ...others, 'TYPE k', 'EXISTS none');
+    const replies = replies.split('\r\n').slice(2, -1);
     expect(
-      answers.slice(0, -2).filter((answer) => !answer.startsWith('-WRONGTYPE')),
+      replies.slice(0, -2).filter((answer) => !answer.startsWith('-WRONGTYPE')),
       type,
     ).toEqual([]);
-    expect(answers.slice(-2)).toEqual([`+${type}`, ':0']);
+    expect(replies.slice(-2)).toEqual([`+${type}`, ':0']);
   }
 });
 
-test('512 MB are refused when they are announced, and so are lists in lists', async () => {
+test('an argument of 512 MB is rejected at its header, and so are nested arrays', async () => {
   const large = await connected('large');
   large.write(`*3\r\n${bulk('SET')}${bulk('a')}$536870912\r\n`);
-  expect(await received(large)).toBe('-ERR Protocol error: a command may have 67108864 bytes here\r\n');
+  expect(await received(large)).toBe('-ERR Protocol error: the command exceeds 67108864 bytes\r\n');
   const deep = await connected('deep');
   deep.write('*1\r\n'.repeat(100_000));
   expect(await received(deep)).toBe("-ERR Protocol error: expected '$', got '*'\r\n");
   expect(await other.send('EXISTS a')).toBe(':0\r\n');
 });
 
-test('what a web page makes a browser send is not taken for commands', async () => {
+test('an HTTP request from a browser is not run as commands', async () => {
   for (const method of ['POST', 'PUT']) {
     const browser = await connected('browser');
     browser.end(`${method} / HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\nSET page 1\r\n`);
@@ -96,19 +96,19 @@ test('what a web page makes a browser send is not taken for commands', async () 
   expect(await other.send('EXISTS page')).toBe(':0\r\n');
 });
 
-test('what comes before something that is no command is done', async () => {
+test('commands before a protocol error are run', async () => {
   const broken = await connected('broken');
   broken.write('SET before 1\r\n*1\r\n:1\r\n');
   expect(await received(broken)).toBe("+OK\r\n-ERR Protocol error: expected '$', got ':'\r\n");
 });
 
-test('whoever ends his side after the last command hears all answers', async () => {
+test('a client that half-closes after its last command receives all replies', async () => {
   const piped = await connected('piped');
   piped.end('SET piped 1\r\nINCR piped\r\nGET piped\r\nBLPOP none 0\r\n');
   expect(await received(piped)).toBe('+OK\r\n:2\r\n$1\r\n2\r\n*-1\r\n');
 });
 
-test('what is not read is not made: a slow reader gets everything, in his time', async () => {
+test('replies are built only as fast as a slow client reads them', async () => {
   await other.send(`SET big ${'x'.repeat(60_000)}`);
   const slow = await connected('slow');
   slow.pause();
@@ -124,31 +124,31 @@ test('what is not read is not made: a slow reader gets everything, in his time',
   slow.destroy();
 });
 
-test('who sends a whole pipeline before he reads gets all its answers, in order', async () => {
+test('a client that sends a whole pipeline before reading gets all replies in order', async () => {
   const blocking = await connected('blocking');
   const texts = Array.from({ length: 4000 }, (_, i) => String(i).padEnd(10_000));
   blocking.pause();
   blocking.end(texts.map((text) => command('ECHO', text)).join(''));
   await once(blocking, 'finish');
   expect(await shown('blocking', 'omem')).toBeLessThan(4 * MB);
-  const answers = received(blocking);
+  const replies = received(blocking);
   blocking.resume();
-  expect((await answers) === texts.map(bulk).join('')).toBe(true);
+  expect((await replies) === texts.map(bulk).join('')).toBe(true);
 });
 
-test('of one who never reads only so much is kept, and nothing once he is gone', async () => {
+test('the input buffer of a client that never reads is bounded, and is freed when it disconnects', async () => {
   const keptMb = async () => Number(/mem_clients_normal:(\d+)/.exec(await other.send('INFO memory'))![1]) / MB;
-  const deaf = await connected('deaf');
+  const nonReader = await connected('deaf');
   const echo = Buffer.from(command('ECHO', 'x'.repeat(MB)));
-  deaf.pause();
-  for (let i = 0; i < 300; i++) deaf.write(echo);
+  nonReader.pause();
+  for (let i = 0; i < 300; i++) nonReader.write(echo);
   await expect.poll(keptMb, { timeout: 60_000 }).toBeGreaterThan(128);
   for (let i = 0; i < 100; i++) expect(await keptMb()).toBeLessThan(135);
-  deaf.destroy();
+  nonReader.destroy();
   await expect.poll(keptMb, { timeout: 20_000 }).toBeLessThan(1);
 });
 
-test('of a client that waits only some commands are kept, and all are done', async () => {
+test('the queue behind a blocked command is bounded, and all of it runs', async () => {
   const waiting = await connected('waiting');
   waiting.write('BLPOP jobs 0\r\n');
   const text = 'x'.repeat(MB);
@@ -162,7 +162,7 @@ test('of a client that waits only some commands are kept, and all are done', asy
   waiting.destroy();
 });
 
-test('when many begin large commands there is still room for small ones, and for all once they are gone', async () => {
+test('incomplete large commands leave memory for small ones, and release it on disconnect', async () => {
   const large = await Promise.all(Array.from({ length: 6 }, (_, i) => connected(`large${i}`)));
   const ends = Promise.race(large.map(received));
   const half = Buffer.alloc(50 * MB, 'x');
@@ -174,7 +174,7 @@ test('when many begin large commands there is still room for small ones, and for
   await expect.poll(() => other.send('INFO memory'), { timeout: 20_000 }).toMatch(/mem_clients_normal:\d{1,4}\r/);
 });
 
-test('clients are listed and ended by their type and their id', async () => {
+test('clients can be listed and killed by type and by id', async () => {
   const [listener, idle] = [await connected('listener'), await connected('idle')];
   listener.write('SUBSCRIBE news\r\n');
   await once(listener, 'data');
@@ -192,7 +192,7 @@ test('clients are listed and ended by their type and their id', async () => {
   idle.destroy();
 });
 
-test('a node that is getting its data says that it loads, and answers for no key', async () => {
+test('a node that is still receiving its data replies LOADING for every key', async () => {
   await other.send('SET kept 1');
   {
     using _ = vi.spyOn(DataNode.prototype, 'isFilling', 'get').mockReturnValue(true);
@@ -203,17 +203,17 @@ test('a node that is getting its data says that it loads, and answers for no key
   expect(await other.send('GET kept')).toContain('1');
 });
 
-test('refusals are not answered either while answers are off, and RESET switches them on', async () => {
+test('CLIENT REPLY also suppresses errors, and RESET turns replies on again', async () => {
   const socket = await connected('quiet');
   socket.end(
     ['CLIENT REPLY SKIP', 'NONE', 'ECHO a', 'CLIENT REPLY OFF', 'NONE', 'RESET', 'HELLO 2 SETNAME "a b"', ''].join(
       '\r\n',
     ),
   );
-  expect(await received(socket)).toMatch(/^\$1\r\na\r\n\+RESET\r\n-ERR the name of a client/);
+  expect(await received(socket)).toMatch(/^\$1\r\na\r\n\+RESET\r\n-ERR Client names cannot/);
 });
 
-test('what stands behind a wait ends with its client, and takes nothing', async () => {
+test('commands behind a blocked one are dropped when the client disconnects', async () => {
   await other.send('RPUSH second job');
   const socket = await connected('worker');
   socket.end('BLPOP first 0\r\nBLPOP second 0\r\nBLPOP first 0\r\n');
@@ -221,7 +221,7 @@ test('what stands behind a wait ends with its client, and takes nothing', async 
   expect(await other.send('RPUSH first job', 'LLEN first', 'LLEN second')).toBe(':1\r\n'.repeat(3));
 });
 
-test('who waits for an item hears messages meanwhile', async () => {
+test('a blocked client still receives pub/sub messages', async () => {
   const socket = await connected('listener');
   let text = '';
   socket.on('data', (more) => (text += more)).write('HELLO 3\r\nSUBSCRIBE meanwhile\r\nBLPOP never 0\r\n');
@@ -231,10 +231,10 @@ test('who waits for an item hears messages meanwhile', async () => {
   socket.destroy();
 });
 
-test('a wait without end gets no answer when its connection is ended', async () => {
+test('a command blocked without a timeout gets no reply when its connection is killed', async () => {
   const waiter = await connected('worker');
   waiter.write('BLPOP never 0\r\n');
   await expect.poll(() => other.send('CLIENT LIST')).toMatch(/name=worker .*cmd=blpop/);
-  const [said] = await Promise.all([received(waiter), other.send(`CLIENT KILL ADDR 127.0.0.1:${waiter.localPort}`)]);
-  expect(said).toBe('');
+  const [replies] = await Promise.all([received(waiter), other.send(`CLIENT KILL ADDR 127.0.0.1:${waiter.localPort}`)]);
+  expect(replies).toBe('');
 });

@@ -1,22 +1,27 @@
 /**
- * Between a connection and its session. Clients that block, as redis-py and Jedis do, read no answer before they have sent their whole pipeline: if nothing were read
- * while answers wait, each side would wait for the other. So what comes meanwhile is kept as it is, which takes less room than its answers might.
+ * Buffers input between a connection and its session.
+ *
+ * Synchronous clients such as redis-py and Jedis send a whole pipeline before they read any reply. If the gateway
+ * stopped reading while its output was congested, both sides would wait forever. The input is buffered unparsed,
+ * because its replies could be much larger.
  */
 import type { Address, Connection, ConnectionHandler, Env, NetError } from '@quorate/env';
 
 const CLIENT_BYTES_MAX = 128 * 1024 * 1024;
 const TOTAL_BYTES_MAX = 256 * 1024 * 1024;
-/** Short chunks are joined up to that: each takes room besides its bytes, and a turn. */
+/** Small chunks are joined up to this size, because each chunk costs memory and an event-loop turn. */
 const JOINED_BYTES = 8192;
 
-/** Of all clients of a port. Apart from the room for commands, so that those who never read take nothing from the others. */
+/**
+ * Shared by all clients. It is separate from the command budget, so clients that never read cannot starve the others.
+ */
 interface SharedBudget {
   readonly env: Pick<Env, 'tasks'>;
   readAheadBytes: number;
 }
 
 export class ReadAhead implements Connection, ConnectionHandler {
-  /** Before anything comes. */
+  /** Must be set before data arrives. */
   handler: ConnectionHandler | undefined;
   readonly #connection: Connection;
   readonly #budget: SharedBudget;
@@ -107,7 +112,7 @@ export class ReadAhead implements Connection, ConnectionHandler {
     else this.#connection.pause();
   }
 
-  /** One chunk in a turn, so that other clients have theirs. */
+  /** Delivers one chunk per event-loop turn, so that other clients are served in between. */
   #scheduleDelivery(): void {
     if (this.#isDeliveryScheduled) return;
     this.#isDeliveryScheduled = true;

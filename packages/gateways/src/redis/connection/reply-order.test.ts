@@ -1,4 +1,4 @@
-/** Nothing comes between the parts of a command, and no command overtakes another. */
+/** Commands are atomic, and run in the order in which they were sent. */
 import { connect } from 'node:net';
 import { DataNode } from '@quorate/cluster/store';
 import { createNodeEnv } from '@quorate/env/node';
@@ -19,7 +19,7 @@ afterAll(async () => {
   await node.stop();
 });
 
-test('FLUSHDB leaves what is written behind it, in a pipeline and in a transaction', async () => {
+test('FLUSHDB keeps later writes of the same pipeline or transaction', async () => {
   const fill = `MSET ${Array.from({ length: 2500 }, (_, i) => `k${i} v`).join(' ')}`;
   for (const commands of [[fill], ['FLUSHDB', fill], ['MULTI', 'FLUSHDB', fill, 'EXEC']]) {
     await client.send(...commands);
@@ -27,7 +27,7 @@ test('FLUSHDB leaves what is written behind it, in a pipeline and in a transacti
   }
 });
 
-test('a broken command is refused behind those that wait for an earlier one', async () => {
+test('a protocol error is reported after the replies of earlier commands', async () => {
   const socket = connect(gateway.address.port, '127.0.0.1');
   socket.write('FLUSHDB\r\nINCR n\r\n*x\r\n');
   expect((await socket.toArray()).join('')).toMatch(/^\+OK\r\n:1\r\n-ERR Protocol error/);

@@ -1,11 +1,11 @@
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 
-/** At a start, the first election is over by then. */
+/** Long enough for the first election after a start. */
 const WAIT_MS = 3000;
 const POLL_MS = 20;
 
-/** A new client waits a little for a node that does not know its users yet. */
+/** Resolves when `condition` becomes false, or after three seconds. */
 export async function waitWhile(
   { clock, timers }: Pick<Env, 'clock' | 'timers'>,
   condition: () => boolean,

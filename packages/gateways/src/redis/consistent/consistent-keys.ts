@@ -1,4 +1,7 @@
-/** Keys that only one may change at a time. They begin as the node was told, and are in the core: what is decided there holds for all nodes. */
+/**
+ * Linearizable keys. Keys with a configured prefix are stored in the consensus core, and changed by optimistic
+ * transactions.
+ */
 
 import type { Core } from '@quorate/cluster/core';
 import { RETRY_HINTS } from '@quorate/cluster/core';
@@ -14,10 +17,10 @@ import { KeyedMutex } from './keyed-mutex.ts';
 import { OutageBreaker } from './outage-breaker.ts';
 import { TransactionView } from './transaction-view.ts';
 
-/** Of keys that others change at other nodes all the while. */
+/** Limits the retries of a transaction that keeps conflicting with other nodes. */
 const ATTEMPTS_MAX = 100;
 
-/** Texts alone are kept there. */
+/** The core stores only strings. */
 const SUPPORTED_COMMANDS: ReadonlySet<string> = new Set([
   ...['GET', 'SET', 'SETNX', 'SETEX', 'PSETEX', 'GETSET', 'GETDEL', 'GETEX', 'MGET', 'MSET', 'MSETNX', 'APPEND'],
   ...['STRLEN', 'GETRANGE', 'SUBSTR', 'SETRANGE', 'INCR', 'DECR', 'INCRBY', 'DECRBY', 'INCRBYFLOAT'],
@@ -37,14 +40,14 @@ const SUPPORTED_COMMANDS: ReadonlySet<string> = new Set([
     'EVALSHA',
   ],
 ]);
-/** What tells or copies when a key goes, or asks before it changes that. */
+/** Commands that return, copy or compare a key's remaining TTL, which costs an extra request. */
 const NEEDS_TTL = /TTL$|EXPIRE|^(RENAME|COPY|EVAL)/;
 
 export interface CoreAccess {
   readonly keys: readonly string[];
   readonly reads: boolean;
   readonly needsTtl: boolean;
-  /** Keys that must be as they were, each with the revision of its last change. */
+  /** Watched keys, each with the modification revision that it must still have. */
   readonly watched?: ReadonlyMap<string, number>;
 }
 
@@ -71,22 +74,25 @@ export class ConsistentKeys {
     return this.prefixes.some((prefix) => key.startsWith(prefix));
   }
 
-  /** What a command does to such keys; undefined when it is about others, or none. */
+  /** Returns how a command accesses consistent keys, or undefined if it accesses none. */
   accessOf(command: string, args: readonly Uint8Array[]): CoreAccess | undefined {
     if (!args.some((arg) => this.#hasPrefix(arg))) return undefined;
-    // It looks for itself, and changes nothing.
+    // `WATCH` reads the revisions itself.
     const spec = command === 'WATCH' ? undefined : keySpecOf(command);
     const keys = spec === undefined ? [] : [...new Set(extractKeys(spec, args).map(toBinary))];
     const own = keys.filter((key) => this.holds(key));
     if (own.length === 0) return undefined;
     if (own.length < keys.length)
-      throw new ErrorReply(`ERR ${this.description} cannot stand in one command with others`);
+      throw new ErrorReply(`ERR ${this.description} cannot be mixed with other keys in one command`);
     if (!SUPPORTED_COMMANDS.has(command))
-      throw new ErrorReply(`ERR ${this.description} hold texts and numbers alone: ${command} is for others`);
+      throw new ErrorReply(`ERR ${this.description} hold only strings and numbers, and do not support ${command}`);
     return { keys, reads: spec!.reads, needsTtl: NEEDS_TTL.test(command) };
   }
 
-  /** Does what `run` does to the keys, all at once for everybody. It may be run several times. `NULL_ARRAY`: what was watched has changed. */
+  /**
+   * Applies the writes of `run` atomically. `run` is called again after a conflict. Returns `NULL_ARRAY` if a watched
+   * key has changed.
+   */
   run(access: CoreAccess, login: Login, run: (view: TransactionView) => Result): Promise<Reply> {
     const core = login.coreOf(this.#core);
     const attempt = () =>
@@ -111,17 +117,17 @@ export class ConsistentKeys {
       if (changes.length === 0 || (await writeKeys(core, snapshots, changes))) return result;
     }
     throw new ErrorReply(
-      `ERR others change this key all the time: nothing was done, ${RETRY_HINTS['temporarily-unavailable']}`,
+      `ERR too many concurrent writes to this key: nothing was changed, ${RETRY_HINTS['temporarily-unavailable']}`,
     );
   }
 
-  /** Asked of every argument of every command. */
+  /** A cheap filter, because it runs for every argument of every command. */
   #hasPrefix(arg: Uint8Array): boolean {
     return this.#prefixBytes.some((prefix) => startsWith(arg, prefix));
   }
 
   get description(): string {
-    return `keys that begin with '${this.prefixes.join("' or '")}'`;
+    return `keys that start with '${this.prefixes.join("' or '")}'`;
   }
 }
 

@@ -1,15 +1,17 @@
-/** Reads and writes keys of the core. Each expires with a lease of its own, which nobody's clock can shorten. */
+/**
+ * Reads and writes Redis keys in the core. Each expiring key has its own lease, so wall clocks do not affect its TTL.
+ */
 import type { Compare, Core, KeyValue, TxnOperation } from '@quorate/cluster/core';
 import { CoreError, coreError, RETRY_HINTS } from '@quorate/cluster/core';
 import { bytesFromBinary } from '@quorate/patterns/base';
 import { ErrorReply, errorText } from '../resp/reply.ts';
 import type { Change, KeySnapshot } from './transaction-view.ts';
 
-/** Before each key: what clients of etcd see, and where permissions are asked for all clients of Redis. */
+/** The prefix under which etcd and native clients see these keys. */
 export const CORE_PREFIX = 'redis/';
 export const coreKey = (key: string): Uint8Array => bytesFromBinary(CORE_PREFIX + key);
 
-/** All of them at one instant, which is not before the call. */
+/** Reads all keys at one revision, linearizably. */
 export async function readKeys(
   core: Core,
   keys: readonly string[],
@@ -27,7 +29,7 @@ export async function readKeys(
   return new Map(keys.map((key, at) => [key, snapshots[at]!]));
 }
 
-/** Whether a key that seems to have no time left has been written since it was read: then it is its lease of before that is gone. */
+/** Whether a key that appears expired was rewritten after it was read. In that case only its previous lease is gone. */
 export async function isOutdated(core: Core, snapshots: ReadonlyMap<string, KeySnapshot>): Promise<boolean> {
   const expired = [...snapshots].flatMap(([key, { remainingMs }]) => (remainingMs === 0 ? [key] : []));
   const again = await readKeys(core, expired, false);
@@ -37,11 +39,11 @@ export async function isOutdated(core: Core, snapshots: ReadonlyMap<string, KeyS
 async function snapshotOf(core: Core, kv: KeyValue | undefined, withTtl: boolean): Promise<KeySnapshot> {
   if (!withTtl || kv === undefined || kv.lease === 0) return { kv, remainingMs: undefined };
   const { grantedSeconds, remainingSeconds } = await core.leaseStatus(kv.lease);
-  // It was rounded down: what has just been set shows its whole time.
+  // The core rounds down. Round up, so that a TTL that was just set reads back whole.
   return { kv, remainingMs: Math.max(0, Math.min(grantedSeconds, Math.floor(remainingSeconds) + 1)) * 1000 };
 }
 
-/** False when a key has changed since it was read: then nothing has been done. */
+/** Returns false, and changes nothing, if a key was modified after it was read. */
 export async function writeKeys(
   core: Core,
   snapshots: ReadonlyMap<string, KeySnapshot>,
@@ -78,19 +80,22 @@ export async function writeKeys(
   }
 }
 
-/** A lease that may have been granted holds no key, and ends by itself. No cause: its text would say that it may have been done. */
+/**
+ * A lease that may have been granted holds no key and expires by itself. The cause is dropped because its text says
+ * that the outcome is unknown.
+ */
 function asNotApplied(error: unknown): never {
   throw error instanceof CoreError && error.outcome === 'unknown' ? coreError('unavailable') : error;
 }
 
-/** A client of Redis has only the text to tell that from a refusal. */
+/** Redis clients can recognise an unknown outcome only by the text of the error. */
 function reportUnknownOutcome(error: unknown): never {
   if (error instanceof CoreError && error.outcome === 'unknown')
     throw new ErrorReply(`ERR ${RETRY_HINTS['outcome-unknown']}: ${errorText(error)}`);
   throw error;
 }
 
-/** What holds no key any more need not wait for its end. One that somebody else has given to other keys stays. */
+/** Revokes leases that no longer hold a key. A lease that another client has attached to other keys is kept. */
 function revokeUnused(core: Core, leases: readonly number[]): void {
   for (const id of leases) {
     if (id === 0) continue;

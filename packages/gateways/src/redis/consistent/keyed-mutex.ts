@@ -1,4 +1,4 @@
-/** Those who change the same key at this node do it one after the other, as they came: else all but one would have to begin again. */
+/** Serialises this node's writes to each key in arrival order. Otherwise all but one would conflict and retry. */
 export class KeyedMutex {
   readonly #last: Map<string, Promise<unknown>> = new Map();
 

@@ -8,7 +8,7 @@ test.each([
   [new CoreError('timed-out', 'no answer'), 5000, 'rejected'],
   [new CoreError('unavailable', 'leader changed'), 1500, 'fulfilled'],
   [new Error('not a number'), 5000, 'fulfilled'],
-])('behind %s after %d ms all who wait are %s, and who comes later has his turn', async (error, ms, status) => {
+])('after %s at %d ms queued commands are %s, and a later command runs', async (error, ms, status) => {
   let now = 0;
   const [mutex, breaker] = [new KeyedMutex(), new OutageBreaker({ monotonic: () => Instant.of(now) })];
   const runExclusive = (key: string, work = async () => 'done') => mutex.runExclusive([key], () => breaker.call(work));
@@ -24,7 +24,7 @@ test.each([
   expect(await runExclusive('k')).toBe('done');
 });
 
-test('one lost answer among others that have come turns nobody away', async () => {
+test('one timeout among successful requests does not open the breaker', async () => {
   let now = 0;
   const breaker = new OutageBreaker({ monotonic: () => Instant.of(now) });
   const lost = breaker.call(async () => {

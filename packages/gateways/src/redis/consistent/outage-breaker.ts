@@ -1,12 +1,15 @@
 import { CoreError, RETRY_HINTS } from '@quorate/cluster/core';
 import type { Env } from '@quorate/env';
 
-/** Longer than a change of leader, and shorter than a question to the core may take. */
+/** Longer than a leader change, and shorter than the timeout of a request to the core. */
 const OPEN_AFTER_MS = 4000;
-/** In which all who stand in line, for a key or in their connection, have had their turn. */
+/** Long enough to reject all commands that are queued on a key or a connection. */
 const OPEN_MS = 250;
 
-/** Turns away those who wait behind a command that the core has not answered: each would wait as long again, and be carried out minutes after its client has given up. */
+/**
+ * A circuit breaker for the core. Without it, each command queued behind a timed-out one would wait for its own
+ * timeout, and could be applied minutes after its client gave up.
+ */
 export class OutageBreaker {
   readonly #clock: Pick<Env['clock'], 'monotonic'>;
   #lastSuccessAt = Number.NEGATIVE_INFINITY;
@@ -22,7 +25,7 @@ export class OutageBreaker {
     if (startedAt < this.#openUntil)
       throw new CoreError(
         'unavailable',
-        `the core does not answer: nothing was done, ${RETRY_HINTS['temporarily-unavailable']}`,
+        `the core is not responding: nothing was changed, ${RETRY_HINTS['temporarily-unavailable']}`,
       );
     try {
       const response = await request();

@@ -1,4 +1,7 @@
-/** The keys of one transaction as the core has them: commands change them here, and the core is told what has come of it. */
+/**
+ * An in-memory copy of one transaction's consistent keys. Commands change the copy, and `changes` is then committed to
+ * the core.
+ */
 import type { KeyValue } from '@quorate/cluster/core';
 import { Cells } from '@quorate/cluster/store';
 import { bytesFromBinary } from '@quorate/patterns/base';
@@ -6,23 +9,25 @@ import { type KeyCells, Keyspace } from '../data/keyspace.ts';
 import { encodeNumber } from '../data/numbers.ts';
 import { EXPIRY, TYPE } from '../data/type-tags.ts';
 
-/** A key, as it was read. */
+/** A key as it was read from the core. */
 export interface KeySnapshot {
-  /** Undefined: there is none. */
+  /** Undefined if the key does not exist. */
   readonly kv: KeyValue | undefined;
-  /** Undefined: never, or nobody has asked. */
+  /** Undefined if the key has no TTL, or if the TTL was not requested. */
   readonly remainingMs: number | undefined;
 }
 
-/** What a key shall be. `lease`: that which it has, or how long a new one lasts; undefined for one that stays. */
+/**
+ * A write to commit. `lease` is `held` to keep the current lease, the duration of a new lease, or undefined for no TTL.
+ */
 export interface Change {
   readonly key: string;
-  /** Undefined: it goes. */
+  /** Undefined deletes the key. */
   readonly text: Uint8Array | undefined;
   readonly lease: 'held' | { readonly forMs: number } | undefined;
 }
 
-/** When a key goes that goes at some time that nobody has asked for. */
+/** Stands in for an expiry time that was not requested from the core. */
 const UNKNOWN_EXPIRY = Number.MAX_SAFE_INTEGER;
 const NO_SUBSCRIPTION: Disposable = { [Symbol.dispose]() {} };
 
@@ -51,7 +56,7 @@ export class TransactionView {
     this.keyspace = new Keyspace(store, () => nowMs, { isLinearizable: true });
   }
 
-  /** What `run` has changed is taken back when it fails. */
+  /** Undoes the changes of `run` if it throws. */
   async withRollback<T>(run: () => T | Promise<T>): Promise<T> {
     const before = [...this.#cells];
     try {
@@ -75,7 +80,7 @@ export class TransactionView {
 
   #of(key: string): Cells {
     const cells = this.#cells.get(key);
-    if (cells === undefined) throw new Error(`'${key}' is no key of this transaction`);
+    if (cells === undefined) throw new Error(`'${key}' is not a key of this transaction`);
     return cells;
   }
 }

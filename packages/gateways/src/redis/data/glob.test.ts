@@ -17,7 +17,7 @@ test.each([
   expect(unlike.filter(matches)).toEqual([]);
 });
 
-test('a pattern of many stars does not take longer than its length says', () => {
-  // With one way to try for each way to share the letters out, this would not end.
+test('a pattern with many stars does not take exponential time', () => {
+  // A matcher that backtracks over every star would not finish.
   expect(compileGlob(`${'a*'.repeat(50)}b`)('a'.repeat(10_000))).toBe(false);
 });

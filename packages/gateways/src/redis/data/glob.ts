@@ -1,7 +1,7 @@
-/** Redis's patterns: `*`, `?`, `[a-z]`, `[^a]`, and `\` before what stands for itself. */
+/** Redis glob patterns: `*`, `?`, `[a-z]`, `[^a]`, and `\` as the escape character. */
 type Part = '*' | { readonly isNegated: boolean; readonly ranges: readonly (readonly [from: string, to: string])[] };
 
-/** Takes at most as many steps as the lengths of both multiplied: no pattern keeps others waiting. */
+/** Compiles a pattern. A match takes at most the product of the two lengths in steps. */
 export function compileGlob(pattern: string): (text: string) => boolean {
   const parts = (pattern.match(/\\.|\[\^?(?:\\.|[^\]])*\]?|./gs) ?? []).map(partOf);
   return (text) => matchParts(text, parts);
@@ -13,7 +13,7 @@ function partOf(part: string): Part {
   if (part[0] === '\\' && part.length > 1) return { isNegated: false, ranges: [[part[1]!, part[1]!]] };
   if (part[0] !== '[') return { isNegated: false, ranges: [[part, part]] };
   const isNegated = part[1] === '^';
-  // Without an end it goes as far as the pattern.
+  // An unclosed class extends to the end of the pattern.
   const members = part.slice(isNegated ? 2 : 1).replace(/((?:^|[^\\])(?:\\\\)*)\]$/, '$1');
   const found = members.matchAll(/\\(.)|(.)-(.)|(.)/gs);
   return {
@@ -26,7 +26,7 @@ const inOrder = (from: string, to: string): [string, string] => (from <= to ? [f
 
 function matchParts(text: string, parts: readonly Part[]): boolean {
   let [at, part] = [0, 0];
-  /** The last `*`, and where what follows on it was looked for last: one before need never take more. */
+  /** The last `*`, and where the rest of the pattern was last tried. Earlier stars never need backtracking. */
   let [star, tried] = [-1, 0];
   while (at < text.length) {
     const next = parts[part];

@@ -12,7 +12,7 @@ import { Expiry } from '../expiry/expiry.ts';
 import { RESETS } from '../repair/counter-resets.ts';
 import { Keyspace } from './keyspace.ts';
 
-test('a key that has expired while no node ran is not counted, and gives its memory back', async () => {
+test('a key that expired while no node was running is not counted, and is deleted', async () => {
   using env = createNodeEnv({ log: { level: 'error' } });
   await using node = await DataNode.start(env, { cluster: 'test', listen: { host: '127.0.0.1', port: 0 }, seeds: [] });
   const store = node.cells('keys');
@@ -28,7 +28,7 @@ test('a key that has expired while no node ran is not counted, and gives its mem
   expect(keyspace.size).toBe(1);
 });
 
-test('FLUSHALL also takes away a key of which only an expiry is left', async () => {
+test('FLUSHALL also deletes a key that holds only an expiry', async () => {
   using env = createNodeEnv({ log: { level: 'error' } });
   await using node = await DataNode.start(env, { cluster: 'test', listen: { host: '127.0.0.1', port: 0 }, seeds: [] });
   const store = node.cells('keys');
@@ -38,7 +38,7 @@ test('FLUSHALL also takes away a key of which only an expiry is left', async () 
   expect([store.names, keyspace.size]).toEqual([[], 0]);
 });
 
-test('what release 0.1 has written of a number that was deleted while it grew can be read', async () => {
+test('a counter reset written by release 0.1 can be read', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'quorate-sample-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const sample = new URL('../../../../cluster/src/store/disk/testdata/times_1.json', import.meta.url);

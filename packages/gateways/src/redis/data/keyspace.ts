@@ -11,37 +11,37 @@ const SCAN_BATCH = 1000;
 
 type KeyListener = (key: string, value: Value) => void;
 
-/** What a keyspace needs of its store. */
+/** The part of a `CellStore` that a keyspace uses. */
 export type KeyCells = Pick<
   CellStore,
   'names' | 'namesInBatches' | 'size' | 'page' | 'read' | 'get' | 'edit' | 'onChange' | 'atOneTime' | 'isOwn'
 >;
 
 interface KeyspaceOptions {
-  /** Whether another node may have taken commands of which nothing is known here. */
+  /** Whether another node may have accepted writes that have not arrived here. */
   readonly isInDoubt?: () => boolean;
   readonly isLinearizable?: boolean;
-  /** How many processes must have a change now. Default: what the store says. */
+  /** How many nodes must store a write. Default: the store's setting. */
   readonly copies?: () => number;
 }
 
-/** The keys of one store, as commands see them. */
+/** Presents the keys of one store as Redis values. */
 export class Keyspace implements Disposable {
   readonly #store: KeyCells;
   readonly #wallMs: () => number;
   readonly #copies: (() => number) | undefined;
   readonly #isInDoubt: (() => boolean) | undefined;
-  /** Nobody else changes a key meanwhile: it is known who comes first. */
+  /** Whether concurrent writes are excluded, which conditional commands such as `SETNX` require. */
   readonly isLinearizable: boolean;
-  /** What all edits so far have written, and the answers that were held back. */
+  /** The running total of bytes written and bytes of delayed replies. Sessions use its growth for back-pressure. */
   trackedBytes = 0;
-  /** Within `atOneTime`. */
+  /** The fixed current time inside `atOneTime`. */
   #frozenNowMs: number | undefined;
   readonly #orderCache: OrderCache = new OrderCache();
   readonly #repair: ConflictRepair;
   readonly #listeners: Set<KeyListener> = new Set();
   readonly #subscription: Disposable;
-  /** Keys of the store that were nothing when they last changed: all that is left is an expiry, or it was over. */
+  /** Stored keys that clients cannot see, because they have expired or hold only metadata. */
   readonly #hidden: Set<string> = new Set();
 
   constructor(
@@ -83,7 +83,7 @@ export class Keyspace implements Disposable {
     return this.#valueOf(key, this.#store.get(key));
   }
 
-  /** What `change` returns, once the change is as safe as the store promises. Others see all of it at once. */
+  /** Applies `change` immediately and atomically. Resolves with its result once the write is durable. */
   async edit<T>(key: string, change: (edit: ValueEdit) => T): Promise<T> {
     let result: T | undefined;
     const make = (edit: CellEdit): void => {
@@ -93,7 +93,7 @@ export class Keyspace implements Disposable {
       const isNew = edit.cells.size === 0;
       result = change(valueEdit);
       const isRecreated = mayGetOldExpiry && (isNew || valueEdit.wasSetWithoutExpiry);
-      // Not always: the cell that says so makes a write a third dearer, and a key larger.
+      // The marker is written only when needed, because it makes a write a third slower and the key larger.
       const mayMissExpiry = valueEdit.wasSetWithoutExpiry && this.#isInDoubt?.() === true;
       if (isRecreated || mayMissExpiry || valueEdit.hasCleared) valueEdit.outliveOldExpiry();
       this.trackedBytes += edit.writtenBytes;
@@ -102,19 +102,25 @@ export class Keyspace implements Disposable {
     return result as T;
   }
 
-  /** For a write that finds nothing to do, as when it is said again after it has failed: 0, once enough others have answered behind that one. */
+  /**
+   * Returns 0 for a write that changes nothing, once earlier writes are replicated. The command may be a retry of a
+   * write that was applied but not confirmed.
+   */
   async confirmUnchanged(key: string): Promise<0> {
     await this.#store.edit(key, () => {}, this.#copies && { copies: this.#copies() });
     return 0;
   }
 
-  /** Counts an answer that is known now, and is given only when writes are done. */
+  /** Counts a reply that is held in memory until writes are confirmed. */
   trackReply<T>(reply: T): T {
     this.trackedBytes += estimateReplyBytes(reply);
     return reply;
   }
 
-  /** No key expires meanwhile. Of two commands that set the same keys at two nodes, one wins with all of them. */
+  /**
+   * Runs `command` at one instant. No key expires during it, and all its writes win or lose together against a
+   * concurrent command on another node.
+   */
   atOneTime(command: () => void): void {
     const outer = this.#frozenNowMs;
     this.#frozenNowMs = this.nowMs;
@@ -125,13 +131,13 @@ export class Keyspace implements Disposable {
     }
   }
 
-  /** Calls `listener` with each key that changes, on whichever node. */
+  /** Calls `listener` for every local or replicated change. */
   onChange(listener: KeyListener): Disposable {
     this.#listeners.add(listener);
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
 
-  /** Calls `listener` with each key that the store has now, also those that have expired. `rest`: lets others have a turn. */
+  /** Calls `listener` for every stored key, including expired ones. Awaits `rest` between batches. */
   async review(listener: KeyListener, rest: () => Promise<void>): Promise<void> {
     let work = 0;
     // A plain string has no expiry and is never hidden. Skipping those saves most of the start-up time.
@@ -149,27 +155,27 @@ export class Keyspace implements Disposable {
     }
   }
 
-  /** It has expired, and is counted no more. */
+  /** Excludes an expired key from `size`. */
   markExpired(key: string): void {
     if (this.#store.read(key).size > 0) this.#hidden.add(key);
   }
 
-  /** With those that have expired a moment ago. */
+  /** The number of keys. It can include keys that expired within the last second. */
   get size(): number {
     return this.#store.size - this.#hidden.size;
   }
 
-  /** In no order that means anything. Only those that match are unpacked. */
+  /** Returns the matching keys in no particular order. */
   keysMatching(matches: (key: string) => boolean): string[] {
     return this.#store.names.filter((key) => matches(key) && this.has(key));
   }
 
-  /** Also those of which only an expiry or the like is left. */
+  /** All stored keys, including those that clients cannot see. */
   get stored(): string[] {
     return this.#store.names;
   }
 
-  /** Some of them: see `CellStore.page`. */
+  /** Returns a page of visible keys. See `CellStore.page`. */
   page(place: number, count: number): Page<string> {
     const { keys, next } = this.#store.page(place, count);
     return { keys: keys.filter((key) => this.has(key)), next };
@@ -190,6 +196,6 @@ export class Keyspace implements Disposable {
 
 export const toBinary = (bytes: Uint8Array): string => binaryFromBytes(bytes, 0, bytes.length);
 
-/** Of the cluster's users and settings, which are text: what it is among bytes that clients send and get. */
+/** Encodes text, such as a user name, as UTF-8 with one character per byte. */
 export const textToBinary = (text: string): string => toBinary(new TextEncoder().encode(text));
 export const textOf = (binary: string): string => new TextDecoder().decode(bytesFromBinary(binary));

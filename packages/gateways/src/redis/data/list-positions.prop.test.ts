@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { positionAt, positionBetween } from './list-positions.ts';
 
-test('between any two neighbours there is a place for one more, however often', () => {
+test('there is always a position between two neighbours', () => {
   fc.assert(
     fc.property(fc.array(fc.tuple(fc.nat(), fc.constantFrom('a', 'ab', '1', '0', 'z')), { maxLength: 60 }), (puts) => {
       const places = [positionAt(0, 'a'), positionAt(0, 'ab'), positionAt(1, '1')];
@@ -17,7 +17,7 @@ test('between any two neighbours there is a place for one more, however often', 
   );
 });
 
-test('places do not grow when many are put at the same place', () => {
+test('positions do not grow when items are repeatedly inserted before the same item', () => {
   const after = positionAt(1, 'a');
   let before = positionAt(0, 'a');
   for (let i = 0; i < 1000; i++) before = positionBetween(before, after, 'a');

@@ -11,7 +11,10 @@ export function toInteger(bytes: Uint8Array): number {
   return Number(binaryFromBytes(bytes));
 }
 
-/** An index or a count. Clients say the greatest of 64 bits for "all": nothing here has that many. */
+/**
+ * Parses an index or count. Clients send the largest 64-bit integer for "all", so larger values are clamped to 2^53 -
+ * 1.
+ */
 export function toClampedInteger(bytes: Uint8Array): number {
   if (isIntegerString(bytes)) return toInteger(bytes);
   const text = bytes.length > 20 ? '' : binaryFromBytes(bytes);
@@ -20,7 +23,7 @@ export function toClampedInteger(bytes: Uint8Array): number {
   return Math.sign(Number(text)) * Number.MAX_SAFE_INTEGER;
 }
 
-/** As Redis reads it, but for those that are too large here. */
+/** Whether the bytes are an integer in Redis's syntax and within the safe range of a double. */
 export function isIntegerString(bytes: Uint8Array): boolean {
   const text = bytes.length > 20 ? '' : binaryFromBytes(bytes);
   return /^(0|-?[1-9]\d*)$/.test(text) && Number.isSafeInteger(Number(text));

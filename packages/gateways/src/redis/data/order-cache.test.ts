@@ -4,7 +4,7 @@ import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
 import { Keyspace } from './keyspace.ts';
 
-test('the order of a large value follows all that changes in it', async () => {
+test('the cached order of a large value reflects every change', async () => {
   using env = createNodeEnv({ log: { level: 'error' } });
   await using node = await DataNode.start(env, {
     cluster: 'test',
@@ -20,7 +20,7 @@ test('the order of a large value follows all that changes in it', async () => {
       if (random.below(3) === 0) edit.removeScore(member);
       else if (random.below(2) === 0) edit.addToScore(member, random.below(9));
       else edit.setScore(member, random.below(9));
-      // Which nobody will see.
+      // The clock stays at 0, so this expiry never passes.
       if (random.below(50) === 0) edit.expireAt(random.below(2) === 0 ? undefined : 5);
     });
     await keyspace.edit('names', (edit) => {
@@ -29,7 +29,7 @@ test('the order of a large value follows all that changes in it', async () => {
       else edit.addToField(member, 1);
     });
     if (i % 100 > 0) continue;
-    // Another looks at the same data for the first time.
+    // A new keyspace has no cache, and sorts from scratch.
     using fresh = new Keyspace(store, () => 0);
     expect(keyspace.read('scores').order('zset').items).toEqual(fresh.read('scores').order('zset').items);
     expect(keyspace.read('names').names('hash')).toEqual(fresh.read('names').names('hash'));

@@ -1,6 +1,7 @@
 /**
- * What values are made of, in order: the places of a list, the members of a sorted set by score, the names of a hash or a set. Those of large values are kept, and follow
- * what changes, so that nothing costs the whole of it each time.
+ * The sorted elements of collections: list positions, sorted-set members by score, and hash fields or set members by
+ * name. The order of a large collection is cached and updated with each change, so that commands need not sort it
+ * again.
  */
 import type { CellChange, Cells } from '@quorate/cluster/store';
 import { RESETS } from '../repair/counter-resets.ts';
@@ -8,16 +9,16 @@ import { toFloat } from './numbers.ts';
 import { SortedList } from './sorted-list.ts';
 import { INCREMENT_TAGS, type TypeTag, typeTagOf, valueWithIncrements } from './type-tags.ts';
 
-/** The score is 0 but in a sorted set. */
+/** The score is 0 except in a sorted set. */
 export type Scored = readonly [name: string, score: number];
 
-/** Smaller ones are sorted anew each time. */
+/** Smaller collections are sorted on every use. */
 const CACHED_SIZE_MIN = 64;
 const CACHED_KEYS_MAX = 1000;
 
 interface CachedOrder {
   readonly tag: TypeTag;
-  /** That it is the order of. */
+  /** The state that `list` reflects. */
   cells: Cells;
   readonly list: SortedList<Scored>;
 }
@@ -72,6 +73,6 @@ function entryOf(cells: Cells, tag: TypeTag, name: string): Scored | undefined {
 }
 
 function compare([a, x]: Scored, [b, y]: Scored): number {
-  // Infinite scores have no difference.
+  // Subtraction would give NaN for two infinite scores.
   return x < y ? -1 : x > y ? 1 : a < b ? -1 : a > b ? 1 : 0;
 }

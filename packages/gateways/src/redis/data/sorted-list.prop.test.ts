@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SortedList } from './sorted-list.ts';
 
-test('a sorted list is what a sorted array is, after any changes', () => {
+test('a sorted list matches a sorted array after any changes', () => {
   const compare = (a: number, b: number): number => a - b;
   fc.assert(
     fc.property(fc.uniqueArray(fc.nat(5000), { maxLength: 1500 }), fc.array(fc.nat(5000)), (first, changes) => {

@@ -1,6 +1,6 @@
-/** Items in order, in chunks: whatever is asked or changed touches one chunk, and the lengths of the others. */
+/** A sorted list stored in chunks. An operation touches one chunk and the lengths of the others. */
 
-/** A chunk of twice as many is cut in two. */
+/** A chunk is split when it grows to twice this size. */
 const CHUNK = 256;
 
 export class SortedList<T> {
@@ -8,7 +8,7 @@ export class SortedList<T> {
   readonly #chunks: T[][] = [];
   #size: number;
 
-  /** `items` must be in order, and is not used any more. No two are equal. */
+  /** `items` must be sorted and distinct. */
   constructor(items: readonly T[], compare: (a: T, b: T) => number) {
     this.#compare = compare;
     this.#size = items.length;
@@ -19,12 +19,12 @@ export class SortedList<T> {
     return this.#size;
   }
 
-  /** Below 0 it counts from the end. */
+  /** A negative index counts from the end. */
   at(index: number): T | undefined {
     return this.slice(index < 0 ? index + this.#size : index, 1)[0];
   }
 
-  /** At most `count` items from an index on, which may be below 0: what is before the first is left out. */
+  /** Returns the items in the range of `count` indexes that starts at `from`. Indexes outside the list are skipped. */
   slice(from: number, count: number): T[] {
     const end = Math.min(from + count, this.#size);
     const found: T[] = [];
@@ -38,12 +38,12 @@ export class SortedList<T> {
     return found;
   }
 
-  /** All of them. */
+  /** A copy of all items. */
   get items(): T[] {
     return this.#chunks.flat();
   }
 
-  /** With their indexes, for who may stop early. It must not change meanwhile. */
+  /** Yields the items with their indexes, starting at one end. The list must not change during iteration. */
   *from(end: 'first' | 'last'): Generator<readonly [T, number]> {
     const isBack = end === 'last';
     let index = isBack ? this.#size - 1 : 0;
@@ -51,7 +51,7 @@ export class SortedList<T> {
       for (const item of isBack ? chunk.toReversed() : chunk) yield [item, isBack ? index-- : index++];
   }
 
-  /** How many come before the first for which `isBefore` is false. */
+  /** Returns the number of leading items for which `isBefore` is true. */
   countBefore(isBefore: (item: T) => boolean): number {
     const chunkIndex = this.#chunkAfter(isBefore);
     let count = 0;
@@ -82,7 +82,7 @@ export class SortedList<T> {
     if (chunk.length === 0) this.#chunks.splice(chunkIndex, 1);
   }
 
-  /** The first chunk whose last item is not before. */
+  /** Returns the index of the first chunk whose last item fails `isBefore`. */
   #chunkAfter(isBefore: (item: T) => boolean): number {
     return firstNot(this.#chunks, (chunk) => isBefore(chunk.at(-1)!));
   }

@@ -5,10 +5,10 @@ import { expect, test } from 'vitest';
 import { Keyspace } from './keyspace.ts';
 
 test.each([
-  ['as it is kept now', { s: 'ada' }],
-  ['as release 0.1 kept it, with its type beside it', { s: 'ada', t: 's' }],
-  ['that was set while another node made a hash of the key', { s: 'ada', t: 'h', hname: 'x' }],
-])('a text %s is a text, and one cell once it is set again', async (_, cells) => {
+  ['in the current format', { s: 'ada' }],
+  ['with a type cell, as release 0.1 stored it', { s: 'ada', t: 's' }],
+  ['written concurrently with a hash', { s: 'ada', t: 'h', hname: 'x' }],
+])('a string %s reads as a string, and has one cell after the next SET', async (_, cells) => {
   using env = createNodeEnv({ log: { level: 'error' } });
   await using node = await DataNode.start(env, { cluster: 'test', listen: { host: '127.0.0.1', port: 0 }, seeds: [] });
   const store = node.cells('keys');

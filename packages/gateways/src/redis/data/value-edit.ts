@@ -9,15 +9,15 @@ import { Value } from './value.ts';
 
 const EMPTY: Uint8Array = new Uint8Array(0);
 
-/** A change of a key, which sees nothing of what has expired. */
+/** One atomic change of a key. An expired value is cleared first. */
 export class ValueEdit {
   readonly #key: string;
   readonly #edit: CellEdit;
   readonly #orderCache: OrderCache;
   readonly #nowMs: number;
-  /** What the key was has been cleared, and had not expired. */
+  /** Whether this edit has cleared a value that had not expired. */
   hasCleared = false;
-  /** A text was set without an expiry. */
+  /** Whether this edit has set a string without an expiry. */
   wasSetWithoutExpiry = false;
 
   constructor(key: string, edit: CellEdit, orderCache: OrderCache, nowMs: number) {
@@ -27,11 +27,14 @@ export class ValueEdit {
     this.#nowMs = nowMs;
     if (edit.cells.size === 0) return;
     if (this.value.type === 'none') edit.clear();
-    // They would keep the key there when the last of what it is has gone.
+    // Otherwise hidden cells would keep the key alive after its last visible element is removed.
     else for (const name of shadowedCells(edit.cells)) edit.remove(name);
   }
 
-  /** With the changes so far. Its order costs little before the first change only: ask first, then change. */
+  /**
+   * The value including the changes so far. Read its order before the first change, while the cached order still
+   * applies.
+   */
   get value(): Value {
     return new Value(this.#key, this.#edit.cells, this.#orderCache, this.#nowMs);
   }
@@ -41,19 +44,19 @@ export class ValueEdit {
     this.#edit.clear();
   }
 
-  /** `keepExpiry`: the key goes when it was to go. */
+  /** With `keepExpiry`, the key keeps its current expiry. */
   setString(bytes: Uint8Array, keepExpiry: boolean): void {
     const { cells } = this.#edit;
-    // One that does not count was that of another text, which goes now, and with it the reason.
+    // An ignored expiry belongs to a losing string. It would take effect once that string is overwritten.
     const endsExpiry =
       cells.all(EXPIRY).some(({ length }) => length > 0) && (!keepExpiry || this.value.expiresAt === undefined);
     const { expiresAt } = this.value;
-    // Nor must the "never" of such a text begin to count.
+    // The same applies to the "no expiry" marker of a losing string.
     const isContested = keepExpiry && expiresAt !== undefined && cells.all(EXPIRY).some(({ length }) => length === 0);
     this.wasSetWithoutExpiry ||= !keepExpiry;
     for (const name of cells.names) if (name !== 's' && !(keepExpiry && name === EXPIRY)) this.#edit.remove(name);
     this.#edit.set('s', bytes);
-    // Like `PERSIST` it must win against who puts off that expiry at the same time.
+    // Like `PERSIST`, this must win against a concurrent extension of the expiry.
     if (endsExpiry) this.expireAt(undefined);
     if (isContested) this.expireAt(expiresAt);
   }
@@ -103,10 +106,10 @@ export class ValueEdit {
     const sum = (this.value.score(name) ?? 0) + by;
     if (Number.isNaN(sum)) throw new ErrorReply('ERR resulting score is not a number (NaN)');
     const shares = this.#edit.cells.shares(`y${name}`);
-    // Infinities of both signs count as 0, and would swallow what is added to either.
+    // Opposite infinities sum to 0 and would absorb further increments, so set the score instead.
     if (shares.some(({ bytes }) => !Number.isFinite(toFloat(bytes)))) this.setScore(name, sum);
     else this.#add('z', name, by);
-    // As it is kept: additions in another order may round otherwise.
+    // Read the score back, because summing the shares in another order may round differently.
     return this.value.score(name)!;
   }
 
@@ -118,7 +121,7 @@ export class ValueEdit {
     this.#put('l', position, bytes);
   }
 
-  /** Who puts something there at the same time has other places, before or behind all of these. */
+  /** Returns new positions. Those of a concurrent push sort entirely before or after them. */
   positionsAt(index: number, count: number): string[] {
     return positionsAt(index, count, this.#edit.actor);
   }
@@ -131,19 +134,22 @@ export class ValueEdit {
     this.#remove('l', position);
   }
 
-  /** Undefined: never. */
+  /** Undefined removes the expiry. */
   expireAt(atMs: number | undefined): void {
     this.#edit.set(EXPIRY, atMs === undefined ? EMPTY : encodeNumber(atMs));
   }
 
-  /** For a value that is new where another was deleted: an expiry that somebody gives the old one at the same time must not end it. A bare count had better end than stay for ever. */
+  /**
+   * Marks a recreated key as persistent, so that a concurrent `EXPIRE` of the deleted value does not apply to it.
+   * Counters are exempt, because a counter that never expires is the worse failure.
+   */
   outliveOldExpiry(): void {
     const { cells } = this.#edit;
     if (cells.size === 0 || cells.has(EXPIRY) || cells.has(INCREMENT_TAGS.s!)) return;
     this.expireAt(undefined);
   }
 
-  /** What another key is, with its expiry, in place of all that was here. */
+  /** Replaces the value and expiry with those of another key. */
   copyFrom(other: Value): void {
     this.clear();
     if (other.type === 'string') this.#edit.set('s', other.text!);
@@ -161,7 +167,7 @@ export class ValueEdit {
     this.#declareType(tag);
   }
 
-  /** Also when it was said: whoever takes the last of it away at the same time has not seen this. */
+  /** Writes the type cell even if it exists, because a concurrent removal of the last element deletes it. */
   #declareType(tag: TypeTag): void {
     this.#edit.set(TYPE, bytesFromBinary(tag));
   }
@@ -171,7 +177,9 @@ export class ValueEdit {
     if (!Number.isSafeInteger(sum)) throw new ErrorReply('ERR increment or decrement would overflow');
     const own = this.#edit.cells.shares(INCREMENT_TAGS[tag] + name).find(({ actor }) => actor === this.#edit.actor);
     if (own !== undefined && Math.abs(toFloat(own.bytes) + by) > Number.MAX_SAFE_INTEGER)
-      throw new ErrorReply('ERR increment or decrement would overflow what this node has added: set the number anew');
+      throw new ErrorReply(
+        "ERR increment or decrement would overflow this node's share of the counter: SET the key again",
+      );
     this.#add(tag, name, by);
     return sum;
   }

@@ -1,15 +1,17 @@
 /**
- * Redis's values, made of cells whose names begin with a letter for what they are. Changes that were made at once meet as in Redis's own replicated databases: increments add up, an
- * element that is added while others remove it stays, and of two texts the later is there.
+ * Redis values, stored as named cells. The first character of a cell's name is a tag.
  *
- *   t          which of these it is: not beside a text
- *   s          the text of a string            +          what was added to it, by each process
- *   hFIELD     a field of a hash               iFIELD     what was added to it
- *   eMEMBER    a member of a set
- *   zMEMBER    the score of a member           yMEMBER    what was added to it
- *   lPLACE     an item of a list
- *   x          when it expires; empty: never
- *   -          how much of what was added has been removed: see `taken.ts`
+ * Concurrent writes merge as in Redis's active-active databases: increments add up, an add wins over a remove, and the
+ * later of two strings wins.
+ *
+ *   t          the type (absent for strings)
+ *   s          a string                        +          its increments, per writer
+ *   hFIELD     a hash field                    iFIELD     its increments
+ *   eMEMBER    a set member
+ *   zMEMBER    the score of a member           yMEMBER    its increments
+ *   lPOSITION  a list item
+ *   x          the expiry time, or empty for "no expiry"
+ *   -          counter resets: see `counter-resets.ts`
  */
 import type { Cells } from '@quorate/cluster/store';
 import type { Page } from '@quorate/patterns/crdt';
@@ -29,13 +31,13 @@ import {
 
 const WRONG_TYPE = 'WRONGTYPE Operation against a key holding the wrong kind of value';
 
-/** What a key is at an instant. */
+/** The value of a key at one instant. */
 export class Value {
   readonly #key: string;
   readonly #cells: Cells;
   readonly #orderCache: OrderCache;
   readonly #tag: TypeTag | undefined;
-  /** Undefined: never. */
+  /** Undefined if the key does not expire. */
   readonly expiresAt: number | undefined;
 
   constructor(key: string, cells: Cells, orderCache: OrderCache, nowMs: number) {
@@ -51,7 +53,7 @@ export class Value {
     return this.#tag === undefined ? 'none' : TYPES[this.#tag];
   }
 
-  /** Whether it is there. Throws when it is something else. */
+  /** Returns whether the key exists. Throws `WRONGTYPE` if it has another type. */
   is(type: TypeName): boolean {
     if (this.#tag !== undefined && this.type !== type) throw new ErrorReply(WRONG_TYPE);
     return this.#tag !== undefined;
@@ -78,7 +80,9 @@ export class Value {
     return this.#cells.get(`l${place}`)!;
   }
 
-  /** The names of a hash or a set, sorted; the places of a list; the members of a sorted set by score, then by name. */
+  /**
+   * Returns hash fields or set members by name, list positions in order, or sorted-set members by score and then name.
+   */
   order(type: Exclude<TypeName, 'string'>): SortedList<Scored> {
     return this.is(type)
       ? this.#orderCache.of(this.#key, this.#cells, this.#tag!)
@@ -89,7 +93,7 @@ export class Value {
     return this.order(type).items.map(([name]) => name);
   }
 
-  /** Some names: see `PersistentMap.page`. */
+  /** Returns a page of fields or members. See `PersistentMap.page`. */
   page(type: 'hash' | 'set' | 'zset', place: number, count: number): Page<string> {
     if (!this.is(type)) return { keys: [], next: 0 };
     const [tag, added] = [this.#tag!, INCREMENT_TAGS[this.#tag!]];
@@ -99,13 +103,16 @@ export class Value {
     return { keys: names.filter(isFirst).map((name) => name.slice(1)), next };
   }
 
-  /** About how many bytes it takes. */
+  /** The approximate memory use in bytes. */
   get size(): number {
     return this.#cells.names.reduce((sum, name) => sum + name.length + (this.#cells.get(name)?.length ?? 0) + 100, 100);
   }
 }
 
-/** Of several expiries that were set at once the longest counts, and never is the longest, unless it was said of a text that has lost against one with an expiry. */
+/**
+ * Of concurrent expiries the latest wins, and "no expiry" beats them all. The exception is an expiry or marker that
+ * belongs to a string which lost against a concurrent one.
+ */
 function expiryOf(cells: Cells): number | undefined {
   const set = cells.all(EXPIRY);
   const times = set.filter(({ length }) => length > 0);
@@ -116,17 +123,17 @@ function expiryOf(cells: Cells): number | undefined {
 
 type Writer = ReturnType<Cells['writers']>[number];
 
-/** Whether that write of an expiry was for one of the texts that have lost. */
+/** Whether a write of the expiry cell belongs to a losing string. */
 const isForLosingString = (texts: readonly Writer[], { actor, atMs }: Writer): boolean =>
   texts.some((text) => text.atMs > atMs) && texts.some((text) => text.actor === actor && text.atMs <= atMs);
 
-/** Each expiry was given to a text that has lost against a later one, written at the same time and without any. That has no cell to say so, for most keys have only one. */
+/** Whether every expiry belongs to a losing string. The winner then has no expiry, but no cell says so. */
 function isExpiryOfLosingStrings(cells: Cells): boolean {
   const texts = cells.writers('s');
   return texts.length > 1 && cells.writers(EXPIRY).every((writer) => isForLosingString(texts, writer));
 }
 
-/** Who wrote the latest text has given it an expiry, and each "never" was for another text. */
+/** Whether the winning string has an expiry, and every "no expiry" marker belongs to another string. */
 function isPersistOverruled(cells: Cells): boolean {
   const texts = cells.writers('s');
   if (texts.length < 2) return false;
@@ -134,7 +141,7 @@ function isPersistOverruled(cells: Cells): boolean {
   return cells.writers(EXPIRY).some(({ actor }) => actor === latest.actor) && isPersistOfLosingStrings(cells);
 }
 
-/** Each "never", if there is any, was said of a text that has lost. */
+/** Whether every "no expiry" marker belongs to a losing string. True if there is none. */
 export function isPersistOfLosingStrings(cells: Cells): boolean {
   const texts = cells.writers('s');
   const persists = ({ actor }: Writer): boolean =>

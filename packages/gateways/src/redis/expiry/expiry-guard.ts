@@ -1,6 +1,8 @@
 /**
- * A write to a key that has expired takes away what that was, at all nodes. One that has been away may not know yet that the key has got a later end: so while it catches up, such
- * a write waits, and is refused when that takes long.
+ * Delays writes to expired keys while this node is catching up.
+ *
+ * Such a write deletes the old value on all nodes, but this node may have missed an extension of the TTL. The write
+ * waits until the node has caught up, and fails if that takes too long.
  */
 import { RETRY_HINTS } from '@quorate/cluster/core';
 import { extractKeys, keySpecOf } from '../commands/key-specs.ts';
@@ -9,26 +11,28 @@ import type { GatewayContext } from '../context.ts';
 import { toBinary } from '../data/keyspace.ts';
 import { ErrorReply } from '../resp/reply.ts';
 
-/** Not `LOADING`, for which clients send their whole pipeline again: the commands beside it have been run. */
-const CATCHING_UP = `ERR this node is catching up, and cannot tell yet whether that key has expired: ${RETRY_HINTS['temporarily-unavailable']}`;
-/** They leave nothing of what a key was, expired or not. */
+/**
+ * The code is not `LOADING`, because clients would then resend their whole pipeline, including commands that have run.
+ */
+const CATCHING_UP = `ERR this node is catching up and cannot tell yet whether the key has expired: ${RETRY_HINTS['temporarily-unavailable']}`;
+/** Commands that replace the whole value, whether or not it has expired. */
 const REPLACING = /^(DEL|UNLINK|M?SET|P?SETEX)$/;
 const READS_OLD_VALUE = /^(XX|GET|KEEPTTL)$/i;
 
-/** Of one client. */
+/** Each connection has its own guard. */
 export class ExpiryGuard {
   readonly #gateway: GatewayContext;
-  /** Once, and not for each command of a pipeline. */
+  /** A pipeline waits once, not once per command. */
   #hasWaited = false;
   #isUncertain = false;
-  /** The keys of a command that waits, and is to try again. */
+  /** The keys of a blocked command that must be retried after catching up. */
   #deferredKeys: readonly string[] | undefined;
 
   constructor(gateway: GatewayContext) {
     this.#gateway = gateway;
   }
 
-  /** For the next command: what it is to wait for, if anything. */
+  /** Returns a promise if the next command must wait. */
   waitBefore(command: readonly Uint8Array[]): Promise<void> | undefined {
     const { env, node } = this.#gateway;
     const { isBehind } = node;
@@ -40,17 +44,17 @@ export class ExpiryGuard {
     });
   }
 
-  /** Throws when the wait was in vain. */
+  /** Throws if the node did not catch up in time for the command last passed to `waitBefore`. */
   check(): void {
     if (this.#isUncertain) throw new ErrorReply(CATCHING_UP);
   }
 
-  /** For a command of a transaction, which is run later than it came. */
+  /** Checks a command that runs later than it arrived, such as one in a transaction. */
   checkCommand(name: string, args: readonly Uint8Array[]): ErrorReply | undefined {
     return this.#gateway.node.isBehind && this.#writesExpiredKey(name, args) ? new ErrorReply(CATCHING_UP) : undefined;
   }
 
-  /** For a command that waits for `keys`: whether it is to go on waiting for now. */
+  /** Returns whether a command that is blocked on `keys` must stay blocked, and schedules its retry. */
   defers(name: string, args: readonly Uint8Array[], keys: readonly string[]): boolean {
     if (this.checkCommand(name, args) === undefined) return false;
     if (this.#deferredKeys === undefined) void this.#retryLater();

@@ -4,7 +4,7 @@ import { beforeEach, expect, test } from 'vitest';
 import type { Keyspace } from '../data/keyspace.ts';
 import { Expiry } from './expiry.ts';
 
-/** Keys with nothing but their ends, and a clock that the test moves. */
+/** A fake keyspace that stores only expiry times, with a manual clock. */
 class World {
   nowMs = 1_000_000;
   readonly taken: string[] = [];
@@ -62,7 +62,7 @@ beforeEach(() => {
   expiry = new Expiry(world.env, world.keyspace);
 });
 
-test('what has expired goes within a second, but not what was put off, or is to stay', () => {
+test('an expired key is deleted within a second, unless its TTL was extended or removed', () => {
   const expiresAt = world.nowMs + 5000;
   for (const key of ['a', 'later', 'stays']) world.change(key, { expiresAt });
   world.change('later', { expiresAt: expiresAt + 10_000 });
@@ -76,7 +76,7 @@ test('what has expired goes within a second, but not what was put off, or is to 
   expect(world.taken).toEqual(['a', 'later']);
 });
 
-test('a node that is not up to date waits, and then leaves what was put off elsewhere', () => {
+test('a node that is behind waits, and keeps a key whose TTL was extended elsewhere', () => {
   let heardUntilMs = world.nowMs + 499;
   expiry = new Expiry(world.env, world.keyspace, () => heardUntilMs);
   for (const key of ['a', 'later']) world.change(key, { expiresAt: world.nowMs + 500 });
@@ -88,7 +88,7 @@ test('a node that is not up to date waits, and then leaves what was put off else
   expect(world.taken).toEqual(['a']);
 });
 
-test('many that expire at once go soon, and do not hold up others meanwhile', () => {
+test('many keys that expire together are deleted promptly, in small batches', () => {
   for (let i = 0; i < 50_000; i++) world.change(String(i), { expiresAt: world.nowMs + 500 });
   world.run(1000);
   expect(world.taken.length).toBe(1000);
@@ -96,7 +96,7 @@ test('many that expire at once go soon, and do not hold up others meanwhile', ()
   expect(world.taken.length).toBe(50_000);
 });
 
-test('nothing goes early when the clock was set back', () => {
+test('no key is deleted early after the clock is set back', () => {
   world.run(60_000);
   world.nowMs -= 60_000;
   world.change('a', { expiresAt: world.nowMs + 30_000 });

@@ -1,4 +1,4 @@
-/** Who of this node's clients listens to which channels. */
+/** The subscriptions of this node's clients, by channel and pattern. */
 import type { DataNode } from '@quorate/cluster/store';
 import { compileGlob } from '../data/glob.ts';
 import { Push, type Reply } from '../resp/reply.ts';
@@ -14,7 +14,7 @@ type Matches = (channel: string) => boolean;
 
 interface Topic {
   readonly subscribers: Set<Subscriber>;
-  /** Of a pattern. */
+  /** Set for patterns only. */
   readonly matches: Matches | undefined;
   readonly subscription: Disposable;
 }
@@ -27,7 +27,7 @@ export class Channels {
     this.#node = node;
   }
 
-  /** How many clients of this node hear it; those of others are not counted. */
+  /** Publishes to all nodes. Returns the number of subscribers on this node. */
   publish(channel: string, message: string): number {
     this.#node.publish(channel, message, 'bytes');
     const matching = [...this.#topics.pattern.values()].filter(({ matches }) => matches!(channel));

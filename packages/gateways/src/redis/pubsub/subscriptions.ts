@@ -1,4 +1,4 @@
-/** The channels that one client listens to, by name and by pattern. */
+/** The channels and patterns that one client is subscribed to. */
 
 import { Push } from '../resp/reply.ts';
 import type { Channels, Subscriber, SubscriptionKind } from './channels.ts';
@@ -34,7 +34,7 @@ export class Subscriptions {
     }
   }
 
-  /** All of them when none is named. */
+  /** Removes all subscriptions of this kind if `names` is empty. */
   remove(kind: SubscriptionKind, names: readonly string[]): void {
     const targets: readonly (string | null)[] = names.length > 0 ? names : [...this.#names[kind]];
     for (const name of targets.length > 0 ? targets : [null]) {

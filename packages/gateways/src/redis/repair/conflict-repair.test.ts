@@ -1,4 +1,4 @@
-/** A node that gets the changes of two others in another order than they were made in. */
+/** A node receives the changes of two other nodes out of order. */
 import { DataNode } from '@quorate/cluster/store';
 import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
@@ -8,7 +8,7 @@ import { Expiry } from '../expiry/expiry.ts';
 
 type Change = (edit: ValueEdit) => unknown;
 
-/** With one key. `lagging`: meanwhile, and for 1.5 seconds, `c` hears nothing from `a`. */
+/** Three nodes that share one key. During `lagging`, and for 1.5 seconds, `c` receives nothing from `a`. */
 async function threeNodes() {
   const world = new World({ seed: 1n });
   const keys = new Map<string, Keyspace>();
@@ -29,7 +29,7 @@ async function threeNodes() {
       await write();
       await world.run({ forMs: 1500 });
     },
-    async expectEndless(): Promise<void> {
+    async expectNoExpiry(): Promise<void> {
       await world.run({ forMs: 2000 });
       for (const each of keys.values()) expect([each.has('k'), each.read('k').expiresAt]).toEqual([true, undefined]);
     },
@@ -37,42 +37,42 @@ async function threeNodes() {
 }
 
 test.each([100, 1000, 2000, 3000, 4000, 5000, 6000])(
-  'a set that is new %d ms after one has expired stays',
+  'a set that is recreated %d ms after it expired does not expire',
   async (forMs) => {
-    const { world, nowMs, at, lagging, expectEndless } = await threeNodes();
+    const { world, nowMs, at, lagging, expectNoExpiry } = await threeNodes();
     await at('a', (edit) => [edit.addMember('tea'), edit.expireAt(nowMs() + 50)]);
     await world.run({ forMs });
     await lagging(async () => {
       for (const name of 'ab') await at(name, (edit) => edit.addMember('tea'));
     });
-    await expectEndless();
+    await expectNoExpiry();
   },
 );
 
-test('a count that is new where one was deleted does not get its end', async () => {
-  const { world, nowMs, at, lagging, expectEndless } = await threeNodes();
+test('a counter that is recreated after a delete does not inherit the old expiry', async () => {
+  const { world, nowMs, at, lagging, expectNoExpiry } = await threeNodes();
   await at('a', (edit) => [edit.add(1), edit.expireAt(nowMs() + 60_000)]);
   await world.run({ forMs: 100 });
   await lagging(async () => {
     await at('a', (edit) => edit.clear());
     await at('b', (edit) => edit.add(1));
   });
-  await expectEndless();
+  await expectNoExpiry();
 });
 
-test('two texts of one node, between which that of another is missing, have no end', async () => {
-  const { world, at, lagging, expectEndless } = await threeNodes();
+test('two strings from one node do not expire while a write between them is missing', async () => {
+  const { world, at, lagging, expectNoExpiry } = await threeNodes();
   const set: Change = (edit) => edit.setString(Uint8Array.of(97), false);
   await at('b', (edit) => [set(edit), edit.expireAt(undefined)]);
   await world.run({ forMs: 100 });
   await lagging(async () => {
     for (const name of 'ab') await at(name, set);
   });
-  await expectEndless();
+  await expectNoExpiry();
 });
 
-test('a deletion takes a write with it that had been replaced before', async () => {
-  const { world, nowMs, at, lagging, expectEndless } = await threeNodes();
+test('a delete also removes a write that had already been overwritten', async () => {
+  const { world, nowMs, at, lagging, expectNoExpiry } = await threeNodes();
   await at('c', (edit) => [edit.add(1), edit.expireAt(nowMs() + 60_000)]);
   await world.run({ forMs: 100 });
   await lagging(async () => {
@@ -80,5 +80,5 @@ test('a deletion takes a write with it that had been replaced before', async () 
     await at('b', (edit) => edit.clear());
     await at('a', (edit) => edit.add(1));
   });
-  await expectEndless();
+  await expectNoExpiry();
 });

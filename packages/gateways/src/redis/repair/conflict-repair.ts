@@ -1,6 +1,6 @@
 /**
- * Puts right what cells alone merge wrongly: a deletion or an expiry at one node that meets an increment or a write at another. It follows every change, and answers with writes of
- * its own, which spread like any.
+ * Repairs conflicts that merging cells resolves wrongly: a delete or expiry on one node that is concurrent with an
+ * increment or write on another. It observes every change and responds with ordinary replicated writes.
  */
 import type { CellChange, CellStore, Cells } from '@quorate/cluster/store';
 import { toFloat } from '../data/numbers.ts';
@@ -10,7 +10,7 @@ import type { ValueEdit } from '../data/value-edit.ts';
 import { encodeResets, RESETS } from './counter-resets.ts';
 import { RecentRemovals } from './recent-removals.ts';
 
-/** What mending needs of its keyspace. */
+/** The part of a keyspace that conflict repair uses. */
 export interface RepairTarget {
   readonly store: Pick<CellStore, 'read' | 'edit' | 'isOwn'>;
   nowMs(): number;
@@ -22,7 +22,7 @@ export class ConflictRepair {
   readonly #keys: RepairTarget;
   readonly #startedMs: number;
   readonly #removals: RecentRemovals = new RecentRemovals();
-  /** Keys whose cell `RESETS` is about to be put right. */
+  /** Keys with a scheduled update of their `RESETS` cell. */
   readonly #due: Set<string> = new Set();
 
   constructor(keys: RepairTarget) {
@@ -31,15 +31,15 @@ export class ConflictRepair {
   }
 
   /**
-   * Whether another node may be giving an expiry to what the key was, or giving a count its expiry back: a new value must outlive that. `found`: by an edit; `left`: once that has
-   * taken away what is nothing.
+   * Whether another node may be setting or restoring an expiry for the key's previous value, which must not apply to a
+   * new one. `found` is the state before an edit, and `left` the state after expired cells were cleared.
    */
   mayGetOldExpiry(key: string, found: Cells, left: Cells): boolean {
     const wasCount = found.size === 0 ? this.#removals.wasCount(key) : isPureCounter(found);
     return wasCount || (left.size === 0 && this.#removals.wasDeleted(key));
   }
 
-  /** To be called with each change; `cells` and their value are those after it. */
+  /** Call this for every change. `cells` and the value are the state after it. */
   follow(key: string, change: CellChange, cells: Cells, { type, expiresAt }: Value): void {
     const { before } = change;
     if (type === 'none' && this.#keys.valueIn(key, before).type !== 'none') this.#removals.noteDeleted(key);
@@ -55,8 +55,11 @@ export class ConflictRepair {
   }
 
   /**
-   * Another node has taken a key away with its expiry, and did not know of what was written here just before: that would stay for ever. It gets the expiry back, or goes if its
-   * time is over. A count gets it in any case, which also ends what is added to it meanwhile: nobody gives it one, since `INCR` does not say 1.
+   * Handles a delete that removed a key's expiry but missed a concurrent local write, which would then never expire.
+   * The remainder gets the expiry back, or is deleted if it has passed.
+   *
+   * A counter always gets the expiry back, which also covers later increments. Clients would not set one, because
+   * `INCR` does not return 1.
    */
   #restoreExpiry(key: string, before: Cells, rest: Cells): void {
     const keys = this.#keys;
@@ -73,8 +76,9 @@ export class ConflictRepair {
   }
 
   /**
-   * A text that kept the key's expiry, as by `APPEND`, has won against one whose own expiry, or "never", replaced that. By their cells it looks as if it had been set to stay: only who had it
-   * before knows better, and gives it the longer of the two.
+   * Handles a write that kept the key's expiry, such as `APPEND`, and won against a write that replaced or removed the
+   * expiry. The merged cells look like a persistent string. Only the winner's node knows better, and it sets the later
+   * of the two expiries.
    */
   #restoreWinnerExpiry(key: string, before: Cells, after: Cells): void {
     const keys = this.#keys;
@@ -90,8 +94,9 @@ export class ConflictRepair {
   }
 
   /**
-   * Only its writer knows that a write was made before a change that comes now. Others get the changes of two nodes in any order, and would take a new value for the rest of
-   * the old one. What is from before this node started it may have written under another name.
+   * Whether this node wrote the cell. Only the writer knows that its write preceded an incoming change. Other nodes
+   * receive the two in any order, and could mistake a new value for a remainder of the old one. Writes from before this
+   * node started may be its own under another name.
    */
   #hasWritten(cells: Cells, name: string): boolean {
     const isDated = name === TYPE || name === 's';
@@ -105,14 +110,17 @@ export class ConflictRepair {
     this.#due.delete(key);
     const cells = keys.store.read(key);
     const { type, expiresAt = Number.POSITIVE_INFINITY } = keys.valueIn(key, cells);
-    // An edit begins by taking away what is nothing. What has expired is left to `Expiry`: a later end may be on its way.
+    // An empty edit clears leftover metadata. Expired keys are left to `Expiry`, because an extension may be in flight.
     if (type === 'none' && expiresAt > keys.nowMs()) return cells.size === 0 ? undefined : keys.edit(key, () => {});
     const reset = this.#removals.findReset(key, cells);
     if (reset !== undefined) await keys.store.edit(key, (edit) => edit.set(RESETS, encodeResets(reset)));
   }
 }
 
-/** Not within the change, but before the next command. Whoever cannot be reached hears of it later. */
+/**
+ * Runs a write after the current change but before the next command. Errors are ignored, because unreachable nodes
+ * receive the write later.
+ */
 function inMicrotask(write: () => Promise<void>): void {
   Promise.resolve()
     .then(write)
@@ -121,10 +129,10 @@ function inMicrotask(write: () => Promise<void>): void {
 
 const latestTextMs = (cells: Cells): number => Math.max(...cells.writers('s').map(({ atMs }) => atMs));
 
-/** A number that was only added to. */
+/** Whether the key holds only increments. */
 const isPureCounter = (cells: Cells): boolean => cells.has(INCREMENT_TAGS.s!) && !cells.has('s');
 
-/** Whether nothing was written there that the other does not have. */
+/** Whether `whole` contains every write in `part`. */
 function isPartOf(part: Cells, whole: Cells): boolean {
   const isIncluded = (name: string): boolean =>
     part

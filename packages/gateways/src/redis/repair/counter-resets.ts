@@ -1,13 +1,16 @@
 /**
- * What a node has added to a number is one running total. A removal that meets a later total of the same run leaves all of it, also what it has seen. The cell `RESETS` says how
- * much that was, so that only the rest counts: the observed reset of Redis's own replicated databases. `ConflictRepair` writes it.
+ * Observed resets of counters, as in Redis's active-active databases.
+ *
+ * Each node's increments are stored as one running total, its share. If a delete is concurrent with a further
+ * increment, the whole total survives, including the part that the delete observed. The `RESETS` cell records that part
+ * so that it can be subtracted. `ConflictRepair` writes the cell.
  */
 import type { CellShare, Cells } from '@quorate/cluster/store';
 import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 
 export const RESETS = '-';
 
-/** A share of the cell `name`, as it was removed. */
+/** A share of the cell `name` at the time it was deleted. Stored as JSON, so the property names must not change. */
 export interface CounterReset extends Omit<CellShare, 'bytes'> {
   readonly name: string;
   readonly total: string;
@@ -20,7 +23,7 @@ export const isSameRun = (a: Omit<CellShare, 'bytes'>, b: Omit<CellShare, 'bytes
 
 export const encodeResets = (reset: readonly CounterReset[]): Uint8Array => bytesFromBinary(JSON.stringify(reset));
 
-/** The most that anybody has taken of a share of the cell `name`. */
+/** Returns the latest recorded reset of a share of the cell `name`. */
 export function findReset(cells: Cells, name: string, share: CellShare): CounterReset | undefined {
   let latest: CounterReset | undefined;
   for (const bytes of cells.all(RESETS))
@@ -29,7 +32,7 @@ export function findReset(cells: Cells, name: string, share: CellShare): Counter
   return latest;
 }
 
-/** The cells of which something is said to be taken. */
+/** Returns the names of the cells that have a recorded reset. */
 export function cellsWithResets(cells: Cells): string[] {
   return cells.all(RESETS).flatMap((bytes) => [...byName(bytes).keys()]);
 }

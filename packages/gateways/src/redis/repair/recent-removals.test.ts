@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { INCREMENT_TAGS } from '../data/type-tags.ts';
 import { RecentRemovals } from './recent-removals.ts';
 
-test('what has gone of a key is known also when generations change in the middle of its deletion', () => {
+test('removed shares are remembered when the generation changes during a delete', () => {
   const removals = new RecentRemovals();
   const share = { actor: 'a', count: 1, bytes: Uint8Array.of(49) };
   const change = { before: { size: 1, shares: () => [share] }, names: [INCREMENT_TAGS.s] } as unknown as CellChange;

@@ -1,22 +1,23 @@
 /**
- * What this node has lately seen go, for the changes that were under way then. It is in memory alone, and becomes data only where it is needed: so a key that is deleted leaves
- * nothing. What is forgotten merges as cells do by themselves.
+ * Remembers recent deletes, to repair writes that were in flight at the time. The record is in memory only and is
+ * stored only after a conflict, so a deleted key normally leaves nothing behind. Once a delete is forgotten, cells
+ * merge by their default rules.
  */
 import type { CellChange, CellShare, Cells } from '@quorate/cluster/store';
 import { binaryFromBytes } from '@quorate/patterns/base';
 import { INCREMENT_TAGS } from '../data/type-tags.ts';
 import { type CounterReset, cellsWithResets, findReset, isSameRun, RESETS } from './counter-resets.ts';
 
-/** Of each of two generations. */
+/** The size of each of the two generations. */
 const BYTES_MAX = 4 * 1024 * 1024;
-/** What a key or a share takes besides its name. */
+/** The approximate overhead of a key or share. */
 const ENTRY_BYTES = 200;
 const INCREMENT_PREFIXES: ReadonlySet<string> = new Set(Object.values(INCREMENT_TAGS));
 
 interface Removal {
-  /** All of the key has gone, and not by its expiry. */
+  /** Whether the whole key was deleted, rather than expired. */
   wasDeleted: boolean;
-  /** By the name of their cell; one for each actor. */
+  /** The removed shares by cell name, one per writer. */
   shares: Map<string, readonly CounterReset[]> | undefined;
 }
 
@@ -33,7 +34,7 @@ export class RecentRemovals {
     return this.#of(key).some(({ wasDeleted }) => wasDeleted);
   }
 
-  /** Notes the shares that a change has removed. Whether the cell `RESETS` has to be written, or is left over. */
+  /** Records the shares that a change has removed. Returns whether the `RESETS` cell must be updated. */
   follow(key: string, { before, names }: CellChange, after: Cells): boolean {
     if (before.size > 0) for (const name of names ?? before.names) this.#note(key, name, before, after);
     if (!this.hasShares(key)) return false;
@@ -43,17 +44,17 @@ export class RecentRemovals {
     );
   }
 
-  /** Whether it has seen increments of this key go. */
+  /** Whether increments of this key were removed recently. */
   hasShares(key: string): boolean {
     return this.#young.get(key)?.shares !== undefined || this.#old.get(key)?.shares !== undefined;
   }
 
-  /** Whether it has seen a count go that was all of this key. */
+  /** Whether this key was a counter that was removed recently. */
   wasCount(key: string): boolean {
     return this.#of(key).some(({ shares }) => shares?.has(INCREMENT_TAGS.s!));
   }
 
-  /** What the cell `RESETS` is to say; undefined when it says all that this node knows. */
+  /** Returns the new content of the `RESETS` cell, or undefined if the cell is up to date. */
   findReset(key: string, cells: Cells): CounterReset[] | undefined {
     const names = new Set([...cellsWithResets(cells), ...this.#namesOf(key)]);
     let hasNewResets = false;
@@ -90,12 +91,14 @@ export class RecentRemovals {
     return this.#of(key).flatMap(({ shares }) => [...(shares?.keys() ?? [])]);
   }
 
-  /** The later first. Generations may have changed in the middle of one deletion. */
+  /** Returns the newer entry first. One delete can span both generations. */
   #of(key: string): Removal[] {
     return [this.#young.get(key), this.#old.get(key)].filter((removal) => removal !== undefined);
   }
 
-  /** A key that is used again and again begins anew in each generation: else what is known of it would grow without end. */
+  /**
+   * A key gets a new entry in each generation. Otherwise the entry of a frequently reused key would grow without bound.
+   */
   #currentEntry(key: string): Removal {
     if (this.#bytes > BYTES_MAX) [this.#old, this.#young, this.#bytes] = [this.#young, new Map(), 0];
     const known = this.#young.get(key);

@@ -1,4 +1,4 @@
-/** As Redis writes it. */
+/** Formats a floating-point number as Redis does. */
 export function formatNumber(value: number): string {
   if (value === Number.POSITIVE_INFINITY) return 'inf';
   if (value === Number.NEGATIVE_INFINITY) return '-inf';

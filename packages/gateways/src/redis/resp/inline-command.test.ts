@@ -5,13 +5,13 @@ import { splitInlineCommand } from './inline-command.ts';
 const read = (line: string): string[] | undefined =>
   splitInlineCommand(bytesFromBinary(line))?.map((word) => binaryFromBytes(word));
 
-test('words are told apart by spaces, and quotes hold them together', () => {
+test('spaces separate words, except inside quotes', () => {
   expect(read('  SET  a "x y"\t\'it\\\'s\' ""')).toEqual(['SET', 'a', 'x y', "it's", '']);
   expect(read('ECHO "\\x41\\n\\"" ("x y"')).toEqual(['ECHO', 'A\n"', '(x y']);
   expect(read('')).toEqual([]);
 });
 
-test('a quote that is not closed, or that something follows on, is no word', () => {
+test('an unclosed quote, or text directly after a closing quote, is invalid', () => {
   expect(read('ECHO "a')).toBeUndefined();
   expect(read('ECHO "a"b')).toBeUndefined();
   expect(read('ECHO \'a\'"b"')).toBeUndefined();

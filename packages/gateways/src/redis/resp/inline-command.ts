@@ -1,9 +1,9 @@
-/** A command as a person types it: words between spaces, with quotes around what has some. */
+/** Inline commands, as typed into telnet: words separated by spaces, with optional quotes. */
 import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', b: '\b', a: '\x07' };
 
-/** Undefined: a quote is not closed, or something follows on one that is. */
+/** Returns undefined if a quote is unclosed, or if a closing quote is not followed by a space. */
 export function splitInlineCommand(line: Uint8Array): Uint8Array[] | undefined {
   const text = binaryFromBytes(line);
   const words: Uint8Array[] = [];

@@ -7,6 +7,6 @@ test.each([
   [new Status(textToBinary('café')), '+café\r\n'],
   [new ErrorReply(textToBinary('ERR café\n')), '-ERR café \r\n'],
   [toErrorReply(new Error('no user Zoë…')), '-ERR no user Zoë…\r\n'],
-])('a status or a refusal is one line, with the bytes that it has: %o', (reply, expected) => {
+])('a status or error is encoded as one line with its bytes unchanged: %o', (reply, expected) => {
   expect(new TextDecoder().decode(encodeReply(reply, 2))).toBe(expected);
 });

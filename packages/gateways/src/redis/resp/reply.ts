@@ -1,10 +1,10 @@
-/** What a command answers, and its bytes in RESP2 and RESP3. */
+/** Replies, and their encoding in RESP2 and RESP3. */
 import { ByteWriter, binaryFromBytes, bytesFromBinary, reasonOf } from '@quorate/patterns/base';
 import { formatNumber } from './format-number.ts';
 
 const encoder = new TextEncoder();
 
-/** A line: `OK`. Its characters are bytes, as those of names are. */
+/** A simple string such as `OK`, with one character per byte. */
 export class Status {
   readonly text: string;
   constructor(text: string) {
@@ -12,12 +12,12 @@ export class Status {
   }
 }
 
-/** A refusal. It begins with a code in capitals; its characters are bytes. */
+/** An error reply. The message starts with an upper-case code, and has one character per byte. */
 export class ErrorReply extends Error {
   override readonly name = 'Refusal';
 }
 
-/** Errors of the core are in the words of etcd, whose name means nothing to a client of Redis. */
+/** Returns an error's message without the etcd prefix, which means nothing to a Redis client. */
 export function errorText(error: unknown): string {
   const bytes = encoder.encode(reasonOf(error).replace(/^(etcdserver: (mvcc: )?|range: )/, ''));
   return binaryFromBytes(bytes, 0, bytes.length);
@@ -26,10 +26,10 @@ export function errorText(error: unknown): string {
 export const toErrorReply = (error: unknown): ErrorReply =>
   error instanceof ErrorReply ? error : new ErrorReply(`ERR ${errorText(error)}`);
 
-/** No list, where one was to come: another thing than `null` in RESP2. */
-export const NULL_ARRAY: unique symbol = Symbol('no list');
+/** The null array, which RESP2 distinguishes from the null string. */
+export const NULL_ARRAY: unique symbol = Symbol('null array');
 
-/** A number that may have a fraction: text in RESP2. */
+/** A floating-point number. RESP2 sends it as a string. */
 export class Double {
   readonly value: number;
   constructor(value: number) {
@@ -37,7 +37,7 @@ export class Double {
   }
 }
 
-/** Something that was not asked for: a message of a channel. An array in RESP2. */
+/** An out-of-band message, such as a pub/sub message. RESP2 sends it as an array. */
 export class Push {
   readonly items: readonly Reply[];
   constructor(items: readonly Reply[]) {
@@ -45,7 +45,10 @@ export class Push {
   }
 }
 
-/** A number is whole. Text is a bulk string of its characters as bytes, for names are kept so; a map is an array of names and values in RESP2; a set is an array. */
+/**
+ * A `number` is an integer, and a `string` is a bulk string with one character per byte. RESP2 sends maps and sets as
+ * flat arrays.
+ */
 export type Reply =
   | Status
   | ErrorReply
@@ -67,7 +70,7 @@ const OK_BYTES: Uint8Array = bytesFromBinary('+OK\r\n');
 const SHORT_BYTES_MAX = 1024;
 const BYTES_MAX = 256 * 1024 * 1024;
 
-/** About how many bytes it has. */
+/** Estimates the encoded size of a reply. */
 export function estimateReplyBytes(reply: unknown): number {
   let bytes = 8;
   if (typeof reply === 'string' || reply instanceof Uint8Array) return bytes + reply.length;
@@ -76,7 +79,7 @@ export function estimateReplyBytes(reply: unknown): number {
   return bytes;
 }
 
-/** Throws when it is too large to be sent. */
+/** Throws if the reply exceeds the size limit. */
 export function encodeReply(reply: Reply, version: 2 | 3): Uint8Array {
   if (reply === OK) return OK_BYTES;
   if (reply instanceof Uint8Array && reply.length <= SHORT_BYTES_MAX) return shortBulk(reply);
@@ -85,7 +88,7 @@ export function encodeReply(reply: Reply, version: 2 | 3): Uint8Array {
   return writer.take();
 }
 
-/** Most answers are such: a writer for each would cost more than the rest. */
+/** A fast path for the most common reply, which avoids allocating a writer. */
 function shortBulk(bytes: Uint8Array): Uint8Array {
   const head = `$${bytes.length}\r\n`;
   const encoded = new Uint8Array(head.length + bytes.length + CRLF.length);
@@ -128,7 +131,7 @@ function list(marker: string, items: readonly Reply[], version: 2 | 3, writer: B
 
 function bulk(writer: ByteWriter, bytes: Uint8Array): void {
   if (writer.length + bytes.length > BYTES_MAX)
-    throw new ErrorReply('ERR the answer has more than 256 MB: ask for a part of it');
+    throw new ErrorReply('ERR the reply exceeds 256 MB: request a part of the data');
   line(writer, `$${bytes.length}`);
   writer.raw(bytes);
   writer.raw(CRLF);
@@ -136,7 +139,7 @@ function bulk(writer: ByteWriter, bytes: Uint8Array): void {
 
 const CRLF = Uint8Array.of(13, 10);
 
-/** The rest would be taken for the answer to the next command. */
+/** A line break would make the client read the rest as the next reply. */
 const oneLine = (text: string): string => text.replace(/[\r\n]/g, ' ');
 
 function line(writer: ByteWriter, text: string): void {
@@ -144,6 +147,6 @@ function line(writer: ByteWriter, text: string): void {
   writer.raw(CRLF);
 }
 
-/** By its shape: where the application has replaced `Promise`, async functions still give the language's own. */
+/** Tests for a `then` method, because `instanceof` fails if the application has replaced the global `Promise`. */
 export const isPending = <T>(reply: T): reply is Extract<T, Promise<unknown>> =>
   typeof (reply as Partial<Promise<unknown>> | null | undefined)?.then === 'function';

@@ -9,7 +9,7 @@ function read(reader: RequestReader, text: string): string[][] {
   return reader.push(bytesFromBinary(text)).map((command) => command.map((word) => binaryFromBytes(word)));
 }
 
-test('commands are read however they are cut', () => {
+test('commands are parsed however the input is split', () => {
   const commands = [['SET', 'a', 'x\r\ny'], ['PING'], ['GET', '']];
   const text = commands.map((command) => request(command)).join('PING\r\n\r\n');
   for (let size = 1; size < 12; size++) {
@@ -21,15 +21,15 @@ test('commands are read however they are cut', () => {
   }
 });
 
-test('what is too large is refused when it is announced', () => {
+test('an oversized command is rejected at its header', () => {
   const reader = new RequestReader(() => 1000);
-  expect(() => read(reader, '*3\r\n$3\r\nSET\r\n$1\r\na\r\n$997\r\n')).toThrow('a command may have 1000 bytes here');
+  expect(() => read(reader, '*3\r\n$3\r\nSET\r\n$1\r\na\r\n$997\r\n')).toThrow('the command exceeds 1000 bytes');
   expect(() => read(new RequestReader(() => 1000), '*1048577\r\n')).toThrow('invalid multibulk length');
-  expect(() => read(new RequestReader(() => 640), '*11\r\n')).toThrow('a command may have 10 arguments here');
+  expect(() => read(new RequestReader(() => 640), '*11\r\n')).toThrow('the command exceeds 10 arguments');
   expect(() => read(new RequestReader(() => 1000), '*1\r\n*1\r\n')).toThrow("expected '$', got '*'");
 });
 
-test('a command of many arguments is read once, though it comes in pieces', () => {
+test('a command with many arguments is parsed once although it arrives in chunks', () => {
   const reader = new RequestReader(() => 1e9);
   const text = request(new Array<string>(200_000).fill('x'));
   let found = 0;

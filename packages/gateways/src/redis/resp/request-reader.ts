@@ -1,9 +1,9 @@
-/** Commands as clients send them: an array of bulk strings, or a line of words (RESP, "Inline commands"). */
+/** An incremental parser for commands: RESP arrays of bulk strings, and inline commands. */
 import { splitInlineCommand } from './inline-command.ts';
 
-/** Arguments of a command, as in Redis. */
+/** The same limit as in Redis. */
 const ARGUMENTS_MAX = 1024 * 1024;
-/** Each takes so much besides its own bytes. */
+/** The approximate memory overhead of an argument. */
 export const ARGUMENT_BYTES: number = 64;
 const LINE_BYTES_MAX = 64 * 1024;
 const CR = 13;
@@ -13,7 +13,7 @@ const BULK = 0x24;
 const ZERO = 0x30;
 const SHORT_DIGITS = 7;
 
-/** What cannot be a command: the connection is of no further use. */
+/** Malformed input. The connection must be closed. */
 export class ProtocolError extends Error {
   override readonly name = 'ProtocolError';
 }
@@ -23,37 +23,43 @@ export class RequestReader {
   readonly #mustWait: () => boolean;
   #isHalted = false;
   #input: Uint8Array = new Uint8Array(0);
-  /** Up to here it has been read. */
+  /** The read offset in `#input`. */
   #at = 0;
-  /** What has come since, while an argument is not complete. */
+  /** Chunks that arrived while an argument was incomplete. */
   #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
-  /** So much must have come before it is worth another look. */
+  /** The number of unread bytes needed before parsing can continue. */
   #needed = 0;
-  /** Of the command that is being read: how many are to come, and those that have. */
+  /** The number of arguments that the current command still lacks. */
   #missing = 0;
   #arguments: Uint8Array[] = [];
   #argumentBytes = 0;
 
-  /** `bytesMax`: how large a command may be at this moment, with all its arguments. `mustWait`: that is not known yet of the next one. */
+  /**
+   * `bytesMax` returns the current size limit of a command. `mustWait` returns true while the limit for the next
+   * command is unknown.
+   */
   constructor(bytesMax: () => number, mustWait: () => boolean = () => false) {
     this.#bytesMax = bytesMax;
     this.#mustWait = mustWait;
   }
 
-  /** It had to wait, and goes on at the next `push`, which may be of nothing. */
+  /** Whether parsing stopped for `mustWait`. The next `push` resumes it, even with an empty chunk. */
   get isHalted(): boolean {
     return this.#isHalted;
   }
 
-  /** What is kept of a command that is not complete. */
+  /** The memory held for an incomplete command. */
   get inputBytes(): number {
     return (
       this.#argumentBytes + this.#arguments.length * ARGUMENT_BYTES + this.#input.length - this.#at + this.#waitingBytes
     );
   }
 
-  /** Adds to `commands` all that are complete with this chunk. Throws `ProtocolError`: those before it have been added. */
+  /**
+   * Appends the completed commands to `commands`. If it throws `ProtocolError`, the commands before the error have been
+   * appended.
+   */
   push(chunk: Uint8Array, commands: Uint8Array[][] = []): Uint8Array[][] {
     this.#waiting.push(chunk);
     this.#waitingBytes += chunk.length;
@@ -68,7 +74,7 @@ export class RequestReader {
     return commands;
   }
 
-  /** Undefined: not all of it is there. */
+  /** Returns undefined if the command is incomplete. */
   #next(): Uint8Array[] | undefined {
     if (this.#missing === 0) {
       if (this.#at === this.#input.length) return undefined;
@@ -91,7 +97,7 @@ export class RequestReader {
       this.#arguments.push(argument);
       this.#argumentBytes += argument.length;
       this.#missing -= 1;
-      // Others may have taken the room since it was announced.
+      // Other clients may have used up the shared budget since the count was checked.
       if (this.#missing > 0) this.#checkArity(this.#arguments.length);
     }
     const command = this.#arguments;
@@ -102,13 +108,13 @@ export class RequestReader {
 
   #checkArity(count: number): void {
     const max = Math.floor(this.#bytesMax() / ARGUMENT_BYTES);
-    if (count > max) throw new ProtocolError(`a command may have ${max} arguments here`);
+    if (count > max) throw new ProtocolError(`the command exceeds ${max} arguments`);
   }
 
   #argument(): Uint8Array | undefined {
     const start = this.#at;
     const bytesMax = this.#bytesMax();
-    const length = this.#number(BULK, bytesMax - this.#argumentBytes, `a command may have ${bytesMax} bytes here`);
+    const length = this.#number(BULK, bytesMax - this.#argumentBytes, `the command exceeds ${bytesMax} bytes`);
     if (length === undefined) return undefined;
     if (length < 0) throw new ProtocolError('invalid bulk length');
     const end = this.#at + length + 2;
@@ -138,7 +144,7 @@ export class RequestReader {
     return number;
   }
 
-  /** Nearly always there are a few digits and the end of the line. Undefined, and nothing read, when it is anything else. */
+  /** A fast path for a few digits followed by CRLF. For anything else, it consumes nothing and returns undefined. */
   #shortNumber(marker: number, max: number): number | undefined {
     const input = this.#input;
     if (input[this.#at] !== marker) return undefined;

@@ -1,4 +1,4 @@
-/** `EX 10`, `PXAT 1700000000000`, `PERSIST` …: when a key goes. */
+/** Expiry options such as `EX 10`, `PXAT 1700000000000` and `NX`. */
 import { toBinary } from '../../data/keyspace.ts';
 import { toInteger } from '../../data/numbers.ts';
 import { ErrorReply } from '../../resp/reply.ts';
@@ -12,7 +12,7 @@ const UNITS: Readonly<Record<string, (given: number, nowMs: number) => number>> 
 
 export const isExpiryUnit = (word: string): boolean => Object.hasOwn(UNITS, word);
 
-/** `command` is named when the time cannot be. */
+/** Returns the expiry time in Unix milliseconds. `command` is used in the error for an invalid time. */
 export function expiryOf(unit: string, time: Uint8Array, nowMs: number, command: string): number {
   const given = toInteger(time);
   const atMs = UNITS[unit]!(given, nowMs);
@@ -21,7 +21,7 @@ export function expiryOf(unit: string, time: Uint8Array, nowMs: number, command:
   return atMs;
 }
 
-/** The option of `EXPIRE`: whether a key that goes at `old` shall go at `wanted`. */
+/** Parses the options of `EXPIRE` into a test of whether the expiry `wanted` may replace `old`. */
 export function expiryCondition(options: readonly Uint8Array[]): (old: number | undefined, wanted: number) => boolean {
   const named = options.map((option) => toBinary(option).toUpperCase());
   const unknown = named.find((option) => CONDITIONS[option] === undefined);

@@ -1,13 +1,13 @@
 import { toClampedInteger, toFloat } from '../../data/numbers.ts';
 import type { SortedList } from '../../data/sorted-list.ts';
 
-/** What is from one index to another, both included; below 0 they count from the end. */
+/** Returns the elements between two inclusive indexes. Negative indexes count from the end. */
 export function within<T>(list: SortedList<T>, from: Uint8Array, to: Uint8Array): T[] {
   const [first, last] = spanOf(list.size, from, to);
   return list.slice(first, last - first);
 }
 
-/** The same as indexes: the first, and the one after the last. */
+/** Converts two inclusive Redis indexes to a half-open range within `size`. */
 export function spanOf(size: number, from: Uint8Array, to: Uint8Array): [first: number, end: number] {
   const [first, last] = [from, to].map((index) => {
     const at = toClampedInteger(index);
@@ -17,7 +17,7 @@ export function spanOf(size: number, from: Uint8Array, to: Uint8Array): [first: 
   return [start, Math.max(start, Math.min(size, last + 1))];
 }
 
-/** A bound of a range: `(` before it leaves it out. */
+/** One end of a score range. A leading `(` makes it exclusive. */
 export interface Bound<T> {
   readonly at: T;
   readonly isExclusive: boolean;

@@ -1,4 +1,6 @@
-/** The `SCAN` family: a cursor is a place in the order of hashes, which is the same on all nodes and stays right while keys come and go. */
+/**
+ * The `SCAN` family. A cursor is a position in hash order, so it is valid on every node and across concurrent writes.
+ */
 import { compileGlob } from '../../data/glob.ts';
 import { type Keyspace, toBinary } from '../../data/keyspace.ts';
 import { toClampedInteger } from '../../data/numbers.ts';
@@ -38,7 +40,7 @@ export function scanOptions(cursor: Uint8Array, options: readonly Uint8Array[]):
   return given;
 }
 
-/** What is in one key, as `format`. */
+/** Scans the elements of one key, and converts each to replies with `format`. */
 export function scanCollection(
   [key, cursor, ...options]: readonly Uint8Array[],
   keyspace: Keyspace,

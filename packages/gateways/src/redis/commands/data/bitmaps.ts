@@ -1,4 +1,4 @@
-/** Texts as rows of bits, the highest of the first byte first. */
+/** Bitmap commands. Bit 0 is the most significant bit of the first byte. */
 import { type Keyspace, toBinary } from '../../data/keyspace.ts';
 import { toClampedInteger, toInteger } from '../../data/numbers.ts';
 import { ErrorReply, type Reply } from '../../resp/reply.ts';
@@ -52,7 +52,7 @@ function isOne(bytes: Uint8Array, message: string): boolean {
   return bit === '1';
 }
 
-/** The bits from `from` to `to`, in bytes unless `unit` says `BIT`: the first, and the one after the last. */
+/** Returns the half-open range of bits for two inclusive indexes, which count bytes unless `unit` is `BIT`. */
 function spanOf(
   text: Uint8Array,
   from: Uint8Array,
@@ -72,7 +72,7 @@ function bitcount([key, from, to, unit, ...extra]: readonly Uint8Array[], { keys
   const text = readString(keyspace, key!);
   if (extra.length > 0 || (from === undefined) !== (to === undefined)) throw syntaxError();
   const [first, end] = from === undefined ? [0, text.length * 8] : spanOf(text, from, to, unit);
-  // Unlike elsewhere an end before the first byte is the first.
+  // Redis clamps an end before the start of the string to the first byte, except in this case.
   if (
     from !== undefined &&
     toClampedInteger(from) < 0 &&
@@ -89,7 +89,7 @@ function bitcount([key, from, to, unit, ...extra]: readonly Uint8Array[], { keys
   return sum;
 }
 
-/** How many bits of each byte are set. */
+/** The number of set bits in each byte value. */
 const POPCOUNT: Uint8Array = Uint8Array.from({ length: 256 }, (_, byte) => byte.toString(2).replaceAll('0', '').length);
 
 function bitpos([key, bit, from, to, unit, ...extra]: readonly Uint8Array[], { keyspace }: CommandContext): Reply {
@@ -104,7 +104,7 @@ function bitpos([key, bit, from, to, unit, ...extra]: readonly Uint8Array[], { k
     else if (bitAt(text, at) === target) return at;
     else at += 1;
   }
-  // Behind the text there are zeros, unless it was said where to end.
+  // Without an explicit end, the string counts as padded with zeros.
   return target === 0 && to === undefined && first < end ? text.length * 8 : -1;
 }
 

@@ -1,4 +1,4 @@
-/** What takes from lists and sorted sets, and waits when there is nothing. */
+/** Pops that take several keys or wait for an element. */
 
 import type { Attempt } from '../../connection/blocked-clients.ts';
 import { toBinary } from '../../data/keyspace.ts';
@@ -21,7 +21,7 @@ const popMember: Pop<'zset'> = (key, { keyspace }, end) =>
     return [key, member, new Double(score)];
   });
 
-/** `KEY … TIMEOUT` */
+/** Defines a command of the form `key [key …] timeout`. */
 const blockingPop = <T extends keyof Ends>(type: T, end: Ends[T], pop: Pop<T>): Command => ({
   arity: -3,
   blocksConnection: true,
@@ -36,7 +36,10 @@ const blockingPop = <T extends keyof Ends>(type: T, end: Ends[T], pop: Pop<T>): 
   },
 });
 
-/** `numkeys KEY … LEFT|RIGHT|MIN|MAX [COUNT n]`; `blocks`: after a timeout. */
+/**
+ * Defines a command of the form `numkeys key [key …] LEFT|RIGHT|MIN|MAX [COUNT n]`. With `blocks`, a timeout comes
+ * first.
+ */
 const multiPop = (type: keyof Ends, blocks: boolean): Command => ({
   arity: blocks ? -5 : -4,
   ...(blocks ? { blocksConnection: true } : {}),
@@ -111,7 +114,7 @@ function popFirstNonEmpty<T extends keyof Ends>(
   };
 }
 
-/** In a transaction nobody can wait: there the answer is `none`. */
+/** Commands cannot block inside a transaction, so there the reply is `none`. */
 function attemptOrBlock(
   context: CommandContext,
   keys: readonly string[],

@@ -23,7 +23,7 @@ const remove: Command = {
   run: async (keys, { keyspace }) => {
     const all = [...new Set(keys.map(toBinary))];
     const existing = all.filter((key) => keyspace.has(key));
-    // One that has expired here may live on elsewhere, by another clock or with a later end.
+    // A key that has expired here may still exist on a node with another clock or a later expiry.
     const kept = existing.length === all.length ? all : all.filter((key) => keyspace.isStored(key));
     if (kept.length === 0) return keyspace.confirmUnchanged(all[0]!);
     await Promise.all(kept.map((key) => keyspace.edit(key, (edit) => edit.clear())));
@@ -50,8 +50,7 @@ const removeAll: Command = {
   },
 };
 
-const NOT_DUMPED =
-  'ERR values have no form of their own here that another server could read: copy them command by command';
+const NOT_DUMPED = 'ERR DUMP and RESTORE are not supported: copy values with ordinary commands';
 
 export const keys: Commands = {
   DEL: remove,
@@ -128,7 +127,7 @@ export const keys: Commands = {
     arity: -2,
     run: ([subcommand, key], { keyspace }) => {
       if (toBinary(subcommand!).toUpperCase() !== 'USAGE' || key === undefined)
-        throw new ErrorReply('ERR of MEMORY there is USAGE here: the memory of the process is in INFO');
+        throw new ErrorReply('ERR only MEMORY USAGE is supported: see INFO for the memory of the process');
       const value = keyspace.read(toBinary(key));
       return value.type === 'none' ? null : value.size;
     },
@@ -153,7 +152,7 @@ function expire(
   });
 }
 
-/** −2: there is no such key; −1: it stays. */
+/** Returns -2 if the key does not exist, and -1 if it has no expiry. */
 function timeOf(keyspace: Keyspace, key: Uint8Array, format: (atMs: number) => number): number {
   const { type, expiresAt } = keyspace.read(toBinary(key));
   if (type === 'none') return -2;
@@ -172,7 +171,7 @@ async function copy([from, to, ...options]: readonly Uint8Array[], { keyspace }:
   const words = options.map((option) => toBinary(option).toUpperCase());
   const database = words.indexOf('DB');
   if (database >= 0 && words[database + 1] === '0') words.splice(database, 2);
-  else if (database >= 0 && database < words.length - 1) throw new ErrorReply('ERR there is one database here, 0');
+  else if (database >= 0 && database < words.length - 1) throw new ErrorReply('ERR only database 0 exists');
   if (words.some((word) => word !== 'REPLACE')) throw syntaxError();
   const [source, target] = [toBinary(from!), toBinary(to!)];
   if (source === target) throw new ErrorReply('ERR source and destination objects are the same');
@@ -187,7 +186,7 @@ const ENCODINGS = { hash: 'hashtable', set: 'hashtable', zset: 'skiplist', list:
 function object([subcommand, key]: readonly Uint8Array[], { keyspace }: CommandContext): Reply {
   const asked = toBinary(subcommand!).toUpperCase();
   if (!['ENCODING', 'REFCOUNT', 'IDLETIME'].includes(asked) || key === undefined)
-    throw new ErrorReply(`ERR of OBJECT there are ENCODING, REFCOUNT and IDLETIME here, not '${asked}'`);
+    throw new ErrorReply(`ERR unknown subcommand '${asked}': OBJECT supports ENCODING, REFCOUNT and IDLETIME`);
   const value = keyspace.read(toBinary(key));
   if (value.type === 'none') return null;
   if (asked !== 'ENCODING') return asked === 'REFCOUNT' ? 1 : 0;

@@ -9,7 +9,7 @@ import { ErrorReply, NULL_ARRAY, OK, type Reply } from '../../resp/reply.ts';
 import { spanOf, within } from '../arguments/ranges.ts';
 import { type CommandContext, type Commands, syntaxError } from '../command.ts';
 
-/** Where things are put, and taken from. */
+/** One end of a list. */
 export type End = 'left' | 'right';
 
 export const lists: Commands = {
@@ -124,7 +124,7 @@ function pop([key, count, ...extra]: readonly Uint8Array[], { keyspace }: Comman
   });
 }
 
-/** At most so many items from one end, the outermost first. */
+/** Removes and returns up to `limit` items, the outermost first. */
 export function popItems(edit: ValueEdit, limit: number, end: End): Uint8Array[] {
   const { value } = edit;
   const positions = positionsOf(value);
@@ -136,7 +136,7 @@ export function popItems(edit: ValueEdit, limit: number, end: End): Uint8Array[]
   });
 }
 
-/** From the end of one list to one of another, or of the same. */
+/** Moves one item between two lists, or within one. */
 export async function move(
   { keyspace }: CommandContext,
   from: Uint8Array,
@@ -152,7 +152,7 @@ export async function move(
       const { value } = edit;
       const [position] = positionsOf(value).at(source === 'left' ? 0 : -1)!;
       const item = value.item(position);
-      // First in, then out: a list of one item is there all the while.
+      // Push before removing, so that a list of one item keeps its key and expiry.
       pushItems(edit, [item], target);
       edit.removeItem(position);
       return item;
@@ -188,8 +188,8 @@ function lpos([key, item, ...rest]: readonly Uint8Array[], { keyspace }: Command
     if (name === 'RANK' ? given === 0 : given < 0)
       throw new ErrorReply(
         name === 'RANK'
-          ? 'ERR RANK must not be 0: 1 is the first match, -1 the last'
-          : `ERR ${name} must not be below 0`,
+          ? "ERR RANK can't be zero: use 1 for the first match, or -1 for the last"
+          : `ERR ${name} can't be negative`,
       );
     options[name as keyof typeof options] = given;
   }
@@ -203,7 +203,10 @@ function lpos([key, item, ...rest]: readonly Uint8Array[], { keyspace }: Command
   return count === undefined ? (found[0] ?? null) : found;
 }
 
-/** Places and indexes of the first `count` such items, from the end if that is below 0; `among` so many, or all for 0. */
+/**
+ * Returns the positions and indexes of the first `count` matches, searching from the tail if `count` is negative.
+ * `among` limits the items compared; 0 means all.
+ */
 function findItems(value: Value, item: string, count: number, among: number = 0): (readonly [string, number])[] {
   const found: (readonly [string, number])[] = [];
   let seen = 0;

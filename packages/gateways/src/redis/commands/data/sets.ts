@@ -25,7 +25,7 @@ export const sets: Commands = {
         const { value } = edit;
         const named = new Set(members.map(toBinary));
         const added = [...named].filter((member) => !value.hasMember(member)).length;
-        // Also those that are there: who removes them elsewhere at this moment has not seen this.
+        // Existing members are written too, so that this add wins over a concurrent remove.
         for (const member of named) edit.addMember(member);
         return added;
       }),
@@ -113,7 +113,7 @@ export const sets: Commands = {
 function limitOf([option, value, ...extra]: readonly Uint8Array[]): number {
   if (toBinary(option!).toUpperCase() !== 'LIMIT' || value === undefined || extra.length > 0) throw syntaxError();
   const limit = toClampedInteger(value);
-  if (limit < 0) throw new ErrorReply('ERR LIMIT must not be below 0');
+  if (limit < 0) throw new ErrorReply("ERR LIMIT can't be negative");
   return limit;
 }
 

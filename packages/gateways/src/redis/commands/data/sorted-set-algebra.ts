@@ -1,4 +1,4 @@
-/** Several sorted sets, or sets with a score of 1 for each member, as one. */
+/** Union, intersection and difference of sorted sets. Members of plain sets have a score of 1. */
 import { toBinary } from '../../data/keyspace.ts';
 import { toClampedInteger, toFloat } from '../../data/numbers.ts';
 import type { Scored } from '../../data/order-cache.ts';
@@ -11,7 +11,7 @@ import { scoredReply } from './sorted-sets.ts';
 type SubscriptionKind = 'union' | 'inter' | 'diff';
 
 const AGGREGATES: Readonly<Record<string, (a: number, b: number) => number>> = {
-  // Infinity and its opposite are 0.
+  // As in Redis, the sum of opposite infinities is 0.
   SUM: (a, b) => a + b || 0,
   MIN: Math.min,
   MAX: Math.max,
@@ -47,7 +47,7 @@ export const sortedSetAlgebra: Commands = {
       const { keys, rest } = countedKeys(args);
       if (rest.length !== 0 && (rest.length !== 2 || toBinary(rest[0]!).toUpperCase() !== 'LIMIT')) throw syntaxError();
       const limit = rest.length === 0 ? 0 : toClampedInteger(rest[1]!);
-      if (limit < 0) throw new ErrorReply('ERR LIMIT must not be below 0');
+      if (limit < 0) throw new ErrorReply("ERR LIMIT can't be negative");
       const { length } = combine(
         keys.map((key) => membersOf(context, key)),
         'inter',

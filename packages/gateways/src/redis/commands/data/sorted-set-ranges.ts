@@ -1,4 +1,4 @@
-/** Parts of a sorted set: by rank, by score, or by name where all scores are equal. */
+/** Ranges of a sorted set: by rank, by score, or by member if all scores are equal. */
 import { toBinary } from '../../data/keyspace.ts';
 import { toClampedInteger } from '../../data/numbers.ts';
 import type { Scored } from '../../data/order-cache.ts';
@@ -9,7 +9,7 @@ import { type CommandContext, type Commands, syntaxError } from '../command.ts';
 import { scoredReply, scoresOf } from './sorted-sets.ts';
 
 type Span = readonly [first: number, end: number];
-/** From the least to the greatest. */
+/** Converts a lower and an upper bound to a range of ranks. */
 type SpanOf = (scores: SortedList<Scored>, least: Uint8Array, limit: Uint8Array) => Span;
 
 const byRank: SpanOf = (scores, from, to) => spanOf(scores.size, from, to);
@@ -33,7 +33,7 @@ const byName: SpanOf = (scores, least, limit) => {
 const IN = 0x5b;
 const OUT = 0x28;
 
-/** How a name stands to `[name`, `(name`, `-` or `+`. */
+/** Returns a function that compares a member with the bound `[name`, `(name`, `-` or `+`. */
 function nameBound(bytes: Uint8Array): (name: string) => number {
   const [bound, text] = [toBinary(bytes.subarray(1)), toBinary(bytes)];
   if (text === '-') return () => 1;
@@ -61,11 +61,11 @@ const removal = (spanOf: SpanOf) => ({
     }),
 });
 
-/** The older commands are `ZRANGE` with these words. */
+/** Defines an older command as `ZRANGE` with fixed options. */
 const legacyRange = (...words: readonly string[]) => ({
   arity: -4,
   run: (args: readonly Uint8Array[], context: CommandContext): Reply => {
-    // Its name says these.
+    // The command's name already determines these options.
     if (args.slice(3).some((arg) => /^(REV|BYSCORE|BYLEX)$/i.test(toBinary(arg)))) throw syntaxError();
     return range([...args, ...words.map(word)], context);
   },
@@ -147,7 +147,7 @@ function rangeOf(
   return { found: isReversed ? found.reverse() : found, withScores };
 }
 
-/** Backwards a range by score or name has its greatest first. */
+/** A reversed range by score or member lists its upper bound first. */
 const spanArgs = (isRank: boolean, isReversed: boolean, from: Uint8Array, to: Uint8Array): [Uint8Array, Uint8Array] =>
   isRank || !isReversed ? [from, to] : [to, from];
 

@@ -68,7 +68,7 @@ export const scoresOf = ({ keyspace }: CommandContext, key: Uint8Array): SortedL
 
 const scoreOrNull = (score: number | undefined): Reply => (score === undefined ? null : new Double(score));
 
-/** Pairs in RESP3, one after the other in RESP2. */
+/** With scores, the reply is an array of pairs in RESP3 and a flat array in RESP2. */
 export function scoredReply(scores: readonly Scored[], withScores: boolean, { version }: CommandContext): Reply {
   if (!withScores) return scores.map(([member]) => member);
   const pairs = scores.map(([member, score]) => [member, new Double(score)]);
@@ -77,7 +77,7 @@ export function scoredReply(scores: readonly Scored[], withScores: boolean, { ve
 
 const OPTIONS = ['XX', 'CH', 'INCR'];
 const NO_GT_LT =
-  'ERR the least or the greatest cannot be kept where every node writes by itself: read the score first, or keep a member for each';
+  'ERR ZADD GT and LT need coordination, but every node accepts writes independently: read the score first, or use one member per score';
 
 function add([key, ...args]: readonly Uint8Array[], { keyspace }: CommandContext): Promise<Reply> {
   const given = optionsOf(args);
@@ -91,7 +91,8 @@ function add([key, ...args]: readonly Uint8Array[], { keyspace }: CommandContext
     (_, i): Scored => [toBinary(args[2 * i + 1]!), toFloat(args[2 * i]!)],
   );
   const isIncrement = options.has('INCR');
-  if (isIncrement && scored.length > 1) throw new ErrorReply('ERR INCR takes one score and one member');
+  if (isIncrement && scored.length > 1)
+    throw new ErrorReply('ERR INCR option supports a single increment-element pair');
   return keyspace.edit(toBinary(key!), (edit) => {
     const { value } = edit;
     const wanted = options.has('XX') ? scored.filter(([member]) => value.score(member) !== undefined) : scored;
@@ -102,7 +103,7 @@ function add([key, ...args]: readonly Uint8Array[], { keyspace }: CommandContext
       const before = scores.get(member);
       if (before === undefined || (options.has('CH') && before !== score)) counted += 1;
       scores.set(member, score);
-      // Also when it has that score: who removes it elsewhere at this moment has not seen this.
+      // An unchanged score is written too, so that this add wins over a concurrent remove.
       edit.setScore(member, score);
     }
     return counted;
@@ -135,13 +136,13 @@ function pop(
   if (limit < 0) throw new ErrorReply('ERR value is out of range, must be positive');
   return context.keyspace.edit(toBinary(key!), (edit) => {
     const taken = popScored(edit, limit, end);
-    // One pair alone is not in a list of pairs.
+    // Without a count, RESP3 returns the pair itself rather than an array of pairs.
     const isOne = count === undefined && context.version === 3;
     return isOne ? taken.flatMap(([member, score]) => [member, new Double(score)]) : scoredReply(taken, true, context);
   });
 }
 
-/** At most so many members from one end, the outermost first. */
+/** Removes and returns up to `limit` members, the outermost first. */
 export function popScored(edit: ValueEdit, limit: number, end: 'min' | 'max'): Scored[] {
   const scores = edit.value.order('zset');
   const taken = end === 'min' ? scores.slice(0, limit) : scores.slice(scores.size - limit, limit).reverse();
@@ -149,7 +150,7 @@ export function popScored(edit: ValueEdit, limit: number, end: 'min' | 'max'): S
   return taken;
 }
 
-/** Those of `ZADD`, which stand before the first score. */
+/** Returns the options of `ZADD`, which precede the first score. */
 function optionsOf(args: readonly Uint8Array[]): string[] {
   const end = args.findIndex((arg) => !/^(NX|XX|GT|LT|CH|INCR)$/i.test(toBinary(arg)));
   return args.slice(0, end < 0 ? args.length : end).map((arg) => toBinary(arg).toUpperCase());

@@ -4,7 +4,7 @@ import { ErrorReply, OK, type Reply } from '../../resp/reply.ts';
 import { expiryOf, isExpiryUnit } from '../arguments/expiry-options.ts';
 import { type Command, type CommandContext, type Commands, needsCoordination, syntaxError } from '../command.ts';
 
-/** No text may grow longer: it goes to every node. */
+/** Every write of a string sends all of it to every node. */
 const STRING_BYTES_MAX = 64 * 1024 * 1024;
 const EMPTY_STRING: Uint8Array = new Uint8Array(0);
 
@@ -101,7 +101,7 @@ export const strings: Commands = {
   },
 };
 
-/** Of one key, or of several when all of them are new. */
+/** Defines `SETNX` or `MSETNX`, which write only if none of their keys exists. */
 function setIfAbsent(arity: number): Command {
   return {
     arity,
@@ -125,14 +125,14 @@ async function setAll(args: readonly Uint8Array[], keyspace: Keyspace): Promise<
 
 function getRange([key, from, to]: readonly Uint8Array[], { keyspace }: CommandContext): Reply {
   const text = keyspace.read(toBinary(key!)).text ?? EMPTY_STRING;
-  // Unlike elsewhere an end before the first byte is the first.
+  // Redis clamps an end before the start of the string to the first byte, except in this case.
   const [first, last] = [from!, to!].map(toClampedInteger) as [number, number];
   if (first < 0 && last < 0 && first > last) return EMPTY_STRING;
   const at = (index: number): number => Math.max(0, index < 0 ? index + text.length : index);
   return text.subarray(at(first), at(last) + 1);
 }
 
-/** The length that the text has then. What lies between its end and the new part is zeros. */
+/** Writes `part` at an offset, padding with zeros if needed. Returns the new length. */
 function overwrite(
   { keyspace }: CommandContext,
   key: Uint8Array,
@@ -149,9 +149,9 @@ function overwrite(
   });
 }
 
-/** A copy that is at least so long, with zeros behind what was there. */
+/** Returns a copy that is padded with zeros to at least `length` bytes. */
 export function zeroExtended(old: Uint8Array, length: number): Uint8Array {
-  if (length > STRING_BYTES_MAX) throw new ErrorReply('ERR a text may have 64 MB here');
+  if (length > STRING_BYTES_MAX) throw new ErrorReply('ERR string exceeds maximum allowed size (64 MB)');
   const text = new Uint8Array(Math.max(old.length, length));
   text.set(old);
   return text;

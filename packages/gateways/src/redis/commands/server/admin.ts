@@ -1,4 +1,4 @@
-/** What tools ask a server. */
+/** Commands that administration and monitoring tools send. */
 
 import type { GatewayContext } from '../../context.ts';
 import { compileGlob } from '../../data/glob.ts';
@@ -30,7 +30,7 @@ export const admin: Commands = {
     run: ([count, timeout], { gateway }) => {
       if (toInteger(timeout!) < 0) throw new ErrorReply('ERR timeout is negative');
       toInteger(count!);
-      // Whatever was answered is there already.
+      // Every acknowledged write has already been replicated.
       return gateway.copies() - 1;
     },
   },
@@ -51,7 +51,7 @@ export const admin: Commands = {
     arity: -2,
     run: ([subcommand], { user }) => {
       if (toBinary(subcommand!).toUpperCase() === 'WHOAMI') return user;
-      throw new ErrorReply('ERR users are those of the cluster: see `quorate user` and `quorate role`');
+      throw new ErrorReply('ERR users are managed by the cluster: see `quorate user` and `quorate role`');
     },
   },
 };
@@ -66,7 +66,7 @@ const settingsOf = ({ connectionsMax, consistent }: GatewayContext): ReadonlyMap
     ['maxmemory-policy', 'noeviction'],
     ['notify-keyspace-events', ''],
     ['timeout', '0'],
-    // Not one of Redis's.
+    // A Quorate extension.
     ['consistent-prefixes', consistent?.prefixes.join(' ') ?? ''],
   ]);
 
@@ -80,6 +80,6 @@ function config([subcommand, ...args]: readonly Uint8Array[], { gateway }: Comma
     case 'RESETSTAT':
       return OK;
     default:
-      throw new ErrorReply('ERR settings are given when a node starts: see `quorate serve --help`');
+      throw new ErrorReply('ERR settings cannot be changed while a node runs: see `quorate serve --help`');
   }
 }

@@ -40,20 +40,20 @@ export const clients: Commands = {
       const subcommand = Object.hasOwn(SUBCOMMANDS, name) ? SUBCOMMANDS[name] : undefined;
       if (subcommand !== undefined) return subcommand(args.map(toBinary), context);
       throw new ErrorReply(
-        `ERR unknown subcommand '${name.slice(0, 40)}': there are ${Object.keys(SUBCOMMANDS).join(', ')}`,
+        `ERR unknown subcommand '${name.slice(0, 40)}': CLIENT supports ${Object.keys(SUBCOMMANDS).join(', ')}`,
       );
     },
   },
 };
 
-/** Throws for one that would garble the list of clients. */
+/** Validates a client name, which must not break the format of `CLIENT LIST`. */
 export function clientName(name: string): string {
   if (/[^!-~]/.test(name))
-    throw new ErrorReply('ERR the name of a client has no spaces, line ends or special characters');
+    throw new ErrorReply('ERR Client names cannot contain spaces, newlines or special characters.');
   return name;
 }
 
-/** Of Redis's insides. Its clients fail where they are missing. */
+/** Fields that describe Redis internals. Some clients fail if they are missing. */
 const PLACEHOLDER_FIELDS = {
   ...{ fd: -1, flags: 'N', ssub: 0, multi: -1, 'qbuf-free': 0, 'argv-mem': 0, 'multi-mem': 0 },
   ...{ obl: 0, oll: 0, 'tot-mem': 0, redir: -1 },
@@ -89,7 +89,7 @@ function listFilter([condition, ...values]: readonly string[]): Filter {
   throw syntaxError();
 }
 
-/** No client is a master or a replica here. */
+/** The types `master`, `replica` and `slave` are valid but match no client. */
 function ofType(given: string): Filter {
   const type = given.toLowerCase();
   if (!['normal', 'pubsub', 'master', 'replica', 'slave'].includes(type))
@@ -97,7 +97,7 @@ function ofType(given: string): Filter {
   return ({ counts }) => type === (counts.channel + counts.pattern > 0 ? 'pubsub' : 'normal');
 }
 
-/** `host:port` alone as in old versions, or conditions that must all hold. */
+/** Takes either a single `host:port` (the legacy form) or filters that must all match. */
 function kill(args: readonly string[], context: CommandContext): Reply {
   const { clients } = context.gateway;
   const isLegacyForm = args.length === 1;

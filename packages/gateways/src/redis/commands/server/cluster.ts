@@ -1,4 +1,4 @@
-/** For clients that want to know all nodes. Whichever of them they ask for a key has it. */
+/** Node discovery for cluster clients. Any node serves any key. */
 
 import { type GatewayNode, SLOTS, slotOf, type Topology } from '../../cluster/topology.ts';
 import { toBinary } from '../../data/keyspace.ts';
@@ -41,9 +41,7 @@ async function runSubcommand(subcommand: string, [key]: readonly Uint8Array[], t
         .map(([name, value]) => `${name}:${value}\r\n`)
         .join('');
     default:
-      throw new ErrorReply(
-        'ERR of CLUSTER there are INFO, KEYSLOT, MYID, NODES, SHARDS and SLOTS: the nodes arrange the rest by themselves',
-      );
+      throw new ErrorReply('ERR unknown subcommand: CLUSTER supports INFO, KEYSLOT, MYID, NODES, SHARDS and SLOTS');
   }
 }
 

@@ -3,7 +3,7 @@ import { ErrorReply, NULL_ARRAY, type Reply, Status } from '../../resp/reply.ts'
 import type { Command, Commands } from '../command.ts';
 import { extractKeys, keySpecOf } from '../key-specs.ts';
 
-/** `COMMAND`: what there is, for clients that complete names or look for keys. */
+/** Defines `COMMAND`, which clients use to complete names and to locate keys. */
 export function commandInfo(table: () => Commands): Commands {
   const all = (): Commands =>
     Object.fromEntries(Object.entries(table()).filter(([, { isUnsupported }]) => isUnsupported !== true));
@@ -13,12 +13,12 @@ export function commandInfo(table: () => Commands): Commands {
       case 'COUNT':
         return Object.keys(all()).length;
       case 'LIST':
-        if (args.length > 0) throw new ErrorReply('ERR COMMAND LIST has no FILTERBY here');
+        if (args.length > 0) throw new ErrorReply('ERR COMMAND LIST does not support FILTERBY');
         return Object.keys(all()).map((name) => name.toLowerCase());
       case 'INFO':
         return (names.length === 0 ? Object.keys(all()) : names).map((name) => entryOf(name, all()[name]));
       case 'DOCS':
-        // Of their texts there are none here.
+        // Commands have no documentation here, so each entry is empty.
         return new Map(
           names.filter((name) => all()[name] !== undefined).map((name) => [name.toLowerCase(), new Map()]),
         );
@@ -29,7 +29,7 @@ export function commandInfo(table: () => Commands): Commands {
         return [...keys];
       }
       default:
-        throw new ErrorReply('ERR of COMMAND there are COUNT, LIST, INFO, DOCS and GETKEYS');
+        throw new ErrorReply('ERR unknown subcommand: COMMAND supports COUNT, LIST, INFO, DOCS and GETKEYS');
     }
   };
   return { COMMAND: { arity: -1, run } };
@@ -38,7 +38,7 @@ export function commandInfo(table: () => Commands): Commands {
 function entryOf(name: string, command: Command | undefined): Reply {
   if (command === undefined) return NULL_ARRAY;
   const spec = keySpecOf(name);
-  // Clients of a cluster take the channel of such a command for its key.
+  // Cluster clients route commands with this flag by their channel.
   const flag = /^PUB|SUBSCRIBE$/.test(name) ? 'pubsub' : spec?.flag;
   const flags = flag === undefined ? [] : [flag];
   const isMovable = spec?.counted !== undefined;

@@ -52,7 +52,7 @@ export const connection: Commands = {
   SELECT: {
     arity: 2,
     run: ([index]) =>
-      toBinary(index!) === '0' ? OK : new ErrorReply('ERR there is one database here, 0: give keys a prefix instead'),
+      toBinary(index!) === '0' ? OK : new ErrorReply('ERR only database 0 exists: use key prefixes instead'),
   },
 };
 

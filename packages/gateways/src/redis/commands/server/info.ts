@@ -7,7 +7,7 @@ type Fields = Readonly<Record<string, string | number>>;
 /** Whether the client may run that command. */
 type IsAllowed = (command: string) => boolean;
 
-/** Those that are asked for by name; of none all. What a command would refuse to tell that client is left out. */
+/** Returns the requested sections, or all if none is named. Fields that the client may not read are omitted. */
 export function infoOf({ gateway, login }: CommandContext, wanted: readonly string[]): string {
   const isAllowed: IsAllowed = (command) => login.checkCommand(command, []) === undefined;
   const isWanted = (section: string): boolean =>

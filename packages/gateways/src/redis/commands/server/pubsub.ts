@@ -21,7 +21,7 @@ export const pubsub: Commands = {
   PUBSUB: { arity: -2, run: introspect },
 };
 
-/** Of this node's clients. */
+/** `PUBSUB` reports only on this node's clients. */
 function introspect([subcommand, ...names]: readonly Uint8Array[], { gateway: { channels } }: CommandContext): Reply {
   switch (toBinary(subcommand!).toUpperCase()) {
     case 'CHANNELS':
@@ -34,6 +34,6 @@ function introspect([subcommand, ...names]: readonly Uint8Array[], { gateway: { 
     case 'SHARDNUMSUB':
       return [];
     default:
-      throw new ErrorReply('ERR of PUBSUB there are CHANNELS, NUMSUB and NUMPAT');
+      throw new ErrorReply('ERR unknown subcommand: PUBSUB supports CHANNELS, NUMSUB and NUMPAT');
   }
 }

@@ -8,11 +8,10 @@ import { fromReply, type ScriptValue, toReply } from '../../lua/values.ts';
 import { ErrorReply, OK, type Reply } from '../../resp/reply.ts';
 import { type Command, type CommandContext, type Commands, checkArity, consistentKeyHint } from '../command.ts';
 
-const NEEDS_CONSISTENT_KEYS =
-  'ERR a script changes what only one may change at a time, and here every node answers by itself: ';
-const ALTERNATIVE = 'use a transaction of the cluster (etcdctl txn), or run it in your application';
+const NEEDS_CONSISTENT_KEYS = 'ERR scripts need coordination, but every node accepts writes independently: ';
+const ALTERNATIVE = 'use a cluster transaction (etcdctl txn), or move the logic to your application';
 
-/** `EVAL` and the like, for keys of the core: what a script does there is done at once, or not at all. */
+/** Defines the scripting commands. A script runs on consistent keys, and its writes are applied atomically. */
 export function scripting(table: () => Commands): Commands {
   const evaluate = (find: (consistent: ConsistentKeys, script: Uint8Array) => Block): Command => ({
     arity: -3,
@@ -52,7 +51,7 @@ async function callCommand(
   const access = given.startsWith('EVAL') ? undefined : context.gateway.consistent!.accessOf(given, args);
   if (given !== 'TIME' && (access === undefined || !access.keys.every((key) => keys.includes(key))))
     throw new ErrorReply(
-      `ERR the script asks for '${name.slice(0, 50)}': it may ask for the keys that it was given (KEYS), and for TIME`,
+      `ERR the script cannot call '${name.slice(0, 50)}': it can only access its declared keys (KEYS) and TIME`,
     );
   const command = table[given]!;
   checkArity(command, name, args);
@@ -77,6 +76,6 @@ function scriptCommand(
       scripts.clear();
       return OK;
     default:
-      throw new ErrorReply('ERR of SCRIPT there are LOAD, EXISTS and FLUSH');
+      throw new ErrorReply('ERR unknown subcommand: SCRIPT supports LOAD, EXISTS and FLUSH');
   }
 }

@@ -2,9 +2,8 @@ import { toBinary } from '../../data/keyspace.ts';
 import { ErrorReply, OK } from '../../resp/reply.ts';
 import { type Commands, consistentKeyHint } from '../command.ts';
 
-const NEEDS_CONSISTENT_KEYS =
-  'ERR whether a key has changed elsewhere cannot be known where every node answers by itself: ';
-const ALTERNATIVE = 'use a transaction of the cluster (etcdctl txn)';
+const NEEDS_CONSISTENT_KEYS = 'ERR WATCH needs coordination, but every node accepts writes independently: ';
+const ALTERNATIVE = 'use a cluster transaction (etcdctl txn)';
 
 export const transactions: Commands = {
   MULTI: {

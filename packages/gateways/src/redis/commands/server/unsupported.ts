@@ -1,11 +1,10 @@
-/** What Redis has and this has not: whoever asks for it hears what does the same here. */
+/** Redis commands that are not supported. Each error gives the reason or an alternative. */
 import { type Commands, unsupported } from '../command.ts';
 
-const NO_FUNCTIONS = 'send the script with the command (EVAL)';
-const NO_STREAMS =
-  'a stream is in one order for all, which needs somebody who decides: use keys and watches of the cluster (etcdctl watch)';
-const NO_FILE = 'data is not written to a file of its own here';
-const NO_MASTER = 'no node follows another: every one takes reads and writes';
+const NO_FUNCTIONS = 'use EVAL';
+const NO_STREAMS = 'streams need a total order of writes; use cluster keys and watches (etcdctl watch)';
+const NO_FILE = 'there is no RDB or AOF file';
+const NO_MASTER = 'there is no primary, and every node accepts reads and writes';
 
 const REASONS: Readonly<Record<string, readonly string[]>> = {
   [NO_FUNCTIONS]: ['EVAL_RO', 'EVALSHA_RO', 'FCALL', 'FCALL_RO', 'FUNCTION'],
@@ -15,11 +14,11 @@ const REASONS: Readonly<Record<string, readonly string[]>> = {
   ],
   [NO_FILE]: ['SAVE', 'BGSAVE', 'BGREWRITEAOF', 'LASTSAVE'],
   [NO_MASTER]: ['REPLICAOF', 'SLAVEOF', 'FAILOVER', 'SYNC', 'PSYNC'],
-  'a node is stopped where it was started': ['SHUTDOWN'],
+  "stop the node's process instead": ['SHUTDOWN'],
 };
 
 export const unsupportedCommands: Commands = Object.fromEntries(
   Object.entries(REASONS).flatMap(([reason, names]) =>
-    names.map((name) => [name, unsupported(-1, `ERR ${name} is not there: ${reason}`)]),
+    names.map((name) => [name, unsupported(-1, `ERR ${name} is not supported: ${reason}`)]),
   ),
 );
