@@ -67,8 +67,8 @@ test('a command for another type fails and changes nothing', async () => {
   const makers = { string: 'SET k x', hash: 'HSET k a x', set: 'SADD k a', zset: 'ZADD k 1 a', list: 'RPUSH k a' };
   for (const [type, make] of Object.entries(makers)) {
     const others = Object.entries(commands).flatMap(([of, some]) => (of === type ? [] : some));
-    const replies = await other.send('DEL k none', make, ...others, 'TYPE k', 'EXISTS none');
-    const replies = replies.split('\r\n').slice(2, -1);
+    const output = await other.send('DEL k none', make, ...others, 'TYPE k', 'EXISTS none');
+    const replies = output.split('\r\n').slice(2, -1);
     expect(
       replies.slice(0, -2).filter((answer) => !answer.startsWith('-WRONGTYPE')),
       type,
