@@ -7,24 +7,25 @@ import type { PauseDetector } from './recovery/pause-detector.ts';
 import type { Replicator } from './replication/replicator.ts';
 import type { ActorIds } from './tombstones/tombstones.ts';
 
-/** The data that all processes have, as that of the process one is in. */
+/** The local node's data and replication services. */
 export interface DataHost {
+  /** The fully replicated data. */
   readonly records: Records;
   readonly replicator: Replicator;
   readonly suspicions: PeerFailureDetector;
   readonly pauses: Pick<PauseDetector, 'over' | 'doubt'>;
-  /** Counts what is done with keys: see `inspection/heat.ts`. */
+  /** Counts reads and writes per key. See `inspection/heat.ts`. */
   readonly heat: { note(kind: 'read' | 'write', store: string, key: string): void };
-  /** What this process has of data that not all have. */
+  /** The local copies of partitions. */
   readonly shares: Shares;
-  /** Who writes here: another one for each run of a process. */
+  /** The CRDT actor ID, which is unique to this run of the process. */
   readonly actor: string;
-  /** The same for keys that are to leave nothing behind. */
+  /** Per-key actor IDs, which let deleted keys be replaced by compact tombstones. */
   readonly writers: ActorIds;
   readonly timers: Timers;
-  /** Resolves when all that the records hold is on the disk; undefined when it is there already, or there is none. */
+  /** Resolves when the records are on disk. Returns undefined if they already are, or there is no disk. */
   written(): Promise<void> | undefined;
-  /** Once the disk has failed. */
+  /** Set once the disk has failed. */
   readonly diskFailure: Error | undefined;
   wallMs(): number;
   monotonic(): Instant;

@@ -1,6 +1,5 @@
-/** The configuration of a {@link DataNode}. */
 import { type Env, NetError } from '@quorate/env';
-import { Instant, wellFormedKey } from '@quorate/patterns/base';
+import { wellFormedKey } from '@quorate/patterns/base';
 import { NodeId } from '@quorate/patterns/consensus/raft';
 import type { Json } from '@quorate/patterns/crdt';
 import { MemberCountBarrier, Members, type MembersOptions, READY_MS, type ReadyOptions } from '../membership/index.ts';
@@ -22,11 +21,14 @@ import { Inspector } from './inspection/inspector.ts';
 import type { DataMetrics, InspectionRequest, InspectionResponses } from './inspection/questions.ts';
 import type { RingView } from './partitions/placement/ring-view.ts';
 import { Presence, Presences } from './presence/presence.ts';
-import { arrive } from './recovery/bootstrap.ts';
-import { Filling } from './recovery/completeness.ts';
+import { CoreError } from '../protocol/errors.ts';
+import type { AcceptedLoss } from './partitions/lifecycle/data-loss.ts';
+import { pause } from './replication/within.ts';
+import { bootstrap } from './recovery/bootstrap.ts';
 import { PartitionHealing } from './recovery/partition-healing.ts';
 import { Session } from './sessions/session.ts';
 
+/** The configuration of a {@link DataNode}. */
 export interface DataNodeConfig
   extends HostConfig,
     Pick<MembersOptions, 'listen' | 'advertise' | 'seeds' | 'seal' | 'swim'> {
@@ -51,7 +53,8 @@ export interface StoreTypes<T = Json> {
 }
 
 const PORTS_TRIED = 10;
-/** A key with all that it holds travels in one piece to a process that has not heard of it. */
+const READY_POLL_MS = 50;
+/** The largest frame between peers. A key's whole state is sent in one frame to a peer that lacks it. */
 const STATE_BYTES_MAX = 512 * 1024 * 1024;
 const STORES = {
   register: RegisterStore,
@@ -78,13 +81,14 @@ export class DataNode implements AsyncDisposable {
   readonly #disk: StoreDisk | undefined;
   readonly #inspector: Inspector;
   readonly #gathering: MemberCountBarrier;
-  readonly #filling: Filling;
+  readonly #env: Env;
   readonly #healing: PartitionHealing;
-  /** What the stores that were opened say. */
+  /** The `replicas` option of each open store. */
   readonly #replicas: Map<string, number | undefined> = new Map();
   #stopping: Promise<void> | undefined;
 
   private constructor(env: Env, config: DataNodeConfig, clusterId: number, transport: NodeTransport, members: Members) {
+    this.#env = env;
     this.#transport = transport;
     this.#members = members;
     this.#clusterId = clusterId;
@@ -105,6 +109,7 @@ export class DataNode implements AsyncDisposable {
       partitionFigures: () => this.#host.partitionFigures,
       ring: () => this.ring,
       drain: () => this.drain(),
+      acceptLoss: (isDryRun) => this.#host.acceptLoss(isDryRun),
       parts: () => this.#host.parts,
       isSpread: (store) => this.#replicas.get(store) !== undefined,
       wallMs: () => env.clock.wall(),
@@ -114,7 +119,6 @@ export class DataNode implements AsyncDisposable {
       () => this.members.filter(isHeard),
       () => this.members,
     );
-    this.#filling = new Filling(env, this.#host, transport, config.disk);
     this.#healing = new PartitionHealing(env.clock, members, (member) => this.#idOf(member), replicator.heard);
     transport.onReachable((peer, isReachable) => this.#healing.noteConnection(peer, isReachable));
     replicator.onHeard(() => {
@@ -145,14 +149,15 @@ export class DataNode implements AsyncDisposable {
           peerFrameBytesMax: STATE_BYTES_MAX,
         });
         node = new DataNode(env, config, clusterId, transport, members);
-        await arrive(env, { members, replicator: node.#host.replicator, disk: config.disk, seeds: config.seeds });
-        node.#filling.start();
-        if (node.isFilling)
-          env.log.warn('this process has not received all data yet, and reads may miss keys until it is ready');
+        await bootstrap(env, { members, replicator: node.#host.replicator, disk: config.disk, seeds: config.seeds });
+        const { completeness, lifecycle } = node.#host;
+        completeness.started();
+        lifecycle.joined();
+        if (!completeness.isReadable) env.log.warn(`reads will wait or fail, because ${completeness.obstacle}`);
         return node;
       } catch (error) {
         members.close();
-        // The system chose a port that is free for datagrams, and taken for connections.
+        // The system may have chosen a port that is free for UDP but in use for TCP.
         const isUnlucky = error instanceof NetError && error.code === 'address-in-use' && config.listen.port === 0;
         if (!isUnlucky || attempt === PORTS_TRIED) throw error;
       }
@@ -182,15 +187,30 @@ export class DataNode implements AsyncDisposable {
   /**
    * Waits until `members` processes are present, including this one, and this one has their data. For stores with
    * `replicas`, that is its own partitions.
+   *
+   * Rejects with `timed-out` after `timeoutMs`, and with `unavailable` if the process is draining or its disk has
+   * failed.
    */
   async ready(options: ReadyOptions): Promise<void> {
     expectCount('members', options?.members);
     const { signal, timeoutMs = READY_MS } = options;
-    const since = this.#host.monotonic();
+    const host = this.#host;
+    const deadline = host.monotonic() + timeoutMs;
     await this.#gathering.until(options);
-    await this.#host.caughtUp(Instant.of(since + timeoutMs), signal);
-    // For its error.
-    if (signal?.aborted === true || this.#stopping !== undefined) await this.#gathering.until(options);
+    for (; ; await pause(this.#env, READY_POLL_MS)) {
+      // The barrier rejects with the right error in both cases.
+      if (signal?.aborted === true || host.lifecycle.isStopping) await this.#gathering.until(options);
+      const cause = host.diskFailure;
+      if (cause !== undefined)
+        throw new CoreError('unavailable', `this process is not ready: its disk has failed: ${cause.message}`, { cause });
+      if (host.lifecycle.isLeaving) throw new CoreError('unavailable', 'this process is not ready: drain() was called');
+      const { obstacle } = host;
+      if (obstacle === undefined) return;
+      if (host.monotonic() >= deadline)
+        throw new CoreError('timed-out', `this process is not ready after ${timeoutMs} ms: ${obstacle}`, {
+          retryable: true,
+        });
+    }
   }
 
   /** Calls `listener` when the connection to another process closes. */
@@ -210,7 +230,7 @@ export class DataNode implements AsyncDisposable {
 
   /** Whether data from a reachable process is still arriving. `start` does not wait for large amounts. */
   get isArriving(): boolean {
-    return this.#filling.isArriving;
+    return this.#host.completeness.isArriving;
   }
 
   /** Whether this process is catching up after a start, a pause or a network partition. */
@@ -219,9 +239,9 @@ export class DataNode implements AsyncDisposable {
     return this.#healing.awaitsData && (!this.hasHeard || this.isArriving || this.#healing.isOpen);
   }
 
-  /** Whether this process started without complete data on disk, and has received only part of it so far. */
+  /** Whether this process lacks part of the fully replicated data, so that reads wait for it or fail. */
   get isFilling(): boolean {
-    return this.#filling.hasOnlyPart;
+    return !this.#host.completeness.isReadable;
   }
 
   /**
@@ -333,7 +353,20 @@ export class DataNode implements AsyncDisposable {
     await this.#host.drain();
   }
 
-  /** Announces that this process is leaving, and stops. Idempotent. */
+  /**
+   * Gives up the data that is unavailable because the processes that had it are unreachable or have lost it. The
+   * affected keys then read as missing, or with an older value, and can be written again. If such a process returns
+   * with its disk, its data is merged back in.
+   */
+  acceptLoss(): AcceptedLoss {
+    this.#host.expectOpen();
+    return this.#host.acceptLoss(false);
+  }
+
+  /**
+   * Hands this process's data to the processes that remain, for at most `handoffTimeoutMs`, and stops. The data also
+   * stays on its disk. Idempotent.
+   */
   stop(): Promise<void> {
     this.#stopping ??= this.#stop();
     return this.#stopping;
@@ -346,13 +379,13 @@ export class DataNode implements AsyncDisposable {
 
   async #stop(): Promise<void> {
     this.#gathering[Symbol.dispose]();
+    this.#host.lifecycle.stopRequested();
     await this.#presences.leaveAll();
-    await this.#host.flush();
+    await this.#host.handOff();
     this.#publications[Symbol.dispose]();
     this.#host.close();
     this.#members.close();
     await this.#transport.close();
-    this.#filling[Symbol.dispose]();
     await this.#disk?.close();
   }
 

@@ -1,4 +1,4 @@
-/** The parts of a process that its stores, presences and channels have in common. */
+/** The components that a node's stores, presence rooms and channels share, and the steps of its drain and stop. */
 import type { Env, Timers } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
@@ -10,9 +10,13 @@ import { Shares } from './disk/shares.ts';
 import type { StoreDisk } from './disk/store-disk.ts';
 import { Heat } from './inspection/heat.ts';
 import { onAddressReuse } from './partitions/lifecycle/address-reuse.ts';
-import { LOOK_MS, NOBODY_MS, type PartitionFigures, Partitions } from './partitions/partitions.ts';
+import type { AcceptedLoss } from './partitions/lifecycle/data-loss.ts';
+import { NO_RECIPIENT_MS, POLL_MS } from './partitions/lifecycle/decommission.ts';
+import { Completeness } from './recovery/completeness.ts';
+import { NodeLifecycle } from './recovery/node-lifecycle.ts';
+import { type PartitionFigures, Partitions } from './partitions/partitions.ts';
 import { CoreLink, type OwnCore } from './partitions/placement/core-link.ts';
-import { Records } from './records/records.ts';
+import { PRESENCE, Records } from './records/records.ts';
 import { WriteClock } from './records/write-clock.ts';
 import { PauseDetector } from './recovery/pause-detector.ts';
 import { SyncHorizon } from './recovery/sync-horizon.ts';
@@ -24,23 +28,33 @@ import { ActorPruning } from './tombstones/actor-pruning.ts';
 import { ActorIds } from './tombstones/tombstones.ts';
 
 export interface HostConfig {
-  /** What this process has on its disk, opened by the caller and closed with the node. Default: everything is in memory only. */
+  /** The node's disk. The caller opens it, and the node closes it. Default: none, so data is kept only in memory. */
   readonly disk?: StoreDisk | undefined;
-  /** Between comparisons of all data with that of another process. */
+  /** The interval of anti-entropy, in milliseconds. Default 5,000. */
   readonly compareMs?: number | undefined;
-  /** For stores with `replicas`: where this process is. The copies of a key are spread over zones. */
+  /** For stores with `replicas`: the failure domain of this process. A key's replicas are spread over zones. */
   readonly zone?: string | undefined;
-  /** For stores with `replicas`: how long a process must be away until others take its place. Default 60,000. */
+  /** For stores with `replicas`: milliseconds until an unreachable process is replaced. Default 60,000. */
   readonly replaceMs?: number | undefined;
-  /** The consistent core that this process is a node of. It commits who keeps which partition, for all that share data with this one. */
+  /**
+   * For stores with `replicas`: milliseconds after which partitions continue without data that is unavailable, as after
+   * `acceptLoss()`. Default: never.
+   */
+  readonly acceptLossAfterMs?: number | undefined;
+  /** Milliseconds that `stop()` may spend handing data to the remaining processes. Default 20,000. */
+  readonly handoffTimeoutMs?: number | undefined;
+  /** The Raft core that this process is a member of. It commits the partition assignments for all connected processes. */
   readonly core?: OwnCore | undefined;
 }
 
-/** How long a process that stops waits for others to take what they lack. */
+const HANDOFF_TIMEOUT_MS = 20_000;
+/** Time for replicating the last writes, even if the handoff has used up its own. */
 const FLUSH_MS = 2000;
-/** Before that, for its own writes that stand in line. */
-const CALLED_MS = 1000;
-/** In which an application opens its stores itself, or crashes again. */
+/** Before that, the time for this node's queued writes to finish. */
+const QUEUED_WRITES_MS = 1000;
+/** A peer that does not accept the data in this many rounds has a failed disk, or a store of another type. */
+const FLUSH_ROUNDS_MAX = 3;
+/** Time within which an application at a reused address opens its stores itself, or crashes again. */
 const OPENING_MS = 2000;
 
 export class Host implements StoreHost {
@@ -56,6 +70,9 @@ export class Host implements StoreHost {
   readonly actor: string;
   readonly writers: ActorIds;
   readonly waitingWrites: WaitingWrites;
+  readonly lifecycle: NodeLifecycle;
+  readonly completeness: Completeness;
+  readonly #handoffTimeoutMs: number;
   readonly #env: Env;
   readonly #members: Members;
   readonly #disk: StoreDisk | undefined;
@@ -63,7 +80,6 @@ export class Host implements StoreHost {
   readonly #ongoing: Map<string, Disposable> = new Map();
   readonly #makePartitions: () => Partitions;
   #partitions: Partitions | undefined;
-  #isClosed = false;
   #diskFailure: Error | undefined;
 
   constructor(
@@ -71,8 +87,14 @@ export class Host implements StoreHost {
     transport: NodeTransport,
     members: Members,
     idOf: (member: string) => NodeId,
-    { compareMs, disk, zone, replaceMs, core: own }: HostConfig,
+    config: HostConfig,
   ) {
+    const { compareMs, disk, zone, replaceMs, acceptLossAfterMs, core: own } = config;
+    this.#handoffTimeoutMs = config.handoffTimeoutMs ?? HANDOFF_TIMEOUT_MS;
+    const lifecycle = new NodeLifecycle(() => {
+      this.replicator.drains = Number(lifecycle.isLeaving);
+    });
+    this.lifecycle = lifecycle;
     this.#env = env;
     this.#members = members;
     this.#disk = disk;
@@ -99,38 +121,39 @@ export class Host implements StoreHost {
       written: () => this.written(),
       horizon: () => this.horizon,
     });
+    this.completeness = new Completeness({ env, host: this, transport, members, disk });
     this.horizon = new SyncHorizon(env, {
       members,
       connections: () => this.replicator.heard.size,
       hasPast: disk?.isNew === false,
     });
     this.whileThere(
-      '\0former writers',
+      '\0actor pruning',
       () => new ActorPruning(env, { records: this.records, members, horizon: this.horizon }),
     );
     const core = new CoreLink(transport, own, env.log);
     this.core = core;
     this.#makePartitions = () =>
-      new Partitions({ env, transport, host: this, members, core, idOf, zone, compareMs, replaceMs });
-    // Others may need what is on the disk, whether or not this process ever asks for it.
+      new Partitions({ env, transport, host: this, lifecycle, members, core, idOf, zone, compareMs, replaceMs, acceptLossAfterMs });
+    // Other nodes may need the partitions on this disk, even if the application never opens their stores.
     if (this.shares.run !== undefined) void this.partitions;
     onAddressReuse(this, members.self, () => {
       const at = Instant.add(env.clock.monotonic(), OPENING_MS);
       this.whileThere('\0partitions', () =>
         env.timers.at(at, () => {
-          if (!this.#isClosed) this.partitions.takePart();
+          if (!lifecycle.isLeaving) this.partitions.join();
         }),
       );
     });
   }
 
-  /** Whoever never uses them keeps none. */
+  /** Created on first use, so that a node without partitioned stores holds no partitions. */
   get partitions(): Partitions {
     this.#partitions ??= this.#makePartitions();
     return this.#partitions;
   }
 
-  /** What it has of them. */
+  /** The local records of each partition. */
   get parts(): readonly Records[] {
     return this.#partitions?.view.records ?? [];
   }
@@ -139,75 +162,104 @@ export class Host implements StoreHost {
     return this.#partitions?.figures;
   }
 
-  /** As `Partitions.caughtUp`. */
-  async caughtUp(until: Instant, signal: AbortSignal | undefined): Promise<void> {
-    await this.#partitions?.caughtUp(until, signal);
+  /** Explains why this node does not have all the data that it should. Undefined if it has. */
+  get obstacle(): string | undefined {
+    return this.completeness.isReadable ? this.#partitions?.obstacle : this.completeness.obstacle;
   }
 
-  /** Resolves when others have all that this process has, of all stores; at once for one that is alone. Rejects as `Partitions.leave`, and when nobody takes it. */
-  async drain(): Promise<void> {
-    this.replicator.drains += 1;
-    try {
-      const reachedNobody = this.replicator.reachable.size === 0;
-      await this.partitions.leave();
-      await this.#giveAll(reachedNobody);
-      const seeds = this.#members.unanswered.join();
-      if (seeds !== '')
-        this.#env.log.warn(
-          'drained without handing data over, because no seed has ever answered: keep the disk of this process',
-          {
-            seeds,
-          },
-        );
-    } catch (error) {
-      this.replicator.drains -= 1;
-      throw error;
-    }
+  whenReadable(store: string, timeoutMs: number | undefined): Promise<void> | undefined {
+    // Presence is rebuilt by the live nodes, and must work while a node loads.
+    return store === PRESENCE ? undefined : this.completeness.whenReadable(store, timeoutMs);
   }
 
-  async #giveAll(reachedNobody: boolean): Promise<void> {
-    let mayBeLast = reachedNobody;
-    for (let until: number | undefined; ; await pause(this.#env, LOOK_MS)) {
+  /** Gives up the data that is unavailable. With `isDryRun`, it only reports what that is. */
+  acceptLoss(isDryRun: boolean): AcceptedLoss {
+    const wasIncomplete = isDryRun ? this.completeness.isLost : this.completeness.acceptLoss();
+    const { dataLoss } = this.partitions;
+    return { ...(isDryRun ? dataLoss.find() : dataLoss.accept()), wasIncomplete };
+  }
+
+  /** Resolves when other nodes have all the data of this one, or immediately if it is the only node. */
+  drain(): Promise<void> {
+    const { lifecycle } = this;
+    if (lifecycle.state.kind === 'draining') return lifecycle.state.done;
+    if (lifecycle.isStopping) return Promise.reject(new CoreError('stopped', 'this node was stopped'));
+    const wasDrained = lifecycle.state.kind === 'drained';
+    const done = this.#drain().then(
+      () => lifecycle.drainEnded('drained'),
+      (error: unknown) => {
+        lifecycle.drainEnded(wasDrained ? 'drained' : 'serving');
+        throw error;
+      },
+    );
+    lifecycle.drainStarted(done);
+    return done;
+  }
+
+  async #drain(): Promise<void> {
+    let mayBeLast = this.replicator.reachable.size === 0;
+    await this.partitions.drain();
+    for (let until: number | undefined; ; await pause(this.#env, POLL_MS)) {
       const { staying, going } = await this.replicator.giveAll();
       mayBeLast ||= going > 0;
-      if (staying > 0 || (mayBeLast && this.#nobodyStays(going))) return;
-      if (this.#isClosed)
+      if (staying > 0 || (mayBeLast && this.#isLastWithData(going))) break;
+      if (this.lifecycle.isStopping)
         throw new CoreError('stopped', 'this node was stopped before the others had received all its data');
-      until ??= this.monotonic() + NOBODY_MS;
+      until ??= this.monotonic() + NO_RECIPIENT_MS;
       if (this.monotonic() < until) continue;
       const message =
         "no other process has accepted all of this one's data: they are unreachable, are draining too, have a store with another type, or their disks have failed";
       throw new CoreError('unavailable', message, { retryable: true });
     }
+    const seeds = this.#members.unanswered.join();
+    if (seeds === '') return;
+    const warning = 'drained without handing data over, because no seed has ever answered: keep the disk of this process';
+    this.#env.log.warn(warning, { seeds });
   }
 
-  /** Whether nobody could miss what this process has. `going`: so many have it, and drain too. Those that it takes for dead may be beyond a cut. */
-  #nobodyStays(going: number): boolean {
-    if (this.replicator.reachable.size > going) return false;
+  /**
+   * Whether no remaining node could miss this one's data. `leaving` is the number of peers that have it but are leaving
+   * too. Dead members count as remaining, because they may be behind a network partition.
+   */
+  #isLastWithData(leaving: number): boolean {
+    if (this.replicator.reachable.size > leaving) return false;
     const { self, all } = this.#members;
     const isEmpty = [...this.records.namespaces].every(({ size }) => size === 0);
-    return isEmpty || all.filter(({ member, state }) => member !== self && state.rank !== 'left').length <= going;
+    return isEmpty || all.filter(({ member, state }) => member !== self && state.rank !== 'left').length <= leaving;
   }
 
-  /** Takes no more writes, and sees to it that the others have what only this process has. */
-  async flush(): Promise<void> {
-    if (this.#disk === undefined) await this.#partitions?.handOver();
-    this.#isClosed = true;
-    this.#partitions?.sayStopping();
-    const called = this.#partitions?.order.ended();
-    if (called !== undefined) await within(this.#env, CALLED_MS, called);
+  /** Hands the partitions over, stops accepting writes, and replicates what only this node has. */
+  async handOff(): Promise<void> {
+    const deadline = Instant.add(this.monotonic(), this.#handoffTimeoutMs);
+    await this.#partitions?.handOff(deadline);
+    this.lifecycle.handoffEnded();
+    const queued = this.#partitions?.order.ended();
+    if (queued !== undefined) await within(this.#env, QUEUED_WRITES_MS, queued);
     const reconnected = this.pauses.over();
     if (reconnected !== undefined) await reconnected;
-    const until = this.monotonic() + FLUSH_MS;
-    const ends: boolean[] = [];
-    const compared = this.replicator.compareWithEach().map((each) => each.then((isDone) => ends.push(isDone)));
-    const given = Promise.all([...compared, this.replicator.answered()]);
-    await Promise.all([within(this.#env, FLUSH_MS, given), this.#partitions?.flush(FLUSH_MS)]);
-    await this.#partitions?.answered(until - this.monotonic());
-    if (ends.length < compared.length && !ends.includes(true))
-      this.#env.log.warn(
-        'this process is stopping while data is being transferred, so the others may lack some of it: await drain() first',
-      );
+    const flushUntil = this.monotonic() + FLUSH_MS;
+    await Promise.all([
+      this.#replicateAll(Math.max(deadline, flushUntil)),
+      within(this.#env, FLUSH_MS, this.replicator.answered()),
+      this.#partitions?.flush(FLUSH_MS),
+    ]);
+    await this.#partitions?.answered(flushUntil - this.monotonic());
+  }
+
+  /** Sends the fully replicated data to all reachable peers, and retries until one that remains has it. */
+  async #replicateAll(deadline: number): Promise<void> {
+    const { replicator } = this;
+    for (let round = 1; round <= FLUSH_ROUNDS_MAX && this.monotonic() < deadline; round++) {
+      let isDone = false;
+      const given = replicator.giveAll().then(({ staying, going }) => {
+        isDone = staying > 0 || replicator.reachable.size <= going;
+      });
+      await within(this.#env, deadline - this.monotonic(), given);
+      if (isDone) return;
+    }
+    this.#env.log.warn(
+      'this process is stopping while data is being transferred, so the others may lack some of it: raise handoffTimeoutMs, or await drain() first',
+    );
   }
 
   written(): Promise<void> | undefined {
@@ -223,7 +275,7 @@ export class Host implements StoreHost {
   }
 
   whileThere(store: string, begin: () => Disposable): void {
-    if (!this.#isClosed && !this.#ongoing.has(store)) this.#ongoing.set(store, begin());
+    if (!this.lifecycle.isClosed && !this.#ongoing.has(store)) this.#ongoing.set(store, begin());
   }
 
   wallMs(): number {
@@ -235,7 +287,7 @@ export class Host implements StoreHost {
   }
 
   expectOpen(): void {
-    if (this.#isClosed) throw new CoreError('stopped', 'this node was stopped');
+    if (this.lifecycle.isClosed) throw new CoreError('stopped', 'this node was stopped');
   }
 
   get diskFailure(): Error | undefined {
@@ -260,7 +312,8 @@ export class Host implements StoreHost {
   }
 
   close(): void {
-    this.#isClosed = true;
+    this.lifecycle.flushed();
+    this.completeness[Symbol.dispose]();
     this.replicator[Symbol.dispose]();
     this.suspicions[Symbol.dispose]();
     this.pauses[Symbol.dispose]();

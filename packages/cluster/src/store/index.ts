@@ -30,6 +30,7 @@ export type {
   SeenSiblings,
   SeenStore,
 } from './inspection/questions.ts';
+export type { AcceptedLoss } from './partitions/lifecycle/data-loss.ts';
 export type { StorageNode } from './partitions/placement/ring.ts';
 export type { LocalPartition, PartitionAssignment, RingView } from './partitions/placement/ring-view.ts';
 export type { Presence } from './presence/presence.ts';

@@ -5,22 +5,26 @@ import type { WriteClock } from './records/write-clock.ts';
 import type { SyncHorizon } from './recovery/sync-horizon.ts';
 import type { WaitingWrites } from './sessions/waiting-writes.ts';
 
-/** What stores, presences and channels take from the process that they are in. */
+/** The services that a node provides to its stores, presence rooms and channels. */
 export interface StoreHost extends DataHost {
-  /** For values of which the last one counts. */
+  /** Timestamps for last-writer-wins values. */
   readonly times: WriteClock;
   readonly horizon: SyncHorizon;
   readonly waitingWrites: WaitingWrites;
-  /** What not all processes have. */
   readonly partitions: Partitions;
-  /** Resolves when what has arrived meanwhile has been handled. */
+  /** Yields to the event loop. */
   nextTurn(): Promise<void>;
-  /** Throws when the process has left. */
+  /**
+   * Resolves when the node has all fully replicated data, or rejects with `unavailable` after the timeout. Returns
+   * undefined if it has the data now.
+   */
+  whenReadable(store: string, timeoutMs: number | undefined): Promise<void> | undefined;
+  /** Throws if the node has stopped. */
   expectOpen(): void;
-  /** Throws when the disk has failed. */
+  /** Throws if the disk has failed. */
   expectDisk(): void;
-  /** A feed that ends at the latest when the process leaves. `ended` is called once. */
+  /** Creates a feed that ends when the node stops, at the latest. `ended` is called once. */
   feed<T>(what: string, ended: () => void): Feed<T>;
-  /** Begins something that goes on for a store until the process leaves, unless it has begun: there may be many objects for one store. */
+  /** Starts a background task that runs until the node stops, unless one with this name is already running. */
   whileThere(store: string, begin: () => Disposable): void;
 }

@@ -49,6 +49,13 @@ export interface NodeSettings extends TlsSettings {
    * `replicas`. Default: 60,000.
    */
   readonly replaceMs: number;
+  /**
+   * How long partitions stay unavailable without their data before its loss is accepted automatically, in milliseconds.
+   * Applies to stores with `replicas`. Default: never.
+   */
+  readonly acceptLossAfterMs: number | undefined;
+  /** How long `stop()` may spend handing shared data to the remaining processes, in milliseconds. Default: 20,000. */
+  readonly handoffTimeoutMs: number;
   /** Port of the Redis protocol. Requires `dataPort`. Default: none. */
   readonly redisPort: number | undefined;
   /**
@@ -144,6 +151,17 @@ export const settingTable: { readonly [K in keyof NodeSettings]-?: Setting } = {
     kind: 'count',
     help: 'milliseconds that a process may be unreachable before its partitions are reassigned',
     fallback: 60_000,
+  },
+  acceptLossAfterMs: {
+    kind: 'count',
+    help: 'milliseconds after which partitions continue without unavailable data; by default they wait for an operator',
+    fallback: undefined,
+    optional: true,
+  },
+  handoffTimeoutMs: {
+    kind: 'count',
+    help: 'milliseconds that a stopping node may spend handing its shared data to the others',
+    fallback: 20_000,
   },
   redisPort: {
     kind: 'port',

@@ -1,5 +1,6 @@
 import type { ReadyOptions } from '@quorate/cluster/membership';
 import type {
+  AcceptedLoss,
   Channel,
   DataMetrics,
   DataNode,
@@ -37,18 +38,24 @@ export interface Sharing {
    * Waits until `members` processes are connected, including this one. By then this process has their data, and they
    * receive its writes. Use it when several processes start together.
    *
-   * Rejects with the code `timed-out` after `timeoutMs` (default: 30,000). The message lists the processes found.
+   * Rejects with the code `timed-out` after `timeoutMs` (default: 30,000). The message says what is missing.
    */
   ready(options: ReadyOptions): Promise<void>;
   /** Returns this process's membership and replication statistics. */
   figures(): DataMetrics;
   /**
    * Moves this process's partitions to other processes, and waits until they also have its fully replicated data. Reads
-   * and writes continue meanwhile. Call it before `stop()` if the process will not return.
+   * and writes continue meanwhile. Unlike the handoff in `stop()`, it has no deadline and frees the local copies.
    *
    * Rejects if no process accepts data for 15 seconds, as during a network partition.
    */
   drain(): Promise<void>;
+  /**
+   * Gives up the data that is unavailable because the processes that had it are unreachable or have lost it. Until
+   * then, reads of the affected keys reject. Afterwards they read as missing or with an older value, and can be
+   * written again. If such a process returns with its disk, its data is merged back in.
+   */
+  acceptLoss(): AcceptedLoss;
 }
 
 export function sharingOf(node: () => DataNode): Sharing {
@@ -60,5 +67,6 @@ export function sharingOf(node: () => DataNode): Sharing {
     ready: async (options) => node().ready(options),
     figures: () => node().figures,
     drain: () => node().drain(),
+    acceptLoss: () => node().acceptLoss(),
   };
 }

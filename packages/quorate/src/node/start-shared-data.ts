@@ -30,7 +30,9 @@ export async function startSharing(
   settings: NodeSettings,
   { reachable, core }: { readonly reachable: string; readonly core: Core },
 ): Promise<NodeSharing | undefined> {
-  const { host, dataPort: port, redisPort, dataSeeds: seeds, clusterToken: cluster, replaceMs } = settings;
+  const { host, dataPort: port, redisPort, dataSeeds: seeds, clusterToken: cluster } = settings;
+  const { replaceMs, acceptLossAfterMs, handoffTimeoutMs } = settings;
+  const timeouts = { replaceMs, acceptLossAfterMs, handoffTimeoutMs };
   if (port === undefined) {
     if (redisPort !== undefined)
       throw new SettingsError('redisPort needs dataPort, because Redis keys are stored as shared data');
@@ -48,7 +50,7 @@ export async function startSharing(
     disk = await StoreDisk.open(env, { cluster, directories: [resolve(realDirectory(settings.dataDir), SHARED)] });
     const advertise = { host: reachable, port };
     const addresses = { listen: { host, port }, advertise, seeds };
-    const node = await DataNode.start(env, { cluster, ...addresses, disk, seal: keys, core, replaceMs });
+    const node = await DataNode.start(env, { cluster, ...addresses, disk, seal: keys, core, ...timeouts });
     const askOther: LiveData['askOther'] = async (address) => {
       using client = await DataClient.connect(env, parseAddress(address), ASK_MS);
       const [figures, siblings] = await Promise.all([client.ask({ ask: 'figures' }), client.ask({ ask: 'siblings' })]);

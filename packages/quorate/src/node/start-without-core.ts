@@ -22,7 +22,7 @@ const PORTS = 16;
 
 /** The options of `startNode()` for a process that only shares data and is not a member of a Raft cluster. */
 export interface SharingNodeSettings
-  extends Partial<Pick<NodeSettings, 'host' | 'insecure' | 'replaceMs' | 'logLevel' | 'logFormat'>> {
+  extends Partial<Pick<NodeSettings, 'host' | 'insecure' | 'replaceMs' | 'acceptLossAfterMs' | 'handoffTimeoutMs' | 'logLevel' | 'logFormat'>> {
   /** Selects leaderless mode, in which a process needs no other process to be running when it starts. */
   readonly core: false;
   /** Name of the group. Only processes with the same name share data. Default: `quorate`. */
@@ -71,13 +71,13 @@ export interface SharingNode extends AsyncDisposable, Sharing {
   readonly members: readonly string[];
   /** Resolves with the error if the disk fails. Writes are rejected from then on, so the process should exit. */
   readonly fatal: Promise<Error>;
-  /** Notifies the other processes and shuts down. Idempotent. */
+  /** Hands this process's data to the remaining ones, for at most `handoffTimeoutMs`, and shuts down. Idempotent. */
   stop(): Promise<void>;
 }
 
 const KNOWN = [
   ...['core', 'cluster', 'dataDir', 'host', 'port', 'seeds', 'advertise', 'zone', 'key', 'keyFile'],
-  ...['replaceMs', 'insecure', 'logLevel', 'logFormat'],
+  ...['replaceMs', 'acceptLossAfterMs', 'handoffTimeoutMs', 'insecure', 'logLevel', 'logFormat'],
 ];
 
 export async function startWithoutCore(given: SharingNodeSettings): Promise<SharingNode> {
@@ -91,9 +91,11 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
   const seeds = given.seeds ?? ports.map((port) => formatAddress({ host: near, port }));
   if (!Array.isArray(seeds) || !seeds.every((seed) => typeof seed === 'string' && findAddress(seed) !== undefined))
     throw new SettingsError(`seeds: expected a list such as ['10.0.0.6:7600'], got ${JSON.stringify(seeds)}`);
-  const { replaceMs } = given;
-  if (replaceMs !== undefined && !(Number.isSafeInteger(replaceMs) && replaceMs > 0))
-    throw new SettingsError(`replaceMs: expected a whole number above 0, got ${inspect(replaceMs)}`);
+  const { replaceMs, acceptLossAfterMs, handoffTimeoutMs } = given;
+  const timeouts = { replaceMs, acceptLossAfterMs, handoffTimeoutMs };
+  for (const [name, value] of Object.entries(timeouts))
+    if (value !== undefined && !(Number.isSafeInteger(value) && value > 0))
+      throw new SettingsError(`${name}: expected a whole number above 0, got ${inspect(value)}`);
   const { env, seal } = await createEnvironment(given, host);
   const far = seeds.find((seed) => !isLoopback(findAddress(seed)!.host));
   if (given.host === undefined && far !== undefined)
@@ -114,7 +116,7 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
         enter: (slot) => enter(env, slot),
         onTaken: (slot) => recordHolder(env.disk, slot, STARTING),
       });
-    const common = { cluster, seeds, seal, disk, zone: given.zone, replaceMs };
+    const common = { cluster, seeds, seal, disk, zone: given.zone, ...timeouts };
     const node = await startAtOneOf(lastFirst(ports, disk?.lastName), (port) =>
       DataNode.start(env, { ...common, listen: { host, port }, advertise: advertised(given, host, port) }),
     );

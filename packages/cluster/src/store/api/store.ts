@@ -12,7 +12,7 @@ import { expectSessionSupport, observedStateOf, type SessionGuard } from '../ses
 import type { FollowedKey } from '../sessions/session.ts';
 import { keysOf } from '../sessions/session-keys.ts';
 import type { StoreHost } from '../store-host.ts';
-import { authorOf, deltaOf, type Edit } from './edits.ts';
+import { authorOf, deltaOf, type Edit, needsState } from './edits.ts';
 import { describeFullReplication, expectCount, PartitionedAccess } from './partitioned-access.ts';
 import {
   CALLS,
@@ -66,6 +66,8 @@ export abstract class Store<K extends KindName> {
     expectCallOptions(this.name, options, CALLS.list);
     if (options?.session !== undefined) expectSessionSupport(this.name, kind);
     if (this.#spread !== undefined) this.#host.expectOpen();
+    const loading = this.#spread === undefined ? this.#host.whenReadable(this.name, options?.timeoutMs) : undefined;
+    if (loading !== undefined) await loading;
     const listing = this.#spread?.listing(options) ?? {
       list: () => this.held,
       isDeleted: (followed: FollowedKey) => this.#isDeleted(followed),
@@ -136,7 +138,7 @@ export abstract class Store<K extends KindName> {
       this.#host.expectOpen();
       return this.#spread.read(key, options, sight);
     }
-    let waiting = this.#turn('read', key, options, sight);
+    let waiting = this.#turn('read', key, options, sight, true);
     while (waiting !== undefined) {
       await waiting;
       // It may have changed once more.
@@ -173,7 +175,7 @@ export abstract class Store<K extends KindName> {
       this.note('write', key);
       return void (await this.#spread.write(key, edit, { ...options, sight }));
     }
-    const turn = this.#turn('write', key, options, sight);
+    const turn = this.#turn('write', key, options, sight, needsState(kind, edit));
     // Else at once, before any later call.
     if (turn !== undefined) {
       // Their owner may change them meanwhile.
@@ -249,10 +251,13 @@ export abstract class Store<K extends KindName> {
   #turn(
     kind: 'read' | 'write',
     key: string,
-    options?: ReadOptions,
-    sight?: SessionGuard,
+    options: ReadOptions | undefined,
+    sight: SessionGuard | undefined,
+    needsData: boolean,
   ): Promise<unknown> | undefined {
-    const behind = sight && this.#catchUp(key, options, sight);
+    const catchUp = (): Promise<void> | undefined => sight && this.#catchUp(key, options, sight);
+    const loading = needsData ? this.#host.whenReadable(this.name, options?.timeoutMs) : undefined;
+    const behind = loading?.then(catchUp) ?? catchUp();
     return this.#host.waitingWrites.turn(kind, { namespace: this.name, key, timeoutMs: options?.timeoutMs }, behind);
   }
 

@@ -109,9 +109,10 @@ export class ReplicatedExpiringValues implements ExpiringValues {
   }
 
   listing(options?: ListOptions): Pick<KeySource, 'list' | 'isDeleted'> {
+    const list = () => this.#keys(options?.session === undefined ? KEYS_AT_ONCE : Number.POSITIVE_INFINITY);
     return {
       // For a session at one go: what arrived in between would be taken for deleted.
-      list: () => this.#keys(options?.session === undefined ? KEYS_AT_ONCE : Number.POSITIVE_INFINITY),
+      list: () => this.#host.whenReadable(this.#cells.name, options?.timeoutMs)?.then(list) ?? list(),
       isDeleted: ({ hash, wanted }) => hasReceived(this.#host, wanted, [this.#cells.seen(String(hash % RECORDS))]),
     };
   }
@@ -151,7 +152,9 @@ export class ReplicatedExpiringValues implements ExpiringValues {
     const sight = sessionGuardOf(options, namespace, key);
     const seen = (): ObservedState => observedStateOf('cells', this.#cells.excerpt(key));
     const awaited = { namespace, key, timeoutMs: options?.timeoutMs };
-    const behind = sight && catchUp(this.#host, { ...awaited, record: recordOf(key) }, sight, seen);
+    const forSession = (): Promise<void> | undefined =>
+      sight && catchUp(this.#host, { ...awaited, record: recordOf(key) }, sight, seen);
+    const behind = this.#host.whenReadable(namespace, options?.timeoutMs)?.then(forSession) ?? forSession();
     const turn = this.#host.waitingWrites.turn(kind, awaited, behind);
     if (turn !== undefined) await turn;
     if (sight === undefined) return call();

@@ -4,6 +4,7 @@ import type { Members } from '../../membership/index.ts';
 import { findAddress } from '../../protocol/addresses.ts';
 import { ClientFrame } from '../../protocol/operations.ts';
 import type { ClientConnection, ClientHandler } from '../../transport/index.ts';
+import type { AcceptedLoss } from '../partitions/lifecycle/data-loss.ts';
 import type { PartitionFigures } from '../partitions/partitions.ts';
 import type { RingView } from '../partitions/placement/ring-view.ts';
 import type { Namespace } from '../records/namespace.ts';
@@ -52,6 +53,7 @@ export interface Inspected {
   partitionFigures(): PartitionFigures | undefined;
   ring(): RingView;
   drain(): Promise<void>;
+  acceptLoss(isDryRun: boolean): AcceptedLoss;
   /** What it has of stores with `replicas`. */
   parts(): Iterable<Records>;
   /** Whether this process has opened that store with `replicas`. */
@@ -119,6 +121,8 @@ export class Inspector {
       }
       case 'drain':
         return this.#drain();
+      case 'acceptLoss':
+        return this.#of.acceptLoss(question.isDryRun === true);
       case 'join':
         return this.#join(question);
       case 'hot':

@@ -1,5 +1,6 @@
 /** What operators ask a process that shares data, and what it says: JSON, over a connection of its own to the data port. */
 import type { MemberState } from '@quorate/patterns/detection';
+import type { AcceptedLoss } from '../partitions/lifecycle/data-loss.ts';
 import type { PartitionFigures } from '../partitions/partitions.ts';
 import type { KindName } from '../records/kinds.ts';
 
@@ -23,6 +24,8 @@ export type InspectionRequest =
   | { readonly ask: 'ring' }
   /** Give the partitions that this process keeps to others, and say how many are left: to be asked again until it is done. */
   | { readonly ask: 'drain' }
+  /** Gives up the data that is unavailable. With `isDryRun`, it only reports what that is. */
+  | { readonly ask: 'acceptLoss'; readonly isDryRun?: boolean | undefined }
   /** Look for others at these data ports too, and share data with them from then on. */
   | { readonly ask: 'join'; readonly seeds: readonly string[] }
   /** Which keys this process uses most; `limit` at most. */
@@ -167,6 +170,7 @@ export interface InspectionResponses {
   readonly key: SeenKey;
   readonly ring: SeenRing;
   readonly drain: SeenDraining;
+  readonly acceptLoss: AcceptedLoss;
   readonly join: null;
   readonly hot: SeenHeat;
   readonly siblings: readonly SeenSiblings[];

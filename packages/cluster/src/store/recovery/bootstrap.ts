@@ -1,4 +1,7 @@
-/** Before a process answers anybody it asks the others for what it lacks: else who is logged in would not be there, and who logs out there would stay. */
+/**
+ * The wait at startup, during which a node finds its peers and fetches the data that it lacks. If the data takes
+ * longer, the node starts anyway, and `completeness.ts` makes reads wait for the rest.
+ */
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import type { Members } from '../../membership/index.ts';
@@ -6,49 +9,50 @@ import type { StoreDisk } from '../disk/store-disk.ts';
 import type { Replicator } from '../replication/replicator.ts';
 import { pause, within } from '../replication/within.ts';
 
-/** In which a seed answers that is there. */
-const LOOK_MS = 300;
-/** The same for an empty disk, which may be one that was replaced; and for connections to those who are said to be there. */
-const PATIENCE_MS = 1000;
-const AGAIN_MS = 10;
-/** Beyond that others are down too, or there is very much: the rest comes while the process serves. */
-const CATCH_UP_MS = 10_000;
+/** Time for a running seed to respond. */
+const DISCOVERY_MS = 300;
+/** The same for an empty disk, which may replace a lost one. Also the time for connecting to discovered members. */
+const CONNECT_MS = 1000;
+const POLL_MS = 10;
+/** Maximum wait for the peers' data. */
+const SYNC_MS = 10_000;
 
-export interface Arriving {
+export interface BootstrapOptions {
   readonly members: Members;
   readonly replicator: Replicator;
   readonly disk: StoreDisk | undefined;
   readonly seeds: readonly string[];
 }
 
-export async function arrive(env: Env, { members, replicator, disk, seeds }: Arriving): Promise<void> {
-  if (disk?.forgotten !== undefined) {
-    const remembered = replicator.catchUp().then((isWhole) => (isWhole ? disk.remembered() : undefined));
-    const { counts, heard, reachable } = replicator;
-    // For as long as it is coming: else keys would be missed that somebody within reach has.
-    for (let received = -1; received < counts.changesReceived; ) {
-      received = counts.changesReceived;
-      await within(env, CATCH_UP_MS, remembered);
-      if (heard.size === reachable.size) return;
-    }
-    return;
-  }
+export async function bootstrap(env: Env, { members, replicator, disk, seeds }: BootstrapOptions): Promise<void> {
+  if (disk?.forgotten !== undefined) return repair(env, replicator);
   if (seeds.every((seed) => seed === members.self)) return;
-  // It may end right afterwards, and count as there for some seconds more.
-  let hasHeard = replicator.heard.size > 0;
-  const hearing = replicator.onHeard(() => {
-    hasHeard = true;
+  // Latched, because a peer can exit right after sending its data and still be listed for some seconds.
+  let hasSynced = replicator.heard.size > 0;
+  const listening = replicator.onHeard(() => {
+    hasSynced = true;
   });
-  // Not only until somebody answers: that may be another one who has just started, and has nothing either.
-  await pause(env, LOOK_MS);
+  // Wait the full time, because the first peer to respond may have just started and be empty too.
+  await pause(env, DISCOVERY_MS);
   const until = async (forMs: number, isDone: () => boolean): Promise<void> => {
     const end = Instant.add(env.clock.monotonic(), forMs);
-    while (!isDone() && env.clock.monotonic() < end) await pause(env, AGAIN_MS);
+    while (!isDone() && env.clock.monotonic() < end) await pause(env, POLL_MS);
   };
-  if (disk?.isNew === true) await until(PATIENCE_MS - LOOK_MS, () => members.others.size > 0);
+  if (disk?.isNew === true) await until(CONNECT_MS - DISCOVERY_MS, () => members.others.size > 0);
   const { heard, reachable } = replicator;
-  // One of them may be dead, which nobody knows yet.
-  await until(PATIENCE_MS, () => reachable.size >= members.others.size);
-  await until(CATCH_UP_MS, () => members.others.size === 0 || (hasHeard && heard.size === reachable.size));
-  hearing[Symbol.dispose]();
+  // A listed member may be dead without anyone having noticed, so this wait is short.
+  await until(CONNECT_MS, () => reachable.size >= members.others.size);
+  await until(SYNC_MS, () => members.others.size === 0 || (hasSynced && heard.size === reachable.size));
+  listening[Symbol.dispose]();
+}
+
+/** Waits for the data that a damaged disk has lost, for as long as some keeps arriving. */
+async function repair(env: Env, replicator: Replicator): Promise<void> {
+  const caughtUp = replicator.catchUp();
+  const { counts, heard, reachable } = replicator;
+  for (let received = -1; received < counts.changesReceived; ) {
+    received = counts.changesReceived;
+    await within(env, SYNC_MS, caughtUp);
+    if (heard.size === reachable.size) return;
+  }
 }

@@ -1,123 +1,214 @@
 /**
- * Whether what a process has is a part of the data, and not merely older. One that began without a whole disk cannot tell by itself: it may be the first, or have met others that are
- * as empty. So it asks each whom it meets how much that one has.
+ * Tracks whether this node has all of the fully replicated data, so that a read does not mistake a key that has not
+ * arrived for one that does not exist.
+ *
+ * A node that starts without an intact disk cannot tell by itself. It may be the first node, or have met only nodes
+ * that are just as empty. It therefore asks each peer how much data that peer has, and whether it is complete.
  */
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
+import type { Members } from '../../membership/index.ts';
+import { CoreError } from '../../protocol/errors.ts';
 import type { NodeTransport } from '../../transport/index.ts';
+import { TIMEOUT_MS } from '../api/store-options.ts';
 import type { DataHost } from '../data-host.ts';
 import type { StoreDisk } from '../disk/store-disk.ts';
 import type { DataSize } from '../replication/codec.ts';
 
-/** So much comes in a moment. */
+/** Size differences up to these limits can be writes in flight, and are no evidence of missing data. */
 const FEW_KEYS = 100;
 const FEW_BYTES = 256 * 1024;
-/** One that was being filled itself may be whole by then. */
-const AGAIN_MS = 1000;
+/** Interval for asking peers again, because one that was bootstrapping itself may have finished. */
+const ASK_AGAIN_MS = 1000;
 
 type Size = Pick<DataSize, 'keys' | 'bytes'>;
 
-const NOTHING: Size = { keys: 0, bytes: 0 };
+const EMPTY: Size = { keys: 0, bytes: 0 };
 const exceeds = (one: Size, other: Size): boolean =>
   one.keys > other.keys + FEW_KEYS || one.bytes > other.bytes + FEW_BYTES;
 
-export class Filling implements Disposable {
-  readonly #env: Pick<Env, 'clock' | 'timers'>;
-  readonly #host: Pick<DataHost, 'replicator' | 'records'>;
-  readonly #disk: StoreDisk | undefined;
-  readonly #wasDamaged: boolean;
-  /** Those that have said so. */
-  readonly #whole: Set<NodeId> = new Set();
-  /** `unknown`: it has met nobody who has much. */
-  #state: 'unknown' | 'part' | 'whole';
-  #hasArrived = false;
+type State =
+  /** Fetching what the peers that were present at startup have. Reads wait. */
+  | { readonly kind: 'syncing'; readonly hasIntactDisk: boolean }
+  /** Has met no peer with much data, and serves what it has. */
+  | { readonly kind: 'provisional' }
+  /** Known to lack data. Reads wait, even if the peers that have the data are gone. */
+  | { readonly kind: 'bootstrapping'; readonly cause: 'new-node' | 'damaged-disk' }
+  | { readonly kind: 'complete' };
+
+export interface CompletenessOptions {
+  readonly env: Pick<Env, 'clock' | 'timers'>;
+  readonly host: Pick<DataHost, 'replicator' | 'records'>;
+  readonly transport: Pick<NodeTransport, 'onReachable'>;
+  readonly members: Pick<Members, 'others' | 'onChange'>;
+  readonly disk: StoreDisk | undefined;
+}
+
+export class Completeness implements Disposable {
+  readonly #options: CompletenessOptions;
+  /** What each connected peer has reported. */
+  readonly #reports: Map<NodeId, DataSize> = new Map();
+  /** Wakes the calls that wait for the data. */
+  readonly #waiting: Set<(error?: CoreError) => void> = new Set();
+  #state: State;
+  #phase: 'starting' | 'arriving' | 'arrived' | 'closed' = 'starting';
   #timer: Disposable | undefined;
 
-  constructor(
-    env: Pick<Env, 'clock' | 'timers'>,
-    host: Pick<DataHost, 'replicator' | 'records'>,
-    transport: Pick<NodeTransport, 'onReachable'>,
-    disk: StoreDisk | undefined,
-  ) {
-    this.#env = env;
-    this.#host = host;
-    this.#disk = disk;
-    this.#wasDamaged = disk?.forgotten !== undefined;
-    this.#state = disk?.isNew === false && !this.#wasDamaged ? 'whole' : 'unknown';
-    host.replicator.stock = () => this.#stock;
-    host.replicator.onHeard(() => this.#look());
+  constructor(options: CompletenessOptions) {
+    this.#options = options;
+    const { host, transport, members, disk } = options;
+    this.#state =
+      disk?.forgotten === undefined
+        ? { kind: 'syncing', hasIntactDisk: disk?.isNew === false }
+        : { kind: 'bootstrapping', cause: 'damaged-disk' };
+    if (this.#state.kind === 'bootstrapping') this.#askLater();
+    host.replicator.stock = () => this.#ownSize;
+    host.replicator.onHeard(() => this.#evaluate());
+    members.onChange(() => this.#evaluate());
     transport.onReachable((peer, isReachable) => {
-      this.#whole.delete(peer);
-      this.#look();
+      this.#reports.delete(peer);
+      this.#evaluate();
       if (isReachable) void this.#ask(peer);
     });
   }
 
-  /** It has not had the data of all whom it reached at its start. */
+  /** Whether data is still arriving from a peer that was reachable at startup. */
   get isArriving(): boolean {
-    const { heard, reachable } = this.#host.replicator;
-    return !this.#hasArrived && heard.size < reachable.size;
+    const { heard, reachable } = this.#options.host.replicator;
+    return this.#phase !== 'arrived' && heard.size < reachable.size;
   }
 
-  /** Also when those have gone from whom the rest was coming. */
-  get hasOnlyPart(): boolean {
-    return this.#state === 'part';
+  get isReadable(): boolean {
+    return this.#state.kind === 'provisional' || this.#state.kind === 'complete';
   }
 
-  /** The process waits no longer. Whom it meets later does not make it one that is starting. */
-  start(): void {
-    this.#hasArrived = !this.isArriving;
+  /** Explains why the data is not readable, and what to do. */
+  get obstacle(): string {
+    const { heard, reachable } = this.#options.host.replicator;
+    if (this.#state.kind === 'syncing' || heard.size < reachable.size)
+      return 'this process is still receiving the data of the others';
+    const isDamaged = this.#state.kind === 'bootstrapping' && this.#state.cause === 'damaged-disk';
+    const what = isDamaged ? "this process's disk is damaged or incomplete" : 'this process has only part of the data';
+    return `${what}, and no reachable process has the rest: start one that has it, or accept the loss with "quorate store accept-loss" or node.acceptLoss()`;
   }
 
-  [Symbol.dispose](): void {
-    this.#state = 'whole';
-    this.#timer?.[Symbol.dispose]();
+  /** Marks the end of startup. Peers that appear later do not make this node a starting one again. */
+  started(): void {
+    this.#phase = this.isArriving ? 'arriving' : 'arrived';
+    this.#evaluate();
   }
 
-  get #stock(): DataSize {
-    const { records } = this.#host;
-    const keys = [...records.namespaces].reduce((sum, { size }) => sum + size, 0);
-    if (keys <= FEW_KEYS) records.measure();
-    const size = { keys, bytes: records.bytes };
-    return { ...size, isWhole: this.#state === 'unknown' ? exceeds(size, NOTHING) : this.#state === 'whole' };
-  }
-
-  async #ask(peer: NodeId): Promise<void> {
-    const { replicator } = this.#host;
-    if (this.#state === 'whole') return;
-    const own = this.#stock;
-    // It has got that by serving.
-    if (own.isWhole && !this.#wasDamaged) return this.#settle();
-    const told = await replicator.dataSizeOf(peer);
-    if (!replicator.reachable.has(peer)) return;
-    // An earlier build says nothing.
-    if (told?.isWhole !== false) this.#whole.add(peer);
-    if (this.#state === 'unknown' && told !== undefined && exceeds(told, own) && !replicator.heard.has(peer)) {
-      this.#state = 'part';
-      if (this.#disk?.isNew === true) this.#disk.lacks('it was new, and had not got all data yet');
-      this.#askLater();
-    }
-    this.#look();
-  }
-
-  #askLater(): void {
-    const { clock, timers } = this.#env;
-    this.#timer = timers.at(Instant.add(clock.monotonic(), AGAIN_MS), () => {
-      this.#askLater();
-      for (const peer of this.#host.replicator.heard) void this.#ask(peer);
+  /** Resolves when the data is readable, or rejects with `unavailable`. Returns undefined if it is readable now. */
+  whenReadable(store: string, timeoutMs: number = TIMEOUT_MS): Promise<void> | undefined {
+    if (this.isReadable) return undefined;
+    if (this.#phase === 'closed') return Promise.reject(stopped());
+    const { clock, timers } = this.#options.env;
+    return new Promise((resolve, reject) => {
+      const wake = (error?: CoreError): void => {
+        this.#waiting.delete(wake);
+        timer[Symbol.dispose]();
+        if (error === undefined) resolve();
+        else reject(error);
+      };
+      const timer = timers.at(Instant.add(clock.monotonic(), timeoutMs), () =>
+        wake(new CoreError('unavailable', `store "${store}" cannot be read: ${this.obstacle}`, { retryable: true })),
+      );
+      this.#waiting.add(wake);
     });
   }
 
-  #look(): void {
-    const { heard, reachable } = this.#host.replicator;
-    this.#hasArrived ||= heard.size > 0 && heard.size === reachable.size;
-    if (this.#state !== 'whole' && [...this.#whole].some((peer) => heard.has(peer))) this.#settle();
+  /**
+   * Declares the local data complete. Returns false and does nothing if it is readable, or the rest is being
+   * transferred.
+   */
+  acceptLoss(): boolean {
+    if (!this.isLost) return false;
+    this.#enter({ kind: 'complete' });
+    return true;
   }
 
-  #settle(): void {
-    this.#state = 'whole';
+  /** Whether data is missing that no reachable peer can supply. */
+  get isLost(): boolean {
+    const { heard, reachable } = this.#options.host.replicator;
+    return !this.isReadable && this.#phase !== 'starting' && heard.size === reachable.size;
+  }
+
+  [Symbol.dispose](): void {
+    this.#phase = 'closed';
     this.#timer?.[Symbol.dispose]();
-    if (this.#disk?.isNew === true) void this.#disk.remembered();
+    for (const wake of [...this.#waiting]) wake(stopped());
+  }
+
+  get #ownSize(): DataSize {
+    const { records } = this.#options.host;
+    const keys = [...records.namespaces].reduce((sum, { size }) => sum + size, 0);
+    if (keys <= FEW_KEYS) records.measure();
+    const size = { keys, bytes: records.bytes };
+    const state = this.#state;
+    // A provisional node with much data has received it from its own application.
+    if (state.kind === 'provisional') return { ...size, isWhole: exceeds(size, EMPTY) };
+    return { ...size, isWhole: state.kind === 'complete' || (state.kind === 'syncing' && state.hasIntactDisk) };
+  }
+
+  async #ask(peer: NodeId): Promise<void> {
+    const { replicator } = this.#options.host;
+    if (this.#state.kind === 'complete' || this.#phase === 'closed') return;
+    const own = this.#ownSize;
+    if (own.isWhole && this.#state.kind === 'provisional') return this.#enter({ kind: 'complete' });
+    // Older releases do not report a size, and count as complete.
+    const report = (await replicator.dataSizeOf(peer)) ?? { ...EMPTY, isWhole: true };
+    if (!replicator.reachable.has(peer)) return;
+    this.#reports.set(peer, report);
+    const mayLackData = !own.isWhole && (this.#state.kind === 'syncing' || this.#state.kind === 'provisional');
+    if (mayLackData && exceeds(report, own) && !replicator.heard.has(peer))
+      this.#enter({ kind: 'bootstrapping', cause: 'new-node' });
+    this.#evaluate();
+  }
+
+  #askLater(): void {
+    const { env, host } = this.#options;
+    this.#timer = env.timers.at(Instant.add(env.clock.monotonic(), ASK_AGAIN_MS), () => {
+      this.#askLater();
+      for (const peer of host.replicator.heard) void this.#ask(peer);
+    });
+  }
+
+  #evaluate(): void {
+    if (this.#phase === 'closed') return;
+    const { heard, reachable } = this.#options.host.replicator;
+    if (this.#phase === 'arriving' && heard.size > 0 && heard.size === reachable.size) this.#phase = 'arrived';
+    const state = this.#state;
+    if (state.kind === 'complete') return;
+    const synced = [...heard].flatMap((peer) => this.#reports.get(peer) ?? []);
+    if (synced.some(({ isWhole }) => isWhole)) return this.#enter({ kind: 'complete' });
+    // In a cluster with little data every node is provisional, so none can vouch for more than that.
+    const isRepaired = state.kind === 'bootstrapping' && state.cause === 'damaged-disk' && synced.length > 0;
+    if (isRepaired && !synced.some((size) => exceeds(size, EMPTY))) return this.#enter({ kind: 'provisional' });
+    if (state.kind === 'syncing' && this.#phase !== 'starting' && !this.#awaitsPeer(state.hasIntactDisk))
+      this.#enter({ kind: state.hasIntactDisk ? 'complete' : 'provisional' });
+  }
+
+  /** Whether a peer that is present may have data that has not arrived here. */
+  #awaitsPeer(hasIntactDisk: boolean): boolean {
+    const { host, members } = this.#options;
+    const { heard, reachable } = host.replicator;
+    if (!hasIntactDisk && reachable.size === 0) return members.others.size > 0 && this.#ownSize.keys === 0;
+    return [...reachable].some((peer) => !heard.has(peer) && this.#reports.get(peer)?.isWhole !== false);
+  }
+
+  #enter(state: State): void {
+    const { disk } = this.#options;
+    this.#state = state;
+    this.#timer?.[Symbol.dispose]();
+    if (state.kind === 'bootstrapping') {
+      // Without this note, a restart would take the partial disk for an intact one.
+      disk?.lacks('it was new, and had not received all data yet');
+      return this.#askLater();
+    }
+    void disk?.remembered();
+    for (const wake of [...this.#waiting]) wake();
   }
 }
+
+const stopped = (): CoreError => new CoreError('stopped', 'this node was stopped');

@@ -5,6 +5,7 @@ import { wholeNumber } from '../support/arguments.ts';
 import { columns, withoutControls } from '../support/columns.ts';
 import { pluralize } from '../support/pluralize.ts';
 import { print } from '../support/with-client.ts';
+import { acceptLossCommand } from './accept-loss.ts';
 import { hotText, mergeHotKeys } from './hot-keys.ts';
 import { keyOf, keysOf, storesOf } from './store-contents.ts';
 import { type DataFlags, dataCommand, fromAll, show, withData } from './with-data.ts';
@@ -74,7 +75,7 @@ export function storeCommand(): Command {
         hotText,
       );
     });
-  const command = new Command('store').description('inspect the stores that processes share without a leader');
-  for (const each of [list, keys, get, hot, figures]) command.addCommand(each);
+  const command = new Command('store').description('inspect and repair the stores that processes share without a leader');
+  for (const each of [list, keys, get, hot, figures, acceptLossCommand()]) command.addCommand(each);
   return command;
 }

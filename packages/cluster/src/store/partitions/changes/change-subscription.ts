@@ -72,7 +72,7 @@ export class ChangeSubscription implements Disposable {
   #look(): void {
     const { env, ring, rpc } = this.#options;
     if (this.#isClosed) return;
-    for (const name of new Set([rpc.self, ...ring.keepers.map(({ name }) => name)]))
+    for (const name of new Set([rpc.self, ...ring.storageNodes.map(({ name }) => name)]))
       if (!this.#asked.has(name) && rpc.isUp(name)) void this.#listen(name);
     this.#timer = env.timers.at(Instant.add(env.clock.monotonic(), AGAIN_MS), () => this.#look());
   }

@@ -1,8 +1,9 @@
 /**
- * What a process has kept under the name that it had, it keeps under the one that it has.
+ * Transfers the ownership of partitions to a node's new address, after it has restarted there with its disk.
  *
- * Another one may have that name by now. It gets the data by `hand-over.ts`, but counts only once it has heard the other owners. Where one of these has changed its name too, or is
- * missing and too few are left, this process takes its place back; and if the other has kept the partition too, it does the same in turn.
+ * Another node may have the former address by now. That node receives the data by hinted handoff, but counts for reads
+ * only after it has synchronized with the other owners. If one of those has changed its address too, or is absent and
+ * too few are left, this node takes its place back. The displaced node does the same for its own former partitions.
  */
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
@@ -11,8 +12,8 @@ import type { Ring } from '../placement/ring.ts';
 import type { Holdings } from '../replicas/holdings.ts';
 import type { PartitionRpc } from '../rpc/partition-rpc.ts';
 
-/** In which others notice that nobody is there any more under the name that this process had. Who answers to it later is somebody else. */
-const RENAMING_MS = 30_000;
+/** Time within which the former address is found to be vacant. A node that responds there later is a different one. */
+const ADDRESS_CHANGE_MS = 30_000;
 
 interface AddressChangeOptions {
   readonly env: Pick<Env, 'clock'>;
@@ -21,84 +22,80 @@ interface AddressChangeOptions {
   readonly holdings: Holdings;
 }
 
-export interface Others {
+interface Peers {
   readonly present: ReadonlySet<string>;
-  /** For how long one is waited for that others cannot do without. */
-  readonly giveUpMs: number;
-  /** It is there, and has what it is to keep. */
-  isWhole(name: string): boolean;
+  isUpToDate(name: string): boolean;
 }
 
-/** What its disk says. */
-export interface Past {
-  readonly keepers: ReadonlySet<string>;
-  /** The places that it kept. */
-  readonly kept: ReadonlySet<string>;
+/** The state of the ring as recorded on the disk. */
+export interface DiskHistory {
+  readonly storageNodes: ReadonlySet<string>;
+  /** The keys of the partitions that this node held. */
+  readonly partitions: ReadonlySet<string>;
 }
 
 export class AddressChange {
   readonly #options: AddressChangeOptions;
-  readonly #formerly: string;
-  readonly #past: Past;
-  /** Under that name, when it came back. */
-  readonly #kept: ReadonlySet<string>;
+  readonly #formerAddress: string;
+  readonly #history: DiskHistory;
+  /** The partitions that were assigned to the former address when the disk was verified. */
+  readonly #assigned: ReadonlySet<string>;
   readonly #until: Instant;
-  /** It has begun, and a core has not committed all of it yet. */
-  #isUnderWay = false;
-  #wasVacant = false;
-  /** Somebody has come under that name after this process had given it up. */
-  #isTaken = false;
+  /** Whether changes are still waiting to be committed by the core. */
+  #isPending = false;
+  /** The former address: `occupied` until it is first seen vacant, and `reused` if a node appears there afterwards. */
+  #formerState: 'occupied' | 'vacant' | 'reused' = 'occupied';
 
-  constructor(options: AddressChangeOptions, formerly: string, past: Past) {
+  constructor(options: AddressChangeOptions, formerAddress: string, history: DiskHistory) {
     this.#options = options;
-    this.#formerly = formerly;
-    this.#past = past;
-    this.#kept = new Set(options.ring.heldBy(formerly).map(keyOf));
-    this.#until = Instant.add(options.env.clock.monotonic(), RENAMING_MS);
+    this.#formerAddress = formerAddress;
+    this.#history = history;
+    this.#assigned = new Set(options.ring.heldBy(formerAddress).map(keyOf));
+    this.#until = Instant.add(options.env.clock.monotonic(), ADDRESS_CHANGE_MS);
   }
 
-  get isExpired(): boolean {
-    return !this.#isUnderWay && this.#options.env.clock.monotonic() >= this.#until;
+  get isOver(): boolean {
+    return !this.#isPending && this.#options.env.clock.monotonic() >= this.#until;
   }
 
-  /** Again and again: of owners that change a placement at once only one has its way. */
-  look(others: Others): void {
-    if (this.isExpired) return;
+  /** Must be called repeatedly, because only one of several concurrent changes to a placement wins. */
+  tick(peers: Peers): void {
+    if (this.isOver) return;
     const { ring, rpc } = this.#options;
-    const formerly = this.#formerly;
-    const isThere = others.present.has(formerly);
-    this.#isTaken ||= isThere && this.#wasVacant;
-    this.#wasVacant ||= !isThere;
-    const isVacant = !isThere && !this.#isTaken;
+    const former = this.#formerAddress;
+    const isOccupied = peers.present.has(former);
+    if (this.#formerState === 'occupied' && !isOccupied) this.#formerState = 'vacant';
+    else if (this.#formerState === 'vacant' && isOccupied) this.#formerState = 'reused';
+    const isVacant = this.#formerState === 'vacant';
     const isDue = (place: Place): boolean =>
-      isVacant ? this.#kept.has(keyOf(place)) && !this.#hasInherited(place) : this.#isNeeded(place, others);
+      isVacant ? this.#assigned.has(keyOf(place)) && !this.#hasInherited(place) : this.#isNeeded(place, peers);
     const renamed = (names: readonly string[]): readonly string[] => [
-      ...new Set(names.map((name) => (name === formerly ? rpc.self : name))),
+      ...new Set(names.map((name) => (name === former ? rpc.self : name))),
     ];
-    for (const place of ring.heldBy(formerly).filter(isDue)) {
+    for (const place of ring.heldBy(former).filter(isDue)) {
       const { owners, next } = ring.at(place)!;
       ring.change(place, { owners: renamed(owners), next: renamed(next) });
     }
-    this.#isUnderWay = ring.heldBy(formerly).some(isDue);
-    const isListed = ring.keepers.some(({ name }) => name === formerly);
-    if (isVacant && isListed && ring.heldBy(formerly).length === 0) ring.leave(formerly);
+    this.#isPending = ring.heldBy(former).some(isDue);
+    if (isVacant && ring.isStorageNode(former) && ring.heldBy(former).length === 0) ring.unregister(former);
   }
 
-  /** Both names are those of owners: were they made one, it would be taken for all who have a copy. */
+  /** Whether both addresses are owners. Merging them would make one copy count for two. */
   #hasInherited(place: Place): boolean {
     const { ring, rpc } = this.#options;
-    return this.#past.keepers.has(rpc.self) && ring.at(place)!.owners.includes(rpc.self);
+    return this.#history.storageNodes.has(rpc.self) && ring.at(place)!.owners.includes(rpc.self);
   }
 
-  #isNeeded(place: Place, { present, isWhole }: Others): boolean {
+  /** Whether the partition needs this node's copy for a quorum. */
+  #isNeeded(place: Place, { present, isUpToDate }: Peers): boolean {
     const { ring, rpc, holdings } = this.#options;
     const { owners } = ring.at(place)!;
-    const enough = majority(place.replicas);
-    const hasIt = this.#past.kept.has(keyOf(place)) && (holdings.at(place)?.level ?? 0) >= enough;
-    if (!hasIt || owners.includes(rpc.self)) return false;
-    const missing = owners.filter((owner) => !present.has(owner));
-    const isFreed = (owner: string): boolean => missing.includes(ring.statusOf(owner).was!);
-    const isSure = (owner: string): boolean => isWhole(owner) && ring.statusOf(owner).was === undefined;
-    return owners.some(isFreed) || (missing.length > 0 && owners.filter(isSure).length < enough);
+    const quorum = majority(place.replicas);
+    const hasCopy = this.#history.partitions.has(keyOf(place)) && (holdings.at(place)?.level ?? 0) >= quorum;
+    if (!hasCopy || owners.includes(rpc.self)) return false;
+    const absent = owners.filter((owner) => !present.has(owner));
+    const hasMoved = (owner: string): boolean => absent.includes(ring.statusOf(owner).was!);
+    const isReliable = (owner: string): boolean => isUpToDate(owner) && ring.statusOf(owner).was === undefined;
+    return owners.some(hasMoved) || (absent.length > 0 && owners.filter(isReliable).length < quorum);
   }
 }

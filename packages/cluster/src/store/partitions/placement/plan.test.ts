@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { type Owners, sameNames } from './placement.ts';
-import { planStep } from './plan.ts';
+import { hasQuorum, planStep } from './plan.ts';
 
 const PARTITIONS = 24;
 const nodes = (names: string) => [...names].map((id) => ({ id }));
@@ -14,7 +14,7 @@ function settle(members: string, gone: string, current: (Owners | undefined)[]):
       members: nodes(members),
       gone: new Set(gone),
       present: new Set(members),
-      givenUp: new Set(),
+      lost: new Set(),
       current,
     });
     if (changes.length === 0) return steps;
@@ -46,30 +46,29 @@ test('where one is gone another takes its place, and who was there stays', () =>
 
 test('with fewer processes than copies each has all, and one alone decides nothing', () => {
   const current: (Owners | undefined)[] = [undefined];
-  settle('a', '', current);
-  expect(current).toEqual([undefined]);
+  expect(hasQuorum({ replicas: 3, members: nodes('ab'), present: new Set('a') })).toBe(false);
   settle('ab', '', current);
   expect(current).toEqual([stable('ab')]);
 });
 
 test('where most owners cannot be reached nobody takes their place', () => {
   const current = [stable('abc'), stable('ade')];
-  const request = { replicas: 3, members: nodes('acde'), gone: new Set('b'), givenUp: new Set<string>(), current };
+  const request = { replicas: 3, members: nodes('acde'), gone: new Set('b'), lost: new Set<string>(), current };
   expect(planStep({ ...request, present: new Set('ade') })).toEqual([]);
   expect(planStep({ ...request, present: new Set('acde') }).map(([partition]) => partition)).toEqual([0]);
 });
 
 test('who is given up is not waited for, and where nobody else had anything others begin anew', () => {
   const current = [stable('abc'), stable('ab')];
-  const [gone, givenUp, present] = [new Set('ab'), new Set('ab'), new Set('cde')];
-  const changes = planStep({ replicas: 3, members: nodes('cde'), gone, givenUp, present, current });
+  const [gone, lost, present] = [new Set('ab'), new Set('ab'), new Set('cde')];
+  const changes = planStep({ replicas: 3, members: nodes('cde'), gone, lost, present, current });
   expect(changes.map(([, { owners }]) => owners.length)).toEqual([1, 3]);
 });
 
 test('a move that is under way is left alone, unless somebody is gone that it needs', () => {
   const request = {
     replicas: 3,
-    givenUp: new Set<string>(),
+    lost: new Set<string>(),
     current: [{ owners: ['a', 'b', 'c'], next: ['a', 'b', 'd'] }],
   };
   expect(planStep({ ...request, members: nodes('abde'), gone: new Set(), present: new Set('abde') })).toEqual([]);
@@ -81,7 +80,7 @@ test('a partition is in all zones at each step, while all of them grow', () => {
   const members = [...'abcABC'].map((id) => ({ id, zone: id.toLowerCase() }));
   const current = Array.from({ length: 128 }, () => stable('cab'));
   const none = new Set<string>();
-  const step = () => planStep({ replicas: 3, members, gone: none, givenUp: none, present: new Set('abcABC'), current });
+  const step = () => planStep({ replicas: 3, members, gone: none, lost: none, present: new Set('abcABC'), current });
   expect.hasAssertions();
   for (let changes = step(); changes.length > 0; changes = step())
     for (const [partition, { next }] of changes) {

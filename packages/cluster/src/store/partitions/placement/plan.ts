@@ -1,85 +1,101 @@
-/** Who should keep which partitions, one step from how it is now. */
+/** Computes the next step from the current owners of each partition towards a balanced assignment. */
 import { type PlacementNode, planPlacement } from '@quorate/patterns/partitioning';
+import { type NodeConditions, partitionStateOf } from './partition-state.ts';
 import { majority, type Owners, sameNames } from './placement.ts';
 
-export interface PlanRequest {
+export interface PlanRequest extends NodeConditions {
   readonly replicas: number;
-  /** Who keeps data, and can be reached or will be again. An owner that is not among them and not `gone` hands over what it has. */
+  /** The nodes that should own partitions. An owner that is neither listed here nor `gone` hands its data over. */
   readonly members: readonly PlacementNode[];
-  /** Who will not come back with what it had. */
+  /** Nodes that have been absent for long enough to be replaced. */
   readonly gone: ReadonlySet<string>;
-  /** Who can be reached. A partition is left as it is when more than half of its owners cannot: they may be on the other side of a cut, and go on there. */
-  readonly present: ReadonlySet<string>;
-  /** Who may have come back with less than it had, and has not caught up. */
-  readonly blank?: ReadonlySet<string>;
-  /** Of those who are gone, who is waited for no longer, wherever it may be. */
-  readonly givenUp: ReadonlySet<string>;
-  /** Most of those who take part cannot be reached, and may plan as well: only a partition of which most owners can is changed. */
+  /**
+   * Most storage nodes are unreachable and may be planning too. Only partitions with a majority of their owners on this
+   * side are changed.
+   */
   readonly isMinority?: boolean;
-  /** By partition; undefined for one that nobody keeps yet. */
+  /** By node, the partitions of which it still has a copy from an earlier run. */
+  readonly retained?: ReadonlyMap<string, readonly number[]> | undefined;
+  /** By partition. Undefined for one without owners. */
   readonly current: readonly (Owners | undefined)[];
 }
 
-/** The partitions that change, and how. One that moves already is left alone, unless somebody is gone that it needs. */
-export function planStep({
-  replicas,
-  members,
-  gone,
-  present,
-  blank,
-  givenUp,
-  isMinority = false,
-  current,
-}: PlanRequest): [partition: number, to: Owners][] {
-  // So that one that is cut off from all others does not make a plan of its own.
-  if (members.filter(({ id }) => present.has(id)).length < majority(replicas)) return [];
-  const known = new Map(members.map(({ id, zone }) => [id, zone]));
-  const target = targetOf({ replicas, members, current });
+/** Returns the partitions that change, and how. A move in progress is left alone unless it needs a node that is gone. */
+export function planStep(request: PlanRequest): [partition: number, to: Owners][] {
+  const { members, gone, present, isMinority = false, current } = request;
+  if (members.length === 0) return [];
+  const zones = new Map(members.map(({ id, zone }) => [id, zone]));
+  const target = targetOf(request);
   return current.flatMap((placed, partition): [number, Owners][] => {
     const wanted = target[partition]!;
-    const owners = placed?.owners ?? [];
+    const { owners = [], next: planned = [] } = placed ?? {};
     if (isMinority && owners.filter((owner) => present.has(owner)).length < majority(owners.length)) return [];
-    if (placed === undefined) return [[partition, { owners: wanted, next: wanted }]];
-    const awaited = placed.owners.filter((owner) => !givenUp.has(owner));
-    if (awaited.length === 0) return [[partition, { owners: wanted, next: wanted }]];
-    // So many have, together, every write that more than half have acknowledged.
-    const there = awaited.filter((owner) => present.has(owner));
-    const knowing = there.filter((owner) => blank?.has(owner) !== true);
-    if (there.length < awaited.length && knowing.length < awaited.length / 2) return [];
-    // They may only have the names of those who have it (`inherited.ts`), and whoever took it from them would count as whole.
-    if (knowing.length === 0 && there.length === owners.length && sameNames(owners, placed.next)) return [];
-    const staying = awaited.filter((owner) => !gone.has(owner));
-    const isUnderWay = !sameNames(placed.owners, placed.next) && placed.next.every((owner) => known.has(owner));
-    if (isUnderWay && staying.length === placed.owners.length) return [];
-    const next = stepTo(staying, wanted, known);
-    if (sameNames(staying, placed.owners) && sameNames(next, placed.next)) return [];
+    const state = partitionStateOf(placed, request);
+    if (state.kind === 'unavailable') return [];
+    if (state.kind === 'unassigned' || state.kind === 'lost') return [[partition, { owners: wanted, next: wanted }]];
+    const staying = state.owners.filter((owner) => !gone.has(owner));
+    const canFinish = staying.length === owners.length && planned.every((owner) => zones.has(owner));
+    if (state.kind === 'moving' && canFinish) return [];
+    const next = stepTo(staying, wanted, zones);
+    if (sameNames(staying, owners) && sameNames(next, planned)) return [];
     return [[partition, { owners: staying, next }]];
   });
 }
 
-/** Who keeps each partition after the last step. */
-export function targetOf({
-  replicas,
-  members,
-  current,
-}: Pick<PlanRequest, 'replicas' | 'members' | 'current'>): readonly (readonly string[])[] {
-  return planPlacement({
-    nodes: members,
-    replicas: Math.min(replicas, members.length),
-    current: current.map((placed) => placed?.next ?? []),
-  }).replicas;
+/** Whether enough of the members are present to form a quorum. Otherwise an isolated node would plan on its own. */
+export function hasQuorum({ replicas, members, present }: Pick<PlanRequest, 'replicas' | 'members' | 'present'>): boolean {
+  return members.filter(({ id }) => present.has(id)).length >= majority(replicas);
 }
 
-/** Replaces one of them, or adds or drops one. Within a zone where it can: else two copies would be in one for a while. */
+/** Returns the owners of each partition after the last step. */
+export function targetOf(
+  request: Pick<PlanRequest, 'replicas' | 'members' | 'current' | 'retained'>,
+): readonly (readonly string[])[] {
+  const { members, current, retained } = request;
+  const replicas = Math.min(request.replicas, members.length);
+  const assigned = current.map((placed) => [...(placed?.next ?? [])]);
+  for (const member of members) preferRetained(assigned, member, retained?.get(member.id) ?? [], members, replicas);
+  return planPlacement({ nodes: members, replicas, current: assigned }).replicas;
+}
+
+/**
+ * Enters a restarted node into the partitions that it has on disk. The planner avoids moves, so it keeps the node
+ * there, and only the changes need to be copied. This applies only to the node's first assignment, so that later plans
+ * are stable.
+ */
+function preferRetained(
+  assigned: string[][],
+  { id, zone }: PlacementNode,
+  partitions: readonly number[],
+  members: readonly PlacementNode[],
+  replicas: number,
+): void {
+  if (partitions.length === 0 || assigned.some((owners) => owners.includes(id))) return;
+  const loads = new Map(members.map((member) => [member.id, 0]));
+  for (const owner of assigned.flat()) if (loads.has(owner)) loads.set(owner, loads.get(owner)! + 1);
+  const sameZone = new Set(members.flatMap((member) => (zone !== undefined && member.zone === zone ? [member.id] : [])));
+  // Replace an owner that is leaving anyway, else one in the same zone, else the one with the most partitions.
+  const rank = (owner: string): number =>
+    loads.has(owner) ? loads.get(owner)! + (sameZone.has(owner) ? assigned.length : 0) : Number.MAX_SAFE_INTEGER;
+  for (const owners of partitions.flatMap((partition) => (partition in assigned ? [assigned[partition]!] : []))) {
+    if (owners.length >= replicas) {
+      const replaced = owners.sort((a, b) => rank(a) - rank(b)).pop()!;
+      if (loads.has(replaced)) loads.set(replaced, loads.get(replaced)! - 1);
+    }
+    owners.push(id);
+  }
+}
+
+/** Adds, drops or replaces one owner. It replaces within a zone if possible, so that no zone holds two copies. */
 function stepTo(
   owners: readonly string[],
   wanted: readonly string[],
   zones: ReadonlyMap<string, string | undefined>,
 ): readonly string[] {
   const [added] = wanted.filter((owner) => !owners.includes(owner));
-  const going = owners.filter((owner) => !wanted.includes(owner));
+  const leaving = owners.filter((owner) => !wanted.includes(owner));
   const zone = added && zones.get(added);
-  const dropped = going.find((owner) => zone !== undefined && zones.get(owner) === zone) ?? going[0];
+  const dropped = leaving.find((owner) => zone !== undefined && zones.get(owner) === zone) ?? leaving[0];
   if (added === undefined && dropped === undefined) return owners;
   const isShort = added !== undefined && owners.length < wanted.length;
   const kept = isShort ? owners : owners.filter((owner) => owner !== dropped);

@@ -1,324 +1,267 @@
 /**
- * Decides who keeps which partitions. Of those who take part one does it, that of the least name. Unless it sees more than half of those who keep something, it changes only
- * partitions of which it sees most owners: so the two sides of a cut do not each make a plan for the same. Should two plan all the same, the later placement counts, and no data is lost: who has what is not its own gives it to the owners.
- * Where there is a core, it lets only one of them have its way.
+ * The control loop that registers this node as a storage node and assigns partitions to owners.
+ *
+ * One storage node plans. Unless it sees a majority of them, it changes only partitions of which it sees most owners,
+ * so the two sides of a network partition do not both reassign the same one. If two nodes plan anyway, the newer
+ * placement wins and no data is lost, because a node hands data that it does not own to the owners. With a Raft core,
+ * only one of the two plans is committed.
  */
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
-import type { Members } from '../../../membership/index.ts';
 import type { Replicator } from '../../replication/replicator.ts';
 import type { RestartRecovery } from '../lifecycle/restart-recovery.ts';
-import type { PartitionRpc } from '../rpc/partition-rpc.ts';
-import { CrashLoops } from './crash-loops.ts';
-import { majority } from './placement.ts';
-import { type PlanRequest, planStep, targetOf } from './plan.ts';
-import type { Ring } from './ring.ts';
+import type { Retention } from '../lifecycle/retention.ts';
+import type { NodeAvailability } from './node-availability.ts';
+import type { NodeConditions } from './partition-state.ts';
+import { majority, placeOf } from './placement.ts';
+import { hasQuorum, type PlanRequest, planStep, targetOf } from './plan.ts';
+import type { NodeStatus, Ring } from './ring.ts';
 
-const LOOK_MS = 1000;
-/** While something waits to be placed for the first time, for this process to take part, or for one that goes to be rid of its share. */
-const FIRST_LOOK_MS = 100;
-/** Nothing is placed while processes come and go. */
-const CALM_MS = 500;
-/** Until then nobody need be asked for the first partitions: most often all use the same. */
+const TICK_MS = 1000;
+/** The interval while partitions are unassigned, or a node is joining or leaving. */
+const FAST_TICK_MS = 100;
+/** Nothing is planned until the membership has been unchanged for this long. */
+const SETTLE_MS = 500;
+/** Delay before asking the planning node for the first partitions. Usually it opens the same stores itself. */
 const FIRST_PLAN_MS = 3000;
-/** Until others take the place of one that said that it goes: it may be back at once. */
-const LEFT_MS = 5000;
-/** Longer than one lives that crashes again and again. Not for good: nothing moves without most owners. */
-const PASSED_OVER_MS = 10_000;
-/** So many times as long as until others take its place one is waited for that others cannot do without. */
-const GIVE_UP = 10;
 
 export interface PlannerOptions {
   readonly env: Env;
   readonly ring: Ring;
-  readonly members: Members;
+  readonly self: string;
+  readonly nodes: NodeAvailability;
   readonly replicator: Replicator;
   readonly recovery: RestartRecovery;
-  readonly rpc: Pick<PartitionRpc, 'isUp'>;
-  /** How long a process must be away until others take its place. */
-  readonly replaceMs?: number | undefined;
+  readonly retention: Retention;
 }
+
+/** This node's part in the ring. */
+type Role =
+  /** It has opened no partitioned store, and owns nothing. */
+  | { readonly kind: 'none' }
+  | { readonly kind: 'member' }
+  /** It unregisters, so that its partitions move. `status` is what it had published until then. */
+  | { readonly kind: 'draining' | 'stopping'; readonly status?: NodeStatus | undefined }
+  | { readonly kind: 'closed' };
 
 export class Planner implements Disposable {
   readonly #options: PlannerOptions;
+  /** The values of `replicas` of the stores that were opened here. */
   readonly #used: Set<number> = new Set();
-  /** Since when those have not been there. */
-  readonly #away: Map<string, Instant> = new Map();
-  /** Owners that could not be reached while another one goes. Until then they count as gone; those that keep crashing also when they are back. */
-  readonly #passedOver: Map<string, Instant> = new Map();
-  readonly #crashLoops: CrashLoops;
-  #seen = '';
-  /** Who was named in the last warning, while anybody is given up. */
+  #role: Role = { kind: 'none' };
+  /** The members that were present at the last tick, and since when they have been the same. */
+  #membership: { readonly names: string; readonly since: Instant };
+  /** The nodes that were named in the last warning about a loss. */
   #warnedOf = '';
-  /** What the last plan was made from. */
-  #planned = '';
-  #calmSince: Instant;
-  /** All that others knew when this process came is known here. */
-  #isInformed = false;
-  #timer: Disposable | undefined;
-  #isClosed = false;
-  #isLeaving = false;
+  /** The inputs of the last plan. Planning is skipped while they are unchanged. */
+  #plannedFrom = '';
+  /** Whether this node has fetched the placements that its peers had when it started. */
+  #hasSynced = false;
+  #nextTick: { readonly at: Instant; readonly timer: Disposable } | undefined;
 
   constructor(options: PlannerOptions) {
     this.#options = options;
-    const { env, members } = options;
-    this.#calmSince = env.clock.monotonic();
-    this.#crashLoops = new CrashLoops(env, members);
-    members.onChange(({ member, state }) => {
-      if (state.rank !== 'left') return;
-      this.#away.set(member, Instant.add(env.clock.monotonic(), Math.min(0, LEFT_MS - this.#replaceMs)));
-    });
-    if (options.recovery.isReturning) this.#later();
-  }
-
-  get #replaceMs(): number {
-    return this.#options.replaceMs ?? 60_000;
+    this.#membership = { names: '', since: options.env.clock.monotonic() };
+    // React to a leaving node quickly, because a process manager may kill it within a second or two.
+    options.ring.onStatusChange(() => this.#nextTick !== undefined && this.#schedule());
+    if (options.recovery.isRestarting) this.join();
   }
 
   use(replicas: number): void {
     if (this.#used.has(replicas)) return;
     this.#used.add(replicas);
-    this.#later();
+    this.join();
   }
 
-  /** Takes part, though no store is in use here. */
-  begin(): void {
-    if (this.#timer === undefined) this.#later();
+  /** Makes this node a storage node, unless it is leaving. */
+  join(): void {
+    if (this.#role.kind === 'none') this.#role = { kind: 'member' };
+    this.#schedule();
   }
 
-  /** Takes no part any more: others get what this process keeps. */
-  leave(): void {
-    this.#isLeaving = true;
-    this.#sayLeaving();
+  /** Gives up this node's partitions. */
+  leave(kind: 'draining' | 'stopping'): void {
+    if (this.#role.kind === 'closed') return;
+    this.#role = { ...this.#role, kind };
+    this.#unregister();
+    this.#schedule();
   }
 
-  /** Not while it is blank, which is known only of those who take part: it would count as knowing, and an owner that is away would be passed over. */
-  #sayLeaving(): void {
-    const { ring, members, recovery } = this.#options;
-    if (!recovery.isBlank) ring.leave(members.self);
+  /** Makes this node a storage node again after a drain has failed. */
+  cancelDrain(): void {
+    if (this.#role.kind === 'draining') this.#role = { kind: 'member' };
   }
 
-  get #isKeeper(): boolean {
-    const { ring, members } = this.#options;
-    return ring.keepers.some(({ name }) => name === members.self);
-  }
-
-  /** This process takes part, and has not got its share: it has just come back, or is to keep more than it does. */
-  get isCatchingUp(): boolean {
-    const { ring, members, recovery } = this.#options;
-    const { self } = members;
-    if (this.#timer === undefined || this.#isLeaving || this.#isClosed || ring.replicas.length === 0) return false;
-    if (!this.#isKeeper || recovery.isReturning || recovery.isBlank) return true;
-    const fit = this.#fit(this.#gone);
-    return ring.replicas.some((replicas) => {
+  /** Explains why this node does not have its share of the partitions yet. Undefined if it has. */
+  get obstacle(): string | undefined {
+    const { ring, self, nodes, recovery } = this.#options;
+    if (this.#role.kind !== 'member') return undefined;
+    if (!ring.isStorageNode(self)) return 'it has not registered as a storage node yet';
+    const members = nodes.eligible;
+    if (this.#unassigned.some((replicas) => hasQuorum({ replicas, members, present: nodes.alive })))
+      return 'the partitions have not been assigned yet';
+    if (ring.replicas.length === 0) return undefined;
+    if (recovery.isRestarting) return 'it cannot verify its disk until a majority of the storage nodes is reachable';
+    if (recovery.isRecovering) return 'it has not recovered its partitions from the other replicas yet';
+    const lacksPartitions = (replicas: number): boolean => {
       const current = ring.all(replicas);
-      const target = targetOf({ replicas, members: fit, current });
+      const target = targetOf({ replicas, members, current });
       return current.some((placed, at) => placed?.owners.includes(self) === false && target[at]!.includes(self));
-    });
+    };
+    const isEligible = members.some(({ id }) => id === self);
+    return !isEligible || ring.replicas.some(lacksPartitions) ? 'it has not received its partitions yet' : undefined;
   }
 
-  /** Takes part again. */
-  stay(): void {
-    this.#isLeaving = false;
-  }
-
+  /**
+   * Ends the loop. A node that still owns partitions registers again, so that the others wait for its disk and can
+   * recognise an outdated copy of it.
+   */
   [Symbol.dispose](): void {
-    this.#isClosed = true;
-    this.#timer?.[Symbol.dispose]();
+    const { ring, self } = this.#options;
+    const role = this.#role;
+    this.#role = { kind: 'closed' };
+    this.#nextTick?.timer[Symbol.dispose]();
+    this.#nextTick = undefined;
+    if ('status' in role && role.status !== undefined && ring.heldBy(self).length > 0) ring.register(self, role.status);
   }
 
-  #later(): void {
-    const { env, recovery } = this.#options;
-    if (this.#isClosed) return;
-    const isWell = this.#unplaced.length === 0 && !recovery.isReturning && !this.#isAwaited;
-    const at = Instant.add(env.clock.monotonic(), isWell ? LOOK_MS : FIRST_LOOK_MS);
-    this.#timer?.[Symbol.dispose]();
-    this.#timer = env.timers.at(at, () => void this.#look());
+  get #isLeaving(): boolean {
+    return this.#role.kind === 'draining' || this.#role.kind === 'stopping';
   }
 
-  get #unplaced(): number[] {
+  get #isClosed(): boolean {
+    return this.#role.kind === 'closed';
+  }
+
+  get #unassigned(): number[] {
     return [...this.#used].filter((replicas) => this.#options.ring.at({ replicas, partition: 0 }) === undefined);
   }
 
-  /** Somebody who is there waits for the next step: he keeps something and takes no part, or this process takes none yet. */
-  get #isAwaited(): boolean {
-    return this.#isKeeper ? this.#isLeaving || this.#isAnyGoing : !this.#isLeaving;
+  /**
+   * A recovering node stays registered, because only the status tells others that it may lack data. Without it, they
+   * would count this node as up to date and replace an absent owner.
+   */
+  #unregister(): void {
+    const { ring, self, recovery } = this.#options;
+    const role = this.#role;
+    if ((role.kind !== 'draining' && role.kind !== 'stopping') || recovery.isRecovering) return;
+    if (!ring.isStorageNode(self)) return;
+    this.#role = { kind: role.kind, status: ring.statusOf(self) };
+    ring.unregister(self);
   }
 
-  get #isAnyGoing(): boolean {
-    const { ring, members } = this.#options;
-    const keepers = new Set(ring.keepers.map(({ name }) => name));
-    const isGoing = (owner: string): boolean => !keepers.has(owner) && members.others.has(owner);
-    return [...ring.named('owners')].some(isGoing);
+  #schedule(): void {
+    const { env, ring, self, nodes, recovery } = this.#options;
+    if (this.#isClosed) return;
+    const isRegistered = ring.isStorageNode(self);
+    const isChanging = this.#isLeaving
+      ? isRegistered || this.#role.kind === 'stopping'
+      : !isRegistered || nodes.isAnyLeaving;
+    const isUrgent = isChanging || this.#unassigned.length > 0 || recovery.isRestarting;
+    const at = Instant.add(env.clock.monotonic(), isUrgent ? FAST_TICK_MS : TICK_MS);
+    if (this.#nextTick !== undefined && this.#nextTick.at <= at) return;
+    this.#nextTick?.timer[Symbol.dispose]();
+    this.#nextTick = { at, timer: env.timers.at(at, () => void this.#tick()) };
   }
 
-  async #look(): Promise<void> {
-    const { ring, members, recovery, replicator } = this.#options;
-    const { self } = members;
-    if (!this.#isInformed) this.#isInformed = await replicator.compareWithAll();
+  async #tick(): Promise<void> {
+    const { ring, self, nodes, recovery, retention, replicator } = this.#options;
+    this.#nextTick = undefined;
+    if (!this.#hasSynced) this.#hasSynced = await replicator.compareWithAll();
     if (this.#isClosed) return;
-    const present = new Set([self, ...members.others]);
-    this.#watch(present);
-    this.#passOver();
-    // What an earlier run of this process has said may arrive only now.
-    if (this.#isLeaving && this.#isKeeper) this.#sayLeaving();
-    if (!this.#isLeaving || this.#isKeeper)
-      await recovery.look(this.#awaited(present), {
-        present,
-        giveUpMs: GIVE_UP * this.#replaceMs,
-        isWhole: (name) => this.isWhole(name),
-      });
+    nodes.refresh();
+    // The registration of an earlier run may have arrived only now.
+    this.#unregister();
+    if (!this.#isLeaving || ring.isStorageNode(self)) await recovery.tick();
     if (this.#isClosed) return;
-    for (const name of this.#passedOver.keys()) present.delete(name);
-    if (this.#isInformed && this.#isCalm(present)) {
-      if (this.#planning(present) === self) this.#plan(present);
-      else if (ring.replicas.length > 0 || this.#isCalm(present, FIRST_PLAN_MS)) ring.want(this.#unplaced);
+    retention.tick({ isRestarting: recovery.isRestarting, hasShare: () => this.obstacle === undefined });
+    const conditions = nodes.conditions;
+    const settledMs = this.#settledMs(conditions.present);
+    if (this.#hasSynced && settledMs >= SETTLE_MS) {
+      if (this.#role.kind === 'stopping' && !ring.isStorageNode(self)) this.#planOwnExit(conditions);
+      else if (nodes.planningNode(conditions.present) === self) this.#plan(conditions);
+      else if (ring.replicas.length > 0 || settledMs >= FIRST_PLAN_MS) ring.requestPartitions(this.#unassigned);
     }
-    this.#later();
+    this.#schedule();
   }
 
-  /** One that has crashed counts as there for some seconds, or for ever when it is started again and again. */
-  #planning(present: ReadonlySet<string>): string | undefined {
-    const { ring, rpc } = this.#options;
-    const isWaitedFor = (name: string): boolean => rpc.isUp(name) || !(this.#crashLoops.has(name) || this.#isAnyGoing);
-    const names = ring.keepers.map(({ name }) => name).sort();
-    return names.find((name) => present.has(name) && isWaitedFor(name));
-  }
-
-  /** Who has come when others kept all, and has not got anything yet. */
-  get #newcomers(): Set<string> {
-    const { ring } = this.#options;
-    const having = new Set([...ring.named('owners'), ...ring.contested.flatMap((place) => ring.earlier(place))]);
-    return new Set(having.size === 0 ? [] : ring.keepers.flatMap(({ name }) => (having.has(name) ? [] : [name])));
-  }
-
-  /** Who takes part, and is not given up. Nobody waits for one that was gone again before it had anything. */
-  #awaited(present: ReadonlySet<string>): string[] {
-    const { ring, rpc } = this.#options;
-    const [givenUp, newcomers] = [this.#awayFor(GIVE_UP), this.#newcomers];
-    const isAwaited = (name: string): boolean =>
-      !givenUp.has(name) && (!newcomers.has(name) || (present.has(name) && rpc.isUp(name)));
-    return ring.keepers.map(({ name }) => name).filter(isAwaited);
-  }
-
-  get #gone(): Set<string> {
-    return new Set([...this.#awayFor(1), ...this.#passedOver.keys()]);
-  }
-
-  /** Who is to keep something. */
-  #fit(gone: ReadonlySet<string>): PlanRequest['members'] {
-    const { ring, rpc } = this.#options;
-    const newcomers = this.#newcomers;
-    const former = new Set(ring.keepers.map(({ name }) => ring.statusOf(name).was));
-    const isVacated = (name: string): boolean => former.has(name) && !rpc.isUp(name) && !ring.named('owners').has(name);
-    const isUnfit = (name: string): boolean =>
-      isVacated(name) || (newcomers.has(name) && (!rpc.isUp(name) || this.#crashLoops.has(name)));
-    return ring.keepers
-      .filter(({ name }) => !gone.has(name) && !isUnfit(name))
-      .map(({ name, ...about }) => ({ id: name, ...about }));
-  }
-
-  #plan(present: ReadonlySet<string>): void {
-    const { ring } = this.#options;
-    const [gone, givenUp] = [this.#gone, this.#awayFor(GIVE_UP)];
-    const awaited = this.#awaited(present);
-    const isMinority = awaited.filter((name) => present.has(name)).length < majority(awaited.length);
+  #plan(conditions: NodeConditions): void {
+    const { ring, nodes } = this.#options;
+    const { present, recovering = [], lost } = conditions;
+    const voters = nodes.voters(present);
+    const isMinority = voters.filter((name) => present.has(name)).length < majority(voters.length);
     if (isMinority && ring.replicas.length === 0) return;
-    const members = this.#fit(gone);
-    const blank = new Set(ring.keepers.flatMap(({ name }) => (this.isWhole(name) ? [] : [name])));
-    const wanted = ring.keepers.flatMap(({ name }) => ring.statusOf(name).wants ?? []);
-    const asked = new Set([...this.#used, ...ring.replicas, ...wanted]);
-    const from = JSON.stringify([
-      [...asked],
-      members,
-      [...gone],
-      [...givenUp],
-      [...blank],
-      [...present].sort(),
-      isMinority,
-      ring.version,
-      ring.hasCore,
-      ring.contested.length,
+    const [members, gone, expendable] = [nodes.eligible, nodes.gone, nodes.expendable];
+    const requested = ring.storageNodes.flatMap(({ name }) => ring.statusOf(name).wants ?? []);
+    const groups = new Set([...this.#used, ...ring.replicas, ...requested]);
+    const inputs = JSON.stringify([
+      [groups, gone, lost, recovering, present].map((each) => [...each].sort()),
+      [members, expendable, isMinority, ring.version, ring.hasCore, ring.contested.length],
     ]);
-    if (from === this.#planned) return;
-    for (const replicas of asked) {
+    if (inputs === this.#plannedFrom) return;
+    for (const replicas of groups) {
       const current = ring.all(replicas);
-      // What was decided before there was a core is committed as it is, unless it changes anyway.
+      // Have the core commit placements from before it existed. A step below overrides this.
       if (ring.hasCore && !isMinority)
         for (const [partition, placement] of current.entries())
           if (placement?.isCommitted === false) ring.change({ replicas, partition }, placement);
-      const steps = planStep({ replicas, members, gone, givenUp, present, blank, isMinority, current });
-      for (const [partition, to] of steps) ring.change({ replicas, partition }, to);
-      this.#warnOfLoss(
-        steps.map(([partition]) => current[partition]?.owners ?? []),
-        givenUp,
-      );
+      const request = { ...conditions, replicas, members, gone, isMinority, current };
+      if (hasQuorum(request)) this.#apply({ ...request, retained: this.#retained(replicas) });
     }
-    // Who is gone counts among those who take part for as long as it may have something.
-    const earlier = new Set(ring.contested.flatMap((place) => ring.earlier(place)));
-    for (const name of this.#awayFor(1))
-      if (givenUp.has(name) || (ring.heldBy(name).length === 0 && !earlier.has(name))) ring.leave(name);
-    this.#planned = ring.isProposing ? '' : from;
+    for (const name of nodes.expendable) ring.unregister(name);
+    this.#plannedFrom = ring.isProposing ? '' : inputs;
   }
 
-  /** `changed`: the owners so far of each partition that gets others. */
-  #warnOfLoss(changed: readonly (readonly string[])[], givenUp: ReadonlySet<string>): void {
-    const missing = changed.map((owners) => owners.filter((owner) => givenUp.has(owner)));
-    const lost = missing.filter(({ length }, at) => length >= majority(changed[at]!.length));
-    const away = [...new Set(lost.flat())].sort().join();
-    if (givenUp.size === 0) this.#warnedOf = '';
+  /**
+   * The planning node does nothing while fewer nodes remain than a quorum. A stopping node then moves its own
+   * partitions to those few, so that the data is complete when replacements arrive.
+   */
+  #planOwnExit(conditions: NodeConditions): void {
+    const { ring, self, nodes } = this.#options;
+    const members = nodes.eligible.filter(({ id }) => conditions.present.has(id));
+    for (const replicas of ring.replicas) {
+      const request = { ...conditions, replicas, members, gone: nodes.gone, current: ring.all(replicas) };
+      if (hasQuorum(request)) continue;
+      for (const [partition, to] of planStep({ ...request, isMinority: true })) {
+        const leaving = request.current[partition]!.owners.filter((owner) => !ring.isStorageNode(owner));
+        // Of several leaving owners only the first plans, to avoid conflicting placements.
+        if (leaving.find((owner) => conditions.present.has(owner)) === self) ring.change({ replicas, partition }, to);
+      }
+    }
+  }
+
+  #apply(request: PlanRequest): void {
+    const { env, ring } = this.#options;
+    const { replicas, current, lost } = request;
+    const steps = planStep(request);
+    for (const [partition, to] of steps) ring.change({ replicas, partition }, to);
+    const losses = steps.flatMap(([partition]) => {
+      const owners = current[partition]?.owners ?? [];
+      const lostOwners = owners.filter((owner) => lost.has(owner));
+      return lostOwners.length >= majority(owners.length) ? [lostOwners] : [];
+    });
+    const away = [...new Set(losses.flat())].sort().join();
+    if (lost.size === 0) this.#warnedOf = '';
     if (away === '' || away === this.#warnedOf) return;
     this.#warnedOf = away;
-    this.#options.env.log.warn(
-      'partitions were reassigned without a majority of their replicas, which have been unreachable for too long: until those return, reads may miss their data, and deletions do not reach them',
-      { partitions: lost.length, away },
+    env.log.warn(
+      'partitions were reassigned without a majority of their replicas, whose loss was accepted: unless those return, reads may miss their data',
+      { partitions: losses.length, away },
     );
   }
 
-  /** It is there, and has said in this run that it has what it is to keep. */
-  isWhole(name: string): boolean {
-    const { ring, members } = this.#options;
-    const { whole } = ring.statusOf(name);
-    return whole !== undefined && members.isThere(name, whole);
+  #retained(replicas: number): Map<string, number[]> {
+    const { ring } = this.#options;
+    const partitionsOf = (name: string): number[] =>
+      (ring.statusOf(name).retained ?? []).map(placeOf).flatMap((at) => (at.replicas === replicas ? at.partition : []));
+    return new Map(ring.storageNodes.map(({ name }) => [name, partitionsOf(name)]));
   }
 
-  #watch(present: ReadonlySet<string>): void {
-    const { env, ring } = this.#options;
-    const now = env.clock.monotonic();
-    const known = new Set([...ring.keepers.map(({ name }) => name), ...ring.named('writers')]);
-    for (const name of known)
-      if (present.has(name)) this.#away.delete(name);
-      else if (!this.#away.has(name)) this.#away.set(name, now);
-    for (const name of this.#away.keys()) if (!known.has(name)) this.#away.delete(name);
-  }
-
-  /** No move ends while an owner is away, and who goes cannot wait: with him a second one would be missing. */
-  #passOver(): void {
-    const { env, ring, rpc } = this.#options;
-    if (!this.#isAnyGoing) return this.#passedOver.clear();
-    const now = env.clock.monotonic();
-    // One that is back takes itself for the one who plans, if its name is the least, and would undo each step of another.
-    const isBack = (name: string): boolean => rpc.isUp(name) && !this.#crashLoops.has(name);
-    for (const [name, until] of this.#passedOver) if (now >= until || isBack(name)) this.#passedOver.delete(name);
-    for (const { name } of ring.keepers)
-      if (!rpc.isUp(name) && ring.heldBy(name).length > 0) this.#passedOver.set(name, Instant.add(now, PASSED_OVER_MS));
-  }
-
-  #awayFor(times: number): Set<string> {
+  /** Returns how long the set of present nodes has been unchanged. */
+  #settledMs(present: ReadonlySet<string>): number {
     const now = this.#options.env.clock.monotonic();
-    return new Set(
-      [...this.#away].flatMap(([name, since]) => (now >= Instant.add(since, this.#replaceMs * times) ? [name] : [])),
-    );
-  }
-
-  #isCalm(present: ReadonlySet<string>, forMs: number = CALM_MS): boolean {
-    const { env } = this.#options;
-    const now = env.clock.monotonic();
-    const seen = [...present].sort().join();
-    if (seen !== this.#seen) {
-      this.#seen = seen;
-      this.#calmSince = now;
-    }
-    return now >= Instant.add(this.#calmSince, forMs);
+    const names = [...present].sort().join();
+    if (names !== this.#membership.names) this.#membership = { names, since: now };
+    return now - this.#membership.since;
   }
 }

@@ -31,7 +31,7 @@ export class RingView {
 
   /** The processes that can hold partitions. */
   get storageNodes(): readonly StorageNode[] {
-    return this.#ring.keepers;
+    return this.#ring.storageNodes;
   }
 
   /** @deprecated Use {@link storageNodes}. */

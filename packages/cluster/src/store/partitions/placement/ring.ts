@@ -1,6 +1,6 @@
 /**
- * Who keeps which partitions, as far as is known here. It is data of its own, which all processes have: each partition has an entry that anybody can replace by one of a later epoch.
- * Where there is a consistent core, only by one that this has committed.
+ * This node's view of the storage nodes and of the owners of each partition. Both are fully replicated data. Any node
+ * can replace a partition's placement by one with a higher epoch. If there is a Raft core, it must commit it first.
  */
 import type { Env } from '@quorate/env';
 import type { Json } from '@quorate/patterns/crdt';
@@ -12,11 +12,11 @@ import { MetadataMap } from './metadata-map.ts';
 import { COMMITTED, keyOf, type Owners, type Place, Placement, placeOf } from './placement.ts';
 import { Proposals } from './proposals.ts';
 
-/** For all time: a key never changes its partition. */
+/** Must never change, because a key keeps its partition permanently. */
 export const PARTITIONS = 128;
 
-const NOTHING: PartitionTable<Placement> = PartitionTable.empty(PARTITIONS);
-const NOBODY: readonly string[] = [];
+const UNASSIGNED: PartitionTable<Placement> = PartitionTable.empty(PARTITIONS);
+const NO_NODES: readonly string[] = [];
 
 /** A process that can be a replica of partitions. */
 export interface StorageNode {
@@ -26,26 +26,34 @@ export interface StorageNode {
   readonly zone?: string;
 }
 
-/** What is known of one that takes part; all but `whole`, `stops` and `wants` only when it has a disk. */
+/** What a storage node publishes about itself. The property names are stored and sent, so do not rename them. */
 export interface NodeStatus {
-  /** Another text for each time that it has started, and now and then while it runs. */
+  readonly zone?: string | undefined;
+  /** Only with a disk: an ID that changes at each start, and periodically while the data changes. */
   readonly run?: string | undefined;
-  /** What it was called before. */
+  /** Only with a disk: the address under which the disk was last used, if it differs. */
   readonly was?: string | undefined;
-  /** For a while, the last `run` of another that had this name, and may be about to come back under a new one. */
+  /** The last `run` of the previous node at this address, kept while that node may return under a new address. */
   readonly before?: string | undefined;
-  /** The number of its run as a member, once that has all of what it keeps. */
+  /** The node's membership epoch, set once it has caught up on all the partitions that it owns. */
   readonly whole?: number | undefined;
-  /** The number of its run as a member, once that is about to stop: it is asked to write only where no other owner is. */
+  /** The values of `replicas` for which it owned partitions at that time. */
+  readonly owned?: readonly number[] | undefined;
+  /** The node's membership epoch, set just before it exits. It then coordinates writes only if no other owner can. */
   readonly stops?: number | undefined;
-  /** Numbers of copies that it uses, and for which it found no partitions: who plans may use none of them. */
+  /** Values of `replicas` that it uses and that have no partitions yet. The planning node may not use them itself. */
   readonly wants?: readonly number[] | undefined;
+  /** Partitions of which its disk has a copy from an earlier run. See `lifecycle/retention.ts`. */
+  readonly retained?: readonly string[] | undefined;
+  /** An operator has accepted the loss of the data that this node had. */
+  readonly lost?: true | undefined;
 }
 
-interface Stored extends Owners {
+/** A placement as it is stored and sent. */
+interface StoredPlacement extends Owners {
   readonly epoch: number;
   readonly by: string;
-  /** See `Ring.earlier`: for those who never see the placement that has lost. */
+  /** The previous owners, for nodes that never see the placement that was superseded. */
   readonly earlier?: readonly string[];
 }
 
@@ -59,17 +67,18 @@ export interface RingOptions {
 export class Ring {
   readonly #self: string;
   readonly #placements: MetadataMap;
-  readonly #keepers: MetadataMap;
+  readonly #statuses: MetadataMap;
   readonly #core: CoreLink;
   readonly #proposals: Proposals;
-  /** By how many copies. */
+  /** By number of replicas. */
   readonly #tables: Map<number, PartitionTable<Placement>> = new Map();
   readonly #listeners: Set<(place: Place) => void> = new Set();
-  /** By place. Invariant: none is empty. */
-  readonly #earlier: Map<string, Set<string>> = new Map();
-  readonly #earlierListeners: Set<() => void> = new Set();
+  /** By partition key. Invariant: no set is empty. */
+  readonly #previousOwners: Map<string, Set<string>> = new Map();
+  readonly #previousOwnersListeners: Set<() => void> = new Set();
   #hasCommitted = false;
-  /** Until a placement changes. */
+  #isFrozen = false;
+  /** Caches `named` until a placement changes. */
   #named: Partial<Record<'owners' | 'writers', ReadonlySet<string>>> = {};
 
   constructor({ env, host, self, core }: RingOptions) {
@@ -82,65 +91,68 @@ export class Ring {
       committed: (place, placement) => this.#publish(place, placement),
     });
     this.#placements = new MetadataMap(host, PLACEMENTS);
-    this.#keepers = new MetadataMap(host, KEEPERS);
-    this.#placements.onChange((key) => this.#read(key));
-    for (const key of this.#placements.names) this.#read(key);
-    this.#keepers.onChange((name) => this.#readKeeper(name));
-    for (const name of this.#keepers.names) this.#readKeeper(name);
+    this.#statuses = new MetadataMap(host, KEEPERS);
+    this.#placements.onChange((key) => this.#loadPlacement(key));
+    for (const key of this.#placements.names) this.#loadPlacement(key);
+    this.#statuses.onChange((name) => this.#loadStatus(name));
+    for (const name of this.#statuses.names) this.#loadStatus(name);
   }
 
   at({ replicas, partition }: Place): Placement | undefined {
     return this.#tables.get(replicas)?.entries[partition];
   }
 
-  /** By partition; undefined where nobody keeps it yet. */
+  /** The placements by partition. An unassigned partition has none. */
   all(replicas: number): readonly (Placement | undefined)[] {
-    return (this.#tables.get(replicas) ?? NOTHING).entries;
+    return (this.#tables.get(replicas) ?? UNASSIGNED).entries;
   }
 
-  /** Who is that of any partition. */
+  /** The nodes that have this role in any partition. */
   named(role: 'owners' | 'writers'): ReadonlySet<string> {
     const namesIn = (replicas: number): string[] => this.all(replicas).flatMap((placed) => placed?.[role] ?? []);
     this.#named[role] ??= new Set(this.replicas.flatMap(namesIn));
     return this.#named[role];
   }
 
-  /** What that one keeps, or is to keep. */
+  /** The partitions that a node owns or is about to own. */
   heldBy(name: string): Place[] {
     return [...this.#tables].flatMap(([replicas, table]) =>
       table.heldBy(name).map((partition) => ({ replicas, partition })),
     );
   }
 
-  /** For how many copies there are partitions. */
+  /** The values of `replicas` for which partitions exist. */
   get replicas(): number[] {
     return [...this.#tables.keys()];
   }
 
-  /** Grows with each change of a placement. */
+  /** Increases with each change of a placement. */
   get version(): number {
     return [...this.#tables.values()].reduce((sum, { epoch }) => sum + epoch, 0);
   }
 
-  /** Changes go through a core. For good, once one has: who cannot reach it must not take that for leave to decide alone. */
+  /**
+   * Whether changes go through a Raft core. This stays true once a core has committed one, so that a node that cannot
+   * reach the core does not decide alone.
+   */
   get hasCore(): boolean {
     return this.#hasCommitted || this.#core.isKnown;
   }
 
-  /** Changes that were asked for here are on their way to the core. */
+  /** Whether changes made here are waiting for the core. */
   get isProposing(): boolean {
     return this.#proposals.isBusy;
   }
 
-  /** Keeps the later one, and returns it. */
+  /** Keeps the newer of the given and the known placement, and returns it. */
   adopt(place: Place, placement: Placement): Placement {
     const known = this.at(place);
-    const before = this.#tables.get(place.replicas) ?? NOTHING;
+    const before = this.#tables.get(place.replicas) ?? UNASSIGNED;
     const table = before.adopt(place.partition, placement);
-    const [later, lost] = table.entries[place.partition] === placement ? [placement, known] : [known!, placement];
-    // After a move each owner has heard those before it. Here one may not have.
-    if (lost !== undefined && !later.owners.every((owner) => lost.writers.includes(owner)))
-      this.#addPreviousOwners(place, lost.writers);
+    const [newer, older] = table.entries[place.partition] === placement ? [placement, known] : [known!, placement];
+    // After a regular move, each owner has synchronized with its predecessors. Here one may not have.
+    if (older !== undefined && !newer.owners.every((owner) => older.writers.includes(owner)))
+      this.#addPreviousOwners(place, older.writers);
     if (table === before) return known!;
     this.#tables.set(place.replicas, table);
     this.#named = {};
@@ -149,98 +161,118 @@ export class Ring {
     return placement;
   }
 
-  /** Tells all that it is so from now on. With a core that is later, and not at all when it is away or somebody else was first: look again. */
+  /**
+   * Publishes new owners. With a core this takes effect later, or not at all if the core is unavailable or another
+   * proposal wins, so the caller must check again.
+   */
   change(place: Place, owners: Owners): void {
+    if (this.#isFrozen) return;
     const epoch = (this.at(place)?.epoch ?? 0) + 1;
-    // Another process of this name may have made another one of this epoch, of which nobody had heard.
+    // The hash distinguishes this from a placement that an earlier process at this address made for the same epoch.
     const by = `${this.#self} ${hashKey(JSON.stringify([owners.owners, owners.next])).toString(36)}`;
     if (this.hasCore) this.#proposals.add(place, new Placement(epoch, COMMITTED + this.#self, owners));
     else this.#publish(place, new Placement(epoch, by, owners));
+  }
+
+  /** Ignores all further calls of `change`, so that a node that is about to exit cannot make itself an owner. */
+  freeze(): void {
+    this.#isFrozen = true;
   }
 
   onChange(listener: (place: Place) => void): void {
     this.#listeners.add(listener);
   }
 
-  /** Who has kept it by another placement than the one that counts, and may have what its owners lack: see `earlier-owners.ts`. */
-  earlier(place: Place): readonly string[] {
-    return this.#earlier.size === 0 ? NOBODY : [...(this.#earlier.get(keyOf(place)) ?? NOBODY)];
+  /** The owners under superseded placements, which may have data that the owners lack. See `previous-owners.ts`. */
+  previousOwners(place: Place): readonly string[] {
+    return this.#previousOwners.size === 0 ? NO_NODES : [...(this.#previousOwners.get(keyOf(place)) ?? NO_NODES)];
   }
 
-  /** The places of which there are such. */
+  /** The partitions that have previous owners. */
   get contested(): Place[] {
-    return [...this.#earlier.keys()].map(placeOf);
+    return [...this.#previousOwners.keys()].map(placeOf);
   }
 
-  /** It has the disk of `was`. Those who go by that name now may have nothing, and take themselves for whole once they have heard each other. */
+  /**
+   * Records that `name` has the disk that was used at the address `was`. Reads must consult it, because the nodes that
+   * now have the owners' addresses may all be empty.
+   */
   noteRenamed(name: string, was: string): void {
     for (const place of this.heldBy(was)) this.#addPreviousOwners(place, [name]);
   }
 
   removePreviousOwner(place: Place, member: string): void {
-    const earlier = this.#earlier.get(keyOf(place));
-    earlier?.delete(member);
-    if (earlier?.size === 0) this.#earlier.delete(keyOf(place));
+    const previous = this.#previousOwners.get(keyOf(place));
+    previous?.delete(member);
+    if (previous?.size === 0) this.#previousOwners.delete(keyOf(place));
   }
 
   onPreviousOwners(listener: () => void): void {
-    this.#earlierListeners.add(listener);
+    this.#previousOwnersListeners.add(listener);
   }
 
-  get keepers(): StorageNode[] {
-    return this.#keepers.names.map((name) => {
-      const { zone } = this.#keepers.all(name)[0] as Pick<StorageNode, 'zone'>;
+  get storageNodes(): StorageNode[] {
+    return this.#statuses.names.map((name) => {
+      const { zone } = this.statusOf(name);
       return zone === undefined ? { name } : { name, zone };
     });
   }
 
+  isStorageNode(name: string): boolean {
+    return this.#statuses.all(name).length > 0;
+  }
+
+  /** Empty for a process that is not a storage node. */
   statusOf(name: string): NodeStatus {
-    return (this.#keepers.all(name)[0] ?? {}) as NodeStatus;
+    return (this.#statuses.all(name)[0] ?? {}) as NodeStatus;
   }
 
-  join({ name, ...about }: NodeStatus & { readonly name: string; readonly zone: string | undefined }): void {
-    const known = Object.entries(about).filter(([, value]) => value !== undefined);
-    this.#keepers.set(name, Object.fromEntries(known) as Json);
+  onStatusChange(listener: () => void): void {
+    this.#statuses.onChange(listener);
   }
 
-  /** Of this process, while it takes part. */
-  want(wants: readonly number[]): void {
-    if (!wants.every((replicas) => this.statusOf(this.#self).wants?.includes(replicas))) this.say({ wants });
+  /** Makes a process a storage node, or updates its status. Properties that are set to undefined are removed. */
+  register(name: string, update: NodeStatus): void {
+    const entries = Object.entries({ ...this.statusOf(name), ...update }).filter(([, value]) => value !== undefined);
+    this.#statuses.set(name, Object.fromEntries(entries) as Json);
   }
 
-  /** The same. */
-  say(changeLog: NodeStatus): void {
-    const keeper = this.keepers.find(({ name }) => name === this.#self);
-    if (keeper !== undefined)
-      this.join({ ...this.statusOf(this.#self), name: keeper.name, zone: keeper.zone, ...changeLog });
+  unregister(name: string): void {
+    this.#statuses.remove(name);
   }
 
-  leave(name: string): void {
-    this.#keepers.remove(name);
+  /** Updates the status of this node, if it is a storage node. */
+  announce(update: NodeStatus): void {
+    if (this.isStorageNode(this.#self)) this.register(this.#self, update);
+  }
+
+  /** Asks the planning node to assign the partitions for these values of `replicas`. */
+  requestPartitions(wants: readonly number[]): void {
+    if (!wants.every((replicas) => this.statusOf(this.#self).wants?.includes(replicas))) this.announce({ wants });
   }
 
   #publish(place: Place, placement: Placement): void {
     if (this.adopt(place, placement) !== placement) return;
     const { epoch, by, owners, next } = placement;
-    const earlier = this.earlier(place);
-    const stored: Stored = { epoch, by, owners, next, ...(earlier.length === 0 ? {} : { earlier }) };
+    const earlier = this.previousOwners(place);
+    const stored: StoredPlacement = { epoch, by, owners, next, ...(earlier.length === 0 ? {} : { earlier }) };
     this.#placements.set(keyOf(place), stored as unknown as Json);
   }
 
   #addPreviousOwners(place: Place, members: readonly string[]): void {
     if (members.length === 0) return;
-    this.#earlier.set(keyOf(place), new Set([...this.earlier(place), ...members]));
-    for (const listener of this.#earlierListeners) listener();
+    this.#previousOwners.set(keyOf(place), new Set([...this.previousOwners(place), ...members]));
+    for (const listener of this.#previousOwnersListeners) listener();
   }
 
-  #readKeeper(name: string): void {
+  #loadStatus(name: string): void {
     const { was, whole } = this.statusOf(name);
     if (was !== undefined && whole === undefined) this.noteRenamed(name, was);
   }
 
-  #read(key: string): void {
+  #loadPlacement(key: string): void {
     for (const value of this.#placements.all(key)) {
-      const { epoch, by, owners, next, earlier = NOBODY } = value as unknown as Stored;
+      const { epoch, by, owners, next, earlier = NO_NODES } = value as unknown as StoredPlacement;
       this.#addPreviousOwners(placeOf(key), earlier);
       this.adopt(placeOf(key), new Placement(epoch, by, { owners, next }));
     }

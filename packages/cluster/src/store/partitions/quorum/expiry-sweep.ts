@@ -44,7 +44,7 @@ export class ExpirySweep implements Disposable {
     const { ring, rpc, env } = this.#options;
     const owners = ring.at(holding.place)?.owners ?? [];
     // An earlier owner may have put it off.
-    if (ring.earlier(holding.place).length > 0) return;
+    if (ring.previousOwners(holding.place).length > 0) return;
     if (owners.find((owner) => rpc.isUp(owner)) !== rpc.self) return;
     for (const entries of [...holding.records.namespaces]) {
       if (entries.kind !== 'cells') continue;

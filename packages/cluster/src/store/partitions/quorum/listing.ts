@@ -55,7 +55,7 @@ export class Listing {
   async #enough(place: Place, namespace: string, kind: KindName, settings: ReadSettings): Promise<KeyDigest[]> {
     const { env, ring, rpc, gatheringUntil } = this.#options;
     for (;;) {
-      const earlier = ring.earlier(place);
+      const earlier = ring.previousOwners(place);
       const owed =
         earlier.length === 0
           ? []
@@ -67,13 +67,13 @@ export class Listing {
           ? this.#ofStandIn(owner, place, this.#question(namespace, kind, 0), settings)
           : this.#ofOwner(owner, place, this.#question(namespace, kind, settings.answers), settings),
       );
-      const isAllHeard = owed !== undefined && ring.earlier(place).every((member) => earlier.includes(member));
+      const isAllHeard = owed !== undefined && ring.previousOwners(place).every((member) => earlier.includes(member));
       if (isAllHeard && lists.length >= settings.answers) return [...lists, ...owed.map(read)];
       if (this.#options.isClosed()) throw stopped();
       const now = env.clock.monotonic();
       const isLasting = now >= gatheringUntil && owners.filter((owner) => rpc.isUp(owner)).length < settings.answers;
       if (isLasting || Instant.add(now, AGAIN_MS) >= settings.until) {
-        const message = `the keys of store "${namespace}" cannot be listed: too few processes answer`;
+        const message = `the keys of store "${namespace}" cannot be listed: too few processes answer${this.#options.advice(place)}`;
         throw new CoreError('unavailable', message, { retryable: true });
       }
       await pause(env, AGAIN_MS);

@@ -55,9 +55,9 @@ export class PreviousOwners implements Disposable {
     writer.u8(asked);
     writer.raw(body);
     const question = writer.take();
-    const earlier = ring.earlier(place);
+    const earlier = ring.previousOwners(place);
     const awaited = new Set(earlier.filter((member) => rpc.isUp(member)));
-    const away = ring.keepers.filter(({ name }) => earlier.includes(name) && !awaited.has(name));
+    const away = ring.storageNodes.filter(({ name }) => earlier.includes(name) && !awaited.has(name));
     // So many may be left out, and each write is still with one that was heard.
     const spare = settings.isSloppy ? earlier.length : place.replicas - settings.answers - away.length;
     if (spare < 0) return undefined;
@@ -98,9 +98,9 @@ export class PreviousOwners implements Disposable {
 
   async #review(): Promise<void> {
     const { ring, rpc } = this.#options;
-    const keepers = new Set(ring.keepers.map(({ name }) => name));
+    const keepers = new Set(ring.storageNodes.map(({ name }) => name));
     for (const place of ring.contested)
-      for (const member of ring.earlier(place)) {
+      for (const member of ring.previousOwners(place)) {
         if (this.#isClosed) return;
         if (rpc.isUp(member)) await this.#of(member, place, NOTHING, REVIEW_MS);
         else if (!keepers.has(member)) ring.removePreviousOwner(place, member);

@@ -53,6 +53,8 @@ export interface QuorumOptions {
   readonly changeLog: ChangeLog;
   /** Until then others may be on their way to this process, which has just started: whoever is missing is waited for. */
   readonly gatheringUntil: Instant;
+  /** Returns the remedy to append to an error about an unavailable partition, or an empty string. */
+  advice(place: Place): string;
   /** The process has stopped. */
   isClosed(): boolean;
 }
@@ -93,12 +95,12 @@ export class Reads {
     this.retries.begin(env.clock.monotonic());
     for (let waitMs = WAIT_MS; ; waitMs = Math.min(waitMs * 2, WAIT_MAX_MS)) {
       const placement = ring.at(target.place);
-      const earlier = ring.earlier(target.place);
+      const earlier = ring.previousOwners(target.place);
       let read: Read<States[K]> =
         placement === undefined
           ? { why: unplaced(ring, target.place), isLasting: false }
           : await (earlier.length === 0 ? this.#once(target, placement, asked) : this.#withEarlier(target, asked));
-      const isOutdated = ring.earlier(target.place).some((member) => !earlier.includes(member));
+      const isOutdated = ring.previousOwners(target.place).some((member) => !earlier.includes(member));
       if (isOutdated) read = { why: CONTESTED, isLasting: false };
       if ('state' in read) return read.state;
       if (this.#options.isClosed()) throw stopped();
@@ -111,7 +113,7 @@ export class Reads {
       asked = isMore ? { ...settings, answers: asked.answers + 1 } : settings;
       const now = env.clock.monotonic();
       if ((read.isLasting && now >= gatheringUntil) || Instant.add(now, waitMs) >= settings.until)
-        throw new CoreError('unavailable', `${nameOf(target)} cannot be read: ${read.why}`, { retryable: true });
+        throw new CoreError('unavailable', `${nameOf(target)} cannot be read: ${read.why}${this.#options.advice(target.place)}`, { retryable: true });
       // Nobody was asked, others are to be, or all are only starting.
       const isMoved = isOutdated || (earlier.length > 0 && ring.at(target.place) !== placement);
       const isFree = placement === undefined || isMoved || now < gatheringUntil;
@@ -169,7 +171,7 @@ export class Reads {
     const answered: States[K][] = [];
     // Earlier owners that had nothing to say are not among those.
     const heard: (States[K] | undefined)[] =
-      this.#options.ring.earlier(target.place).length > 0 ? [undefined, ...earlier] : [...earlier];
+      this.#options.ring.previousOwners(target.place).length > 0 ? [undefined, ...earlier] : [...earlier];
     let phase: 'reading' | 'done' | 'left' = 'reading';
     /** As any of those who keep it can take it. */
     const complete = (state: States[K], all: readonly States[K][] = answered): States[K] =>
@@ -330,7 +332,7 @@ export function bodyOf(answer: Uint8Array | PartitionResponse): Uint8Array | und
 }
 
 /** Why nobody keeps a partition. */
-export function unplaced({ keepers }: Ring, { replicas }: Place): string {
+export function unplaced({ storageNodes: keepers }: Ring, { replicas }: Place): string {
   const takes = `with replicas: ${replicas} it takes ${majority(replicas)} processes that have called store(…), of which there are ${keepers.length}`;
   return `its replicas are not assigned yet${keepers.length < majority(replicas) ? `: ${takes}` : ''}`;
 }

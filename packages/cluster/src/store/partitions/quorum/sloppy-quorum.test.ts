@@ -11,7 +11,7 @@ const placement = new Placement(1, 'a', { owners, next: owners });
 
 /** For each partition, who takes the part of `a` and `b`. */
 function standIns(names: string): string[][] {
-  const ring = { keepers: [...names].map((name) => ({ name })) } as unknown as Ring;
+  const ring = { storageNodes: [...names].map((name) => ({ name })) } as unknown as Ring;
   const rpc = { isUp: (name: string) => name > 'b' } as unknown as PartitionRpc;
   return Array.from({ length: PARTITIONS }, (_, partition) =>
     sloppyReplicas(placement, { replicas: 3, partition }, { ring, rpc }).slice(1),
@@ -33,7 +33,7 @@ test('where too few are left, those stand in who are there', () => {
 
 test('one of another zone than that of the copy that is left stands in first', () => {
   const keepers = [...'abcdefgh'].map((name) => ({ name, zone: 'cdef'.includes(name) ? 'east' : 'west' }));
-  const ring = { keepers } as unknown as Ring;
+  const ring = { storageNodes: keepers } as unknown as Ring;
   const rpc = { isUp: (name: string) => name > 'b' } as unknown as PartitionRpc;
   for (let partition = 0; partition < PARTITIONS; partition++)
     expect(sloppyReplicas(placement, { replicas: 3, partition }, { ring, rpc }).join('')).toMatch(/[gh]/);

@@ -34,7 +34,7 @@ export function sloppyReplicas(
   isUp: (member: string) => boolean = (member) => rpc.isUp(member),
 ): string[] {
   if (owners.every(isUp)) return [...owners];
-  const { keepers } = ring;
+  const { storageNodes: keepers } = ring;
   const ranked = walk(ring, keepers, partition).filter((name) => !owners.includes(name) && isUp(name));
   // Those first in whose zone no copy is left.
   const zoneOf = (member: string): string | undefined => keepers.find(({ name }) => name === member)?.zone;

@@ -128,7 +128,7 @@ export class Writes {
       await this.#make(target, edit, settings);
       return undefined;
     }
-    if (up.length === 0) throw notWritten(target, 'none of its replicas can be reached');
+    if (up.length === 0) throw notWritten(target, `none of its replicas can be reached${this.#options.advice(target.place)}`);
     let last: Extract<PartitionResponse, { kind: 'refused' | 'failed' }> | undefined;
     for (const owner of up) {
       // What it is given cannot be given to another one when it stays silent: it may have made the change.
@@ -192,7 +192,7 @@ export class Writes {
         up.length < copies
           ? `${up.length} ${up.length === 1 ? 'is' : 'are'} reachable`
           : 'its partition is moving, so that many are needed among both the old and the new replicas';
-      throw notWritten(target, `${copies} of its replicas must have it, and ${there}`);
+      throw notWritten(target, `${copies} of its replicas must have it, and ${there}${this.#options.advice(place)}`);
     }
     const objection = holdings.admitWrite(target);
     if (objection !== undefined) throw new TypeError(objection.why);

@@ -19,7 +19,7 @@ import { writeBuckets, writeChanges } from '../../replication/codec.ts';
 import type { Place, Placement } from '../placement/placement.ts';
 import type { Ring } from '../placement/ring.ts';
 import { type PartitionRpc, RequestType } from '../rpc/partition-rpc.ts';
-import { HandoffDriver } from './hinted-handoff.ts';
+import { HandoffDriver, type RetentionPolicy } from './hinted-handoff.ts';
 import { type Holding, WHOLE } from './holding.ts';
 import { type Holdings, listedOf } from './holdings.ts';
 import type { Pace } from './pace.ts';
@@ -41,6 +41,7 @@ export interface ExchangeOptions {
   readonly rpc: PartitionRpc;
   readonly holdings: Holdings;
   readonly pace: Pace;
+  readonly retention: RetentionPolicy;
   readonly compareMs: number;
 }
 
@@ -91,10 +92,9 @@ export class Exchange implements Disposable {
     return [...this.#options.holdings].reduce((sum, { records }) => sum + records.withSiblings, 0);
   }
 
-  /** Whether others still need something of this process, or it is to keep something. */
-  get isNeeded(): boolean {
-    const { ring, rpc, holdings } = this.#options;
-    return ring.heldBy(rpc.self).length > 0 || [...holdings].length > 0;
+  /** Whether this node holds data that it does not own, and that an owner may lack. */
+  get hasHints(): boolean {
+    return this.#handOver.hasHints;
   }
 
   /** Gives to others what only this process may have. */

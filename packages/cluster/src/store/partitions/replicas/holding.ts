@@ -25,13 +25,15 @@ export class Holding {
   /** See `inherited.ts`. */
   isInherited = false;
   readonly #shares: Shares;
+  readonly #hadData: () => boolean;
   #level = 0;
   /** What the disk says of the level. */
   #keptLevel: number;
   #mark = -1;
   readonly #met: Map<string, Met> = new Map();
 
-  constructor({ place, records, level }: Share, actor: string, shares: Shares) {
+  constructor({ place, records, level }: Share, actor: string, shares: Shares, hadData: () => boolean) {
+    this.#hadData = hadData;
     this.place = place;
     this.#actor = actor;
     this.#writers = new ActorIds(actor);
@@ -89,10 +91,19 @@ export class Holding {
     return this.#met.get(member)?.times ?? 0;
   }
 
+  /** Like `rise`, but first discards what was learned under another placement. */
+  reassess(placement: Placement, self: string): void {
+    this.#renew(placement);
+    this.rise(placement, self);
+  }
+
   rise({ owners }: Placement, self: string): void {
     if (this.#level === WHOLE) return;
     const others = owners.filter((owner) => owner !== self);
-    if (!this.isInherited && others.every((owner) => this.#met.has(owner))) this.#rise(WHOLE);
+    // If all owners have lost their data, the partition is not empty but unavailable.
+    const isLost = (): boolean =>
+      this.#keptLevel === 0 && others.every((owner) => this.#met.get(owner)!.level === 0) && this.#hadData();
+    if (!this.isInherited && others.every((owner) => this.#met.has(owner)) && !isLost()) this.#rise(WHOLE);
     const isHeard = (level: number): boolean =>
       others.filter((owner) => (this.#met.get(owner)?.level ?? 0) >= level).length >= level;
     while (this.#level < others.length && isHeard(this.#level + 1)) this.#rise(this.#level + 1);

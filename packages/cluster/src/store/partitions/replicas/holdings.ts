@@ -57,6 +57,8 @@ export class Holdings {
   readonly #options: HoldingsOptions;
   readonly #holdings: Map<string, Holding> = new Map();
   #begun = 0;
+  /** Whether an earlier run of this node had data of a partition. Set by `lifecycle/restart-recovery.ts`. */
+  hadData: (place: Place) => boolean = () => false;
 
   constructor(options: HoldingsOptions) {
     this.#options = options;
@@ -213,7 +215,7 @@ export class Holdings {
 
   #begin(place: Place): Holding {
     const { shares, actor } = this.#options;
-    const holding = new Holding(shares.hold(place), `${actor}.${this.#begun++}`, shares);
+    const holding = new Holding(shares.hold(place), `${actor}.${this.#begun++}`, shares, () => this.hadData(place));
     this.#holdings.set(keyOf(place), holding);
     return holding;
   }
