@@ -1,6 +1,6 @@
 /** Injects random faults into store processes and schedules their recovery. */
 import type { SeededStream } from '@quorate/sim/random';
-import { DISK_FAULTS, STORE_FAULTS, type StoreFault } from './faults.ts';
+import { DEPLOYMENTS, DISK_FAULTS, STORE_FAULTS, type StoreFault } from './faults.ts';
 import type { Processes } from './processes.ts';
 import type { ReplicationModel } from './replication-model.ts';
 import type { WriteHistory } from './write-history.ts';
@@ -30,9 +30,10 @@ export class FaultInjector {
   constructor(options: FaultInjectorOptions) {
     const { faults, processes } = options;
     this.#options = options;
-    // `slow-disk` applies to the whole run, so it is not injected here.
+    // `slow-disk` applies to the whole run, and deployments have their own phase.
+    const notInjected: readonly StoreFault[] = ['slow-disk', ...DEPLOYMENTS];
     this.#faults = STORE_FAULTS.filter(
-      (fault) => fault !== 'slow-disk' && faults.includes(fault) && (processes.onDisk || !DISK_FAULTS.includes(fault)),
+      (fault) => !notInjected.includes(fault) && faults.includes(fault) && (processes.onDisk || !DISK_FAULTS.includes(fault)),
     );
     this.#most = processes.names.size + ADDED_PROCESSES_MAX;
   }

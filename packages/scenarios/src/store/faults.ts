@@ -16,6 +16,10 @@ export const STORE_FAULTS = [
   'old-disk',
   'blackout',
   'ruin',
+  'rolling-update',
+  'rolling-restart',
+  'scale',
+  'shutdown',
 ] as const;
 export type StoreFault = (typeof STORE_FAULTS)[number];
 
@@ -23,6 +27,12 @@ export type StoreFault = (typeof STORE_FAULTS)[number];
  * Faults that need a data directory. In a `blackout`, all machines lose power just after a write is acknowledged.
  * `ruin` is a blackout in which the writing process also loses its disk.
  */
-export const DISK_FAULTS: readonly StoreFault[] = STORE_FAULTS.slice(STORE_FAULTS.indexOf('crash'));
+export const DISK_FAULTS: readonly StoreFault[] = [
+  ...STORE_FAULTS.slice(STORE_FAULTS.indexOf('crash'), STORE_FAULTS.indexOf('ruin') + 1),
+  'shutdown',
+];
+/** Orderly deployments. They run after the other faults have healed, and must not lose data or availability. */
+export const DEPLOYMENTS = ['rolling-update', 'rolling-restart', 'scale', 'shutdown'] as const;
+export type Deployment = (typeof DEPLOYMENTS)[number];
 /** Faults that lose data on disk, which can then be recovered only from other processes. */
 export const DISK_LOSS_FAULTS: readonly StoreFault[] = ['bit-flip', 'new-disk', 'old-disk', 'ruin'];

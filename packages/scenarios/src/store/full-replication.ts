@@ -48,7 +48,9 @@ export class FullReplication implements ReplicationModel {
 
   isSettled(): boolean {
     const { running, haveDiscoveredAll } = this.#processes;
-    return haveDiscoveredAll && new Set([...running.values()].map(({ digest }) => digest)).size === 1;
+    const nodes = [...running.values()];
+    if (!haveDiscoveredAll || nodes.some(({ isFilling }) => isFilling)) return false;
+    return new Set(nodes.map(({ digest }) => digest)).size === 1;
   }
 
   settled(): void {

@@ -70,6 +70,7 @@ export class PartitionedReplication implements ReplicationModel {
     const first = nodes[0]?.[1];
     if (first === undefined || !haveDiscoveredAll || nodes.some(([, { digest }]) => digest !== first.digest))
       return false;
+    if (nodes.some(([, { isFilling, ring }]) => isFilling || ring.held.some(({ isWhole }) => !isWhole))) return false;
     const held = new Map(nodes.map(([name, { ring }]) => [Processes.addressOf(name), digestsOf(ring.held)] as const));
     const copies = Math.min(this.#replicas, names.size);
     const { partitions } = first.ring;

@@ -1,6 +1,7 @@
 /**
  * One simulation run of the replicated stores, derived from one seed. All processes read and write under faults. Then
  * the faults are healed, and the processes must converge on a state that includes every acknowledged write.
+ * Finally the cluster goes through a deployment under load, and must converge again.
  */
 import type { DataNode } from '@quorate/cluster/store';
 import type { Env } from '@quorate/env';
@@ -8,7 +9,8 @@ import { Instant } from '@quorate/patterns/base';
 import type { SeededStream } from '@quorate/sim/random';
 import { type Violation, Violations } from '../core/violations.ts';
 import { FaultInjector } from './fault-injector.ts';
-import { STORE_FAULTS, type StoreFault } from './faults.ts';
+import { Deployments } from './deployments.ts';
+import { DEPLOYMENTS, DISK_FAULTS, STORE_FAULTS, type StoreFault } from './faults.ts';
 import { FullReplication } from './full-replication.ts';
 import { ignoreUnavailable, Participant } from './participant.ts';
 import { PartitionedReplication } from './partitioned-replication.ts';
@@ -65,6 +67,8 @@ const RECONNECT_MS = 10_000;
 const WRITE_DURATION_MAX_MS = 10_000;
 /** Time within which data in memory reaches the disk. */
 const FLUSH_MS = 1000;
+/** Time without convergence after which the simulated operator accepts the loss of unavailable data. */
+const OPERATOR_MS = 60_000;
 /** Time after which an unreachable process is replaced as an owner. */
 const REPLACE_MS = 15_000;
 
@@ -140,6 +144,7 @@ export class StoreRun {
       this.#injector.inject();
     }
     if (!this.#violations.any) await this.#heal();
+    if (!this.#violations.any) await this.#deploy();
     const { digest, nowMs, events } = world;
     const { found: violations } = this.#violations;
     const { written: writes } = this.#writeHistory;
@@ -174,8 +179,8 @@ export class StoreRun {
     this.#pubSubChecks.set(name, pubSub);
     const scheduleNext = (): void => {
       env.timers.at(Instant.add(env.clock.monotonic(), 5 + random.below(300)), () => {
-        if (this.#isHealing || !this.#processes.names.has(name)) return;
-        if (!this.#isQuiet) {
+        if (!this.#processes.names.has(name)) return;
+        if (!this.#isQuiet && !this.#isHealing) {
           participant.act();
           if (this.#random.chance(PUBLISH_CHANCE)) pubSub.publishSome();
           this.#roamingClient.visit(name, node).catch(ignoreUnavailable);
@@ -199,6 +204,35 @@ export class StoreRun {
     this.#model.settled();
   }
 
+  /** Runs one of the selected deployments. */
+  async #deploy(): Promise<void> {
+    const { faults = STORE_FAULTS, replicas } = this.#options;
+    const [processes, violations] = [this.#processes, this.#violations];
+    const possible = DEPLOYMENTS.filter(
+      (each) => faults.includes(each) && (processes.onDisk || !DISK_FAULTS.includes(each)),
+    );
+    if (possible.length === 0) return;
+    const random = processes.world.stream('deployments');
+    const deployment = random.pick(possible);
+    this.#injector.injected.set(deployment, 1);
+    [this.#isHealing, this.#isQuiet] = [false, false];
+    await new Deployments({ processes, violations, random, replicas }).run(deployment);
+    if (!violations.any) await this.#heal();
+  }
+
+  /** Acts as the operator. Data may be unavailable in a healed cluster only if a fault has destroyed some. */
+  async #acceptLoss(): Promise<void> {
+    const { running, world } = this.#processes;
+    for (const [name, node] of running) {
+      const { addresses, wasIncomplete } = await world.settle(world.node(name).call(() => node.acceptLoss()));
+      if (addresses.length === 0 && !wasIncomplete) continue;
+      if (this.#writeHistory.losses === 0)
+        this.#violations.report('availability', `${name} waits for an operator, although no fault destroyed data`);
+      this.#injector.injected.set('accepted loss', 1);
+      return;
+    }
+  }
+
   async #heal(): Promise<void> {
     this.#isHealing = true;
     this.#writeHistory.onAcknowledged = undefined;
@@ -209,8 +243,11 @@ export class StoreRun {
     await world.run({ forMs: POLL_MS });
     this.#setConcurrently();
     if (this.#options.replicas !== undefined) await world.run({ forMs: WRITE_DURATION_MAX_MS });
-    do await world.run({ forMs: POLL_MS });
-    while (!this.#model.isSettled() && world.nowMs < untilMs);
+    const operatorAtMs = world.nowMs + OPERATOR_MS;
+    do {
+      if (world.nowMs >= operatorAtMs) await this.#acceptLoss();
+      await world.run({ forMs: POLL_MS });
+    } while (!this.#model.isSettled() && world.nowMs < untilMs);
     if (!this.#model.isSettled())
       return this.#violations.report(
         'convergence',

@@ -19,8 +19,8 @@ test('a process that has started before it has all the data says so, until it ha
   expect(state()).toEqual([false, false, true]);
 });
 
-async function withNewcomer(): Promise<SimApps> {
-  const apps = new SimApps('a');
+async function withNewcomer(options?: { handoffTimeoutMs: number }): Promise<SimApps> {
+  const apps = new SimApps('a', 1n, options);
   await apps.untilAllMet();
   const entries = Array.from({ length: 1500 }, (_, at) => [`key ${at}`, 'x'.repeat(4000)] as const);
   await apps.within('a', (node) => node.store('large').setMany(entries));
@@ -97,13 +97,50 @@ test('a drain waits for writes that are still on their way', async () => {
   expect(apps.node('b').figures.keys).toBeGreaterThanOrEqual(1500);
 });
 
-test('who stops while a newcomer lacks its data says so', async () => {
+test('stop() waits until a newcomer has the data', async () => {
   const apps = await withNewcomer();
+  await apps.within('a', (node) => node.stop());
+  expect(await apps.within('b', (node) => node.store('large').keys())).toHaveLength(1500);
+});
+
+test('stop() warns if a newcomer still lacks the data at handoffTimeoutMs', async () => {
+  const apps = await withNewcomer({ handoffTimeoutMs: 1000 });
   const logged = vi.spyOn(apps.world.node('a'), 'logged');
   await apps.within('a', (node) => node.stop());
   expect(logged.mock.calls.filter(([, message]) => message.includes('while data is being transferred'))).toHaveLength(
     1,
   );
+});
+
+test('a process that is still loading makes reads and removals wait or fail', async () => {
+  const apps = await withNewcomer();
+  const outcomes = await apps.within('b', (node) =>
+    Promise.allSettled([
+      node.store('large').get('key 1499'),
+      node.store('large').keys(),
+      node.store('large').delete('key 0'),
+      node.store('logins', { type: 'expiring' }).get('ann'),
+      node.store('logins', { type: 'expiring' }).keys(),
+    ]),
+  );
+  expect(outcomes).toMatchObject(Array(5).fill({ reason: { code: 'unavailable', outcome: 'not-applied' } }));
+  const ready = apps.within('b', (node) => node.ready({ members: 1, timeoutMs: 100 }));
+  await expect(ready).rejects.toMatchObject({ code: 'timed-out' });
+  expect(await apps.within('b', (node) => node.store('large').get('key 1499', { timeoutMs: 60_000 }))).toHaveLength(4000);
+});
+
+test('a restarted process does not serve its outdated disk while it catches up', async () => {
+  const apps = new SimApps('ab', 1n, { onDisk: true });
+  await apps.untilAllMet();
+  await apps.world.settle(apps.world.node('b').stop());
+  const entries = Array.from({ length: 1500 }, (_, at) => [`key ${at}`, 'x'.repeat(4000)] as const);
+  await apps.within('a', (node) => node.store('large').setMany(entries));
+  apps.world.net.degrade({ bytesPerMs: 250 });
+  apps.running.delete('b');
+  apps.world.node('b').restart();
+  await apps.world.run({ until: () => apps.running.has('b'), forMs: 20_000 });
+  const keys = apps.within('b', (node) => node.store('large').keys('', { timeoutMs: 60_000 }));
+  expect(await keys).toHaveLength(1500);
 });
 
 test.each([1500, 90])('one that began without anybody is filling too, once %i keys come', async (length) => {
@@ -129,6 +166,10 @@ test('one that is filling stays so when the others go', async () => {
   apps.world.node('a').kill();
   await apps.world.run({ forMs: 60_000 });
   expect(apps.node('b').isFilling).toBe(true);
+  const keys = () => apps.within('b', (node) => node.store('large').keys());
+  await expect(keys()).rejects.toThrow('accept-loss');
+  expect(await apps.within('b', async (node) => node.acceptLoss())).toMatchObject({ wasIncomplete: true });
+  expect((await keys()).length).toBeLessThan(1500);
 });
 
 test('one that has served alone is neither starting nor filling while it gives all to a newcomer that writes', async () => {
