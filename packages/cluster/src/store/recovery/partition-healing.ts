@@ -1,19 +1,22 @@
-/** Whose data is on its way here; and after a cut, on either side of it, whether the other side may have acknowledged writes that have not come yet. */
+/**
+ * Tracks the peers whose data is still arriving. After a network partition heals, it also tells whether the other side
+ * may have acknowledged writes that have not arrived yet.
+ */
 import type { Env } from '@quorate/env';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import type { Members, MemberView } from '../../membership/index.ts';
 
-/** One that has gone since then may have had the second copy of such a write. */
+/** A node that disappeared within this time may have held the second copy of such a write. */
 const LATELY_MS = 15 * 60_000;
-/** For a connection that breaks before the data has come. */
+/** How long a peer stays awaited if its connection breaks before its data has arrived. */
 const AGAIN_MS = 5000;
-/** Between the end of a connection and the news that its process has left. */
+/** The longest delay between the end of a connection and the announcement that its node has left. */
 const FAREWELL_MS = 2000;
 
 interface Heard {
   readonly peer: NodeId;
   readonly epoch: number | undefined;
-  /** By the wall clock. */
+  /** The wall-clock time at which the connection ended. */
   untilMs: number;
 }
 
@@ -22,9 +25,9 @@ export class PartitionHealing {
   readonly #members: Members;
   readonly #idOf: (member: string) => NodeId;
   readonly #heard: ReadonlySet<NodeId>;
-  /** The run of each that was heard last. */
+  /** For each member, the run that was last synchronized with. */
   readonly #runs: Map<string, Heard> = new Map();
-  /** Connected and not heard yet, and until when that counts. */
+  /** Connected peers whose data has not arrived, and until when each is awaited. */
   readonly #awaited: Map<NodeId, number> = new Map();
   #isOpen: boolean | undefined;
 
@@ -65,7 +68,7 @@ export class PartitionHealing {
     }
   }
 
-  /** Of a member. */
+  /** Call this when the membership changes. */
   noteChange(): void {
     this.#isOpen = undefined;
     for (const [member, run] of this.#runs)
@@ -73,10 +76,13 @@ export class PartitionHealing {
       else if (!this.#heard.has(run.peer)) run.untilMs = Math.min(run.untilMs, this.#clock.wall());
   }
 
-  /** A write takes two. Where all of them have only just started, or only newcomers are awaited, it is a deployment and no cut. */
+  /**
+   * An acknowledged write is on two nodes, so at least two must be unsynchronized. If all of those have just started,
+   * or only new nodes are awaited, this is a deployment and not a network partition.
+   */
   #judge(): boolean {
     const { all, others, epoch, self } = this.#members;
-    // The connection may be there before the news that it is alive.
+    // The connection can be established before gossip reports the node as alive.
     const isThere = (member: string): boolean => others.has(member) || this.#awaited.has(this.#idOf(member));
     const hasRunOn = ({ member, state }: MemberView): boolean =>
       isThere(member) && (state.epoch === this.#runs.get(member)?.epoch || state.epoch < epoch);
@@ -88,7 +94,7 @@ export class PartitionHealing {
     return unheard.length > 1 && unheard.some(hasRunOn) && unheard.some(comesBack);
   }
 
-  /** One that was heard until it left was not on the other side. */
+  /** A node that stayed connected until it left was not on the other side. */
   #hasGoneUnseen({ member, state, sinceMs }: MemberView): boolean {
     if (this.#clock.wall() - sinceMs >= LATELY_MS) return false;
     return state.rank !== 'left' || sinceMs - (this.#runs.get(member)?.untilMs ?? sinceMs) > FAREWELL_MS;

@@ -1,6 +1,9 @@
 /**
- * While a process stands still, the others give up their connections with it. It learns so only after it has written into them, and has new ones a moment later. So calls that
- * need others wait for that moment: else all that have queued up meanwhile would fail, with an unknown outcome.
+ * Detects pauses of this process.
+ *
+ * During a pause, the peers close their connections to this node. It notices only after writing to them, and then
+ * reconnects. Calls that need peers wait for that, because all that were queued during the pause would otherwise fail
+ * with an unknown outcome.
  */
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
@@ -9,9 +12,11 @@ import { Channels, type PeerTransport } from '../../transport/index.ts';
 import { pause, within } from '../replication/within.ts';
 
 const TICK_MS = 500;
-/** Between two ticks. The others wait for 2,500 ms, from before the first of them. */
+/**
+ * A gap between two ticks that counts as a pause. Peers time out after 2,500 ms, counted from before the first tick.
+ */
 const STILL_MS = 1500;
-/** For those that do not answer. */
+/** The maximum wait for peers after a pause. */
 const WAIT_MAX_MS = 1000;
 const AGAIN_MS = 20;
 const NOTHING: Uint8Array = new Uint8Array(0);
@@ -39,13 +44,19 @@ export class PauseDetector implements Disposable {
     });
   }
 
-  /** Resolves when those have answered again whom this process had reached before it stood still. Undefined when it has not just done so. */
+  /**
+   * Resolves when the peers that were connected before a pause have responded again. Returns undefined if there was no
+   * recent pause.
+   */
   over(): Promise<void> | undefined {
     this.#look();
     return this.#over;
   }
 
-  /** For a question that comes now. The function says whether this process has stood still just before, or since: then who has asked may have given up long ago. */
+  /**
+   * Call this when a request arrives. The returned function tells whether the process was paused just before or since,
+   * in which case the sender may have timed out long ago.
+   */
   doubt(): () => boolean {
     const count = this.over() === undefined ? this.#count : undefined;
     return () => this.over() !== undefined || count !== this.#count;

@@ -1,28 +1,31 @@
 /**
- * Up to when this process can be thought to have what others have written. What has expired since must not be taken away: elsewhere it may have been given another end, and a
- * removal wins against that.
+ * Estimates the time up to which this node has received all writes of the others. A value that expired after that time
+ * must not be removed: another node may have extended it, and the removal would override that.
  */
 import type { Env } from '@quorate/env';
 import type { Members, MemberView } from '../../membership/index.ts';
 
-/** Between two questions, by either clock: the process or its machine has stood still. */
+/** A gap between two calls, by either clock, that means that the process or its machine was paused. */
 const STILL_MS = 3000;
-/** Until a shorter standstill is over, or a cut is noticed. */
+/** Time until a shorter pause has ended or a network partition is detected. */
 const NOTICE_MS = 6000;
-/** In which it has compared its data with that of others several times. */
+/** Time for several rounds of anti-entropy. */
 const CATCH_UP_MS = 30_000;
-/** One that has died may only be cut off. But most stay away, and memory must be given back at last. */
+/**
+ * How long a dead member is assumed to be behind a network partition. Most never return, and memory must be freed
+ * eventually.
+ */
 const CUT_MS = 15 * 60_000;
-/** For a program that always runs alone, and never for long. */
+/** The horizon's lag for a program that always runs alone, and only briefly. */
 const ALONE_MS = 7 * 86_400_000;
-/** Who has stood still for longer begins to count that anew. */
+/** After a longer pause, the node's uptime counts from zero again. */
 const ASLEEP_MS = 60_000;
 
 export interface SyncHorizonOptions {
   readonly members: Members;
-  /** How many others it has compared its data with, since there is a connection. */
+  /** The number of connected peers that this node has synchronized with. */
   readonly connections: () => number;
-  /** It has begun with data of an earlier run, which may have had others that it knows nothing of. */
+  /** Whether the node started with data from an earlier run, whose peers it does not know. */
   readonly hasPast: boolean;
 }
 
@@ -31,7 +34,7 @@ export class SyncHorizon {
   readonly #options: SyncHorizonOptions;
   #asked: { readonly at: number; readonly wallMs: number } | undefined;
   #awakeSince: number;
-  /** Until then runs that nobody here knows of may come back with what they have written. */
+  /** Until then, unknown nodes from an earlier run may return with their writes. */
   #lacksPastUntil: number;
   #doubtedUntil = Number.NEGATIVE_INFINITY;
   #sureMs = Number.NEGATIVE_INFINITY;
@@ -43,11 +46,11 @@ export class SyncHorizon {
     this.#lacksPastUntil = options.hasPast ? this.#awakeSince + CUT_MS : Number.NEGATIVE_INFINITY;
   }
 
-  /** For how long yet. Whoever gets the data of this process has the same reason to wait. */
+  /** The remaining time in which unknown nodes may return. Peers that receive this node's data must wait as long. */
   get lacksPastMs(): number {
     const [at, wallMs] = [this.#clock.monotonic(), this.#clock.wall()];
     const { members } = this.#options;
-    // One that has run for so long knows who else there is. The number of a run is its time of beginning.
+    // A member that has run for this long knows all the others. An epoch is the start time of a run.
     const knowsAll = ({ member, state }: MemberView): boolean =>
       members.others.has(member) && wallMs - state.epoch >= CUT_MS;
     if (at < this.#lacksPastUntil && (at - this.#awakeSince >= CUT_MS || members.all.some(knowsAll)))
@@ -55,17 +58,20 @@ export class SyncHorizon {
     return Math.max(0, this.#lacksPastUntil - at);
   }
 
-  /** As another has said whose data has come here. */
+  /** Adopts the `lacksPastMs` of a peer whose data has arrived. */
   lackPast(forMs: number): void {
     this.#lacksPastUntil = Math.max(this.#lacksPastUntil, this.#clock.monotonic() + Math.min(forMs, CUT_MS));
   }
 
-  /** Somebody may have written what is not here, as `heardUntilMs` has last found. */
+  /** Whether writes may be missing here, as of the last call of `heardUntilMs`. */
   get isInDoubt(): boolean {
     return this.#clock.monotonic() < this.#doubtedUntil;
   }
 
-  /** By the wall clock. Who goes by it asks when it begins, and then every second: a longer pause counts as a standstill. */
+  /**
+   * Returns the horizon as a wall-clock time. Call it once at the start and then every second, because a longer gap
+   * counts as a pause.
+   */
   heardUntilMs(): number {
     const [at, wallMs] = [this.#clock.monotonic(), this.#clock.wall()];
     const before = this.#asked ?? { at, wallMs };

@@ -1,8 +1,10 @@
 /**
- * A key that lives long gathers the name of each run that has written to it, and every write, comparison and session pays for them. Names of which no write counts any more
- * become marks, like those of a deleted key (`gone.ts`).
+ * Prunes old actor IDs from long-lived keys. A key accumulates the ID of each run that wrote to it, which makes every
+ * write, comparison and session token larger. IDs whose writes have all been overwritten are moved to tombstones, like
+ * those of a deleted key (see `tombstones.ts`).
  *
- * Not at once: a mark may travel faster than the write that has replaced what it says is gone, and a session that never saw the name cannot tell who is behind.
+ * Pruning is delayed. A tombstone could otherwise overtake the write that replaced the value, and a session that never
+ * saw the ID could not tell which replica is behind.
  */
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
@@ -14,13 +16,13 @@ import type { Records } from '../records/records.ts';
 import type { SyncHorizon } from '../recovery/sync-horizon.ts';
 import { spentOf, writersOf } from './tombstones.ts';
 
-/** Beside two for each process: those who live would else take new names all the time. */
+/** The IDs that a key may have in addition to two per node. Without slack, live nodes would keep needing new IDs. */
 const SPARE_NAMES = 8;
 const LOOK_MS = 1000;
-/** In which all who are there have compared their data several times. */
+/** Time for several rounds of anti-entropy. */
 const SETTLE_MS = 30_000;
 const KEYS_AT_ONCE = 256;
-/** Others are noticed with their next writer. */
+/** The maximum number of keys waiting to be pruned. Others are found again when they get another writer. */
 const KEYS_MAX = 10_000;
 
 interface Crowded extends RecordName {
@@ -37,7 +39,7 @@ export interface ActorPruningOptions {
 export class ActorPruning implements Disposable {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #options: ActorPruningOptions;
-  /** The oldest first. */
+  /** The keys waiting to be pruned, oldest first. */
   readonly #crowded = new Map<string, Crowded>();
   #timer: Disposable | undefined;
 
@@ -63,7 +65,7 @@ export class ActorPruning implements Disposable {
     this.#timer ??= this.#later();
   }
 
-  /** For good, once it has begun: `SyncHorizon` takes a pause for a standstill. */
+  /** Once started, the timer never stops, because `SyncHorizon` treats a gap between calls as a pause. */
   #later(): Disposable {
     const { clock, timers } = this.#env;
     return timers.at(Instant.add(clock.monotonic(), LOOK_MS), () => {

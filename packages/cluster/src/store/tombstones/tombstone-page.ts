@@ -1,10 +1,13 @@
-/** A page of numbers that only grow, each by itself. Most are like their neighbours, and then take no room. */
+/**
+ * A page of tombstones: a CRDT of counters that each only grow. It is run-length encoded, because most equal their
+ * neighbours.
+ */
 import { assert } from '@quorate/patterns/base';
 import type { Crdt } from '@quorate/patterns/crdt';
 
 export const MARKS_PER_PAGE = 256;
 
-/** Those at the end that are 0 are left out. */
+/** Trailing zeros are omitted. */
 export type Marks = readonly number[];
 
 export const marksType: Crdt<Marks> = {

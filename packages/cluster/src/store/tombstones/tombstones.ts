@@ -1,10 +1,13 @@
 /**
- * What is left of deleted keys: a number each. A replica must remember which writes a removal has seen, for one that comes late, or from a disk that was put aside, is not to bring
- * the key back. It need not remember the key, if the writes can be told without it. So a process writes to each key under a name of its own, its run and a number; and of a key
- * that holds nothing any more only this stays: "the first three writes of number 4711 are gone". Such marks stand in pages, which are data like any other.
+ * Compact tombstones: a deleted key leaves one number behind.
  *
- * A mark says what the deleted key has said, and is true for ever. So nobody need agree on when a key is dropped, nobody need know who may come back, and who loses marks with his
- * disk only lacks something, as ever.
+ * A replica must remember which writes a deletion covered, so that a delayed write or an old disk cannot bring the key
+ * back. It need not remember the key if the writes can be identified without it. A node therefore writes each key under
+ * a separate actor ID, made of its run and a serial number. Of a deleted key only a mark remains, such as "the first
+ * three writes of actor 4711 are deleted". Marks are stored in pages, which are replicated like other data.
+ *
+ * A mark states the same as the deleted key did, and stays true permanently. Nodes need not agree on when to drop a key
+ * or know which nodes may return, and a node that loses its marks recovers them like any other data.
  */
 import type { Causal, CausalType } from '@quorate/patterns/crdt';
 import { DotContext, VectorClock } from '@quorate/patterns/time';
@@ -13,15 +16,15 @@ import { isCausal, type KindName, kinds, type States } from '../records/kinds.ts
 import { MARKS_PER_PAGE, type Marks } from './tombstone-page.ts';
 
 const NUMBER_MARK = ':';
-/** Hexadecimal digits at the end of a name, that say where on its page it stands. */
+/** The number of hexadecimal digits at the end of an actor ID that give its position in its page. */
 const PLACE_DIGITS = Math.log2(MARKS_PER_PAGE) / 4;
 
 const pageOf = (actor: string): string => actor.slice(0, -PLACE_DIGITS);
 const placeOf = (actor: string): number => Number.parseInt(actor.slice(-PLACE_DIGITS), 16);
-/** Whether marks can say anything about its writes. */
+/** Whether an actor ID is per key, so that it can have a mark. */
 export const isNumbered = (actor: string): boolean => actor.includes(NUMBER_MARK) && placeOf(actor) >= 0;
 
-/** The names under which one run of a process writes. */
+/** Allocates the per-key actor IDs of one run of a process. */
 export class ActorIds {
   readonly #run: string;
   readonly #prefix: string;
@@ -36,7 +39,7 @@ export class ActorIds {
     return actor.startsWith(this.#prefix);
   }
 
-  /** The one that has written to this key before, or one that has never been used. */
+  /** Returns the ID under which this run has written the key before, or an unused one. */
   of<K extends KindName>(kind: K, state: States[K]): string {
     if (!isCausal(kind)) return this.#run;
     const { actors } = (state as Causal<unknown>).context;
@@ -44,19 +47,22 @@ export class ActorIds {
   }
 }
 
-/** Whether marks can say all that this says: none of its writes is missing, and all have such names. */
+/** Whether marks can represent this context: it has no gaps, and only per-key actor IDs. */
 export function mayBeMarked(context: DotContext): boolean {
   return context.actors.every((actor) => isNumbered(actor) && isUnbroken(context.runsOf(actor)));
 }
 
 type OfKind = Pick<Entry, 'kind' | 'state'>;
 
-/** None of a kind that knows no marks. */
+/** Returns the actor IDs in a key's state. Empty for types that do not use marks. */
 export function writersOf({ kind, state }: OfKind): readonly string[] {
   return isCausal(kind) ? (state as Causal<unknown>).context.actors : [];
 }
 
-/** The writes of those names of which none counts any more, as far as marks can say so. Of a key that has `writersOf`. */
+/**
+ * Returns the writes of the actors whose values have all been overwritten, as far as marks can represent them. The key
+ * must be of a type that uses marks.
+ */
 export function spentOf({ kind, state }: OfKind): DotContext {
   const { store, context } = state as Causal<unknown>;
   const counting = new Set<string>();
@@ -67,7 +73,7 @@ export function spentOf({ kind, state }: OfKind): DotContext {
   return DotContext.fromClock(VectorClock.of(spent.map((actor) => [actor, context.last(actor)])));
 }
 
-/** By page: all these writes are gone. */
+/** Returns the marks, by page, that declare all these writes deleted. */
 export function marksOf(contexts: readonly DotContext[]): Map<string, Marks> {
   const pages = new Map<string, number[]>();
   for (const context of contexts)
@@ -81,10 +87,10 @@ export function marksOf(contexts: readonly DotContext[]): Map<string, Marks> {
 }
 
 export interface MergedBesideMarks<S> {
-  /** What has come, with what the marks say about it. */
+  /** The received change, with the marks applied. */
   readonly change: S;
   readonly merged: S;
-  /** Pages that whoever has sent it seems to lack. */
+  /** The pages that the sender appears to lack. */
   readonly lacked: readonly string[];
 }
 
@@ -95,12 +101,12 @@ export class Tombstones {
     this.#page = page;
   }
 
-  /** The writes of these that are gone. */
+  /** Returns the deleted writes of these actors. */
   of(actors: readonly string[]): DotContext {
     return DotContext.fromClock(VectorClock.of(actors.map((actor) => [actor, this.#mark(actor)])));
   }
 
-  /** A state with what the marks say about its writers, and about those `besides`. */
+  /** Applies the marks of a state's actors, and of those in `besides`, to the state. */
   applyTo<K extends KindName>(kind: K, state: States[K], besides: readonly string[] = []): States[K] {
     const type = kinds[kind].crdt as unknown as CausalType<unknown>;
     const own = state as unknown as Causal<unknown>;
@@ -109,8 +115,9 @@ export class Tombstones {
   }
 
   /**
-   * Merges as if the marks still stood in the key. Names of which nothing but gone writes is known are left out: else a key that comes and goes would gather them without end,
-   * from whoever has not yet dropped it.
+   * Merges a received state as if the marks were still part of the key. Actors with only deleted writes are omitted
+   * from the result. A key that is repeatedly deleted and recreated would otherwise accumulate them from replicas that
+   * have not dropped it yet.
    */
   merge<K extends KindName>(kind: K, state: States[K], received: States[K]): MergedBesideMarks<States[K]> {
     const type = kinds[kind].crdt as unknown as CausalType<unknown>;
@@ -123,7 +130,7 @@ export class Tombstones {
     const { store, context } = type.merge(plain, removal);
     const merged = { store, context: context.without(spent) };
     const behind = new Set(spent.filter((actor) => change.context.last(actor) > 0));
-    // It may hold a write that is gone beside a later one of the same name.
+    // The change may contain a deleted write next to a later one of the same actor.
     type.store.forEachDot(change.store, ({ actor, counter }) => counter <= this.#mark(actor) && behind.add(actor));
     return {
       change: type.merge(change, removal) as States[K],

@@ -1,6 +1,8 @@
 /**
- * Which keys have changed lately, as far as this process has taken part in it, for those who follow a store. All who keep a key say so; whoever follows asks all of them, and goes on where
- * it was when a connection was cut. So a change is missed only when nobody can tell of it any more.
+ * The recent changes of keys on this node, for subscribers of `changes()`.
+ *
+ * Every replica of a key logs its changes. A subscriber long-polls all storage nodes, and resumes from its last
+ * position after a reconnection. It misses a change only if no node still has it in its log.
  */
 import type { Env } from '@quorate/env';
 import { ByteReader, BytesError, ByteWriter, Instant } from '@quorate/patterns/base';
@@ -9,25 +11,25 @@ import { namedIn } from '../../expiry/expiring-record.ts';
 import { decoded } from '../../records/entry.ts';
 import type { Change } from '../../records/records.ts';
 
-/** Changes that are remembered. */
+/** The minimum number of changes that the log retains. */
 const HELD_MAX = 10_000;
-/** After which a question is answered though there is nothing new. */
+/** A long poll is answered after this time even if there are no changes. */
 const HOLD_MS = 5000;
 
-/** How far somebody has heard this process. */
+/** A subscriber's position in this node's log. */
 export interface Heard {
-  /** Of the run of the process that was heard; empty at first. */
+  /** The run of the node that the position refers to. Empty in the first request. */
   readonly run: string;
   readonly count: number;
 }
 
 export interface Told extends Heard {
-  /** More has happened than is remembered. */
+  /** The subscriber's position is no longer in the log. */
   readonly isMissing: boolean;
   readonly changed: readonly Changed[];
 }
 
-/** One change of a key: the same from all who tell of it. */
+/** One change of a key. `mark` is a checksum of the change, and is the same on all replicas. */
 export interface Changed {
   readonly key: string;
   readonly mark: number;
@@ -42,14 +44,14 @@ export class ChangeLog implements Disposable {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #run: string;
   readonly #held: (Followed & Changed)[] = [];
-  /** Of all that were noted. */
+  /** The total number of changes logged. */
   #count = 0;
   #isFollowed = false;
   #isClosed = false;
-  /** By namespace: a write costs nothing for those who follow another. */
+  /** Long polls by store, so that a write does not wake the subscribers of other stores. */
   readonly #waiting: Map<string, Set<() => void>> = new Map();
 
-  /** `run`: another one each time that the process starts. */
+  /** `run` must be unique to this run of the process. */
   constructor(env: Pick<Env, 'clock' | 'timers'>, run: string) {
     this.#env = env;
     this.#run = run;
@@ -71,7 +73,7 @@ export class ChangeLog implements Disposable {
     for (const namespace of [...this.#waiting.keys()]) this.#wake(namespace);
   }
 
-  /** Resolves when there is something new, or after a while. */
+  /** Serves a long poll. Resolves when there are changes, or after `HOLD_MS`. */
   async answer(body: ByteReader): Promise<Uint8Array> {
     const followed = { replicas: body.uint(), namespace: body.text() };
     const heard = { run: body.text(), count: body.uint() };
@@ -136,7 +138,7 @@ function written({ run, count, isMissing, changed }: Told): Uint8Array {
   return writer.take();
 }
 
-/** Undefined for the answer of a release that does not know the question. */
+/** Returns undefined for the response of a release that does not support this request. */
 export function toldIn(answer: Uint8Array): Told | undefined {
   try {
     return readTold(new ByteReader(answer));

@@ -1,4 +1,4 @@
-/** Hears of the changes of one store from all who keep parts of it. */
+/** Collects the changes of one partitioned store from the change logs of all storage nodes. */
 import type { Env } from '@quorate/env';
 import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
 import { CoreError } from '../../../protocol/errors.ts';
@@ -17,14 +17,17 @@ import {
 
 const ASK_MS = 10_000;
 const AGAIN_MS = 500;
-/** Changes that are told by several are heard once, as long as they come within so many. */
+/** Reports of the same change by several replicas are deduplicated within this many changes. */
 const KNOWN_MAX = 10_000;
-/** A change that so few have that a read may miss it is named after that all the same, and again once enough have it. */
+/**
+ * A change that too few replicas have for a quorum read is reported after this time anyway, and again once enough have
+ * it.
+ */
 const SPREAD_MS = 200;
 
 interface Spreading {
   readonly key: string;
-  /** Who has told of it. */
+  /** The nodes that have reported the change. */
   readonly having: Set<string>;
   isReadable: boolean;
 }
@@ -38,7 +41,7 @@ export interface ChangeSubscriptionOptions {
 
 export interface Follower {
   changed(key: string): void;
-  /** Nothing comes after that. */
+  /** Ends the subscription. */
   failed(error: CoreError): void;
 }
 
@@ -49,7 +52,7 @@ export class ChangeSubscription implements Disposable {
   readonly #heard: Map<string, Heard> = new Map();
   readonly #asked: Set<string> = new Set();
   readonly #known: Map<string, Spreading> = new Map();
-  /** Not named yet, each with the time at which it will be; the earliest first. */
+  /** Changes that have not been reported yet, with their deadlines, earliest first. */
   readonly #unnamed: Map<Spreading, Instant> = new Map();
   #naming: Disposable | undefined;
   #timer: Disposable | undefined;
@@ -68,7 +71,7 @@ export class ChangeSubscription implements Disposable {
     this.#naming?.[Symbol.dispose]();
   }
 
-  /** Asks everybody who is not being asked. */
+  /** Starts polling each reachable storage node that is not being polled. */
   #look(): void {
     const { env, ring, rpc } = this.#options;
     if (this.#isClosed) return;
@@ -88,7 +91,7 @@ export class ChangeSubscription implements Disposable {
     this.#asked.delete(name);
   }
 
-  /** Undefined when it does not answer. */
+  /** Returns undefined if the node does not respond. */
   async #ask(name: string): Promise<Told | undefined> {
     const { rpc, changeLog } = this.#options;
     if (this.#isClosed) return undefined;
@@ -103,11 +106,14 @@ export class ChangeSubscription implements Disposable {
     return answer instanceof Uint8Array ? toldIn(answer) : undefined;
   }
 
-  /** Whoever follows reads what is named, and must find it: so each is named once every read hears one who has it. */
+  /**
+   * A subscriber reads the keys that are reported, so a change is reported once every read quorum includes a node that
+   * has it.
+   */
   #hear(from: string, changes: readonly Changed[]): void {
     const { env, ring } = this.#options;
     const { replicas } = this.#followed;
-    // Reads do not hear one that is still to become an owner.
+    // A node that is still becoming an owner does not count for reads.
     const enough = majority(replicas) + (ring.all(replicas).some((placement) => placement?.isMoving) ? 1 : 0);
     for (const { key, mark } of changes) {
       const name = `${mark} ${key}`;

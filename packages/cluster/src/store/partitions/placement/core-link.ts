@@ -1,6 +1,6 @@
 /**
- * The way to the consistent core, for processes that share data with some of its nodes. Such a node says what it is to everybody it gets connected with, before anything else, and
- * passes on what they ask: so they need neither its other port nor the name of a user.
+ * Gives all data nodes access to the Raft core. A core member announces its cluster ID on each new connection, and
+ * forwards the proposals of other nodes. Those therefore need neither the core's port nor credentials.
  */
 import type { Env } from '@quorate/env';
 import { ByteReader, ByteWriter, reasonOf } from '@quorate/patterns/base';
@@ -8,7 +8,7 @@ import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { type EpochRecord, readEpochRecords, writeEpochRecords } from '../../../protocol/epoch-records.ts';
 import { Channels, type PeerTransport } from '../../../transport/index.ts';
 
-/** What is needed of the core that this process is a node of. */
+/** The Raft core that this process is a member of. */
 export interface OwnCore {
   readonly status: { readonly clusterId: number };
   advance?(records: readonly EpochRecord[]): Promise<readonly EpochRecord[]>;
@@ -21,10 +21,10 @@ const TWO_CORES =
 export class CoreLink {
   readonly #transport: PeerTransport;
   readonly #own: OwnCore | undefined;
-  /** The ids of their clusters, by the nodes that can be reached. */
+  /** The cluster ID of each reachable core member. */
   readonly #nodes: Map<NodeId, number> = new Map();
   #turn = 0;
-  /** There is a core, or there has been one since this process started. */
+  /** Whether a core has been seen since this process started. */
   isKnown: boolean;
 
   constructor(transport: PeerTransport, own: OwnCore | undefined, log: Env['log']) {
@@ -43,16 +43,16 @@ export class CoreLink {
       transport.answer(Channels.placements, (_from, payload, reply) => void this.#answer(payload).then(reply));
   }
 
-  /** This process is a node of one cluster, and shares data with a node of another. */
+  /** Whether this process is a member of one core, and shares data with a member of another. */
   get meetsAnother(): boolean {
     const own = this.#own?.status.clusterId;
     return own !== undefined && [...this.#nodes.values()].some((cluster) => cluster !== own);
   }
 
-  /** Resolves with the records that count now. When it rejects they may be committed or not. */
+  /** Proposes records, and resolves with those that are now committed. After a rejection, the outcome is unknown. */
   async advance(records: readonly EpochRecord[]): Promise<readonly EpochRecord[]> {
     const own = this.#own?.status.clusterId;
-    // Should nodes of several clusters share data, all ask the same one.
+    // If members of several cores share data, all use the core with the lowest ID.
     const least = Math.min(own ?? Number.POSITIVE_INFINITY, ...this.#nodes.values());
     if (own === least) return this.#own!.advance!(records);
     const nodes = [...this.#nodes].filter(([, cluster]) => cluster === least);
@@ -84,7 +84,7 @@ export class CoreLink {
     return readEpochRecords(answer);
   }
 
-  /** Whether it is done; then the records, or why not. */
+  /** The response is a success flag, followed by the records or the reason for the failure. */
   async #answer(payload: Uint8Array): Promise<Uint8Array> {
     const writer = new ByteWriter(1024);
     try {

@@ -3,18 +3,18 @@ import { Instant } from '@quorate/patterns/base';
 import { LruMap } from '@quorate/patterns/resilience';
 import type { Members } from '../../../membership/index.ts';
 
-/** Who crashes less often is taken for dead in between. */
+/** A node that crashes less often than twice in this time is declared dead in between. */
 const LOOP_MS = 30_000;
 const NAMES_MAX = 10_000;
 
 interface Runs {
   readonly epoch: number;
   readonly hasLeft: boolean;
-  /** The last two times at which it was back without having left. */
+  /** The last two times at which the node restarted without having left. */
   readonly backAt: readonly Instant[];
 }
 
-/** Who crashes and is started again so fast that it counts as there all the time, though it gets nothing done. */
+/** Detects nodes that crash and restart so quickly that they always appear alive, although they do no work. */
 export class CrashLoops {
   readonly #env: Pick<Env, 'clock'>;
   readonly #runs: LruMap<Runs> = new LruMap(NAMES_MAX);

@@ -1,4 +1,4 @@
-/** Small facts that all processes have, by name: registers, as those of a store, for what stores are made of. */
+/** A fully replicated map of registers for the store's own metadata, with synchronous access. */
 import { type Json, latestFirst } from '@quorate/patterns/crdt';
 import type { DataHost } from '../../data-host.ts';
 import { encodeState } from '../../records/entry.ts';
@@ -18,7 +18,7 @@ export class MetadataMap {
     return this.#space.keys;
   }
 
-  /** All that were written by processes that did not know of each other's, the latest first. */
+  /** Returns all concurrently written values, latest first. */
   all(name: string): Json[] {
     return latestFirst(registerType.value(this.#host.records.state(this.#space, name)));
   }

@@ -1,20 +1,23 @@
 /**
- * Which processes keep one partition. While it moves, it is written to those who keep it and to those who will, so that whoever reads from either sees what was acknowledged.
+ * The owners of one partition. During a move, writes go to both the current and the next owners, so a read from either
+ * set sees every acknowledged write. Replacing b by d takes two steps:
  *
- *     { owners: a b c, next: a b c }  --b is to be replaced by d-->  { owners: a b c, next: a c d }  --d has all-->  { owners: a c d, next: a c d }
+ * 1. `{ owners: a b c, next: a c d }`
+ * 2. `{ owners: a c d, next: a c d }`, once d has all the data.
  *
- * Only one owner changes at a time. Immutable; each change has the next epoch, and requests carry it: who knows a later one refuses, and says it.
+ * Only one owner changes at a time, and each change increments the epoch. Requests carry the placement, and a node that
+ * knows a newer one returns that instead of serving them.
  */
 import { ByteReader, ByteWriter } from '@quorate/patterns/base';
 import { hashKey, type PartitionEntry } from '@quorate/patterns/partitioning';
 
 export interface Owners {
   readonly owners: readonly string[];
-  /** Who keeps it once all is copied; the same as `owners` while nothing moves. */
+  /** The owners after the current move. Equal to `owners` if there is none. */
   readonly next: readonly string[];
 }
 
-/** One of the partitions of those stores that keep each key in `replicas` processes. */
+/** Identifies a partition. Stores with the same `replicas` share one set of partitions. */
 export interface Place {
   readonly replicas: number;
   readonly partition: number;
@@ -29,7 +32,10 @@ export function placeOf(key: string): Place {
   return { replicas: Number(replicas), partition: Number(partition) };
 }
 
-/** Before the name of who has made a placement that a core has committed. Greater than any name: it counts before one of the same epoch that was made without. */
+/**
+ * Prefix of the author of a placement that a core has committed. It sorts after every address, so such a placement
+ * beats an uncommitted one of the same epoch.
+ */
 export const COMMITTED = '~';
 
 export class Placement implements Owners, PartitionEntry {
@@ -38,14 +44,14 @@ export class Placement implements Owners, PartitionEntry {
   readonly owners: readonly string[];
   readonly next: readonly string[];
   readonly isMoving: boolean;
-  /** All who must hear of a write. */
+  /** The nodes that must receive each write: the current and the next owners. */
   readonly writers: readonly string[];
-  /** As it travels. */
+  /** The wire encoding. */
   readonly bytes: Uint8Array;
-  /** Tells it from others of its partition. */
+  /** A hash that distinguishes this placement from others of its partition. */
   readonly mark: number;
 
-  /** `by`: who has made it. Of two of the same epoch that of the greater name counts. */
+  /** `by` is the author. Of two placements with the same epoch, the one with the greater author wins. */
   constructor(epoch: number, by: string, { owners, next }: Owners) {
     this.epoch = epoch;
     this.by = by;
@@ -79,7 +85,7 @@ export class Placement implements Owners, PartitionEntry {
     return this.by.startsWith(COMMITTED);
   }
 
-  /** Whether a write that those have is one that `copies` owners have. */
+  /** Whether the nodes in `has` form a write quorum of `copies`, among both the current and the next owners. */
   isWritten(has: ReadonlySet<string>, copies: number): boolean {
     const count = (group: readonly string[]): number => group.filter((member) => has.has(member)).length;
     if (count(this.owners) < copies) return false;

@@ -1,6 +1,6 @@
 /**
- * Changes of owners on their way through the core: all of one turn in one command, and one command at a time. What fails is forgotten here: whoever wanted it looks again, and
- * wants what is right by then.
+ * Proposes placements to the Raft core, in batches and one batch at a time. Failed proposals are dropped, because their
+ * authors check again and propose what is needed by then.
  */
 import type { Env } from '@quorate/env';
 import { reasonOf } from '@quorate/patterns/base';
@@ -11,16 +11,16 @@ export interface ProposalsOptions {
   readonly env: Pick<Env, 'tasks' | 'log'>;
   readonly core: Pick<CoreLink, 'advance'>;
   readonly known: (place: Place) => Placement | undefined;
-  /** Hears what counts: what was proposed, or what somebody else has had committed before. */
+  /** Receives the committed placement, which is another node's if that was first. */
   readonly committed: (place: Place, placement: Placement) => void;
 }
 
 export class Proposals {
   readonly #options: ProposalsOptions;
-  /** By place: so there are no more than partitions. */
+  /** By partition, which bounds its size. */
   readonly #waiting: Map<string, Placement> = new Map();
   #hasFailed = false;
-  /** Some wait, or are under way. */
+  /** Whether proposals are queued or in flight. */
   isBusy = false;
 
   constructor(options: ProposalsOptions) {

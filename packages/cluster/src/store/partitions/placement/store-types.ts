@@ -1,4 +1,4 @@
-/** Of which type the stores with `replicas` are. All processes are told: while a store has few keys, most of them keep nothing of it that would say so. */
+/** The types of the partitioned stores. They are fully replicated, because most nodes hold no key of a small store. */
 import type { DataHost } from '../../data-host.ts';
 import type { KindName } from '../../records/kinds.ts';
 import { TYPES } from '../../records/records.ts';
@@ -11,12 +11,12 @@ export class StoreTypes {
     this.#notes = new MetadataMap(host, TYPES);
   }
 
-  /** None before its first write; several when processes that did not know of each other's have begun it with different ones. */
+  /** Empty before the store's first write. Has several entries if nodes concurrently wrote it with different types. */
   of(replicas: number, store: string): KindName[] {
     return this.#notes.all(`${replicas}/${store}`) as KindName[];
   }
 
-  /** The first one stays. */
+  /** Records the type, unless the store already has one. */
   note(replicas: number, store: string, kind: KindName): void {
     if (this.of(replicas, store).length === 0) this.#notes.set(`${replicas}/${store}`, kind);
   }

@@ -1,4 +1,7 @@
-/** Gives the memory back that values take whose time is over. Of those who keep a partition the first that is there does it, once all of them have said that nobody has put off the end. */
+/**
+ * Removes expired values from partitions to free their memory. The first reachable owner does it, after reading from
+ * all owners to make sure that no expiry was extended.
+ */
 import { Instant } from '@quorate/patterns/base';
 import { expiredKeysIn } from '../../expiry/expiring-record.ts';
 import type { States } from '../../records/kinds.ts';
@@ -7,7 +10,7 @@ import type { QuorumOptions } from './reads.ts';
 import type { Writes } from './writes.ts';
 
 const LOOK_MS = 1000;
-/** In which everything is looked through. */
+/** The number of ticks in which all partitions are visited. */
 const ROUNDS = 60;
 const WRITE_MS = 5000;
 const SUCCESS = [() => true, () => false] as const;
@@ -43,7 +46,7 @@ export class ExpirySweep implements Disposable {
   async #look(holding: Holding): Promise<void> {
     const { ring, rpc, env } = this.#options;
     const owners = ring.at(holding.place)?.owners ?? [];
-    // An earlier owner may have put it off.
+    // A previous owner may have extended an expiry.
     if (ring.previousOwners(holding.place).length > 0) return;
     if (owners.find((owner) => rpc.isUp(owner)) !== rpc.self) return;
     for (const entries of [...holding.records.namespaces]) {
@@ -59,7 +62,7 @@ export class ExpirySweep implements Disposable {
           { name: 'sweep', args: spent, atMs: nowMs },
           settings,
         );
-        // While somebody is away, all stays.
+        // The write fails while an owner is unreachable. The values then stay until a later round.
         if (!(await swept.then(...SUCCESS))) return;
       }
     }

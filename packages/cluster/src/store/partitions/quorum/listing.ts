@@ -1,4 +1,7 @@
-/** Which keys there are: of each partition enough owners say what they have, and where they differ the key is read. */
+/**
+ * Lists the keys of a partitioned store. A read quorum of each partition lists its keys, and those on which the
+ * replicas disagree are read.
+ */
 import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
 import { CoreError } from '../../../protocol/errors.ts';
 import { recordOf, valueOf } from '../../expiry/expiring-record.ts';
@@ -11,11 +14,11 @@ import type { PreviousOwners } from './previous-owners.ts';
 import { bodyOf, byNearness, HEDGE_MS, type QuorumOptions, type ReadSettings, type Reads, stopped } from './reads.ts';
 import { responsiveSloppyReplicas } from './sloppy-quorum.ts';
 
-/** Partitions that are asked for at once. */
+/** The number of partitions that are listed concurrently. */
 const AT_ONCE = 16;
 const AGAIN_MS = 100;
 
-/** Whether it holds something, as far as one owner knows. */
+/** For each key, whether one replica has a value for it. */
 type KeyDigest = ReadonlyMap<string, boolean>;
 
 export class Listing {
@@ -29,7 +32,7 @@ export class Listing {
     this.#reads = reads;
   }
 
-  /** Rejects with `CoreError`, `unavailable`, when too few owners of a partition answer. */
+  /** Rejects with `unavailable` if too few owners of a partition respond. */
   async keys(replicas: number, namespace: string, kind: KindName, settings: ReadSettings): Promise<string[]> {
     const keys: string[] = [];
     for (let first = 0; first < PARTITIONS; first += AT_ONCE) {
@@ -51,7 +54,7 @@ export class Listing {
     return keys;
   }
 
-  /** What so many owners say, and before them earlier ones. */
+  /** Returns the lists of a read quorum and of the previous owners, which are asked first. */
   async #enough(place: Place, namespace: string, kind: KindName, settings: ReadSettings): Promise<KeyDigest[]> {
     const { env, ring, rpc, gatheringUntil } = this.#options;
     for (;;) {
@@ -80,7 +83,7 @@ export class Listing {
     }
   }
 
-  /** Only where too few owners are left: one that is just slow knows more. */
+  /** Stand-ins are used only if too few owners are left, because even a slow owner has more complete data. */
   #standIns(place: Place, { isSloppy, answers }: ReadSettings): string[] {
     const { ring, rpc } = this.#options;
     const placement = ring.at(place);
@@ -92,7 +95,7 @@ export class Listing {
     );
   }
 
-  /** Until so many have answered. The next is also asked when one is slow. */
+  /** Asks one node after the other until `answers` have responded. A slow node does not delay the next request. */
   async #inTurn(
     owners: readonly string[],
     answers: number,

@@ -1,13 +1,14 @@
 /**
- * An owner that has dropped a deleted key knows its writes only by the names of their writers (`../gone.ts`), and says nothing of them unless it is asked by name. So where
- * one answer names a writer that another lacks, the read begins again, and asks all about that one.
+ * A replica that has dropped a deleted key keeps its tombstones only by actor ID (see `tombstones/tombstones.ts`), and
+ * returns them only if it is asked for that actor. If one response names an actor that another lacks, the read is
+ * therefore repeated with that actor in the request.
  */
 
 import { isCausal, type KindName, type States } from '../../records/kinds.ts';
 import { isNumbered } from '../../tombstones/tombstones.ts';
 import type { Target } from '../replicas/holdings.ts';
 
-/** `answers`: undefined for one that had nothing. */
+/** Returns the actors to ask for. An entry of `answers` is undefined if that replica had nothing. */
 export function missingTombstones<K extends KindName>(
   { kind, besides = [] }: Target<K>,
   answers: readonly (States[K] | undefined)[],

@@ -1,8 +1,11 @@
 /**
- * Groups that come together have each had owners of their own, and of two placements only one counts. Its owners have never heard the others, who give them what they have in their
- * own time (`hand-over.ts`, `exchange.ts`). Until one of those says that it has done so, reads hear it too.
+ * Includes previous owners in reads.
  *
- * They hear it before the owners: what it has dropped by then, these have.
+ * When two groups of nodes merge, each has its own owners for a partition, and only one placement wins. Its owners
+ * receive the others' data later, by hinted handoff and anti-entropy. Reads consult each previous owner until it
+ * confirms that the transfer is complete.
+ *
+ * Previous owners are asked before the owners, so that data that they drop in between is already with the owners.
  */
 import type { Env } from '@quorate/env';
 import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
@@ -12,9 +15,9 @@ import type { Ring } from '../placement/ring.ts';
 import type { Holdings } from '../replicas/holdings.ts';
 import { type PartitionRpc, RequestType } from '../rpc/partition-rpc.ts';
 
-/** Between looks at whether those who have not answered are silent. */
+/** Interval for checking whether the nodes that have not responded are suspected. */
 const LOOK_MS = 50;
-/** After which they are asked although nobody reads, so that they are forgotten. */
+/** Interval for asking previous owners without a read, so that they are eventually forgotten. */
 const REVIEW_MS = 5000;
 const NOTHING: Uint8Array = new Uint8Array(0);
 
@@ -25,7 +28,7 @@ export interface PreviousOwnersOptions {
   readonly holdings: Holdings;
 }
 
-/** Of the read that asks. */
+/** The settings of the read. */
 interface Reading {
   readonly answers: number;
   readonly isSloppy: boolean;
@@ -48,7 +51,10 @@ export class PreviousOwners implements Disposable {
     this.#timer?.[Symbol.dispose]();
   }
 
-  /** What those say to a question (`state`, `excerpt`, `keys`) who have something that the owners may lack. Undefined when one that is there was not heard, or too many are away. */
+  /**
+   * Sends a `state`, `excerpt` or `keys` request to the previous owners, and returns the responses of those that still
+   * have data. Returns undefined if a reachable one did not respond, or too many are unreachable.
+   */
   async ask(place: Place, asked: number, body: Uint8Array, settings: Reading): Promise<Uint8Array[] | undefined> {
     const { env, ring, rpc } = this.#options;
     const writer = new ByteWriter(1 + body.length);
@@ -58,7 +64,7 @@ export class PreviousOwners implements Disposable {
     const earlier = ring.previousOwners(place);
     const awaited = new Set(earlier.filter((member) => rpc.isUp(member)));
     const away = ring.storageNodes.filter(({ name }) => earlier.includes(name) && !awaited.has(name));
-    // So many may be left out, and each write is still with one that was heard.
+    // This many can be skipped, and every acknowledged write is still on a node that was asked.
     const spare = settings.isSloppy ? earlier.length : place.replicas - settings.answers - away.length;
     if (spare < 0) return undefined;
     const answers: (Uint8Array | undefined)[] = [];
@@ -73,7 +79,7 @@ export class PreviousOwners implements Disposable {
     return answers.every((answer) => answer !== undefined) ? answers.filter(({ length }) => length > 0) : undefined;
   }
 
-  /** Empty when it has nothing to say, and undefined when that is not known. */
+  /** Returns an empty response if the node has no such data, and undefined if that is unknown. */
   async #of(member: string, place: Place, question: Uint8Array, timeoutMs: number): Promise<Uint8Array | undefined> {
     const { ring, rpc, holdings } = this.#options;
     const placement = ring.at(place);
@@ -82,9 +88,9 @@ export class PreviousOwners implements Disposable {
         ? ({ kind: 'done', body: holdings.owed(place, new ByteReader(question)) } as const)
         : await rpc.ask(member, RequestType.owed, place, question, timeoutMs);
     if (answer.kind === 'moved') return undefined;
-    // It runs without having opened a store, or cannot be reached after all.
+    // The node has opened no partitioned store, or is unreachable after all.
     if (answer.kind === 'failed') return answer.outcome === 'not-applied' ? NOTHING : undefined;
-    // Who refuses is of a release that does not know the question.
+    // A refusal comes from a release that does not support this request.
     if (answer.kind === 'done' && answer.body[0] === 1) return answer.body.subarray(1);
     if (ring.at(place) === placement) ring.removePreviousOwner(place, member);
     return NOTHING;

@@ -1,27 +1,27 @@
 /**
- * Reads of a key that many ask for at once. Beyond a few that are under way, those that come within a moment share one, which begins after the last of them has come: so each sees all that
- * was written before it was asked for, as if it had been alone, and those who keep the key answer some hundred times a second instead of for everybody.
+ * Coalesces concurrent reads of a hot key. Beyond a few in flight, reads that arrive within a short window share one
+ * quorum read. It starts after the last of them has arrived, so each still sees every earlier write.
  */
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 
-/** So many of a key go their own way, without a delay. */
+/** This many reads of a key run concurrently without a delay. */
 const ALONE = 8;
-/** Others wait for so long for each other. */
+/** The window within which further reads are coalesced. */
 const GATHER_MS = 2;
 
 export class ReadCoalescer {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #underWay: Map<string, number> = new Map();
   readonly #gathering: Map<string, Promise<unknown>> = new Map();
-  /** Reads that were answered by that of another one. */
+  /** The number of reads that shared the result of another. */
   spared = 0;
 
   constructor(env: Pick<Env, 'clock' | 'timers'>) {
     this.#env = env;
   }
 
-  /** `name` is the same for reads of which one can answer the other. */
+  /** Reads with the same `name` can share a result. */
   read<T>(name: string, begin: () => Promise<T>): Promise<T> {
     const gathering = this.#gathering.get(name);
     if (gathering !== undefined) {

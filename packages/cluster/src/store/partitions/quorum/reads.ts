@@ -1,4 +1,4 @@
-/** Reads that hear several owners of a key, put together what they have, and mend those who are behind. */
+/** Quorum reads: they merge the responses of several owners, and update stale owners by read repair. */
 import type { Env } from '@quorate/env';
 import { ByteWriter, Instant } from '@quorate/patterns/base';
 import { decodeCrdt } from '@quorate/patterns/crdt';
@@ -23,7 +23,7 @@ import type { PreviousOwners } from './previous-owners.ts';
 import { Retries } from './retries.ts';
 import { responsiveSloppyReplicas, sloppyReplicas } from './sloppy-quorum.ts';
 
-/** Another owner is asked when one has not answered for so long. */
+/** A hedged request goes to another owner if one has not responded within this time. */
 export const HEDGE_MS = 200;
 const LARGE =
   ' in time: they are busy or unreachable; for many keys at once or a value of many megabytes, set a longer timeoutMs';
@@ -32,17 +32,17 @@ const WAIT_MS = 10;
 const WAIT_MAX_MS = 320;
 
 export interface ReadSettings {
-  /** So many owners must answer. */
+  /** The read quorum (R). */
   readonly answers: number;
-  /** So many owners must have what is written. */
+  /** The write quorum (W). */
   readonly copies: number;
   readonly isSloppy: boolean;
   readonly until: Instant;
-  /** Of a call that has a session. */
+  /** Set if the call has a session. */
   readonly sight?: SessionGuard | undefined;
 }
 
-/** A read that waits notices so soon that its process has stopped. */
+/** Interval at which a waiting read checks whether the node has stopped. */
 const STOPPED_MS = 500;
 
 export interface QuorumOptions {
@@ -51,11 +51,11 @@ export interface QuorumOptions {
   readonly rpc: PartitionRpc;
   readonly holdings: Holdings;
   readonly changeLog: ChangeLog;
-  /** Until then others may be on their way to this process, which has just started: whoever is missing is waited for. */
+  /** The end of the startup period. Until then, calls wait for missing nodes instead of failing immediately. */
   readonly gatheringUntil: Instant;
   /** Returns the remedy to append to an error about an unavailable partition, or an empty string. */
   advice(place: Place): string;
-  /** The process has stopped. */
+  /** Whether the node has stopped. */
   isClosed(): boolean;
 }
 
@@ -63,7 +63,7 @@ export const stopped = (): CoreError => new CoreError('stopped', 'this node was 
 
 type Read<S> =
   | { readonly state: S }
-  /** `writers`: see `missingTombstones.ts`. */
+  /** A failed attempt. For `writers`, see `missing-tombstones.ts`. */
   | {
       readonly why: string;
       readonly isLasting: boolean;
@@ -75,10 +75,10 @@ type Read<S> =
 export class Reads {
   readonly #options: QuorumOptions;
   readonly #earlier: PreviousOwners;
-  /** Of writes, too. */
+  /** The retry budget, which writes share. */
   readonly retries: Retries;
   #turn = 0;
-  /** Copies that were found behind, and mended. */
+  /** The number of read repairs. */
   repairs = 0;
 
   constructor(options: QuorumOptions, earlier: PreviousOwners) {
@@ -87,7 +87,7 @@ export class Reads {
     this.retries = new Retries(options.env);
   }
 
-  /** Rejects with `CoreError`, `unavailable`, when too few owners answer. */
+  /** Rejects with `unavailable` if too few owners respond. */
   async read<K extends KindName>(given: Target<K>, settings: ReadSettings): Promise<States[K]> {
     const { env, ring, gatheringUntil } = this.#options;
     let asked = settings;
@@ -108,20 +108,21 @@ export class Reads {
         target = { ...target, besides: [...(target.besides ?? []), ...read.writers] };
         continue;
       }
-      // What the session has seen is with one that was not asked.
+      // A replica that was not asked may have what the session has seen.
       const isMore = read.isBehindSession === true && asked.answers < this.#there(target.place, settings);
       asked = isMore ? { ...settings, answers: asked.answers + 1 } : settings;
       const now = env.clock.monotonic();
       if ((read.isLasting && now >= gatheringUntil) || Instant.add(now, waitMs) >= settings.until)
         throw new CoreError('unavailable', `${nameOf(target)} cannot be read: ${read.why}${this.#options.advice(target.place)}`, { retryable: true });
-      // Nobody was asked, others are to be, or all are only starting.
+      // These retries do not use the budget: no request was sent, the replicas have changed, or the cluster is
+      // starting.
       const isMoved = isOutdated || (earlier.length > 0 && ring.at(target.place) !== placement);
       const isFree = placement === undefined || isMoved || now < gatheringUntil;
       await (isFree ? pause(env, waitMs) : this.retries.pause(waitMs, settings.until));
     }
   }
 
-  /** How many can be asked. */
+  /** The number of reachable replicas. */
   #there(place: Place, { isSloppy }: ReadSettings): number {
     const { ring, rpc } = this.#options;
     const placement = ring.at(place)!;
@@ -137,7 +138,8 @@ export class Reads {
     const placement = ring.at(target.place)!;
     const read = await this.#once(target, placement, settings, states);
     if (states.length === 0 || !('state' in read)) return read;
-    // They may not reach the owners, which remove only what they have: what has been read must be there.
+    // Repair the owners now. The previous owners may be unable to reach them, and a later removal covers only what the
+    // owners have.
     const timeoutMs = Math.max(1, settings.until - env.clock.monotonic());
     const owners = placement.writers.filter((member) => rpc.isUp(member) && !rpc.isSilent(member));
     const mended = Promise.all(owners.map((member) => this.#mend(member, target, placement, read.state, timeoutMs)));
@@ -145,7 +147,7 @@ export class Reads {
     return read;
   }
 
-  /** `earlier`: what earlier owners have. It counts for the result. */
+  /** One attempt. `earlier` holds the states from previous owners, which are merged into the result. */
   #once<K extends KindName>(
     target: Target<K>,
     placement: Placement,
@@ -169,11 +171,11 @@ export class Reads {
     const end = Instant.add(startedAt, left);
     const turnedTo: string[] = [];
     const answered: States[K][] = [];
-    // Earlier owners that had nothing to say are not among those.
+    // `undefined` stands for the previous owners that returned nothing.
     const heard: (States[K] | undefined)[] =
       this.#options.ring.previousOwners(target.place).length > 0 ? [undefined, ...earlier] : [...earlier];
     let phase: 'reading' | 'done' | 'left' = 'reading';
-    /** As any of those who keep it can take it. */
+    /** Converts an excerpt of a shared record into a state that any replica can merge. */
     const complete = (state: States[K], all: readonly States[K][] = answered): States[K] =>
       target.within === undefined ? state : (correctionOf(state as never, all as never) as unknown as States[K]);
     const resultOf = (ofOwners: States[K] | undefined): Read<States[K]> => {
@@ -209,7 +211,7 @@ export class Reads {
         if (isSloppy && now < end && this.#hasOthers(target.place, answers, nodes))
           return resolve({ why: 'its replicas do not respond', isLasting: false });
         if (now < kernel.deadline!) return lookAt(kernel.deadline!);
-        // To go round one that says nothing adds to nobody's load.
+        // Bypassing a suspected replica adds no load, so it does not use the retry budget.
         const mayGoOn = now >= end || turnedTo.some((member) => rpc.isSilent(member)) || this.retries.take();
         return mayGoOn ? step({ kind: 'tick' }) : lookAt(Math.min(end, now + HEDGE_MS));
       };
@@ -255,16 +257,19 @@ export class Reads {
     });
   }
 
-  /** Whether somebody stands in by now who did not when a read began. */
+  /** Whether there are stand-ins now that there were not when the read began. */
   #hasOthers(place: Place, answers: number, before: readonly string[]): boolean {
     const there = responsiveSloppyReplicas(this.#options.ring.at(place)!, place, this.#options, answers);
     return there.some((member) => !before.includes(member));
   }
 
-  /** Others first each time, so that not the same ones answer for all. But where so few are heard that a write may be missed, always the same: else it would come and go. */
+  /**
+   * Rotates the owners to spread the load. If the quorums do not overlap, the order is fixed instead, because a write
+   * would otherwise appear and disappear between reads.
+   */
   #inTurn(owners: readonly string[], { replicas }: Place, { answers, copies }: ReadSettings): readonly string[] {
     if (!readWriteFacts(replicas, Math.min(answers, replicas), copies).readsSeeWrites) return owners;
-    // This process answers itself in any case.
+    // The local replica is always read.
     const others = owners.filter((owner) => owner !== this.#options.rpc.self);
     this.#turn = (this.#turn + 1) % Math.max(1, others.length);
     const turned = [...others.slice(this.#turn), ...others.slice(0, this.#turn)];
@@ -324,20 +329,23 @@ function questionOf(target: Target, answers: number): [asked: number, body: Uint
   return [target.within === undefined ? RequestType.state : RequestType.excerpt, writer.take()];
 }
 
-/** Of an answer of this process or another one; undefined when there is none. Throws `TypeError` when the store is of another type there. */
+/**
+ * Returns the body of a local or remote response, or undefined if it failed. Throws `TypeError` if the store has
+ * another type there.
+ */
 export function bodyOf(answer: Uint8Array | PartitionResponse): Uint8Array | undefined {
   if (answer instanceof Uint8Array) return answer;
   if (answer.kind === 'refused') expectSameType(answer);
   return answer.kind === 'done' ? answer.body : undefined;
 }
 
-/** Why nobody keeps a partition. */
+/** Explains why a partition has no owners. */
 export function unplaced({ storageNodes: keepers }: Ring, { replicas }: Place): string {
   const takes = `with replicas: ${replicas} it takes ${majority(replicas)} processes that have called store(…), of which there are ${keepers.length}`;
   return `its replicas are not assigned yet${keepers.length < majority(replicas) ? `: ${takes}` : ''}`;
 }
 
-/** This process first; those who are silent, and then those who cannot be reached, last. */
+/** Sorts nodes by preference: this node, responsive nodes, suspected nodes, unreachable nodes. */
 export function byNearness(members: readonly string[], rpc: PartitionRpc): string[] {
   const distance = (member: string): number => {
     if (member === rpc.self) return 0;

@@ -1,10 +1,13 @@
-/** How much is asked a second time: a fifth of the calls, and ten a second. Where all are slow, to ask more of them makes all slower. */
+/**
+ * Limits retries and hedged requests to a fifth of the calls plus ten per second, so that they do not add to an
+ * overload.
+ */
 import type { Env } from '@quorate/env';
 import type { Instant } from '@quorate/patterns/base';
 import { RetryBudget } from '@quorate/patterns/resilience';
 import { pause } from '../../replication/within.ts';
 
-/** So often a call is tried again whatever the budget says: it may wait for what no other call brings about. */
+/** A call is retried at this interval even without budget, because no other call may bring about what it waits for. */
 const SPARING_MS = 1000;
 
 export class Retries {
@@ -15,7 +18,7 @@ export class Retries {
     this.#env = env;
   }
 
-  /** A call begins. */
+  /** Records the start of a call. */
   begin(now: Instant): void {
     this.#budget.deposit(now);
   }
@@ -24,12 +27,12 @@ export class Retries {
     return this.#budget.balance(this.#env.clock.monotonic()) >= 1;
   }
 
-  /** Whether somebody more may be asked now. Then it is counted. */
+  /** Uses the budget for one extra request. Returns false if there is none left. */
   take(): boolean {
     return this.#budget.withdraw(this.#env.clock.monotonic());
   }
 
-  /** Before a call that has been refused is tried again: for `waitMs`, or longer when too many are, but not until its time is over. */
+  /** Waits before a retry: for `waitMs`, or longer if the budget is used up, but not until the deadline. */
   pause(waitMs: number, until: Instant): Promise<void> {
     if (this.take()) return pause(this.#env, waitMs);
     const leftMs = until - this.#env.clock.monotonic();

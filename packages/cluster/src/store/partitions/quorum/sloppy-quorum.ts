@@ -1,4 +1,4 @@
-/** Who takes the part of owners that are away, for stores that say `sloppy`. */
+/** Chooses the stand-ins for unreachable owners, for stores with `sloppy`. */
 import { HashRing, hashKey, spread } from '@quorate/patterns/partitioning';
 import { sloppyQuorum } from '@quorate/patterns/quorum';
 import type { Place, Placement } from '../placement/placement.ts';
@@ -10,12 +10,15 @@ interface Known {
   readonly rpc: PartitionRpc;
 }
 
-/** Enough for shares that differ by a quarter. */
+/** Virtual nodes per storage node. With this many, the shares differ by about a quarter. */
 const POINTS = 16;
-/** Made again only when somebody has come or gone. */
+/** The hash ring is rebuilt only when the storage nodes change. */
 const circles: WeakMap<Ring, { readonly of: string; readonly circle: HashRing }> = new WeakMap();
 
-/** All keepers, as a walk around a ring of hashes meets them: for each partition in another order, which stays whoever else comes or goes. */
+/**
+ * Returns the preference list of a partition. Each partition has its own order, which is stable when other nodes join
+ * or leave.
+ */
 function walk(ring: Ring, keepers: readonly StorageNode[], partition: number): string[] {
   if (keepers.length === 0) return [];
   const of = keepers.map(({ name }) => name).join('\n');
@@ -26,7 +29,7 @@ function walk(ring: Ring, keepers: readonly StorageNode[], partition: number): s
   return [...circles.get(ring)!.circle.walk(hashKey(String(partition)))];
 }
 
-/** As many as there are owners: those who are there, and whoever takes the part of the others. */
+/** Returns the reachable owners, and a stand-in for each of the others. */
 export function sloppyReplicas(
   { owners }: Placement,
   { partition }: Place,
@@ -36,14 +39,17 @@ export function sloppyReplicas(
   if (owners.every(isUp)) return [...owners];
   const { storageNodes: keepers } = ring;
   const ranked = walk(ring, keepers, partition).filter((name) => !owners.includes(name) && isUp(name));
-  // Those first in whose zone no copy is left.
+  // Prefer zones that have no reachable copy.
   const zoneOf = (member: string): string | undefined => keepers.find(({ name }) => name === member)?.zone;
   const apart = spread([...owners.filter(isUp), ...ranked], owners.length + ranked.length, zoneOf);
   const preferred = [...owners, ...apart.filter((member) => !owners.includes(member))];
   return sloppyQuorum(preferred, owners.length, isUp).targets.map(({ node }) => node);
 }
 
-/** The same, and where fewer than `needed` of them are not silent, those who would stand in for the silent too. Only then: one may just be slow, and what is with a stand-in can be missed. */
+/**
+ * Like `sloppyReplicas`, but adds stand-ins for suspected nodes if fewer than `needed` are responsive. It does so only
+ * then, because a suspected node may just be slow, and reads can miss data on a stand-in.
+ */
 export function responsiveSloppyReplicas(
   placement: Placement,
   place: Place,

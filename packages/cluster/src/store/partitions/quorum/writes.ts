@@ -1,6 +1,6 @@
 /**
- * Writes to a key that some processes keep. One of them makes the change, from what it has, and gives it to the others; so who writes is always one of few, and what a key remembers of
- * its writers stays small. The caller may be any process: it asks one of the owners.
+ * Quorum writes. The caller's node forwards a write to one owner, the coordinator, which applies it to its own state
+ * and replicates the delta. Only owners act as writers, so the causal metadata of a key stays small.
  */
 
 import { ByteWriter, Instant, reasonOf } from '@quorate/patterns/base';
@@ -27,7 +27,7 @@ import { responsiveSloppyReplicas, sloppyReplicas } from './sloppy-quorum.ts';
 
 const WAIT_MS = 10;
 const WAIT_MAX_MS = 320;
-/** After which somebody else is given what an owner has not answered for, where that is allowed. */
+/** With a sloppy quorum, a stand-in receives the write if an owner has not responded within this time. */
 const PATIENCE_MS = 500;
 
 export type WriteSettings = ReadSettings;
@@ -37,7 +37,7 @@ export class Writes {
   readonly #reads: Reads;
   readonly #pauses: Pick<PauseDetector, 'doubt'>;
   readonly #members: Pick<Members, 'isThere'>;
-  /** Writes that others have asked for, and that are not answered yet. */
+  /** The number of writes that this node is coordinating for other nodes. */
   owed = 0;
 
   constructor(
@@ -52,7 +52,7 @@ export class Writes {
     this.#reads = reads;
   }
 
-  /** Rejects with `CoreError`: `not-applied` when nobody was asked to do it, `unknown` when somebody was. */
+  /** Rejects with the outcome `not-applied` if no node can have applied the write, and `unknown` otherwise. */
   async write(target: Target, edit: Edit, settings: WriteSettings): Promise<void> {
     const { env, gatheringUntil } = this.#options;
     const { retries } = this.#reads;
@@ -64,13 +64,13 @@ export class Writes {
       if (failure === undefined) return;
       if (this.#options.isClosed()) throw stopped();
       if (Instant.add(env.clock.monotonic(), waitMs) >= settings.until) throw failure;
-      // All are only starting, or nobody was asked.
+      // These retries do not use the budget: the cluster is starting, or no request was sent.
       const isFree = env.clock.monotonic() < gatheringUntil || !this.canBeAsked(target);
       await (isFree ? pause(env, waitMs) : retries.pause(waitMs, settings.until));
     }
   }
 
-  /** The answer to another process that wants a key changed here. */
+  /** Coordinates a write for another node. */
   async answer({ place, body }: PartitionRequest): Promise<Uint8Array | PartitionResponse> {
     const { env } = this.#options;
     const target = readTarget(place, body);
@@ -102,7 +102,9 @@ export class Writes {
     return ring.at(place)?.owners.some((owner) => rpc.isUp(owner) && !rpc.isSilent(owner)) === true;
   }
 
-  /** Undefined when it is done; else why nothing was, which may be otherwise shortly. Rejects when there is no use in waiting. */
+  /**
+   * Returns undefined on success, or the error of an attempt that is worth retrying. Rejects if a retry is pointless.
+   */
   async #attempt(target: Target, edit: Edit, settings: WriteSettings): Promise<CoreError | undefined> {
     const { env, ring, gatheringUntil } = this.#options;
     if (ring.at(target.place) === undefined) return notWritten(target, unplaced(ring, target.place));
@@ -116,7 +118,7 @@ export class Writes {
     }
   }
 
-  /** Why nothing was done, and may be tried again; undefined when it is done. */
+  /** Returns undefined on success, or the reason why nothing was applied and the write can be retried. */
   async #try(target: Target, edit: Edit, settings: WriteSettings): Promise<string | undefined> {
     const { env, ring, rpc } = this.#options;
     const placement = ring.at(target.place)!;
@@ -131,7 +133,8 @@ export class Writes {
     if (up.length === 0) throw notWritten(target, `none of its replicas can be reached${this.#options.advice(target.place)}`);
     let last: Extract<PartitionResponse, { kind: 'refused' | 'failed' }> | undefined;
     for (const owner of up) {
-      // What it is given cannot be given to another one when it stays silent: it may have made the change.
+      // Check the owner first. Once it has the request, the write cannot go to another one, because it may have been
+      // applied.
       const unsure = rpc.ascertain(owner);
       if (unsure !== undefined) await within(env, settings.until - env.clock.monotonic(), unsure);
       if (rpc.isSilent(owner)) continue;
@@ -160,7 +163,7 @@ export class Writes {
     return undefined;
   }
 
-  /** What it is asked in its last moment would end as unknown. */
+  /** A stopping owner is asked last, because a write that reaches it just before its exit has an unknown outcome. */
   #isStopping(owner: string): boolean {
     const { ring, rpc } = this.#options;
     const stops = owner === rpc.self ? undefined : ring.statusOf(owner).stops;
@@ -179,7 +182,7 @@ export class Writes {
     if (mayBeLate?.() === true) throw notWritten(target, PROCESS_PAUSED);
     const seen = isReplacing(kind, edit) ? await this.#reads.read({ ...target, within: keys }, settings) : undefined;
     if (mayBeLate?.() === true) throw notWritten(target, PROCESS_PAUSED);
-    // Its disk takes nothing then, and what is in memory alone must not be acknowledged.
+    // The disk is closed by now, and a write that is only in memory must not be acknowledged.
     if (this.#options.isClosed()) throw stopped();
     const placement = ring.at(place)!;
     const { copies, isSloppy } = settings;
@@ -196,7 +199,7 @@ export class Writes {
     }
     const objection = holdings.admitWrite(target);
     if (objection !== undefined) throw new TypeError(objection.why);
-    // From here to the merge nothing else runs: no two changes are made from the same state.
+    // There is no await from here to the merge, so no two deltas are computed from the same state.
     const holding = holdings.hold(place);
     const space = holding.records.namespace(namespace, kind);
     if (seen !== undefined && holding.records.take(space, key, seen)) holding.version += 1;
@@ -212,7 +215,7 @@ export class Writes {
     settings.sight?.saw(observedStateOf(kind, delta));
   }
 
-  /** Gives a change to all who must have it. Resolves when enough have taken it. */
+  /** Replicates a change to all replicas. Resolves when a write quorum has it. */
   #spread(target: Target, change: Change, { copies, isSloppy, until }: WriteSettings): Promise<void> {
     const { env, ring, rpc, holdings } = this.#options;
     const { place } = target;
@@ -249,7 +252,7 @@ export class Writes {
           failed.add(member);
           look();
         };
-        // Its answer counts however late: who stands in may be as slow.
+        // A late response still counts, because the stand-in may be just as slow.
         const patience = isImpatient
           ? env.timers.at(Instant.add(env.clock.monotonic(), patienceMs), goRound)
           : undefined;

@@ -1,6 +1,6 @@
 /**
- * What processes that keep partitions ask each other. Each question names a partition, and who keeps it as far as the asker knows; whoever knows better answers with that, and does
- * nothing else. So nothing is written to, or read from, an owner of the past.
+ * Requests between storage nodes. Each carries a partition and the sender's placement for it. A receiver that knows a
+ * newer placement returns that and does nothing else, so nothing is written to or read from a former owner.
  */
 
 import { ByteReader, ByteWriter } from '@quorate/patterns/base';
@@ -13,32 +13,35 @@ import { type Place, Placement } from '../placement/placement.ts';
 import type { Ring } from '../placement/ring.ts';
 import { decodeRefusal, type Refusal } from './refusals.ts';
 
-/** By their number on the wire. A number is never reused. */
+/** The numbers are part of the wire format, and are never reused. */
 export const RequestType = {
-  /** Take these changes, as one who keeps the partition. */
+  /** Merges changes into a replica. */
   changes: 0,
-  /** Questions of `MerkleDiff`, and what follows: as among those who have all. */
+  /** `hashes` and `buckets` are the steps of Merkle-tree anti-entropy, as for fully replicated data. */
   hashes: 1,
   buckets: 2,
-  /** What does a key hold? */
+  /** Reads a key. */
   state: 3,
-  /** Change a key, and see to it that others have it. */
+  /** Coordinates a write. */
   edit: 4,
-  /** Are these the same at yours? Of many partitions at once, so without a placement. */
+  /** Compares the root hashes of many partitions. Carries no placement. */
   roots: 5,
-  /** Which of these do you lack? From one who does not keep the partition any more. */
+  /** Hinted handoff: lists keys with their fingerprints, and returns those that the owner lacks. */
   offer: 6,
-  /** Take these changes for an owner that is away. */
+  /** Merges changes into a stand-in for an unreachable owner. */
   lent: 7,
-  /** How much do you know of it? One byte: `Holding.level`. */
+  /** Returns `Holding.level` as one byte. */
   level: 8,
-  /** Which keys of a store do you have, also those that hold nothing any more? */
+  /** Lists the keys of a store, including deleted ones. */
   keys: 9,
-  /** As `state`, of some of the keys that share a record. */
+  /** Like `state`, for some of the keys that share a record. */
   excerpt: 10,
-  /** Which keys of a store have changed since you were asked last? Answered when there are any. Without a placement, too. */
+  /** Long-polls the change log of a store. Carries no placement. */
   changeLog: 11,
-  /** Do you have something that the owners may lack? One byte; if so, behind it the answer to the `state`, `excerpt` or `keys` that this may carry. */
+  /**
+   * Returns one byte that tells whether the node has data that the owners may lack. If it has, the response to an
+   * embedded `state`, `excerpt` or `keys` request follows.
+   */
   owed: 12,
 } as const;
 
@@ -48,7 +51,7 @@ const Status = { done: 0, moved: 1, refused: 2, failed: 3 } as const;
 
 export type PartitionResponse =
   | { readonly kind: 'done'; readonly body: Uint8Array }
-  /** The partition is kept by others than the asker thought; who it is has been noted. */
+  /** The receiver knows a newer placement, which has now been adopted here. */
   | { readonly kind: 'moved' }
   | Refusal
   | { readonly kind: 'failed'; readonly outcome: Outcome; readonly why: string };
@@ -89,17 +92,17 @@ export class PartitionRpc {
     return member === self || reachable.has(this.#idOf(member));
   }
 
-  /** It is up, and has just ceased to answer: others are asked first. */
+  /** Whether the node is connected but suspected, because it has just stopped responding. */
   isSilent(member: string): boolean {
     return this.#options.suspicions.isSilent(this.#idOf(member));
   }
 
-  /** Resolves when `isUp` and `isSilent` tell how it is now. Undefined when they do already. */
+  /** Resolves when `isUp` and `isSilent` are current. Returns undefined if they already are. */
   ascertain(member: string): Promise<void> | undefined {
     return this.#options.suspicions.ascertain(this.#idOf(member));
   }
 
-  /** Never rejects. `isPatient`: as for the transport's `request`. */
+  /** Never rejects. `isPatient` is passed to the transport's `request`. */
   async ask(
     member: string,
     asked: number,
@@ -137,7 +140,7 @@ export class PartitionRpc {
         (error, reply) => {
           if (reply !== undefined) suspicions.heard(peer);
           const outcome = error instanceof TransportError ? error.outcome : 'unknown';
-          // Its number means nothing to an operator.
+          // Show the address, because a node ID means nothing to an operator.
           resolve(reply ?? { kind: 'failed', outcome, why: error?.message.replace(`node ${peer}`, member) ?? '' });
         },
         isPatient,
@@ -145,7 +148,7 @@ export class PartitionRpc {
     );
   }
 
-  /** `answer` is called with questions that were asked in the knowledge of who keeps the partition; `unplaced` with those that need none. */
+  /** Serves requests. `answer` receives those with a current placement, and `unplaced` those that carry none. */
   listen(
     answer: RequestHandler,
     unplaced: (body: ByteReader, asked: number) => Uint8Array | Promise<Uint8Array>,
@@ -164,7 +167,7 @@ export class PartitionRpc {
       }
       return encoded(await answer({ asked, place, body }));
     };
-    // One that cannot be answered is not: its asker waits, and takes it for lost.
+    // A request that throws gets no response, and times out at its sender.
     transport.answer(Channels.partitions, (from, payload, reply) => {
       suspicions.heard(from);
       answered(payload).then(reply, complain);
