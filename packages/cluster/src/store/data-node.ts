@@ -4,6 +4,7 @@ import { NodeId } from '@quorate/patterns/consensus/raft';
 import type { Json } from '@quorate/patterns/crdt';
 import { MemberCountBarrier, Members, type MembersOptions, READY_MS, type ReadyOptions } from '../membership/index.ts';
 import { parseAddress } from '../protocol/addresses.ts';
+import { CoreError } from '../protocol/errors.ts';
 import { idOf } from '../protocol/id-of.ts';
 import { NodeTransport, type TransportOptions } from '../transport/index.ts';
 import { CellStore } from './api/cell-store.ts';
@@ -19,13 +20,12 @@ import { ExpiringStore } from './expiry/expiring-store.ts';
 import { Host, type HostConfig } from './host.ts';
 import { Inspector } from './inspection/inspector.ts';
 import type { DataMetrics, InspectionRequest, InspectionResponses } from './inspection/questions.ts';
+import type { AcceptedLoss } from './partitions/lifecycle/data-loss.ts';
 import type { RingView } from './partitions/placement/ring-view.ts';
 import { Presence, Presences } from './presence/presence.ts';
-import { CoreError } from '../protocol/errors.ts';
-import type { AcceptedLoss } from './partitions/lifecycle/data-loss.ts';
-import { pause } from './replication/within.ts';
 import { bootstrap } from './recovery/bootstrap.ts';
 import { PartitionHealing } from './recovery/partition-healing.ts';
+import { pause } from './replication/within.ts';
 import { Session } from './sessions/session.ts';
 
 /** The configuration of a {@link DataNode}. */
@@ -202,7 +202,9 @@ export class DataNode implements AsyncDisposable {
       if (signal?.aborted === true || host.lifecycle.isStopping) await this.#gathering.until(options);
       const cause = host.diskFailure;
       if (cause !== undefined)
-        throw new CoreError('unavailable', `this process is not ready: its disk has failed: ${cause.message}`, { cause });
+        throw new CoreError('unavailable', `this process is not ready: its disk has failed: ${cause.message}`, {
+          cause,
+        });
       if (host.lifecycle.isLeaving) throw new CoreError('unavailable', 'this process is not ready: drain() was called');
       const { obstacle } = host;
       if (obstacle === undefined) return;

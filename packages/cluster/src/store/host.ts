@@ -12,12 +12,12 @@ import { Heat } from './inspection/heat.ts';
 import { onAddressReuse } from './partitions/lifecycle/address-reuse.ts';
 import type { AcceptedLoss } from './partitions/lifecycle/data-loss.ts';
 import { NO_RECIPIENT_MS, POLL_MS } from './partitions/lifecycle/decommission.ts';
-import { Completeness } from './recovery/completeness.ts';
-import { NodeLifecycle } from './recovery/node-lifecycle.ts';
 import { type PartitionFigures, Partitions } from './partitions/partitions.ts';
 import { CoreLink, type OwnCore } from './partitions/placement/core-link.ts';
 import { PRESENCE, Records } from './records/records.ts';
 import { WriteClock } from './records/write-clock.ts';
+import { Completeness } from './recovery/completeness.ts';
+import { NodeLifecycle } from './recovery/node-lifecycle.ts';
 import { PauseDetector } from './recovery/pause-detector.ts';
 import { SyncHorizon } from './recovery/sync-horizon.ts';
 import { Replicator } from './replication/replicator.ts';
@@ -134,7 +134,19 @@ export class Host implements StoreHost {
     const core = new CoreLink(transport, own, env.log);
     this.core = core;
     this.#makePartitions = () =>
-      new Partitions({ env, transport, host: this, lifecycle, members, core, idOf, zone, compareMs, replaceMs, acceptLossAfterMs });
+      new Partitions({
+        env,
+        transport,
+        host: this,
+        lifecycle,
+        members,
+        core,
+        idOf,
+        zone,
+        compareMs,
+        replaceMs,
+        acceptLossAfterMs,
+      });
     // Other nodes may need the partitions on this disk, even if the application never opens their stores.
     if (this.shares.run !== undefined) void this.partitions;
     onAddressReuse(this, members.self, () => {
@@ -213,7 +225,8 @@ export class Host implements StoreHost {
     }
     const seeds = this.#members.unanswered.join();
     if (seeds === '') return;
-    const warning = 'drained without handing data over, because no seed has ever answered: keep the disk of this process';
+    const warning =
+      'drained without handing data over, because no seed has ever answered: keep the disk of this process';
     this.#env.log.warn(warning, { seeds });
   }
 

@@ -22,7 +22,12 @@ const PORTS = 16;
 
 /** The options of `startNode()` for a process that only shares data and is not a member of a Raft cluster. */
 export interface SharingNodeSettings
-  extends Partial<Pick<NodeSettings, 'host' | 'insecure' | 'replaceMs' | 'acceptLossAfterMs' | 'handoffTimeoutMs' | 'logLevel' | 'logFormat'>> {
+  extends Partial<
+    Pick<
+      NodeSettings,
+      'host' | 'insecure' | 'replaceMs' | 'acceptLossAfterMs' | 'handoffTimeoutMs' | 'logLevel' | 'logFormat'
+    >
+  > {
   /** Selects leaderless mode, in which a process needs no other process to be running when it starts. */
   readonly core: false;
   /** Name of the group. Only processes with the same name share data. Default: `quorate`. */

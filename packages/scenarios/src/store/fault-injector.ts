@@ -33,7 +33,8 @@ export class FaultInjector {
     // `slow-disk` applies to the whole run, and deployments have their own phase.
     const notInjected: readonly StoreFault[] = ['slow-disk', ...DEPLOYMENTS];
     this.#faults = STORE_FAULTS.filter(
-      (fault) => !notInjected.includes(fault) && faults.includes(fault) && (processes.onDisk || !DISK_FAULTS.includes(fault)),
+      (fault) =>
+        !notInjected.includes(fault) && faults.includes(fault) && (processes.onDisk || !DISK_FAULTS.includes(fault)),
     );
     this.#most = processes.names.size + ADDED_PROCESSES_MAX;
   }

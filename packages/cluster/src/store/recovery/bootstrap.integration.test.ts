@@ -126,7 +126,9 @@ test('a process that is still loading makes reads and removals wait or fail', as
   expect(outcomes).toMatchObject(Array(5).fill({ reason: { code: 'unavailable', outcome: 'not-applied' } }));
   const ready = apps.within('b', (node) => node.ready({ members: 1, timeoutMs: 100 }));
   await expect(ready).rejects.toMatchObject({ code: 'timed-out' });
-  expect(await apps.within('b', (node) => node.store('large').get('key 1499', { timeoutMs: 60_000 }))).toHaveLength(4000);
+  expect(await apps.within('b', (node) => node.store('large').get('key 1499', { timeoutMs: 60_000 }))).toHaveLength(
+    4000,
+  );
 });
 
 test('a restarted process does not serve its outdated disk while it catches up', async () => {

@@ -75,7 +75,9 @@ export function storeCommand(): Command {
         hotText,
       );
     });
-  const command = new Command('store').description('inspect and repair the stores that processes share without a leader');
+  const command = new Command('store').description(
+    'inspect and repair the stores that processes share without a leader',
+  );
   for (const each of [list, keys, get, hot, figures, acceptLossCommand()]) command.addCommand(each);
   return command;
 }

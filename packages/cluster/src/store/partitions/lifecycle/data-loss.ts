@@ -38,7 +38,9 @@ export class DataLoss {
   /** What `accept` would give up now. */
   find(): Omit<AcceptedLoss, 'wasIncomplete'> {
     const { ring } = this.#options;
-    const places = ring.replicas.flatMap((replicas) => ring.all(replicas).map((_, partition) => ({ replicas, partition })));
+    const places = ring.replicas.flatMap((replicas) =>
+      ring.all(replicas).map((_, partition) => ({ replicas, partition })),
+    );
     const missing = places.map((place) => this.#missing(place)).filter(({ length }) => length > 0);
     return { addresses: [...new Set(missing.flat())].sort(), partitions: missing.length };
   }

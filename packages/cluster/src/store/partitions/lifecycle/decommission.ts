@@ -126,7 +126,9 @@ export class Decommission {
   /** The storage nodes that have crashed or are behind a network partition. */
   get #dead(): string[] {
     const { ring, members } = this.#options;
-    return members.all.flatMap(({ member, state }) => (state.rank === 'dead' && ring.isStorageNode(member) ? [member] : []));
+    return members.all.flatMap(({ member, state }) =>
+      state.rank === 'dead' && ring.isStorageNode(member) ? [member] : [],
+    );
   }
 
   get #quorum(): number {

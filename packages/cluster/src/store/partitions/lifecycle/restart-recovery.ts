@@ -150,7 +150,10 @@ export class RestartRecovery {
     ring.announce({ zone, whole: epoch(), owned, lost: undefined });
   }
 
-  async #verifyDisk({ lastRun, publishedId }: State & { kind: 'restarting' }, voters: readonly string[]): Promise<void> {
+  async #verifyDisk(
+    { lastRun, publishedId }: State & { kind: 'restarting' },
+    voters: readonly string[],
+  ): Promise<void> {
     const { ring, rpc, replicator, holdings } = this.#options;
     if (!this.#isMajorityUp(voters) || !(await replicator.compareWithAll()) || !this.isRestarting) return;
     const isKnown = (id: string | undefined): boolean => id === lastRun.id || id === publishedId;

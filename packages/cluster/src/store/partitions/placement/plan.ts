@@ -43,7 +43,11 @@ export function planStep(request: PlanRequest): [partition: number, to: Owners][
 }
 
 /** Whether enough of the members are present to form a quorum. Otherwise an isolated node would plan on its own. */
-export function hasQuorum({ replicas, members, present }: Pick<PlanRequest, 'replicas' | 'members' | 'present'>): boolean {
+export function hasQuorum({
+  replicas,
+  members,
+  present,
+}: Pick<PlanRequest, 'replicas' | 'members' | 'present'>): boolean {
   return members.filter(({ id }) => present.has(id)).length >= majority(replicas);
 }
 
@@ -73,7 +77,9 @@ function preferRetained(
   if (partitions.length === 0 || assigned.some((owners) => owners.includes(id))) return;
   const loads = new Map(members.map((member) => [member.id, 0]));
   for (const owner of assigned.flat()) if (loads.has(owner)) loads.set(owner, loads.get(owner)! + 1);
-  const sameZone = new Set(members.flatMap((member) => (zone !== undefined && member.zone === zone ? [member.id] : [])));
+  const sameZone = new Set(
+    members.flatMap((member) => (zone !== undefined && member.zone === zone ? [member.id] : [])),
+  );
   // Replace an owner that is leaving anyway, else one in the same zone, else the one with the most partitions.
   const rank = (owner: string): number =>
     loads.has(owner) ? loads.get(owner)! + (sameZone.has(owner) ? assigned.length : 0) : Number.MAX_SAFE_INTEGER;

@@ -113,7 +113,11 @@ export class Reads {
       asked = isMore ? { ...settings, answers: asked.answers + 1 } : settings;
       const now = env.clock.monotonic();
       if ((read.isLasting && now >= gatheringUntil) || Instant.add(now, waitMs) >= settings.until)
-        throw new CoreError('unavailable', `${nameOf(target)} cannot be read: ${read.why}${this.#options.advice(target.place)}`, { retryable: true });
+        throw new CoreError(
+          'unavailable',
+          `${nameOf(target)} cannot be read: ${read.why}${this.#options.advice(target.place)}`,
+          { retryable: true },
+        );
       // These retries do not use the budget: no request was sent, the replicas have changed, or the cluster is
       // starting.
       const isMoved = isOutdated || (earlier.length > 0 && ring.at(target.place) !== placement);

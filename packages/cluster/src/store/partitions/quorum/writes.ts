@@ -130,7 +130,8 @@ export class Writes {
       await this.#make(target, edit, settings);
       return undefined;
     }
-    if (up.length === 0) throw notWritten(target, `none of its replicas can be reached${this.#options.advice(target.place)}`);
+    if (up.length === 0)
+      throw notWritten(target, `none of its replicas can be reached${this.#options.advice(target.place)}`);
     let last: Extract<PartitionResponse, { kind: 'refused' | 'failed' }> | undefined;
     for (const owner of up) {
       // Check the owner first. Once it has the request, the write cannot go to another one, because it may have been
