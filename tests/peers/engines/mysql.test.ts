@@ -11,6 +11,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { testConformance } from './conformance.fixture.ts';
 import { expectRemovalAroundBacklog } from './mysql-backlog.fixture.ts';
 import { testLimitRows } from './mysql-limits.fixture.ts';
+import { testSchema } from './mysql-schema.fixture.ts';
 import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
 import { testSessions } from './mysql-sessions.fixture.ts';
 import { expectAllAfterFailover, expectRestAfterDeletion, outboxStoreOf } from './outbox-store.fixture.ts';
@@ -117,6 +118,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
   });
 
   testSessions(() => server.port);
+  testSchema(() => server.port);
 
   // The remaining tests run on the first server only.
   if (program !== programs[0]) return;

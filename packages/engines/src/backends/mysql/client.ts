@@ -3,6 +3,7 @@
 import { EngineError, type EngineErrorReason, invalid, messageOf, shown } from '../../runtime/errors/engine-error.ts';
 import { certificateFault } from '../net/certificates.ts';
 import { OF_AN_ORM, refusalOf } from '../sql/foreign-clients.ts';
+import { missingTable } from '../sql/migrations.ts';
 import { has } from '../sql/pool.ts';
 import { reasonInServerText } from '../support/server-refusals.ts';
 
@@ -234,12 +235,7 @@ export function translated(error: unknown, values: readonly unknown[]): EngineEr
       `${message}: create the database named in the connection settings, or call prepare() if it is set with { database }`,
       details,
     );
-  if (errno === 1146)
-    return new EngineError(
-      'not-prepared',
-      `${message}: call prepare() once, or run the SQL in shared.migration; if connections switch databases, set { database }`,
-      { ...details, reason: message.includes('quorate_expiry') ? 'expiry-table-missing' : undefined },
-    );
+  if (errno === 1146) return missingTable(message, 'if connections switch databases, set { database }', error);
   if (errno === 1176)
     return new EngineError('refused', `MySQL: ${message}: add the index as defined in shared.migration`, refusal);
   if (errno === 1046)

@@ -11,12 +11,6 @@ export interface MeterTables {
   readonly quota: string;
 }
 
-export const meterStatements = ({ meter, quota }: MeterTables): string[] => [
-  `create table if not exists ${meter} (name varbinary(600) primary key, tat bigint not null) engine = InnoDB`,
-  `create table if not exists ${quota} (
-  name varbinary(600), place int, free_at bigint not null, primary key (name, place), index free (name, free_at)) engine = InnoDB`,
-];
-
 /** Of new rows: free, and not yet taken for unused. */
 const A_WHILE_AGO = `${NOW} - ${microseconds(UNUSED_MS / 2)}`;
 

@@ -39,14 +39,6 @@ export interface MysqlOutboxParts<Tx> {
 }
 
 /** Text as bytes: whatever the connection's character set. */
-export const outboxStatements = ({ outbox, number }: MysqlOutboxParts<never>['tables']): string[] => [
-  `create table if not exists ${outbox} (
-  seq bigint primary key auto_increment, name varbinary(600) not null, id binary(24) not null, word varbinary(600) not null,
-  body longblob not null, sent_at timestamp not null default current_timestamp, pos bigint, why longblob, holds tinyint not null default 0,
-  index next (name, pos), index held (name, holds, word)) engine = InnoDB`,
-  `create table if not exists ${number} (name varbinary(600) primary key, last bigint not null) engine = InnoDB`,
-];
-
 /** In one statement. */
 const ROWS_MAX = 250;
 

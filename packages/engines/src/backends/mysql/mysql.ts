@@ -22,10 +22,10 @@ import type {
 } from '../../ports/backend.ts';
 import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
 import type { TransactionalEngine, Transactions } from '../../ports/transactions.ts';
-import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
-import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import { Warnings } from '../../runtime/warnings.ts';
 import { has, metered, obstacleOf, takesMaxOn } from '../sql/pool.ts';
 import { LOOK_AT, UNUSED_MS, UnusedNames } from '../sql/unused-names.ts';
 import { hearErrors } from '../support/error-listener.ts';
@@ -39,16 +39,17 @@ import {
   type Result,
   unwrapped,
 } from './client.ts';
-import { DURABILITY, warnIfForgetful } from './durability.ts';
-import { ALL, bytes, either, GROWN, INSERT, microseconds, NOW, NUMBERS, rangeOf, unchecked } from './expressions.ts';
+import { ALL, bytes, GROWN, INSERT, microseconds, NOW, rangeOf, unchecked } from './expressions.ts';
 import { checkHeld, fenceOf, guard, heldIn } from './fences.ts';
-import { MysqlMeters, meterStatements } from './mysql-meters.ts';
-import { MysqlOutboxes, outboxStatements } from './mysql-outboxes.ts';
+import { prepareSchema } from './migrations/prepare.ts';
+import { migrationScript } from './migrations/script.ts';
+import { MysqlMeters } from './mysql-meters.ts';
+import { MysqlOutboxes } from './mysql-outboxes.ts';
 import { warningOfOpenTransactions } from './open-transactions.ts';
-import { missingOf } from './present-tables.ts';
-import { warnOfSeveralWriters } from './several-writers.ts';
+import { type Tables, tablesIn } from './schema.ts';
+import { checkDurability, warnIfMultiPrimary } from './server-checks.ts';
 import { storedIn } from './stored.ts';
-import { CLAIMS, MysqlTransactions, poolOf } from './transactions.ts';
+import { MysqlTransactions, poolOf } from './transactions.ts';
 import { queryWithin, writeWithin } from './within.ts';
 
 const OPTIONS: Names<MysqlOptions> = { database: true, ...BACKEND_OPTIONS };
@@ -58,44 +59,6 @@ export interface MysqlOptions extends BackendOptions {
   /** The database that holds Quorate's tables. Defaults to that of the connection. */
   readonly database?: string;
 }
-
-type Tables = Readonly<
-  Record<'lease' | 'fence' | 'record' | 'log' | 'meter' | 'quota' | 'claim' | 'outbox' | 'number', string>
->;
-
-function tablesIn(database: string | undefined): Tables {
-  const prefix = database === undefined ? '' : `${quoted(checkName(database, 'database'))}.`;
-  const named = (name: string): string => `${prefix}quorate_${name}`;
-  return {
-    ...{ lease: named('lease'), fence: named('fence'), record: named('record') },
-    ...{ log: named('log'), meter: named('meter'), quota: named('quota'), claim: named('claim') },
-    ...{ outbox: named('outbox'), number: named('outbox_number') },
-  };
-}
-
-const quoted = (name: string): string => `\`${name.replaceAll('`', '``')}\``;
-
-/** One statement each: most clients send no more at once. All may be run again. */
-function statementsOf(database: string | undefined, tables: Tables): string[] {
-  const { lease, fence, record, log, claim } = tables;
-  const name = 'varbinary(600)';
-  return [
-    ...(database === undefined ? [] : [`create database if not exists ${quoted(database)}`]),
-    `create table if not exists ${fence} (name ${name} primary key, token bigint not null) engine = InnoDB`,
-    `create table if not exists ${lease} (
-  name ${name} primary key, owner varbinary(24), token bigint not null, until bigint not null) engine = InnoDB`,
-    `create table if not exists ${record} (
-  name ${name} primary key, value longblob not null, rev bigint not null) engine = InnoDB`,
-    `create table if not exists ${log} (
-  name ${name}, pos bigint, entry longblob not null, primary key (name, pos)) engine = InnoDB`,
-    ...meterStatements(tables),
-    `create table if not exists ${claim} (place int primary key) engine = InnoDB`,
-    ...outboxStatements(tables),
-  ];
-}
-
-const fillingOf = ({ claim }: Tables, insert: string = 'insert ignore'): string =>
-  `${insert} into ${claim} (place) select i from ${NUMBERS}`;
 
 /** Its token is the floor. No text has these bytes. */
 const FLOOR = Buffer.of(0xff);
@@ -335,20 +298,18 @@ export class MysqlBackend implements TransactionalEngine<MysqlClient>, OutboxEng
   readonly outboxes: OutboxStore<MysqlClient>;
   readonly migration: string;
   readonly #query: Query;
-  readonly #statements: readonly string[];
   readonly #database: string | undefined;
-  readonly #tables: Tables;
+  readonly #warnings: Warnings;
 
   constructor(client: MysqlClient, options: MysqlOptions = {}) {
     checkKnown('mysql', options, OPTIONS);
     const { database } = options;
     const tables = tablesIn(database);
     this.#database = database;
-    this.#tables = tables;
+    this.#warnings = new Warnings(options);
     const query = warningOfOpenTransactions(client, queryOf(client, 'client'));
     this.#query = query;
-    this.#statements = statementsOf(database, tables);
-    this.migration = [...this.#statements, fillingOf(tables)].map((statement) => `${statement};\n`).join('');
+    this.migration = migrationScript(database);
     this.leases = new MysqlLeases(query, tables, client);
     this.records = new MysqlRecords(query, tables);
     this.logs = new MysqlLogs(query, tables);
@@ -375,41 +336,11 @@ export class MysqlBackend implements TransactionalEngine<MysqlClient>, OutboxEng
     return Number((await this.#query(`select ${NOW} as now`)).rows[0]!['now']) / 1000;
   }
 
-  /** Creates missing tables. It checks first, so it succeeds without DDL privileges, or on a replica, if all exist. */
+  /** Creates or upgrades the tables. Without DDL privileges, or on a replica, it succeeds if version 1 is in place. */
   async prepare(): Promise<void> {
-    const [session] = (await this.#query(`select @@autocommit as keeps, ${DURABILITY}`)).rows;
-    if (Number(session?.['keeps'] ?? 1) === 0)
-      throw invalid("client must have autocommit enabled, or Quorate's writes would never be committed");
-    warnIfForgetful(session);
-    await warnOfSeveralWriters(this.#query);
-    const missing = await missingOf(this.#query, this.#database, Object.values(this.#tables));
-    try {
-      if (missing.length > 0) for (const statement of this.#statements) await this.#query(statement);
-    } catch (error) {
-      // Earlier versions did not create it, and only quotas need it.
-      const isNeeded = missing.some((table) => table !== this.#tables.quota);
-      if (isNeeded || !(error instanceof EngineError) || error.code !== 'refused') throw error;
-    }
-    await this.#fillClaims();
-  }
-
-  /** `insert ignore` locks each row that is there, which `once` takes for a key in progress. So of instances that start together, the later ones stop at the first. */
-  async #fillClaims(): Promise<void> {
-    const claims = await this.#countClaims();
-    if (claims === CLAIMS) return;
-    await this.#query(fillingOf(this.#tables, claims === 0 ? 'insert' : 'insert ignore')).catch((error) => {
-      if (error?.cause?.code !== 'ER_DUP_ENTRY') throw error;
-    });
-  }
-
-  /** With `read uncommitted` it sees those that another instance is still adding, and waits for that one at its first. */
-  async #countClaims(): Promise<number> {
-    const { claim } = this.#tables;
-    const count = `select count(*) as claims, ${either('@@tx_isolation', '@@transaction_isolation')} as level from ${claim}`;
-    const { claims, level } = (await this.#query(count)).rows[0] ?? {};
-    if (Number(claims) === 0 || String(level) !== 'READ-UNCOMMITTED') return Number(claims);
-    await this.#query(`select place from ${claim} limit 1 lock in share mode`);
-    return Number((await this.#query(count)).rows[0]?.['claims']);
+    await checkDurability(this.#query, this.#warnings);
+    await warnIfMultiPrimary(this.#query, this.#warnings);
+    await prepareSchema(this.#query, this.#database);
   }
 }
 

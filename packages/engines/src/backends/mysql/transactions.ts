@@ -19,11 +19,9 @@ import {
 } from './client.ts';
 import { bytes, either, GROWN, INSERT } from './expressions.ts';
 import { warningOfOpenTransactions } from './open-transactions.ts';
+import { CLAIMS } from './schema.ts';
 import { storedIn } from './stored.ts';
 import { lacksSavepoint, queryWithin } from './within.ts';
-
-/** Names that are claimed share so many rows, so that a claim never has to insert one, and wait. */
-export const CLAIMS = 10_000;
 
 interface PoolConnection extends MysqlPromiseClient {
   readonly connection?: {

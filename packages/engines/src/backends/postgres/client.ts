@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { EngineError, type EngineErrorReason, invalid, messageOf, shown } from '../../runtime/errors/engine-error.ts';
 import { certificateFault } from '../net/certificates.ts';
 import { OF_AN_ORM, refusalOf } from '../sql/foreign-clients.ts';
+import { missingTable } from '../sql/migrations.ts';
 import { has } from '../sql/pool.ts';
 import { reasonInServerText } from '../support/server-refusals.ts';
 import { watchCancels } from './cancelled-waits.ts';
@@ -332,11 +333,7 @@ export function translated(error: unknown): EngineError {
   // Codes of the operating system have no digit: EPIPE.
   const state = typeof code === 'string' && /^(?=.*\d)[0-9A-Z]{5}$/.test(code) ? code : undefined;
   if (state === '42P01' || (state === '3F000' && Object(error).routine === 'get_namespace_oid'))
-    return new EngineError(
-      'not-prepared',
-      `${message}: call prepare() once, or run the SQL in shared.migration; if connections change their search_path, set { schema }`,
-      { ...details, reason: message.includes('quorate_expiry') ? 'expiry-table-missing' : undefined },
-    );
+    return missingTable(message, 'if connections change their search_path, set { schema }', error);
   const fault = state === undefined ? certificateFault('PostgreSQL', 'the server', error, 'ssl') : undefined;
   if (fault !== undefined) return fault;
   if (state === undefined && /password must be a/.test(message))

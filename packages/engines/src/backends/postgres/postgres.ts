@@ -3,16 +3,14 @@ import { Coordinator } from '../../coordinator.ts';
 import type { Guarantees, LogStore, RateLimitStore, RecordStore, TransactionalStore } from '../../ports/backend.ts';
 import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
 import type { TransactionalEngine, Transactions } from '../../ports/transactions.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
 import { checkKnown, type Names, warnIfInherited, warnIfMisread } from '../../runtime/validation/arguments.ts';
-import { warnOfForgetting } from '../sql/durability-warning.ts';
+import { Warnings } from '../../runtime/warnings.ts';
 import { has, hasOnlyOne, metered } from '../sql/pool.ts';
 import { hearErrors } from '../support/error-listener.ts';
 import {
   isShared,
-  KEYS_ADVICE,
   type PgClient,
   type PgPool,
   type PostgresClient,
@@ -24,12 +22,14 @@ import {
   unwrapped,
 } from './client.ts';
 import { MICROSECONDS } from './expressions.ts';
+import { type PrepareOptions, prepareSchema } from './migrations/prepare.ts';
+import { migrationScript } from './migrations/script.ts';
 import { PostgresLeases } from './postgres-leases.ts';
 import { PostgresLine } from './postgres-line.ts';
 import { PostgresMeters } from './postgres-meters.ts';
 import { PostgresOutboxes } from './postgres-outboxes.ts';
 import { hasEndsIn, PostgresLogs, PostgresRecords } from './postgres-store.ts';
-import { createdBy, migrationOf, schemaOf, tablesIn, withoutNotices } from './schema.ts';
+import { tablesIn } from './schema.ts';
 import { owning, type PostgresSubscriber, turnsOn } from './subscriber.ts';
 import { PostgresTransactions } from './transactions.ts';
 import { warnOfBinary, warnOfOpenTransactions } from './unsafe-clients.ts';
@@ -75,7 +75,7 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
   readonly outboxes: OutboxStore<PostgresClient>;
   readonly migration: string;
   readonly #query: Query;
-  readonly #created: readonly string[];
+  readonly #prepareOptions: PrepareOptions;
 
   constructor(client: PostgresClient, options: PostgresOptions = {}) {
     checkKnown('postgres', options, OPTIONS);
@@ -92,10 +92,8 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
     const recordsIn = (tx: PostgresClient): PostgresRecords =>
       new PostgresRecords(queryWithin(tx), tablesWithin, hasEnds, outside);
     this.#query = query;
-    this.migration = migrationOf(schema, tables);
-    this.#created = createdBy(schema, this.migration).filter(
-      (name) => subscriber !== undefined || name !== tables.waiting,
-    );
+    this.migration = migrationScript(schema);
+    this.#prepareOptions = { schema, needsWaitQueues: subscriber !== undefined, warnings: new Warnings(options) };
     const line = subscriber && new PostgresLine(query, tables, ...turnsOn(subscriber, env));
     this.leases = new PostgresLeases(query, tables, line, client);
     this.records = records;
@@ -122,22 +120,9 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
     return Number(row?.['now']) / 1000;
   }
 
-  /** Creates missing tables. It checks first, so it succeeds without DDL privileges, or on a standby, if all exist. */
-  async prepare(): Promise<void> {
-    const found = `select current_setting('synchronous_commit') as commits, bool_and(c.oid is not null) as done, string_agg(name, ', ') filter (
-  where relkind = 'r' and not exists (select from pg_index join pg_attribute on attrelid = indrelid and attnum = any (indkey)
-    where indrelid = c.oid and indisunique and indisvalid and attname in ('name', 'key', 'log', 'seq'))) as keyless
-from json_array_elements_text($1::text::json) name left join pg_class c on c.oid = to_regclass(name)`;
-    const [row] = await this.#query(found, [JSON.stringify(this.#created)]);
-    if (row?.['commits'] === 'off') warnOfForgetting('PostgreSQL', 'synchronous_commit = off');
-    // Without them two would hold one lock.
-    if (typeof row?.['keyless'] === 'string')
-      throw new EngineError('not-prepared', `PostgreSQL: no primary key on ${row['keyless']}, ${KEYS_ADVICE}`);
-    if (row?.['done'] === true) return;
-    // Beside the others: in the first schema of `search_path`, new tables would hide them.
-    const [used] = await this.#query(schemaOf('$1::text'), [this.#created[0]]);
-    const schema = used?.['nspname'] as string | undefined;
-    await this.#query(withoutNotices(schema === undefined ? this.migration : migrationOf(schema, tablesIn(schema))));
+  /** Creates or upgrades the tables. Without DDL privileges, or on a standby, it succeeds if version 1 is in place. */
+  prepare(): Promise<void> {
+    return prepareSchema(this.#query, this.#prepareOptions);
   }
 }
 

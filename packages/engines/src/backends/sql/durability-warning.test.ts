@@ -3,13 +3,13 @@ import { mysql } from '../mysql/index.ts';
 import { postgres } from '../postgres/index.ts';
 
 const onPostgres = (commits: string) =>
-  postgres({ query: async () => ({ rows: [{ done: true, commits }], rowCount: 1 }) });
+  postgres({ query: async () => ({ rows: [{ usable: true, commits }], rowCount: 1 }) });
 
 /** It answers the first question only. */
 const onMysql = (flushes: number, syncs: number) =>
   mysql({
     query: async ({ sql }: { sql: string }) =>
-      sql.includes('@@autocommit') ? [[{ keeps: 1, flushes, syncs }], []] : Promise.reject(new Error('away')),
+      sql.includes('@@autocommit') ? [[{ autocommit: 1, flushes, syncs }], []] : Promise.reject(new Error('away')),
   } as never);
 
 test.each([

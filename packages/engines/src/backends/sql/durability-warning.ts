@@ -1,9 +1,10 @@
-const warned = new Set<string>();
+import type { Warnings } from '../../runtime/warnings.ts';
 
-/** For a server that is told to confirm what it has not written yet; once for each setting. No refusal: tests run so, and some applications can bear it. */
-export function warnOfForgetting(server: string, setting: string): void {
-  if (warned.has(setting)) return;
-  warned.add(setting);
+/**
+ * Warns, once per process and setting, that the server acknowledges writes before they are on disk. This is not an
+ * error, because test suites commonly run that way and some applications accept the risk.
+ */
+export function warnOfLostWrites(warnings: Warnings, server: string, setting: string): void {
   const message = `${server}: with ${setting}, a crash can lose acknowledged writes, so two processes may hold one lock and work may run twice`;
-  process.emitWarning(message, { code: 'QUORATE_DURABILITY' });
+  warnings.once('QUORATE_DURABILITY', message, { scope: globalThis });
 }

@@ -40,7 +40,7 @@ export function isDenied(error: unknown, bytes: number = 0): boolean {
   if (!(error instanceof EngineError)) return false;
   const { code, reason } = error;
   // A table can be reported as missing if the user may not use its schema. An old schema, though, will not recover.
-  if (code === 'not-prepared') return reason !== 'expiry-table-missing';
+  if (code === 'not-prepared') return reason !== 'schema-outdated';
   return code === 'refused' && (ACCESS_REASONS.includes(reason) || (bytes < LARGE_BYTES && reason !== 'too-large'));
 }
 

@@ -40,7 +40,7 @@ export type EngineErrorCode =
  * - `too-large`: the request exceeds a size limit.
  * - `possibly-transient`: an unspecific refusal, which a restart or a failover can also cause.
  * - `scripts-unsupported`: the Redis server cannot run Lua scripts.
- * - `expiry-table-missing`: the schema predates the table that `keepMs` needs.
+ * - `schema-outdated`: the feature needs a table that a later migration adds.
  * - `nested-transaction`: work inside `once()` tried to begin or end a transaction.
  * - `no-response`: the server did not respond in time.
  * - `connection-closed`: the connection was closed or reset.
@@ -53,7 +53,7 @@ export type EngineErrorReason =
   | 'too-large'
   | 'possibly-transient'
   | 'scripts-unsupported'
-  | 'expiry-table-missing'
+  | 'schema-outdated'
   | 'nested-transaction'
   | 'no-response'
   | 'connection-closed';

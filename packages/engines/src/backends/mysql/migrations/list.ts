@@ -1,0 +1,51 @@
+/** The versions of the MySQL schema. {@link Migration} has the rules for adding one. */
+import { firstColumn, type Migration, type MigrationStep, unqualified } from '../../sql/migrations.ts';
+import type { Tables } from '../schema.ts';
+
+/** The first of `columns` must belong to the primary key. */
+const table = (name: string, columns: string): MigrationStep => ({
+  sql: `create table if not exists ${name} (\n  ${columns.replace(/\n\s*/g, '\n  ')}) engine = InnoDB`,
+  creates: unqualified(name),
+  keyColumn: firstColumn(columns),
+});
+
+/**
+ * Name a new table in `Tables` first. DDL is not transactional in MySQL, so every step must be safe to repeat and to
+ * run concurrently. Prefer a new table to a new column, because MySQL has no `add column if not exists`.
+ */
+export const migrationsFor = (tables: Tables): readonly Migration[] => [
+  {
+    // The schema of the first release, which did not record its version.
+    version: 1,
+    steps: [
+      table(tables.fence, 'name varbinary(600) primary key, token bigint not null'),
+      table(
+        tables.lease,
+        'name varbinary(600) primary key, owner varbinary(24), token bigint not null, until bigint not null',
+      ),
+      table(tables.record, 'name varbinary(600) primary key, value longblob not null, rev bigint not null'),
+      table(tables.log, 'name varbinary(600), pos bigint, entry longblob not null, primary key (name, pos)'),
+      table(tables.meter, 'name varbinary(600) primary key, tat bigint not null'),
+      table(
+        tables.quota,
+        'name varbinary(600), place int, free_at bigint not null, primary key (name, place), index free (name, free_at)',
+      ),
+      table(tables.claim, 'place int primary key'),
+      table(
+        tables.outbox,
+        `seq bigint primary key auto_increment, name varbinary(600) not null, id binary(24) not null,
+        word varbinary(600) not null, body longblob not null, sent_at timestamp not null default current_timestamp,
+        pos bigint, why longblob, holds tinyint not null default 0,
+        index next (name, pos), index held (name, holds, word)`,
+      ),
+      table(tables.number, 'name varbinary(600) primary key, last bigint not null'),
+    ],
+  },
+  {
+    version: 2,
+    steps: [
+      table(tables.migration, 'version int primary key, applied_at datetime not null default current_timestamp'),
+      table(tables.expiry, 'name varbinary(600) primary key, until bigint not null, index due (until)'),
+    ],
+  },
+];

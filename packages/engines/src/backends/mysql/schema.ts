@@ -1,0 +1,45 @@
+/** The names of Quorate's tables as they appear in SQL. `migrations/list.ts` has their definitions. */
+import { checkName } from '../../runtime/validation/arguments.ts';
+
+export interface Tables {
+  readonly lease: string;
+  /** The latest token of each lease. Guarded transactions lock these rows. */
+  readonly fence: string;
+  readonly record: string;
+  /** The expiry times of records. */
+  readonly expiry: string;
+  readonly log: string;
+  readonly meter: string;
+  readonly quota: string;
+  /** A fixed set of rows, which `once()` locks to claim a key. */
+  readonly claim: string;
+  readonly outbox: string;
+  /** The last position that each outbox has assigned. */
+  readonly number: string;
+  /** One row for each migration that has been applied. */
+  readonly migration: string;
+}
+
+/** The number of rows in the claim table. Keys share them, so that a claim never inserts a row, which could block. */
+export const CLAIMS = 10_000;
+
+export const quoteIdentifier = (name: string): string => `\`${name.replaceAll('`', '``')}\``;
+
+/** Without a database, the names refer to the connection's current one. */
+export function tablesIn(database: string | undefined): Tables {
+  const prefix = database === undefined ? '' : `${quoteIdentifier(checkName(database, 'database'))}.`;
+  const named = (name: string): string => `${prefix}quorate_${name}`;
+  return {
+    lease: named('lease'),
+    fence: named('fence'),
+    record: named('record'),
+    expiry: named('expiry'),
+    log: named('log'),
+    meter: named('meter'),
+    quota: named('quota'),
+    claim: named('claim'),
+    outbox: named('outbox'),
+    number: named('outbox_number'),
+    migration: named('migration'),
+  };
+}

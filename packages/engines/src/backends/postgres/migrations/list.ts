@@ -1,0 +1,92 @@
+/** The versions of the PostgreSQL schema. {@link Migration} has the rules for adding one. */
+import type { Migration } from '../../sql/migrations.ts';
+import { quoteLiteral, type Tables } from '../schema.ts';
+import { index, sequence, table } from './steps.ts';
+
+/** Name a new table in `Tables` first. `script.ts` sets the privileges of everything that a step creates. */
+export const migrationsFor = (tables: Tables): readonly Migration[] => [
+  {
+    // The schema of the first release, which did not record its version.
+    version: 1,
+    steps: [
+      table(
+        tables.lease,
+        `name text collate "C" primary key,
+        owner text,
+        token bigint not null default 0,
+        until timestamptz not null default '-infinity'`,
+        { fillfactor: 50 },
+      ),
+      table(
+        tables.waiting,
+        `name text collate "C",
+        attempt text,
+        channel text not null,
+        since timestamptz not null default clock_timestamp(),
+        until timestamptz not null,
+        primary key (name, attempt)`,
+        { isUnlogged: true },
+      ),
+      table(
+        tables.record,
+        `key text collate "C" primary key,
+        value bytea not null,
+        rev bigint not null`,
+        { fillfactor: 80 },
+      ),
+      table(
+        tables.log,
+        `log text collate "C",
+        pos bigint,
+        entry bytea not null,
+        primary key (log, pos)`,
+      ),
+      table(
+        tables.meter,
+        `name text collate "C" primary key,
+        tat timestamptz not null default '-infinity'`,
+        { fillfactor: 50 },
+      ),
+      table(
+        tables.quota,
+        `name text collate "C",
+        place int,
+        free_at timestamptz not null default '-infinity',
+        primary key (name, place)`,
+        { fillfactor: 50 },
+      ),
+      table(
+        tables.expiry,
+        `key text collate "C" primary key,
+        until timestamptz not null`,
+      ),
+      index('quorate_expiry_until', tables.expiry, '(until)'),
+      sequence(tables.number),
+      table(
+        tables.outbox,
+        `seq bigint primary key default nextval(${quoteLiteral(tables.number)}),
+        name text collate "C" not null,
+        id text not null,
+        key text collate "C" not null,
+        body json not null,
+        sent_at timestamptz not null default now(),
+        pos bigint,
+        why text,
+        holds boolean not null default false`,
+      ),
+      index('quorate_outbox_new', tables.outbox, '(name, seq) where pos is null'),
+      index('quorate_outbox_next', tables.outbox, '(name, pos) where pos is not null'),
+      index('quorate_outbox_aside', tables.outbox, '(name, key) where why is not null'),
+    ],
+  },
+  {
+    version: 2,
+    steps: [
+      table(
+        tables.migration,
+        `version int primary key,
+        applied_at timestamptz not null default now()`,
+      ),
+    ],
+  },
+];

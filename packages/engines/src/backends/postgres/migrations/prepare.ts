@@ -1,0 +1,99 @@
+/** `prepare()`: checks the schema and the server, and migrates if that is necessary and allowed. */
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import type { Warnings } from '../../../runtime/warnings.ts';
+import { warnOfLostWrites } from '../../sql/durability-warning.ts';
+import { creatingSteps } from '../../sql/migrations.ts';
+import { KEYS_ADVICE, type Query } from '../client.ts';
+import { qualify, tablesIn } from '../schema.ts';
+import { migrationsFor } from './list.ts';
+import { migrationScript, schemaOf, WEB_ROLES } from './script.ts';
+
+export interface PrepareOptions {
+  readonly schema: string | undefined;
+  /** False if locks can do without the table of wait queues, which early builds did not create. */
+  readonly needsWaitQueues: boolean;
+  readonly warnings: Warnings;
+}
+
+/** Reads only the catalog, so that it needs no privilege on the tables. `$1` lists the expected relations. */
+const INSPECT = `select current_setting('synchronous_commit') as commits,
+  bool_and(c.oid is not null) as complete,
+  bool_and(c.oid is not null) filter (where required) as usable,
+  bool_and(pg_has_role(relowner, 'usage') and has_schema_privilege(relnamespace, 'create'))
+    and not current_setting('transaction_read_only')::boolean as writable,
+  string_agg(name, ', ') filter (where relkind = 'r' and not exists (
+    select from pg_index join pg_attribute on attrelid = indrelid and attnum = any (indkey)
+    where indrelid = c.oid and indisunique and indisvalid and attname = key)) as keyless,
+  string_agg(name, ', ') filter (where case relkind when 'r' then exists (
+    select from (${WEB_ROLES}) web
+    where has_table_privilege(web.oid, c.oid, 'select, insert, update, delete')
+      and has_schema_privilege(web.oid, relnamespace, 'usage') and not relrowsecurity) end) as exposed
+from json_to_recordset($1::text::json) as expected (name text, key text, required boolean)
+left join pg_class c on c.oid = to_regclass(name)`;
+
+interface SchemaState {
+  /** Everything that the migrations create exists. */
+  readonly isComplete: boolean;
+  /** The tables of version 1 exist, so that the features of the first release work. */
+  readonly isUsable: boolean;
+  /** The role owns the existing tables and may add more, and the server accepts writes. */
+  readonly mayUpgrade: boolean;
+  /** The tables that a REST gateway could serve to anonymous clients, separated by commas. */
+  readonly exposed: string | undefined;
+}
+
+export async function prepareSchema(query: Query, options: PrepareOptions): Promise<void> {
+  let state = await inspect(query, options);
+  if (!state.isUsable || (state.mayUpgrade && !(state.isComplete && (await isLatest(query, options.schema))))) {
+    await migrate(query, options.schema).catch((error: unknown) => {
+      // The catalog does not show every ban on DDL. An event trigger is one example.
+      if (!(state.isUsable && error instanceof EngineError && error.code === 'refused')) throw error;
+    });
+    state = await inspect(query, options);
+  }
+  if (state.exposed === undefined) return;
+  options.warnings.once(
+    'QUORATE_EXPOSED',
+    `PostgreSQL: roles of a REST gateway, such as anon or authenticated, have access to ${state.exposed}, so web clients may be able to read stored results and change locks. Run the SQL in shared.migration as the owner of the tables, and revoke any privileges that these roles or public still have`,
+  );
+}
+
+async function inspect(query: Query, { schema, needsWaitQueues, warnings }: PrepareOptions): Promise<SchemaState> {
+  const tables = tablesIn(schema);
+  const expected = migrationsFor(tables).flatMap((migration) =>
+    creatingSteps([migration]).map(({ creates, keyColumn }) => {
+      const name = qualify(schema, creates);
+      return {
+        name,
+        key: keyColumn,
+        required: migration.version === 1 && (needsWaitQueues || name !== tables.waiting),
+      };
+    }),
+  );
+  const [{ commits, complete, usable, writable, keyless, exposed } = {}] = await query(INSPECT, [
+    JSON.stringify(expected),
+  ]);
+  if (commits === 'off') warnOfLostWrites(warnings, 'PostgreSQL', 'synchronous_commit = off');
+  // Without its primary key, the lease table would let two processes hold one lock.
+  if (typeof keyless === 'string')
+    throw new EngineError('not-prepared', `PostgreSQL: no primary key on ${keyless}, ${KEYS_ADVICE}`);
+  return {
+    isComplete: complete === true,
+    isUsable: usable === true,
+    mayUpgrade: writable === true,
+    exposed: typeof exposed === 'string' ? exposed : undefined,
+  };
+}
+
+/** Also true if a later release has upgraded the schema further. */
+async function isLatest(query: Query, schema: string | undefined): Promise<boolean> {
+  const tables = tablesIn(schema);
+  const latest = migrationsFor(tables).at(-1)!.version;
+  return (await query(`select 1 as done from ${tables.migration} where version = ${latest}`)).length > 0;
+}
+
+/** Adds new tables beside the existing ones. In an earlier schema of `search_path`, a new set would hide them. */
+async function migrate(query: Query, schema: string | undefined): Promise<void> {
+  const [found] = await query(schemaOf('$1::text'), [tablesIn(schema).lease]);
+  await query(migrationScript((found?.['nspname'] as string | undefined) ?? schema, true));
+}

@@ -1,0 +1,33 @@
+/** Builders for idempotent migration steps. The steps run inside one PL/pgSQL block. */
+import { firstColumn, type MigrationStep, unqualified } from '../../sql/migrations.ts';
+import { quoteLiteral } from '../schema.ts';
+
+interface TableOptions {
+  readonly isUnlogged?: boolean;
+  /** In percent. With free space in its page, a frequently updated row stays there and its indexes do not change. */
+  readonly fillfactor?: number;
+}
+
+/** The first of `columns` must belong to the primary key. */
+export function table(name: string, columns: string, { isUnlogged, fillfactor }: TableOptions = {}): MigrationStep {
+  const storage = fillfactor === undefined ? '' : ` with (fillfactor = ${fillfactor})`;
+  return {
+    sql: `create ${isUnlogged ? 'unlogged ' : ''}table if not exists ${name} (\n    ${columns.replace(/\n\s*/g, '\n    ')}\n  )${storage};`,
+    creates: unqualified(name),
+    keyColumn: firstColumn(columns),
+  };
+}
+
+export const sequence = (name: string): MigrationStep => ({
+  sql: `create sequence if not exists ${name};`,
+  creates: unqualified(name),
+});
+
+/** Checks the catalog first, because `create index if not exists` locks the table even if the index exists. */
+export const index = (name: string, onTable: string, definition: string): MigrationStep => ({
+  sql: `if not exists (select from pg_index join pg_class on pg_class.oid = indexrelid
+      where indrelid = to_regclass(${quoteLiteral(onTable)}) and relname = '${name}') then
+    create index if not exists ${name} on ${onTable} ${definition};
+  end if;`,
+  creates: name,
+});

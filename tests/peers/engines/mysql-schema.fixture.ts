@@ -1,0 +1,50 @@
+import { readFileSync } from 'node:fs';
+import { mysql } from '@quorate/engines/mysql';
+import { createPool, type Pool, type RowDataPacket } from 'mysql2/promise';
+import { describe, expect, onTestFinished, test } from 'vitest';
+
+const RELEASED_SCHEMA = readFileSync(new URL('released/mysql-v1.sql', import.meta.url), 'utf8');
+
+export function testSchema(port: () => number): void {
+  function connect(user: string, database?: string): Pool {
+    const pool = createPool({
+      host: '127.0.0.1',
+      port: port(),
+      user,
+      multipleStatements: true,
+      ...(database && { database }),
+    });
+    onTestFinished(() => pool.end());
+    return pool;
+  }
+
+  async function createReleased(database: string): Promise<Pool> {
+    await connect('root').query(`create database ${database}`);
+    const owner = connect('root', database);
+    await owner.query(RELEASED_SCHEMA);
+    return owner;
+  }
+
+  describe('schema', () => {
+    test('released tables are upgraded in place by concurrent calls of prepare', async () => {
+      const owner = await createReleased('upgraded');
+      const shared = mysql(owner);
+      expect(await shared.once('order', () => 'before')).toBe('before');
+      await Promise.all([1, 2, 3, 4].map(() => mysql(owner).prepare()));
+      const [rows] = await owner.query<RowDataPacket[]>('select version from quorate_migration order by 1');
+      expect(rows.length).toBeGreaterThan(1);
+      expect(rows).toEqual(rows.map((_, index) => ({ version: index + 1 })));
+      // Rerunning the migration does not wait for a key in progress.
+      await shared.once('running', () => owner.query(shared.migration).then(() => 'done'));
+      expect(await shared.once('order', () => 'after')).toBe('before');
+    });
+
+    test('a user without DDL privileges works on released tables', async () => {
+      const owner = await createReleased('restricted');
+      await owner.query('create user limited; grant select, insert, update, delete on restricted.* to limited');
+      const shared = mysql(connect('limited', 'restricted'));
+      await shared.prepare();
+      expect(await shared.lock('x').run(() => shared.once('x', () => 'done'))).toBe('done');
+    });
+  });
+}

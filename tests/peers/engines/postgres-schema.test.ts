@@ -1,0 +1,138 @@
+import { readFileSync } from 'node:fs';
+import { postgres } from '@quorate/engines/postgres';
+import pg from 'pg';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
+
+const programs = postgresPrograms();
+if (programs === undefined) console.log('skipped: PostgreSQL is not installed (Debian: postgresql)');
+
+const RELEASED_SCHEMA = readFileSync(new URL('released/postgres-v1.sql', import.meta.url), 'utf8');
+
+describe.skipIf(programs === undefined)('the PostgreSQL schema', () => {
+  let server: PostgresServer;
+  let schemas = 0;
+  beforeAll(async () => {
+    server = await PostgresServer.start(programs!);
+    await connect('public').query('create role app login; create role anon; create role authenticated');
+  });
+  afterAll(async () => {
+    await Promise.all(pools.map((pool) => pool.end()));
+    await server?.stop();
+  });
+
+  const pools: pg.Pool[] = [];
+  function connect(schema: string, user = 'postgres', settings = ''): pg.Pool {
+    const options = `-c search_path=${schema} ${settings}`;
+    pools.push(new pg.Pool({ host: server.host, port: server.port, database: 'postgres', user, options }));
+    return pools.at(-1)!;
+  }
+
+  /** Creates an empty schema. With `defaults`, new tables and sequences in it are granted to those roles. */
+  async function createSchema(defaults?: string) {
+    const schema = `s${++schemas}`;
+    const owner = connect(schema);
+    await owner.query(`create schema ${schema}; grant usage on schema ${schema} to app, anon, authenticated`);
+    for (const kind of defaults === undefined ? [] : ['tables', 'sequences'])
+      await owner.query(`alter default privileges in schema ${schema} grant all on ${kind} to ${defaults}`);
+    const column = async (sql: string) => (await owner.query({ text: sql, rowMode: 'array' })).rows.flat();
+    const warnings: string[] = [];
+    const open = (pool = owner) => {
+      const shared = postgres(pool, { onWarning: ({ code }) => warnings.push(code) });
+      onTestFinished(() => shared.close());
+      return shared;
+    };
+    return {
+      schema,
+      owner,
+      warnings,
+      open,
+      versions: () => column('select version from quorate_migration order by 1'),
+      readableBy: (role: string) =>
+        column(`select relname from pg_class where relnamespace = '${schema}'::regnamespace
+          and relkind in ('r', 'S') and has_table_privilege('${role}', oid, 'select')`),
+      grantAsDocumented: () =>
+        owner.query(`grant select, insert, update, delete on all tables in schema ${schema} to app;
+          grant usage on sequence quorate_outbox_number to app`),
+    };
+  }
+
+  test.each(['read\\ committed', 'serializable'])(
+    'released tables are upgraded in place by concurrent calls of prepare (%s)',
+    async (level) => {
+      const { schema, owner, open, versions } = await createSchema();
+      await owner.query(RELEASED_SCHEMA);
+      expect(await open().once('order', () => 'before')).toBe('before');
+      const pool = connect(schema, 'postgres', `-c default_transaction_isolation=${level}`);
+      await Promise.all([1, 2, 3, 4].map(() => open(pool).prepare()));
+      const applied = await versions();
+      expect(applied.length).toBeGreaterThan(1);
+      expect(applied).toEqual(applied.map((_, index) => index + 1));
+      // A released process may still run its own migration.
+      await owner.query(RELEASED_SCHEMA);
+      await owner.query(open().migration);
+      expect(await versions()).toEqual(applied);
+      expect(await open().once('order', () => 'after')).toBe('before');
+    },
+  );
+
+  test('prepare applies a missing version, and accepts the versions of a later release', async () => {
+    const { owner, open, versions } = await createSchema();
+    await open().prepare();
+    const applied = await versions();
+    await owner.query('update quorate_migration set version = 1000 where version = $1', [applied.at(-1)]);
+    await open().prepare();
+    expect(await versions()).toEqual([...applied, 1000]);
+  });
+
+  test('a role without DDL privileges works on released tables, and can use those that the owner adds', async () => {
+    const { schema, owner, open, readableBy, grantAsDocumented } = await createSchema();
+    await owner.query(RELEASED_SCHEMA);
+    await grantAsDocumented();
+    const pool = connect(schema, 'app');
+    const shared = open(pool);
+    await shared.prepare();
+    expect(await shared.lock('x').run(() => shared.once('x', () => 'done', { keepMs: 60_000 }))).toBe('done');
+    await owner.query(shared.migration);
+    await shared.prepare();
+    expect(await readableBy('app')).toContain('quorate_migration');
+  });
+
+  test('prepare succeeds on released tables if the server is read-only', async () => {
+    const { schema, owner, open } = await createSchema();
+    await owner.query(RELEASED_SCHEMA);
+    await open(connect(schema, 'postgres', '-c default_transaction_read_only=on')).prepare();
+  });
+
+  test.each([
+    ['new', 'anon, authenticated, app'],
+    ['upgraded', 'anon, authenticated, app'],
+    ['new', 'public, app'],
+  ])('%s tables are closed to web roles despite default privileges for %s', async (kind, defaults) => {
+    const { schema, owner, open, readableBy, warnings } = await createSchema(defaults);
+    if (kind === 'upgraded') await owner.query(RELEASED_SCHEMA);
+    await open().prepare();
+    // A table that a later run creates is protected too.
+    await owner.query('drop table quorate_log');
+    await owner.query(open().migration);
+    expect([await readableBy('anon'), await readableBy('authenticated'), warnings]).toEqual([[], [], []]);
+    expect(await open(connect(schema, 'app')).once('x', () => 'done')).toBe('done');
+  });
+
+  test('a deliberate grant to a web role is kept and reported', async () => {
+    const { owner, open, readableBy, warnings } = await createSchema('anon, authenticated');
+    await open().prepare();
+    await owner.query('grant insert, select on quorate_outbox to authenticated');
+    await owner.query(open().migration);
+    await open().prepare();
+    expect([await readableBy('authenticated'), warnings]).toEqual([['quorate_outbox'], ['QUORATE_EXPOSED']]);
+  });
+
+  test('a role that cannot close exposed tables warns about them', async () => {
+    const { schema, owner, open, warnings, grantAsDocumented } = await createSchema('anon');
+    await owner.query(RELEASED_SCHEMA);
+    await grantAsDocumented();
+    await open(connect(schema, 'app')).prepare();
+    expect(warnings).toEqual(['QUORATE_EXPOSED']);
+  });
+});
