@@ -321,6 +321,11 @@ export interface PoolLimits {
   readonly connectionsMax?: number | undefined;
   /** Returns the maximum number of concurrent requests, however fast the server responds. */
   maxInFlight?(): number;
+  /**
+   * Returns how many more requests would get a connection immediately, or minus the number of those waiting for one.
+   * Undefined if unknown. It tells a full pool from a server that is not responding.
+   */
+  spareConnections?(): number | undefined;
   /** Set by the rate limiters. The backend calls it whenever one of their statements completes. */
   onAnswer?: () => void;
 }

@@ -33,7 +33,7 @@ export class Context<Tx> {
     const hasRemoteLeases = isRealTime && backend.isInProcess !== true;
     this.env = env;
     this.warnings = new Warnings(options);
-    this.health = new HealthMonitor(env, backend.name, this.warnings);
+    this.health = new HealthMonitor(env, backend, this.warnings);
     this.backend = monitored(backend, this.health);
     this.shutdown = new Shutdown(isRealTime, hasRemoteLeases && options.handleSignals !== false ? sigterm : undefined);
     this.holdings = this.shutdown.holdings;

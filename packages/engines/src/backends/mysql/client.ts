@@ -226,6 +226,9 @@ export function translated(error: unknown, values: readonly unknown[]): EngineEr
   const fault = certificateFault('MySQL', 'the server', error, 'ssl');
   if (fault !== undefined) return fault;
   if (code === 'PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED') return new EngineError('refused', `MySQL: ${message}`, refusal);
+  // A full pool with `queueLimit`, or with `waitForConnections: false`.
+  if (message === 'Queue limit reached.' || message === 'No connections available.')
+    return new EngineError('unavailable', `MySQL: ${message}`, { ...details, reason: 'overloaded' });
   // What is no answer of the server is a connection that broke, or was never made.
   if (typeof sqlState !== 'string')
     return new EngineError('unavailable', `MySQL: ${message}${adviceOnSize(values)}`, details);

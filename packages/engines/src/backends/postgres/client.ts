@@ -346,6 +346,9 @@ export function translated(error: unknown): EngineError {
       ...details,
       outcome: 'not-applied',
     });
+  // The `connectionTimeoutMillis` of a `pg.Pool` expired while all its connections were in use.
+  if (message === 'timeout exceeded when trying to connect')
+    return new EngineError('unavailable', `PostgreSQL: ${message}`, { ...details, reason: 'overloaded' });
   // What is no answer of the server is a connection that broke, or was never made. `pg` gives these no code.
   if (state === undefined || isPassing(state, error)) {
     // A pooler may have lost the server in the middle of a statement; and a session that is ended while it commits says so afterwards.

@@ -231,6 +231,9 @@ export function translated(error: unknown, followsSlots: boolean = false): Engin
       ...details,
       reason: 'possibly-transient',
     });
+  // The `commandsQueueMaxLength` of a `redis` client.
+  if (message === 'The queue is full')
+    return new EngineError('unavailable', `Redis: ${message}`, { ...details, reason: 'overloaded' });
   const code = codeOf(error);
   if (code === undefined) return new EngineError('unavailable', `Redis: ${message}`, details);
   if (code === 'READONLY')

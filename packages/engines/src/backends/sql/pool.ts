@@ -2,6 +2,7 @@
 import type { PoolLimits } from '../../ports/backend.ts';
 
 interface PgPool {
+  readonly totalCount?: number;
   readonly idleCount?: number;
   readonly waitingCount?: number;
   /** Of postgres.js too. */
@@ -10,8 +11,9 @@ interface PgPool {
 
 interface MysqlPool {
   /** That of `mysql2`, within the one of `mysql2/promise`. */
-  readonly pool?: MysqlPool;
+  readonly pool?: Pool;
   readonly config?: { readonly connectionLimit?: number };
+  readonly _allConnections?: { readonly length: number };
   readonly _freeConnections?: { readonly length: number };
   readonly _connectionQueue?: { readonly length: number };
 }
@@ -50,7 +52,16 @@ function useOf(client: object, prepares: boolean): PoolLimits {
     minInFlight,
     connectionsMax: connectionsMax(client),
     maxInFlight: () => Math.max(most, waitingIn(client) / 2),
+    spareConnections: () => spareConnections(client),
   };
+}
+
+/** See {@link PoolLimits.spareConnections}. Only the pools of `pg` and `mysql2` report their state. */
+function spareConnections(client: Pool): number | undefined {
+  const { totalCount, idleCount, _allConnections, _freeConnections } = client.pool ?? client;
+  const [max, open] = [connectionsMax(client), totalCount ?? _allConnections?.length];
+  if (max === undefined || open === undefined) return undefined;
+  return max - open + (idleCount ?? _freeConnections?.length ?? 0) - waitingIn(client);
 }
 
 /** For a connection; 0 where it does not say. */

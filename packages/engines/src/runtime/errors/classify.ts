@@ -12,6 +12,9 @@ export const isTransient = (error: unknown): error is EngineError => isInstance(
 export const isOutage = (error: unknown): error is EngineError =>
   isInstance(EngineError, error) && (error.code === 'unavailable' || error.code === 'timed-out');
 
+/** Whether a request failed because of a burst or a full pool in this process, which says nothing about the server. */
+export const isOverload = (error: unknown): boolean => isOutage(error) && error.reason === 'overloaded';
+
 const CAUSES_MAX = 4;
 
 /** Also inspects causes, because Node.js and many packages wrap the reason of a signal in an `AbortError`. */

@@ -44,6 +44,7 @@ export type EngineErrorCode =
  * - `nested-transaction`: work inside `once()` tried to begin or end a transaction.
  * - `no-response`: the server did not respond in time.
  * - `connection-closed`: the connection was closed or reset.
+ * - `overloaded`: the request waited too long behind others in this process. The server may be healthy.
  */
 export type EngineErrorReason =
   | 'permission-denied'
@@ -56,6 +57,7 @@ export type EngineErrorReason =
   | 'schema-outdated'
   | 'nested-transaction'
   | 'no-response'
+  | 'overloaded'
   | 'connection-closed';
 
 const RETRYABLE: readonly EngineErrorCode[] = ['unavailable', 'timed-out', 'in-progress', 'rate-limited'];

@@ -1,30 +1,44 @@
 /**
  * Watches every request of a coordinator. Features retry transient errors silently, so this is the one place that
- * warns when the errors persist. It sets no timers: it notices an outage through the requests that are being retried.
+ * warns when the errors persist. It sets no timers for that: it notices an outage through the requests that are being
+ * retried. Features with a fallback send their requests through `guard`, to fail fast during an outage.
  */
+import type { Backend } from '../../ports/backend.ts';
 import type { EngineEnv } from '../async/time.ts';
 import { isOutage } from '../errors/classify.ts';
 import { nameOfSubject } from '../intercept.ts';
 import type { Warnings } from '../warnings.ts';
 import { OUTAGE_MS, OutageDetector } from './outage-detector.ts';
 import type { PortName, Request } from './request.ts';
+import { RequestGuard } from './request-guard.ts';
 import { STALL_MS, StallDetector } from './stall-detector.ts';
 import { TransientRefusals } from './transient-refusals.ts';
 
 export class HealthMonitor {
   readonly #env: EngineEnv;
-  readonly #backendName: string;
+  readonly #backend: Pick<Backend<unknown>, 'name' | 'meters'>;
   readonly #warnings: Warnings;
   readonly #outages = new OutageDetector();
   readonly #stalls = new StallDetector();
   readonly #refusals = new TransientRefusals();
+  readonly #guards = new Map<PortName, RequestGuard>();
   /** Whether the current outage has been reported. */
   #hasWarned = false;
 
-  constructor(env: EngineEnv, backendName: string, warnings: Warnings) {
+  constructor(env: EngineEnv, backend: Pick<Backend<unknown>, 'name' | 'meters'>, warnings: Warnings) {
     this.#env = env;
-    this.#backendName = backendName;
+    this.#backend = backend;
     this.#warnings = warnings;
+  }
+
+  /** Returns the circuit breaker of a port. Each port has its own, because one table or shard can fail alone. */
+  guard(port: PortName): RequestGuard {
+    let guard = this.#guards.get(port);
+    if (guard === undefined) {
+      guard = new RequestGuard(this.#env, this.#backend.meters?.pool);
+      this.#guards.set(port, guard);
+    }
+    return guard;
   }
 
   /** Observes a request that has just been sent. Its error may be reclassified as transient. */
@@ -42,6 +56,7 @@ export class HealthMonitor {
     return response.then(
       (value) => {
         if (canStall) this.#stalls.responded(method);
+        this.#guards.get(port)?.availability.responded(now, clock.monotonic());
         this.#refusals.succeeded(request);
         if (this.#outages.succeeded(request, value, clock)) this.#hasWarned = false;
         return value;
@@ -50,6 +65,7 @@ export class HealthMonitor {
         const error = this.#refusals.classify(request, original, clock.monotonic());
         if (canStall && isOutage(error)) this.#stalls.failed(method, error.message);
         else if (canStall) this.#stalls.responded(method);
+        if (!isOutage(error)) this.#guards.get(port)?.availability.responded(now, clock.monotonic());
         if (!isOutage(error)) this.#outages.refused();
         else if (this.#outages.failed(request, clock.monotonic())) this.#warnOfOutage(error.message);
         throw error;
@@ -70,7 +86,7 @@ export class HealthMonitor {
 
   #warnOfStall({ port, method }: Request): void {
     if (!this.#stalls.markReported(this.#env.clock.monotonic()) || this.#hasWarned) return;
-    const what = `some ${port} of ${this.#backendName} have been unavailable for ${STALL_MS / 1000} seconds`;
+    const what = `some ${port} of ${this.#backend.name} have been unavailable for ${STALL_MS / 1000} seconds`;
     const why =
       this.#stalls.lastError(method) ??
       'no response, possibly because a table or row is locked or a standby is unreachable';
@@ -83,7 +99,7 @@ export class HealthMonitor {
     const isSameStall = !this.#stalls.markReported(now) && this.#outages.hasWrittenRecently(now);
     if (isSameStall || this.#hasWarned) return;
     this.#hasWarned = true;
-    const what = `${this.#backendName} has been unavailable for ${OUTAGE_MS / 1000} seconds; jobs, elections and relays are waiting for it`;
+    const what = `${this.#backend.name} has been unavailable for ${OUTAGE_MS / 1000} seconds; jobs, elections and relays are waiting for it`;
     this.#warnings.emit('QUORATE_UNAVAILABLE', `${what}: ${why}`);
   }
 }
