@@ -90,13 +90,17 @@ export class EntryCache {
     namespace.drop(entry);
   }
 
-  /** Sets a key to a packed state that has a value, replacing any previous state. `record` contains `packed`. */
-  put(namespace: Namespace, key: string, packed: Packed, record: Uint8Array, block: PackedBlock): void {
+  /**
+   * Sets a key to a packed state that has a value, replacing any previous state. `record` contains `packed`. If the key
+   * is about to be read, pass its decoded `copy`.
+   */
+  put(namespace: Namespace, key: string, packed: Packed, record: Uint8Array, block: PackedBlock, copy?: DecodedEntry): void {
     const hash = namespace.hashOf(key);
     const bucket = namespace.bucketOf(hash);
     const cached = namespace.cached.get(key);
     if (cached !== undefined) this.drop(cached);
-    if (this.#temporary?.hash === hash) this.#temporary = undefined;
+    this.#temporary = copy;
+    this.#isTemporaryWritten = false;
     const before = namespace.packed(hash, key);
     if (before === undefined) namespace.size += 1;
     else {

@@ -171,9 +171,9 @@ export function decoded<K extends KindName>(kind: K, state: Uint8Array): States[
   }
 }
 
-/** Whether an encoded state has the current format and the given type. Checks only its header. */
-export const hasStateHeader = (kind: KindName, state: Uint8Array): boolean =>
-  state[0] === CRDT_FORMAT_VERSION && state[1] === kinds[kind].crdt.code;
+/** Whether a packed state has the current format and the given type. Checks only its header. */
+export const hasStateHeader = (kind: KindName, packed: Packed): boolean =>
+  packed[STATE_AT] === CRDT_FORMAT_VERSION && packed[STATE_AT + 1] === kinds[kind].crdt.code;
 
 /** Returns the actors of an encoded causal state, without decoding its values. Throws like {@link decoded}. */
 export function actorsIn(kind: KindName, state: Uint8Array): readonly string[] {

@@ -11,7 +11,7 @@ const HASHES = 2 ** 32;
 /** One map per bucket would waste memory on small stores, and a single map would block the event loop as it grows. */
 const BUCKETS_PER_SHARD = 16;
 /** A block with at least this many keys is a good enough sample to size its whole shard. */
-const SAMPLE_KEYS_MIN = 64;
+const SAMPLE_KEYS_MIN = 32;
 
 export class Namespace<K extends KindName = KindName> {
   readonly name: string;
@@ -118,6 +118,11 @@ export class Namespace<K extends KindName = KindName> {
     const hash = this.hashOf(key);
     const packed = this.packed(hash, key);
     return packed && this.#newEntry(hash, key).unpack(packed);
+  }
+
+  /** Returns a decoded entry for a packed state that is not stored yet. */
+  decode(key: string, packed: Packed): DecodedEntry<K> {
+    return this.#newEntry(this.hashOf(key), key).unpack(packed);
   }
 
   /** Creates an entry for a new key. The caller must pass it to {@link cache} or {@link pack}. */

@@ -165,12 +165,7 @@ export class Records {
    */
   receive(update: Update): boolean {
     const namespace = this.namespace(update.namespace, update.kind);
-    if (!isBlock(update)) return this.#receiveState(namespace, update.key, update.state);
-    let isNew = false;
-    forEachRecord(update, (key, packed, record) => {
-      if (this.#receivePacked(namespace, key, packed, record, update)) isNew = true;
-    });
-    return isNew;
+    return isBlock(update) ? this.#receiveBlock(namespace, update) : this.#receiveState(namespace, update.key, update.state);
   }
 
   /**
@@ -302,23 +297,45 @@ export class Records {
   }
 
   /** A key that is unknown here and has no tombstone needs no merge, so its bytes are stored as they are. */
-  #receivePacked(namespace: Namespace, key: string, packed: Packed, record: Uint8Array, block: PackedBlock): boolean {
+  #receiveBlock(namespace: Namespace, block: PackedBlock): boolean {
     const { name, kind } = namespace;
-    const state = stateIn(packed);
-    const local = namespace.packed(namespace.hashOf(key), key);
-    if (local !== undefined && sameBytes(fingerprintIn(local), fingerprintIn(packed))) return false;
-    const exists = local !== undefined || namespace.cached.has(key);
-    if (exists || !isInstallable(kind, packed) || this.#hasTombstones(kind, state))
-      return this.#receiveState(namespace, key, state);
-    const change = (this.#listeners.get(name)?.length ?? 0) > 0 ? decoded(kind, state) : undefined;
-    this.#cache.put(namespace, key, packed, record, block);
-    this.keep?.({ namespace: name, kind, count: 1, records: record });
-    if (change !== undefined) this.#notify(name, key, kinds[kind].crdt.empty, change);
-    return true;
+    const hasListeners = (this.#listeners.get(name)?.length ?? 0) > 0;
+    let isNew = false;
+    // Consecutive stored records are logged as one block. The pending ones are `count` records from `start` to `end`.
+    let [start, end, count] = [0, 0, 0];
+    const logPending = (): void => {
+      if (count > 0) this.keep?.({ namespace: name, kind, count, records: block.records.subarray(start, end) });
+      [start, count] = [end, 0];
+    };
+    const receive = (key: string, packed: Packed, record: Uint8Array): void => {
+      const local = namespace.packed(namespace.hashOf(key), key);
+      const exists = local !== undefined || namespace.cached.has(key);
+      if (exists || !isInstallable(kind, packed) || this.#hasTombstones(kind, packed)) {
+        logPending();
+        start = end += record.length;
+        if (local !== undefined && sameBytes(fingerprintIn(local), fingerprintIn(packed))) return;
+        if (this.#receiveState(namespace, key, stateIn(packed))) isNew = true;
+        return;
+      }
+      const entry = hasListeners ? namespace.decode(key, packed) : undefined;
+      this.#cache.put(namespace, key, packed, record, block, entry);
+      isNew = true;
+      end += record.length;
+      count += 1;
+      if (entry === undefined) return;
+      logPending();
+      this.#notify(name, key, kinds[kind].crdt.empty, entry.state);
+    };
+    try {
+      forEachRecord(block, receive);
+    } finally {
+      logPending();
+    }
+    return isNew;
   }
 
-  #hasTombstones(kind: KindName, state: Uint8Array): boolean {
-    return this.mayBeGone(kind) && this.gone.of(actorsIn(kind, state)).actors.length > 0;
+  #hasTombstones(kind: KindName, packed: Packed): boolean {
+    return this.mayBeGone(kind) && this.gone.of(actorsIn(kind, stateIn(packed))).actors.length > 0;
   }
 
   #notify(namespace: string, key: string, before: States[KindName], change: States[KindName]): void {
@@ -356,7 +373,7 @@ export class Records {
 
 /** Keys without a value take the slow path, which drops them if it can. So do states in an unknown format. */
 const isInstallable = (kind: KindName, packed: Packed): boolean =>
-  hasValue(packed[0]!) && hasStateHeader(kind, stateIn(packed));
+  hasValue(packed[0]!) && hasStateHeader(kind, packed);
 
 /** Returns a key's complete state as a change. */
 export function changeOf({ namespace, kind, key, encoded }: Entry): Change {
