@@ -113,6 +113,7 @@ export class DataNode implements AsyncDisposable {
       parts: () => this.#host.parts,
       isSpread: (store) => this.#replicas.get(store) !== undefined,
       wallMs: () => env.clock.wall(),
+      nextTurn: () => this.#host.nextTurn(),
     });
     this.#gathering = new MemberCountBarrier(
       env,

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { registerType } from '../records/kinds.ts';
 import { Records } from '../records/records.ts';
 import { SimApps } from '../testing/apps.fixture.ts';
+import { SLICE_KEYS } from './slices.ts';
 
 const KEYS = Array.from({ length: 600 }, (_, at) => `key ${at}`);
 
@@ -33,7 +34,7 @@ test.each(['register', 'expiring'] as const)(
   },
 );
 
-test('a large store is listed in several turns', async () => {
+test('a large expiring store is listed over several event-loop iterations', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();
   const keys = Array.from({ length: 12_000 }, (_, at) => `session ${at}`);
@@ -50,6 +51,29 @@ test('a large store is listed in several turns', async () => {
   });
   expect(await apps.world.settle(listed)).toEqual(['turn', keys.length]);
   expect(apps.node('b').digest).toBe(apps.node('a').digest);
+});
+
+test('a large store is listed and sorted in slices, with or without a session', async () => {
+  const apps = new SimApps('a');
+  await apps.untilAllMet();
+  const keys = Array.from({ length: SLICE_KEYS + 500 }, (_, at) => `key ${at}`);
+  const store = apps.node('a').store('many');
+  const session = apps.node('a').session();
+  await apps.within('a', async () => {
+    await store.setMany([...keys, 'deleted'].map((key) => [key, 1]));
+    await store.set('key 7', 2, { session });
+    await store.get('deleted', { session });
+    await store.delete('deleted');
+  });
+  for (const options of [undefined, { session }]) {
+    const listed = apps.world.node('a').call(async ({ tasks }) => {
+      const events: string[] = [];
+      tasks.defer(() => events.push('turn'));
+      events.push((await store.keys('', options)).join());
+      return events;
+    });
+    expect(await apps.world.settle(listed)).toEqual(['turn', [...keys].sort().join()]);
+  }
 });
 
 test('a tree that was brought up to date in slices is the same, whatever is written in between', () => {

@@ -10,7 +10,7 @@ import { nameOf } from '../records/entry.ts';
 import { type KindName, kinds, type States } from '../records/kinds.ts';
 import type { WriteClock } from '../records/write-clock.ts';
 import type { SessionGuard } from '../sessions/observed-state.ts';
-import type { KeySource } from '../sessions/session-keys.ts';
+import type { ListKeys } from '../sessions/session-keys.ts';
 import type { StoreHost } from '../store-host.ts';
 import { deltaOf, type Edit, scopeOf, sizeOf } from './edits.ts';
 import {
@@ -138,16 +138,13 @@ export class PartitionedAccess<K extends KindName> {
     });
   }
 
-  /** For one call. Where a list may miss a write, and lacks a key that a session has seen, all owners are heard. */
-  listing({ timeoutMs = LIST_MS }: ListOptions = {}): Pick<KeySource, 'list' | 'isDeleted'> {
-    let isWhole = this.#facts.readsSeeWrites;
-    return {
-      list: (missed) => {
-        isWhole ||= missed.length > 0;
-        const call = this.#call({ timeoutMs, answers: missed.length > 0 ? this.#replicas : undefined });
-        return this.#partitions.keys(this.#replicas, this.#namespace, this.#kind, call);
-      },
-      isDeleted: () => isWhole,
+  /** If the read quorum can miss writes and a key of the session is missing, the next attempt asks all replicas. */
+  listing({ timeoutMs = LIST_MS }: ListOptions = {}): ListKeys {
+    return async (_followed, missed) => {
+      const isComplete = this.#facts.readsSeeWrites || missed.length > 0;
+      const call = this.#call({ timeoutMs, answers: missed.length > 0 ? this.#replicas : undefined });
+      const keys = await this.#partitions.keys(this.#replicas, this.#namespace, this.#kind, call);
+      return { keys, isDeleted: () => isComplete };
     };
   }
 

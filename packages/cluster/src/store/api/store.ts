@@ -10,10 +10,11 @@ import type { CopyPlace } from '../replication/replicator.ts';
 import { catchUp, hasReceived } from '../sessions/catch-up.ts';
 import { expectSessionSupport, observedStateOf, type SessionGuard } from '../sessions/observed-state.ts';
 import type { FollowedKey } from '../sessions/session.ts';
-import { keysOf } from '../sessions/session-keys.ts';
+import { type KeyListing, keysOf, type ListKeys } from '../sessions/session-keys.ts';
 import type { StoreHost } from '../store-host.ts';
 import { authorOf, deltaOf, type Edit, needsState } from './edits.ts';
 import { describeFullReplication, expectCount, PartitionedAccess } from './partitioned-access.ts';
+import { forEachKey, runSliced, type Sliced } from './slices.ts';
 import {
   CALLS,
   expectCallOptions,
@@ -68,13 +69,11 @@ export abstract class Store<K extends KindName> {
     if (this.#spread !== undefined) this.#host.expectOpen();
     const loading = this.#spread === undefined ? this.#host.whenReadable(this.name, options?.timeoutMs) : undefined;
     if (loading !== undefined) await loading;
-    const listing = this.#spread?.listing(options) ?? {
-      list: () => this.held,
-      isDeleted: (followed: FollowedKey) => this.#isDeleted(followed),
-    };
+    const list: ListKeys =
+      this.#spread?.listing(options) ?? ((followed) => runSliced(this.#listLocal(followed), () => this.nextTurn()));
     const holds = async (key: string): Promise<boolean> =>
       !kinds[kind].isNothing((await this.look(key, options)) as never);
-    return keysOf(this.#host, { store: this.name, ...listing, holds }, prefix, options);
+    return keysOf(this.#host, { store: this.name, list, holds }, prefix, options);
   }
 
   /** Explains in sentences the guarantees and costs of this store's `replicas`, `copies` and `answers`. */
@@ -242,10 +241,27 @@ export abstract class Store<K extends KindName> {
     );
   }
 
-  #isDeleted({ wanted, is }: FollowedKey): boolean {
-    const emptied = [...this.#namespace].find(({ key }) => is(key));
-    const here = emptied === undefined ? [] : [observedStateOf(this.#namespace.kind, this.state(emptied.key))];
-    return hasReceived(this.#host, wanted, here);
+  *#listLocal(followed: readonly FollowedKey[]): Sliced<KeyListing> {
+    // Decide this before listing. A write that arrives meanwhile can be missed, and would then look like a deletion.
+    const received = yield* this.#receivedAmong(followed);
+    const keys: string[] = [];
+    yield* forEachKey(this.heldInBatches(), (key) => keys.push(key));
+    return { keys, isDeleted: (each) => received.includes(each) };
+  }
+
+  /** Returns the tracked keys whose writes have all arrived, whether or not they have been deleted since. */
+  *#receivedAmong(followed: readonly FollowedKey[]): Sliced<FollowedKey[]> {
+    if (followed.length === 0) return [];
+    const names = new Map<FollowedKey, string>();
+    const match = (key: string): void => {
+      for (const each of followed) if (each.is(key)) names.set(each, key);
+    };
+    yield* forEachKey(this.#namespace.allKeysByBucket(), match, 2);
+    return followed.filter((each) => {
+      const key = names.get(each);
+      const local = key === undefined ? [] : [observedStateOf(this.#namespace.kind, this.state(key))];
+      return hasReceived(this.#host, each.wanted, local);
+    });
   }
 
   #turn(

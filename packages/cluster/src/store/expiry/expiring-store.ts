@@ -80,7 +80,7 @@ export class ExpiringStore<T = Json> {
   async keys(prefix: string = '', options?: ListOptions): Promise<string[]> {
     expectCallOptions(this.name, options, CALLS.list);
     const holds = async (key: string): Promise<boolean> => (await this.#values.get(key, options)) !== undefined;
-    return keysOf(this.#host, { store: this.name, ...this.#values.listing(options), holds }, prefix, options);
+    return keysOf(this.#host, { store: this.name, list: this.#values.listing(options), holds }, prefix, options);
   }
 
   /**

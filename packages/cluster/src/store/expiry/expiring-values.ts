@@ -2,7 +2,7 @@
 import type { Json } from '@quorate/patterns/crdt';
 import type { ListOptions, ReadOptions, WriteOptions } from '../api/store-options.ts';
 import type { Follower } from '../partitions/changes/change-subscription.ts';
-import type { KeySource } from '../sessions/session-keys.ts';
+import type { ListKeys } from '../sessions/session-keys.ts';
 
 /** Instead of the end of a value. */
 export const NEVER: number = 0;
@@ -16,7 +16,7 @@ export interface ExpiringValues {
   /** Whether there was something. */
   delete(key: string, options?: WriteOptions): Promise<boolean>;
   /** For one call. */
-  listing(options?: ListOptions): Pick<KeySource, 'list' | 'isDeleted'>;
+  listing(options?: ListOptions): ListKeys;
   follow(follower: Follower): Disposable;
   describe(): string[];
 }

@@ -11,7 +11,7 @@ import {
 } from '../api/store-options.ts';
 import type { Follower } from '../partitions/changes/change-subscription.ts';
 import type { States } from '../records/kinds.ts';
-import type { KeySource } from '../sessions/session-keys.ts';
+import type { ListKeys } from '../sessions/session-keys.ts';
 import type { StoreHost } from '../store-host.ts';
 import { valueOf } from './expiring-record.ts';
 import type { ExpiringValues } from './expiring-values.ts';
@@ -45,7 +45,7 @@ export class PartitionedExpiringValues implements ExpiringValues {
     return this.#act('delete', [key], options);
   }
 
-  listing(options?: ListOptions): Pick<KeySource, 'list' | 'isDeleted'> {
+  listing(options?: ListOptions): ListKeys {
     this.#host.expectOpen();
     return this.#spread.listing(options);
   }

@@ -9,20 +9,16 @@ import type { Json } from '@quorate/patterns/crdt';
 import { sameBytes } from '@quorate/patterns/integrity';
 import { hashKey } from '@quorate/patterns/partitioning';
 import { type CellEdit, CellStore, type Cells } from '../api/cell-store.ts';
-import {
-  type ListOptions,
-  type ReadOptions,
-  type StoreOptions,
-  sessionGuardOf,
-  type WriteOptions,
-} from '../api/store-options.ts';
+import { runSliced, SLICE_KEYS, type Sliced } from '../api/slices.ts';
+import { type ReadOptions, type StoreOptions, sessionGuardOf, type WriteOptions } from '../api/store-options.ts';
 import type { Follower } from '../partitions/changes/change-subscription.ts';
 import type { States } from '../records/kinds.ts';
 import { catchUp, hasReceived } from '../sessions/catch-up.ts';
 import { type ObservedState, observedStateOf } from '../sessions/observed-state.ts';
-import type { KeySource } from '../sessions/session-keys.ts';
+import type { FollowedKey } from '../sessions/session.ts';
+import type { KeyListing, ListKeys } from '../sessions/session-keys.ts';
 import type { StoreHost } from '../store-host.ts';
-import { excerptOf, isExpired } from './expiring-record.ts';
+import { excerptOf, isExpired, keysOf } from './expiring-record.ts';
 import { type ExpiringValues, NEVER } from './expiring-values.ts';
 
 /** Never changes: processes find a key by it. */
@@ -30,8 +26,6 @@ const RECORDS = 1024;
 /** All are looked through in a minute. */
 const RECORDS_AT_ONCE = 17;
 const LOOK_MS = 1000;
-/** That are listed before the process does something else. */
-const KEYS_AT_ONCE = 5000;
 
 const VALUE = 'v';
 const END = 'e';
@@ -108,13 +102,8 @@ export class ReplicatedExpiringValues implements ExpiringValues {
     });
   }
 
-  listing(options?: ListOptions): Pick<KeySource, 'list' | 'isDeleted'> {
-    const list = () => this.#keys(options?.session === undefined ? KEYS_AT_ONCE : Number.POSITIVE_INFINITY);
-    return {
-      // For a session at one go: what arrived in between would be taken for deleted.
-      list: () => this.#host.whenReadable(this.#cells.name, options?.timeoutMs)?.then(list) ?? list(),
-      isDeleted: ({ hash, wanted }) => hasReceived(this.#host, wanted, [this.#cells.seen(String(hash % RECORDS))]),
-    };
+  listing(): ListKeys {
+    return (followed) => runSliced(this.#list(followed), () => this.#host.nextTurn());
   }
 
   follow({ changed }: Follower): Disposable {
@@ -129,16 +118,22 @@ export class ReplicatedExpiringValues implements ExpiringValues {
     return this.#cells.describe();
   }
 
-  /** Of `records`, after those `found`; in another turn from `atOnce` more on. */
-  #keys(atOnce: number, records: string[] = this.#cells.names, found: string[] = []): string[] | Promise<string[]> {
-    const [nowMs, enough] = [this.#host.wallMs(), found.length + atOnce];
-    for (const [at, record] of records.entries()) {
-      if (found.length >= enough) return this.#host.nextTurn().then(() => this.#keys(atOnce, records.slice(at), found));
-      const cells = this.#cells.read(record);
-      for (const name of cells.names)
-        if (name.startsWith(VALUE) && !isExpired(cells.state, name.slice(1), nowMs)) found.push(name.slice(1));
+  *#list(followed: readonly FollowedKey[]): Sliced<KeyListing> {
+    // Decide this before listing. A write that arrives meanwhile can be missed, and would then look like a deletion.
+    const received = followed.filter(({ hash, wanted }) =>
+      hasReceived(this.#host, wanted, [this.#cells.seen(String(hash % RECORDS))]),
+    );
+    const keys: string[] = [];
+    let examined = 0;
+    for (const record of this.#cells.names) {
+      const { state, size } = this.#cells.read(record);
+      for (const [key, isLive] of keysOf(state, this.#host.wallMs())) if (isLive) keys.push(key);
+      examined += size;
+      if (examined < SLICE_KEYS) continue;
+      examined = 0;
+      yield;
     }
-    return found;
+    return { keys, isDeleted: (each) => received.includes(each) };
   }
 
   /** `call` reads and changes the key before it first waits. */

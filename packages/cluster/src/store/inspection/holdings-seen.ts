@@ -1,5 +1,6 @@
 /** What a process holds, as operators know it: by the stores and keys of their application. */
 
+import { forEachKey, type Sliced } from '../api/slices.ts';
 import { countOf, keysOf, recordOf, valueOf } from '../expiry/expiring-record.ts';
 import { recordOf as recordEverywhereOf } from '../expiry/replicated-expiring-values.ts';
 import type { States } from '../records/kinds.ts';
@@ -8,6 +9,8 @@ import type { Records } from '../records/records.ts';
 import type { SeenKey, SeenStore } from './questions.ts';
 import { viewOf } from './show.ts';
 
+const VALUE_BYTES_MAX = 4 * 1024 * 1024;
+
 /** Many of its keys share a record. Cells of our own, under names like those of the other inner stores, are a gateway's. */
 const isExpiring = ({ name, kind }: Namespace): boolean => kind === 'cells' && !name.startsWith('quorate/');
 
@@ -15,10 +18,12 @@ export function namespacesOf({ namespaces }: Records): Namespace[] {
   return [...namespaces].filter(({ kind }) => kind !== 'marks');
 }
 
-export function seenStore(namespace: Namespace, nowMs: number): SeenStore {
+export function* seenStore(namespace: Namespace, nowMs: number): Sliced<SeenStore> {
   const { name, kind, size, held } = namespace;
-  if (isExpiring(namespace)) return { name, type: 'expiring', keys: keysIn(namespace, nowMs).length, removed: 0 };
-  return { name, type: kind, keys: held, removed: size - held };
+  if (!isExpiring(namespace)) return { name, type: kind, keys: held, removed: size - held };
+  let keys = 0;
+  yield* forEachKey(keysIn(namespace, nowMs), () => keys++, 2);
+  return { name, type: 'expiring', keys, removed: 0 };
 }
 
 /** How many keys take up room, without a look at each: those whose time is over count until they are removed. */
@@ -27,11 +32,11 @@ export function heldIn(namespace: Namespace): number {
   return [...namespace].reduce((sum, { state }) => sum + countOf(state as States['cells']), 0);
 }
 
-/** Those that hold something. */
-export function keysIn(namespace: Namespace, nowMs: number): string[] {
-  if (!isExpiring(namespace)) return namespace.keys;
-  const keys = [...namespace].flatMap(({ state }) => keysOf(state as States['cells'], nowMs));
-  return keys.flatMap(([key, isHeld]) => (isHeld ? [key] : []));
+/** Yields the keys that have a value, in batches between which the store may change. */
+export function* keysIn(namespace: Namespace, nowMs: number): Generator<string[]> {
+  if (!isExpiring(namespace)) return yield* namespace.keysByBucket();
+  for (const { state } of namespace)
+    yield keysOf(state as States['cells'], nowMs).flatMap(([key, isHeld]) => (isHeld ? [key] : []));
 }
 
 /** Undefined when nothing is known of it there. */
@@ -39,12 +44,23 @@ export function seenKey(records: Records, namespace: Namespace, key: string, now
   const find = (key: string) => records.find({ namespace: namespace.name, key });
   if (!isExpiring(namespace)) {
     const entry = find(key);
-    return entry && { type: entry.kind, value: viewOf(entry.kind, entry.state), bytes: entry.encoded.length };
+    if (entry === undefined) return undefined;
+    const bytes = expectShowable(key, entry.encoded.length);
+    return { type: entry.kind, value: viewOf(entry.kind, entry.state), bytes };
   }
   const [value] = [recordEverywhereOf(key), recordOf(key)].flatMap((record) => {
     const entry = find(record);
     const found = entry && valueOf(entry.state as States['cells'], key, nowMs);
     return found === undefined ? [] : [found];
   });
-  return value === undefined ? undefined : { type: 'expiring', value, bytes: JSON.stringify(value).length };
+  return value === undefined
+    ? undefined
+    : { type: 'expiring', value, bytes: expectShowable(key, JSON.stringify(value).length) };
+}
+
+function expectShowable(key: string, sizeBytes: number): number {
+  if (sizeBytes <= VALUE_BYTES_MAX) return sizeBytes;
+  throw new TypeError(
+    `key "${key}" has ${sizeBytes} bytes, and inspection shows at most ${VALUE_BYTES_MAX}: read it from your application`,
+  );
 }

@@ -116,3 +116,12 @@ test('processes that did not know of each other share data once one is told wher
     /list of data ports, host:port, not \["b"\]/,
   );
 });
+
+test('a value that is too large to show is refused', async () => {
+  const apps = new SimApps('a');
+  await apps.untilAllMet();
+  await apps.within('a', (node) => node.store('pages').set('large', 'x'.repeat(4_200_000)));
+  await expect(asked(apps, { ask: 'key', store: 'pages', key: 'large' })).rejects.toMatchObject({
+    code: 'invalid-request',
+  });
+});

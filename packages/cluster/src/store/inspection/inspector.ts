@@ -4,6 +4,7 @@ import type { Members } from '../../membership/index.ts';
 import { findAddress } from '../../protocol/addresses.ts';
 import { ClientFrame } from '../../protocol/operations.ts';
 import type { ClientConnection, ClientHandler } from '../../transport/index.ts';
+import { runSliced, runToEnd, SLICE_KEYS, type Sliced } from '../api/slices.ts';
 import type { AcceptedLoss } from '../partitions/lifecycle/data-loss.ts';
 import type { PartitionFigures } from '../partitions/partitions.ts';
 import type { RingView } from '../partitions/placement/ring-view.ts';
@@ -25,6 +26,7 @@ import type {
 import { Siblings } from './siblings.ts';
 
 const HOT_KEYS = 100;
+const QUEUED_REQUESTS_MAX = 1000;
 /** Within which who waits for a drain asks again. Who asks later wants a new one. */
 const ASKS_AGAIN_MS = 10_000;
 const NO_PARTITIONS: PartitionFigures = {
@@ -59,12 +61,14 @@ export interface Inspected {
   /** Whether this process has opened that store with `replicas`. */
   isSpread(store: string): boolean;
   wallMs(): number;
+  nextTurn(): Promise<void>;
 }
 
 export class Inspector {
   readonly #of: Inspected;
   #suspicions = 0;
   #deaths = 0;
+  #isMeasuring = false;
   /** How it has ended is told once. */
   #draining: 'goes on' | { readonly failure?: string; readonly atMs: number } | undefined;
   readonly #siblings: Siblings = new Siblings();
@@ -78,22 +82,32 @@ export class Inspector {
     });
   }
 
-  /** Hears one connection's questions. */
+  /** Serves one connection. Responses are sent in the order of the requests. */
   attend(client: ClientConnection): ClientHandler {
     const pages = new KeyPages();
+    const queue: string[] = [];
+    const serve = async (): Promise<void> => {
+      while (queue.length > 0) {
+        const working = runSliced(this.#reply(queue[0]!, pages), this.#of.nextTurn);
+        const reply = working instanceof Promise ? await working : working;
+        // The queue is emptied when the connection closes.
+        if (queue.shift() !== undefined) client.send(ClientFrame.answer, encoder.encode(JSON.stringify(reply)));
+      }
+    };
     return {
       frame: (kind, payload) => {
         if (kind !== ClientFrame.question)
           return client.close("this is a data port: it serves only the store's inspection requests");
-        client.send(ClientFrame.answer, encoder.encode(JSON.stringify(this.#reply(payload, pages))));
+        if (queue.length === QUEUED_REQUESTS_MAX) return client.close('too many inspection requests are pending');
+        if (queue.push(decoder.decode(payload)) === 1) serve().catch((error: unknown) => client.close(reasonOf(error)));
       },
-      closed: () => {},
+      closed: () => void queue.splice(0),
     };
   }
 
-  #reply(payload: Uint8Array, pages: KeyPages): { readonly answer: unknown } | { readonly error: string } {
+  *#reply(request: string, pages: KeyPages): Sliced<{ readonly answer: unknown } | { readonly error: string }> {
     try {
-      return { answer: this.answer(JSON.parse(decoder.decode(payload)) as InspectionRequest, pages) };
+      return { answer: yield* this.#answer(JSON.parse(request) as InspectionRequest, pages) };
     } catch (error) {
       if (error instanceof SyntaxError || error instanceof TypeError || error instanceof BytesError)
         return { error: error.message };
@@ -101,18 +115,19 @@ export class Inspector {
     }
   }
 
-  /** Throws `TypeError` for what cannot be answered. */
-  answer(
-    question: InspectionRequest,
-    pages: KeyPages = new KeyPages(),
-  ): InspectionResponses[keyof InspectionResponses] {
+  /** Serves a request synchronously. Throws `TypeError` if it is invalid. */
+  answer(question: InspectionRequest): InspectionResponses[keyof InspectionResponses] {
+    return runToEnd(this.#answer(question, new KeyPages()));
+  }
+
+  *#answer(question: InspectionRequest, pages: KeyPages): Sliced<InspectionResponses[keyof InspectionResponses]> {
     switch (question?.ask) {
       case 'members':
         return this.#members();
       case 'stores':
-        return this.#stores();
+        return yield* this.#stores();
       case 'keys':
-        return pages.page(question, () => this.#keysIn(question.store));
+        return yield* pages.page(question, () => this.#keysIn(question.store));
       case 'key':
         return this.#key(question);
       case 'ring': {
@@ -141,8 +156,8 @@ export class Inspector {
   get figures(): DataMetrics {
     const { members, records, replicator, heat } = this.#of;
     const there = members.all.filter(({ state }) => state.rank === 'alive' || state.rank === 'suspect');
-    // Else each comparison does it.
-    if (replicator.reachable.size === 0) records.measure();
+    // With peers, anti-entropy keeps the sizes up to date.
+    if (replicator.reachable.size === 0) this.#measure();
     const stores = namespacesOf(records);
     const { keys: used } = heat.seen(HOT_KEYS);
     const partitions = this.#of.partitionFigures() ?? NO_PARTITIONS;
@@ -162,6 +177,19 @@ export class Inspector {
       hotKeys: used.filter(({ isHot }) => isHot).length,
       hottestPerSecond: used.length === 0 ? 0 : used[0]!.readsPerSecond + used[0]!.writesPerSecond,
     };
+  }
+
+  /** After many writes this continues in the background, and the sizes lag until it is done. */
+  #measure(): void {
+    if (this.#isMeasuring) return;
+    const { records, nextTurn } = this.#of;
+    const slices = runSliced(records.slicesOfTree(), nextTurn);
+    if (slices === undefined) return records.measure();
+    this.#isMeasuring = true;
+    void slices.then(() => {
+      this.#isMeasuring = false;
+      records.measure();
+    });
   }
 
   #join({ seeds }: InspectionRequest & { ask: 'join' }): null {
@@ -209,11 +237,13 @@ export class Inspector {
     return [this.#of.records, ...this.#of.parts()];
   }
 
-  #stores(): SeenStore[] {
+  *#stores(): Sliced<SeenStore[]> {
     const stores = new Map<string, SeenStore>();
     for (const records of this.#records)
       for (const namespace of namespacesOf(records)) {
-        const each = seenStore(namespace, this.#of.wallMs());
+        const each = yield* seenStore(namespace, this.#of.wallMs());
+        // A partitioned expiring store is counted key by key in each of its partitions.
+        if (each.type === 'expiring' && each.keys > SLICE_KEYS / 100) yield;
         const known = stores.get(each.name) ?? { keys: 0, removed: 0 };
         const sums = { keys: known.keys + each.keys, removed: known.removed + each.removed };
         const isPart = records !== this.#of.records || (namespace.size === 0 && this.#of.isSpread(each.name));
@@ -222,8 +252,8 @@ export class Inspector {
     return [...stores.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  #keysIn(store: string): string[] {
-    return this.#spaces(store).flatMap(([, namespace]) => keysIn(namespace, this.#of.wallMs()));
+  *#keysIn(store: string): Generator<string[]> {
+    for (const [, namespace] of this.#spaces(store)) yield* keysIn(namespace, this.#of.wallMs());
   }
 
   #key({ store, key }: InspectionRequest & { ask: 'key' }): SeenKey {

@@ -1,29 +1,41 @@
-/** Gives one asker keys page by page. They are listed and sorted for the first page only, and kept until the last. */
+/** Pages through a store's keys for one client. The keys are listed and sorted once, and kept until the last page. */
+import { forEachKey, type Sliced, sortKeys } from '../api/slices.ts';
 import type { InspectionRequest, SeenKeys } from './questions.ts';
 
-const KEYS_AT_ONCE = 1000;
+const PAGE_KEYS = 1000;
+/** A page ends with the key that reaches this total length. */
+const PAGE_CHARACTERS = 1024 * 1024;
 
-interface Listing {
+interface Cursor {
   readonly store: string;
   readonly prefix: string;
   readonly keys: readonly string[];
-  /** The first that has not been given. */
+  /** The index of the first key of the next page. */
   readonly next: number;
 }
 
 export class KeyPages {
-  #listing: Listing | undefined;
+  #cursor: Cursor | undefined;
 
-  /** `list` gives all keys of the store, in any order. */
-  page(question: InspectionRequest & { ask: 'keys' }, list: () => readonly string[]): SeenKeys {
-    const { store, prefix = '', after, limit = KEYS_AT_ONCE } = question;
-    const before = this.#listing;
-    const goesOn = before?.store === store && before.prefix === prefix && before.keys[before.next - 1] === after;
-    const isWanted = (key: string): boolean => key.startsWith(prefix) && (after === undefined || key > after);
-    const { keys, next: first } = goesOn ? before : { keys: list().filter(isWanted).sort(), next: 0 };
-    const next = first + Math.min(Math.max(1, Math.floor(limit)), KEYS_AT_ONCE);
+  /** `list` yields all keys of the store, in batches and in any order. */
+  *page(request: InspectionRequest & { ask: 'keys' }, list: () => Iterable<readonly string[]>): Sliced<SeenKeys> {
+    const { store, prefix = '', after, limit = PAGE_KEYS } = request;
+    const cursor = this.#cursor;
+    const continues = cursor?.store === store && cursor.prefix === prefix && cursor.keys[cursor.next - 1] === after;
+    const { keys, next: first } = continues ? cursor : { keys: yield* matching(list(), prefix, after), next: 0 };
+    const end = Math.min(keys.length, first + Math.min(Math.max(1, Math.floor(limit)), PAGE_KEYS));
+    let next = first;
+    for (let characters = 0; next < end && characters < PAGE_CHARACTERS; next++) characters += keys[next]!.length;
     const hasMore = next < keys.length;
-    this.#listing = hasMore ? { store, prefix, keys, next } : undefined;
+    this.#cursor = hasMore ? { store, prefix, keys, next } : undefined;
     return { keys: keys.slice(first, next), hasMore };
   }
+}
+
+function* matching(batches: Iterable<readonly string[]>, prefix: string, after: string | undefined): Sliced<string[]> {
+  const keys: string[] = [];
+  yield* forEachKey(batches, (key) => {
+    if (key.startsWith(prefix) && (after === undefined || key > after)) keys.push(key);
+  });
+  return yield* sortKeys(keys);
 }

@@ -174,7 +174,7 @@ export class Partitions implements Disposable {
         question.asked === RequestType.edit ? this.#writes.answer(question) : holdings.answerDurably(question),
       async (body, asked) => {
         if (asked === RequestType.changeLog) return changeLog.answer(body);
-        const levels = this.#exchange.answerRoots(body);
+        const levels = await this.#exchange.answerRoots(body);
         return (await holdings.written()) === false ? new Uint8Array(0) : levels;
       },
       (error) => warn('a partition request failed', { reason: reasonOf(error) }),

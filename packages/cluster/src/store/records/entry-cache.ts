@@ -94,7 +94,14 @@ export class EntryCache {
    * Sets a key to a packed state that has a value, replacing any previous state. `record` contains `packed`. If the key
    * is about to be read, pass its decoded `copy`.
    */
-  put(namespace: Namespace, key: string, packed: Packed, record: Uint8Array, block: PackedBlock, copy?: DecodedEntry): void {
+  put(
+    namespace: Namespace,
+    key: string,
+    packed: Packed,
+    record: Uint8Array,
+    block: PackedBlock,
+    copy?: DecodedEntry,
+  ): void {
     const hash = namespace.hashOf(key);
     const bucket = namespace.bucketOf(hash);
     const cached = namespace.cached.get(key);
@@ -114,6 +121,10 @@ export class EntryCache {
     namespace.held += 1;
     // A store that does not fit in the cache should not start by caching every key that it touches.
     if (namespace.size > this.#capacity) this.#recent ??= new Int32Array(this.#capacity);
+  }
+
+  get dirtyCount(): number {
+    return this.#dirty.size;
   }
 
   refreshAll(): void {

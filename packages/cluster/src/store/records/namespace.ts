@@ -50,6 +50,11 @@ export class Namespace<K extends KindName = KindName> {
     for (const bucket of this.#usedBuckets) yield this.#select(bucket, accepts).map(({ key }) => key);
   }
 
+  /** Like {@link keysByBucket}, including the keys that only record a removal. */
+  *allKeysByBucket(): Generator<string[]> {
+    for (const bucket of this.#usedBuckets) yield this.#select(bucket, () => true).map(({ key }) => key);
+  }
+
   /** Returns about `count` keys that have a value, in hash order from `from`. `next` is 0 after the last page. */
   page(from: number, count: number): Page<string> {
     const keys: string[] = [];

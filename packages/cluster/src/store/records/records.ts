@@ -165,7 +165,9 @@ export class Records {
    */
   receive(update: Update): boolean {
     const namespace = this.namespace(update.namespace, update.kind);
-    return isBlock(update) ? this.#receiveBlock(namespace, update) : this.#receiveState(namespace, update.key, update.state);
+    return isBlock(update)
+      ? this.#receiveBlock(namespace, update)
+      : this.#receiveState(namespace, update.key, update.state);
   }
 
   /**
@@ -238,6 +240,11 @@ export class Records {
   /** Brings {@link bytes} and {@link withSiblings} up to date. */
   measure(): void {
     this.#cache.refreshAll();
+  }
+
+  /** The number of keys that {@link tree} would have to encode and hash now. */
+  get dirtyCount(): number {
+    return this.#cache.dirtyCount;
   }
 
   /** Does most of the work of {@link tree} ahead of time, one slice per step. */
@@ -372,8 +379,7 @@ export class Records {
 }
 
 /** Keys without a value take the slow path, which drops them if it can. So do states in an unknown format. */
-const isInstallable = (kind: KindName, packed: Packed): boolean =>
-  hasValue(packed[0]!) && hasStateHeader(kind, packed);
+const isInstallable = (kind: KindName, packed: Packed): boolean => hasValue(packed[0]!) && hasStateHeader(kind, packed);
 
 /** Returns a key's complete state as a change. */
 export function changeOf({ namespace, kind, key, encoded }: Entry): Change {

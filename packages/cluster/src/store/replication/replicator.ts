@@ -29,6 +29,8 @@ import { within } from './within.ts';
 const BUCKETS_AT_ONCE = 64;
 /** Some thousand small writes. */
 const TURN_BYTES = 256 * 1024;
+/** A peer merges a batch without pausing, at about 20 µs per change. */
+const BATCH_CHANGES_MAX = 2000;
 const TURN_MS = 50;
 const ASK_MS = 5000;
 const RETRY_MS = 50;
@@ -144,7 +146,9 @@ export class Replicator implements Disposable {
     timeoutMs: number | undefined,
     where: CopyPlace = 'anywhere',
   ): Promise<void> | undefined {
-    const isFull = (this.#batch?.sizeBytes ?? 0) + change.state.length > SIZE_BYTES_MAX;
+    const isFull =
+      this.#batch?.changes.length === BATCH_CHANGES_MAX ||
+      (this.#batch?.sizeBytes ?? 0) + change.state.length > SIZE_BYTES_MAX;
     if (isFull || this.#batch?.timeoutMs !== timeoutMs) this.#send();
     if (this.#batch === undefined) {
       this.#batch = new Batch(timeoutMs);

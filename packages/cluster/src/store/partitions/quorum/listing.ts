@@ -4,6 +4,7 @@
  */
 import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
 import { CoreError } from '../../../protocol/errors.ts';
+import { SLICE_KEYS } from '../../api/slices.ts';
 import { recordOf, valueOf } from '../../expiry/expiring-record.ts';
 import { KIND_NAMES, type KindName, kinds } from '../../records/kinds.ts';
 import { pause, within } from '../../replication/within.ts';
@@ -16,10 +17,12 @@ import { responsiveSloppyReplicas } from './sloppy-quorum.ts';
 
 /** The number of partitions that are listed concurrently. */
 const AT_ONCE = 16;
+/** The same before the size of the partitions is known. */
+const FIRST_AT_ONCE = 2;
 const AGAIN_MS = 100;
 
 /** For each key, whether one replica has a value for it. */
-type KeyDigest = ReadonlyMap<string, boolean>;
+type KeyList = ReadonlyMap<string, boolean>;
 
 export class Listing {
   readonly #options: QuorumOptions;
@@ -35,10 +38,17 @@ export class Listing {
   /** Rejects with `unavailable` if too few owners of a partition respond. */
   async keys(replicas: number, namespace: string, kind: KindName, settings: ReadSettings): Promise<string[]> {
     const keys: string[] = [];
-    for (let first = 0; first < PARTITIONS; first += AT_ONCE) {
-      const places = Array.from({ length: AT_ONCE }, (_, at) => ({ replicas, partition: first + at }));
+    for (let first = 0, width = FIRST_AT_ONCE; first < PARTITIONS; ) {
+      const places = Array.from({ length: Math.min(width, PARTITIONS - first) }, (_, at) => ({
+        replicas,
+        partition: first + at,
+      }));
       const found = await Promise.all(places.map((place) => this.#inOne(place, namespace, kind, settings)));
       for (const each of found) for (const key of each) keys.push(key);
+      first += places.length;
+      // The responses to one round are processed together, so a round must not cover too many keys.
+      width = Math.min(AT_ONCE, Math.ceil(SLICE_KEYS / 2 / (keys.length / first)));
+      if (keys.length > SLICE_KEYS) await new Promise<void>((resolve) => this.#options.env.tasks.defer(resolve));
     }
     return keys;
   }
@@ -55,7 +65,7 @@ export class Listing {
   }
 
   /** Returns the lists of a read quorum and of the previous owners, which are asked first. */
-  async #enough(place: Place, namespace: string, kind: KindName, settings: ReadSettings): Promise<KeyDigest[]> {
+  async #enough(place: Place, namespace: string, kind: KindName, settings: ReadSettings): Promise<KeyList[]> {
     const { env, ring, rpc, gatheringUntil } = this.#options;
     for (;;) {
       const earlier = ring.previousOwners(place);
@@ -99,9 +109,9 @@ export class Listing {
   async #inTurn(
     owners: readonly string[],
     answers: number,
-    ask: (owner: string) => Promise<KeyDigest | undefined>,
-  ): Promise<KeyDigest[]> {
-    const lists: KeyDigest[] = [];
+    ask: (owner: string) => Promise<KeyList | undefined>,
+  ): Promise<KeyList[]> {
+    const lists: KeyList[] = [];
     const open = new Set<Promise<void>>();
     for (const owner of owners) {
       if (lists.length >= answers) break;
@@ -128,12 +138,7 @@ export class Listing {
     return valueOf(await this.#reads.read(target, settings), key, this.#options.env.clock.wall()) !== undefined;
   }
 
-  async #ofOwner(
-    owner: string,
-    place: Place,
-    body: Uint8Array,
-    { until }: ReadSettings,
-  ): Promise<KeyDigest | undefined> {
+  async #ofOwner(owner: string, place: Place, body: Uint8Array, { until }: ReadSettings): Promise<KeyList | undefined> {
     const bytes = await this.#ask(owner, { asked: RequestType.keys, place, body }, until);
     return bytes && read(bytes);
   }
@@ -143,7 +148,7 @@ export class Listing {
     place: Place,
     body: Uint8Array,
     { until }: ReadSettings,
-  ): Promise<KeyDigest | undefined> {
+  ): Promise<KeyList | undefined> {
     const bytes = await this.#ask(
       member,
       { asked: RequestType.owed, place, body: Uint8Array.of(RequestType.keys, ...body) },
@@ -175,7 +180,7 @@ export class Listing {
   }
 }
 
-function read(bytes: Uint8Array): KeyDigest {
+function read(bytes: Uint8Array): KeyList {
   const reader = new ByteReader(bytes);
   return new Map(Array.from({ length: reader.count(2) }, () => [reader.text(), reader.boolean()]));
 }

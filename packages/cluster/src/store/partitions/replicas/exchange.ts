@@ -9,8 +9,9 @@
  * All of it yields to users: see `pace.ts`.
  */
 import type { Env } from '@quorate/env';
-import { type ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
+import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
 import { MERKLE_HASH_BYTES, sameBytes } from '@quorate/patterns/integrity';
+import { runSliced, type Sliced } from '../../api/slices.ts';
 import { transferTimeMs } from '../../api/store-options.ts';
 import type { Entry } from '../../records/entry.ts';
 import type { Change, Records, Update } from '../../records/records.ts';
@@ -34,6 +35,8 @@ const OTHER_PLACEMENT = 255;
 const BUCKETS_AT_ONCE = 256;
 /** Keys in one message that offers them. */
 const OFFERED_AT_ONCE = 1000;
+/** The number of keys that are hashed before yielding to the event loop. */
+const HASHED_PER_SLICE = 1500;
 
 export interface ExchangeOptions {
   readonly env: Env;
@@ -109,7 +112,21 @@ export class Exchange implements Disposable {
   }
 
   /** What this process has of those partitions that an asker names, and whether it is the same. */
-  answerRoots(body: ByteReader): Uint8Array {
+  answerRoots(body: ByteReader): Uint8Array | Promise<Uint8Array> {
+    const refreshing = this.#refreshTrees();
+    if (refreshing === undefined) return this.#compareRoots(body);
+    const request = new ByteReader(body.rest().slice());
+    return refreshing.then(() => this.#compareRoots(request));
+  }
+
+  /** Updates the Merkle trees over several event-loop iterations. Returns undefined if there is little to do. */
+  #refreshTrees(): Promise<void> | undefined {
+    const { env, holdings } = this.#options;
+    const nextTurn = (): Promise<void> => new Promise((resolve) => env.tasks.defer(resolve));
+    return runSliced(refreshInSlices([...holdings].map(({ records }) => records)), nextTurn);
+  }
+
+  #compareRoots(body: ByteReader): Uint8Array {
     const { ring, rpc, holdings } = this.#options;
     const writer = new ByteWriter(64);
     while (body.remaining > 0) {
@@ -192,8 +209,11 @@ export class Exchange implements Disposable {
     }
   }
 
-  async #compare(peer: string, shared: readonly Holding[]): Promise<void> {
-    const { ring, rpc } = this.#options;
+  async #compare(peer: string, candidates: readonly Holding[]): Promise<void> {
+    const { ring, rpc, holdings } = this.#options;
+    const refreshing = this.#refreshTrees();
+    if (refreshing !== undefined) await refreshing;
+    const shared = candidates.filter((holding) => holdings.at(holding.place) === holding);
     const writer = new ByteWriter(shared.length * 24);
     writer.u8(RequestType.roots);
     const marks = shared.map(({ place, records }) => {
@@ -298,4 +318,19 @@ function allOf(records: Records): Entry[] {
   for (let bucket = 0; bucket < records.buckets; bucket++)
     for (const entry of records.bucket(bucket)) entries.push(entry);
   return entries;
+}
+
+/** Leaves the last slice to the caller, which needs the trees anyway. */
+function* refreshInSlices(all: readonly Records[]): Sliced<undefined> {
+  let remaining = all.reduce((sum, { dirtyCount }) => sum + dirtyCount, 0);
+  let hashed = 0;
+  for (const records of all) {
+    if (remaining <= HASHED_PER_SLICE) return;
+    remaining -= records.dirtyCount;
+    hashed += records.dirtyCount;
+    records.measure();
+    if (hashed < HASHED_PER_SLICE) continue;
+    hashed = 0;
+    yield;
+  }
 }
