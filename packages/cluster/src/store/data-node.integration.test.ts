@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { PRESENCE } from './records/records.ts';
 import { SimApps } from './testing/apps.fixture.ts';
 
-test('what one process adds is there in all others', async () => {
+test('a write in one process reaches all others', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
   await apps.within('a', (node) => node.store('carts', { type: 'set' }).add('ann', 'tea'));
@@ -10,7 +10,7 @@ test('what one process adds is there in all others', async () => {
   expect(await apps.within('c', (node) => node.store('carts', { type: 'set' }).get('ann'))).toEqual(['tea']);
 });
 
-test('who follows a store at once is not called slow, however much is written in one turn', async () => {
+test('a subscriber that reads promptly is not dropped as slow, however much is written at once', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();
   let heard = 0;
@@ -22,7 +22,7 @@ test('who follows a store at once is not called slow, however much is written in
   expect(heard).toBe(12_000);
 });
 
-test('who publishes faster than a connection takes it waits, and nothing is dropped', async () => {
+test('a publisher that outruns a connection waits, and no message is dropped', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();
   let heard = 0;
@@ -36,7 +36,7 @@ test('who publishes faster than a connection takes it waits, and nothing is drop
   expect(heard).toBe(80);
 });
 
-test('what both sides of a cut add is there once it is over', async () => {
+test('writes on both sides of a network partition are merged after it heals', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
   const cut = apps.world.net.partition(['a'], ['b', 'c']);
@@ -53,7 +53,7 @@ test('what both sides of a cut add is there once it is over', async () => {
   }
 });
 
-test('who has removed what is not there still compares with others', async () => {
+test('anti-entropy still works after the removal of an item that does not exist', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();
   await apps.within('a', (node) => node.store('carts', { type: 'set' }).remove('ann', 'tea'));
@@ -65,7 +65,7 @@ test('who has removed what is not there still compares with others', async () =>
   expect(await apps.within('a', (node) => node.store('carts', { type: 'set' }).get('ann'))).toEqual(['milk']);
 });
 
-test('a write that wants more copies than there can be says that it may have spread', async () => {
+test('a write that needs more copies than there are processes has an unknown outcome', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
   const names = () => apps.within('a', (node) => node.store('names').set('ann', 'Ann', { copies: 3 }));
@@ -74,7 +74,7 @@ test('a write that wants more copies than there can be says that it may have spr
   await expect(names()).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
 });
 
-test('whoever is present goes with the process, and nobody else flickers', async () => {
+test('presence entries disappear with their process, and the others do not flicker', async () => {
   const apps = new SimApps('abcd');
   await apps.untilAllMet();
   for (const name of ['a', 'b', 'c']) await apps.within(name, (node) => node.presence('room').join(name, { name }));
@@ -92,7 +92,7 @@ test('whoever is present goes with the process, and nobody else flickers', async
 });
 
 test.each([0, 5000])(
-  'of what several processes say of somebody, the last counts, with a clock %i ms ahead',
+  'the last of several presence updates for one ID wins, with a clock %i ms ahead',
   async (aheadMs) => {
     const apps = new SimApps('abc');
     await apps.untilAllMet();
@@ -105,7 +105,7 @@ test.each([0, 5000])(
   },
 );
 
-test('a process that was taken for dead does not bring back older data of somebody', async () => {
+test('a process that was declared dead does not bring back outdated presence data', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
   await apps.within('a', (node) => node.presence('room').join('ann', 'away'));
@@ -119,7 +119,7 @@ test('a process that was taken for dead does not bring back older data of somebo
     expect(await apps.within(name, (node) => node.presence('room').list())).toEqual([{ id: 'ann', data: 'online' }]);
 });
 
-test('a process that has left can still be asked who was there, long after others have died', async () => {
+test('a stopped process still lists presence, long after the others have died', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
   await apps.within('b', (node) => node.presence('room').join('ben'));
@@ -134,7 +134,7 @@ test('a process that has left can still be asked who was there, long after other
   await apps.world.run({ forMs: 100 });
 });
 
-test('what is published comes once to all who listen', async () => {
+test('each subscriber receives a published message once', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
   const heard: string[] = [];
@@ -148,7 +148,7 @@ test('what is published comes once to all who listen', async () => {
   expect(heard.sort()).toEqual(['a 42', 'b 42', 'c 42']);
 });
 
-test('a key that holds many megabytes reaches a process that was away, and holds up no other', async () => {
+test('a key of many megabytes reaches a process that was unreachable, without blocking other keys', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();
   const cut = apps.world.net.partition(['a'], ['b']);
@@ -161,7 +161,7 @@ test('a key that holds many megabytes reaches a process that was away, and holds
   expect(await apps.within('b', (node) => node.store('pages').get('book'))).toHaveLength(17 * 2 ** 20);
 });
 
-test('who was present in a process that died is forgotten also in rooms that nobody looks at', async () => {
+test('the presence entries of a dead process are also removed from rooms that are not watched', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();
   await apps.within('b', (node) => node.presence('document 1').join('ann'));

@@ -86,7 +86,8 @@ export class DeploymentCheck {
   #through(call: (node: DataNode) => Promise<void>): Promise<void> {
     const { processes, random } = this.#options;
     const name = random.pick([...this.serving]);
-    return processes.world.node(name).call(() => call(processes.running.get(name)!).catch(ignoreUnavailable));
+    const node = processes.running.get(name)!;
+    return processes.world.node(name).call(() => call(node).catch(ignoreUnavailable));
   }
 
   /** Writes a new key, and deletes every fourth one again. */

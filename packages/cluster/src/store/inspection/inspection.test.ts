@@ -90,7 +90,7 @@ test('a process that keeps no partition is not drained while it holds what owner
   const orders = (node: DataNode) => node.store('orders', { replicas: 3, sloppy: true });
   for (const name of 'cde') await apps.within(name, async (node) => void orders(node));
   await apps.world.run({ forMs: 10_000 });
-  for (const name of 'cde') await apps.world.settle(apps.world.node(name).stop());
+  await apps.world.settle(Promise.all([...'cde'].map((name) => apps.world.node(name).stop())));
   for (const name of 'ab') await apps.within(name, async (node) => void orders(node));
   await apps.world.run({ forMs: 2000 });
   await apps.within('a', (node) => orders(node).set('lent', 1));

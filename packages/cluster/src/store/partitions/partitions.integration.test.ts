@@ -11,7 +11,7 @@ async function started(names: string, config?: Partial<DataNodeConfig>): Promise
   return apps;
 }
 
-test('what one process writes any other reads, and two of three keep it', async () => {
+test('any process reads what another wrote, and two of three store it', async () => {
   const apps = await started('abc');
   for (let i = 0; i < 10; i++) await apps.within('a', (node) => sessions(node).set(`user ${i}`, `session ${i}`));
   for (const name of apps.names)
@@ -19,7 +19,7 @@ test('what one process writes any other reads, and two of three keep it', async 
       expect(await apps.within(name, (node) => sessions(node).get(`user ${i}`))).toBe(`session ${i}`);
 });
 
-test('whoever reads or writes before the others are there waits for them, and for who keeps what', async () => {
+test('calls made before the other processes start wait for them and for the first assignment', async () => {
   const apps = new SimApps('abc');
   await apps.world.run({ until: () => apps.running.size === 3, forMs: 1000 });
   apps.world.at(apps.world.nowMs + 5000, 'the others begin', () => {
@@ -32,7 +32,7 @@ test('whoever reads or writes before the others are there waits for them, and fo
   expect(await writing).toEqual(['there', ['ann']]);
 });
 
-test('who keeps what is the same in all processes, and each keeps its share', async () => {
+test('all processes agree on the owners, and each has its share', async () => {
   const apps = await started('abc');
   await apps.world.run({ forMs: 2000 });
   const [first, ...others] = apps.names.map((name) => apps.node(name).ring);
@@ -44,7 +44,7 @@ test('who keeps what is the same in all processes, and each keeps its share', as
   expect(first!.keepers.map(({ name }) => name).sort()).toEqual(['a:7500', 'b:7500', 'c:7500']);
 });
 
-test('options that do not fit together are refused in words', async () => {
+test('inconsistent options are refused with an explanation', async () => {
   const apps = await started('a');
   await apps.within('a', async (node) => {
     expect(() => node.store('x', { answers: 2 })).toThrow('answers and sloppy need the replicas option');
@@ -57,7 +57,7 @@ test('options that do not fit together are refused in words', async () => {
   });
 });
 
-test('all keys that hold something are listed, wherever they are', async () => {
+test('keys are listed from all partitions', async () => {
   const apps = await started('abc');
   await apps.within('a', async (node) => {
     for (let i = 0; i < 20; i++) await sessions(node).set(`user ${i}`, 'there');
@@ -68,7 +68,7 @@ test('all keys that hold something are listed, wherever they are', async () => {
   expect(await apps.within('c', (node) => sessions(node).keys())).toHaveLength(19);
 });
 
-test('each change is heard once wherever it was made, also those that were made while this process was cut off', async () => {
+test('each change is reported once, including those made while the subscriber was unreachable', async () => {
   const apps = await started('abcd');
   const heard: string[] = [];
   apps.begin('a', async (node) => {
@@ -94,7 +94,7 @@ test('each change is heard once wherever it was made, also those that were made 
   expect(new Set(heard)).toEqual(new Set(['user 3']));
 });
 
-test('one that is drained keeps nothing, and nothing is lost with it', async () => {
+test('a drained process holds nothing, and no data is lost', async () => {
   const apps = await started('abc');
   for (let i = 0; i < 20; i++) await apps.within('a', (node) => sessions(node).set(`user ${i}`, `session ${i}`));
   await apps.within('a', (node) => node.drain());
@@ -104,7 +104,7 @@ test('one that is drained keeps nothing, and nothing is lost with it', async () 
     expect(await apps.within('b', (node) => sessions(node).get(`user ${i}`))).toBe(`session ${i}`);
 });
 
-test('one that has lost its memory is not heard before it has caught up', async () => {
+test('a process that lost its data does not count for reads until it has caught up', async () => {
   const apps = await started('abc');
   const three = (node: DataNode) => node.store<'register', string>('names', { replicas: 3 });
   await apps.within('a', (node) => three(node).set('ann', 'before'));
@@ -124,7 +124,7 @@ test('one that has lost its memory is not heard before it has caught up', async 
   expect(await reading('a')).toBe('after');
 });
 
-test('with sloppy, others stand in for those that cannot be reached, and give back what they took', async () => {
+test('with sloppy, stand-ins accept writes for unreachable owners and hand them off later', async () => {
   const apps = await started('abcde');
   const carts = (node: DataNode) => node.store('carts', { type: 'set', replicas: 3, sloppy: true });
   for (const name of apps.names) await apps.within(name, async (node) => void carts(node));
@@ -144,7 +144,7 @@ test('with sloppy, others stand in for those that cannot be reached, and give ba
   expect(held).toBe(partitions.reduce((sum, { owners }) => sum + owners.length, 0));
 });
 
-test('a process that was stopped says so when it is asked for keys', async () => {
+test('a stopped process rejects a listing', async () => {
   const apps = await started('abc');
   const listed = apps.within('a', async (node) => {
     const store = sessions(node);
@@ -155,7 +155,7 @@ test('a process that was stopped says so when it is asked for keys', async () =>
   expect(await listed).toBe('stopped');
 });
 
-test('others take the place of one that has stopped, and of one that has died, once it is away for long', async () => {
+test('a stopped process is replaced, and so is a dead one after replaceMs', async () => {
   const apps = await started('abcd', { replaceMs: 30_000 });
   for (let i = 0; i < 20; i++) await apps.within('a', (node) => sessions(node).set(`user ${i}`, `session ${i}`));
   const ownedBy = (name: string): number =>
@@ -172,14 +172,14 @@ test('others take the place of one that has stopped, and of one that has died, o
     expect(await apps.within('d', (node) => sessions(node).get(`user ${i}`))).toBe(`session ${i}`);
 });
 
-test('a store says what its numbers promise', async () => {
+test('describe() explains the quorums', async () => {
   const node = (await started('a')).node('a');
   expect(node.store('x', { replicas: 3 }).describe()[0]).toContain('A read sees the latest acknowledged write');
   expect(node.store('y', { replicas: 3, answers: 1, type: 'expiring' }).describe()[0]).toContain('A read can miss');
   expect(node.store('z', { copies: 2 }).describe()[1]).toContain('when 2 processes have it');
 });
 
-test.each([{ copies: 2 }, { replicas: 2 }])('with %j a large write is given more time', async (options) => {
+test.each([{ copies: 2 }, { replicas: 2 }])('with %j, a large write gets a longer timeout', async (options) => {
   const apps = await started('ab');
   for (const name of apps.names) apps.begin(name, async (node) => node.store('large', options));
   await apps.world.run({ forMs: 11_000 });
@@ -189,7 +189,7 @@ test.each([{ copies: 2 }, { replicas: 2 }])('with %j a large write is given more
   expect(apps.world.nowMs - startedMs).toBeGreaterThan(2000);
 });
 
-test('a read does not see the writes that are called behind it in one go', async () => {
+test('a read does not see writes that were called after it in the same turn', async () => {
   const apps = await started('abc');
   await apps.within('a', async (node) => {
     for (const type of ['register', 'expiring'] as const) {
@@ -203,7 +203,7 @@ test('a read does not see the writes that are called behind it in one go', async
   });
 });
 
-test('a store of one key is not taken for another type by those who keep nothing of it', async () => {
+test('nodes that hold no key of a store still know its type', async () => {
   const apps = await started('abc');
   const keys = Array.from({ length: 20 }, (_, at) => `key ${at}`);
   const carts = (node: DataNode) => node.store('carts', { type: 'set', replicas: 2 });
@@ -215,7 +215,7 @@ test('a store of one key is not taken for another type by those who keep nothing
   await apps.within('c', (node) => Promise.all(keys.map((key) => carts(node).add(key, 'milk'))));
 });
 
-test.each(['counter', 'expiring'] as const)('who takes a store for a %s is refused, and harms nobody', async (type) => {
+test.each(['counter', 'expiring'] as const)('using a store as a %s is refused and does no harm', async (type) => {
   const apps = await started('abc');
   const keys = Array.from({ length: 40 }, (_, at) => `key ${at}`);
   const names = (node: DataNode) => node.store('names', { replicas: 2 });
@@ -235,7 +235,7 @@ test.each(['counter', 'expiring'] as const)('who takes a store for a %s is refus
   });
 });
 
-test('a change is named when a read finds it, also when its first copy was alone for a while', async () => {
+test('a change is reported when a read can see it, even if only one replica had it at first', async () => {
   const apps = new SimApps('abcd');
   const prices = (node: DataNode) => node.store('prices', { replicas: 3 });
   await apps.untilAllMet();

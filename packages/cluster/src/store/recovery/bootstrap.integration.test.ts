@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { SimApps } from '../testing/apps.fixture.ts';
 
-test('a process that has started before it has all the data says so, until it has', async () => {
+test('a process that starts before it has all the data reports that until it has', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();
   const entries = Array.from({ length: 1500 }, (_, at) => [`key ${at}`, 'x'.repeat(4000)] as const);
@@ -30,36 +30,39 @@ async function withNewcomer(options?: { handoffTimeoutMs: number }): Promise<Sim
   return apps;
 }
 
-test('a drain waits until a newcomer has the stores without replicas', async () => {
+test('a drain waits until a new process has the fully replicated stores', async () => {
   const apps = await withNewcomer();
   await apps.within('a', (node) => node.drain().then(() => node.stop()));
   expect(await apps.within('b', (node) => node.store('large').keys())).toHaveLength(1500);
 });
 
-test('a drain is refused when the only one who could take the data ends meanwhile', async () => {
+test('a drain rejects if the only recipient dies during it', async () => {
   const apps = await withNewcomer();
   const drained = apps.world.node('a').call(() => apps.node('a').drain());
   apps.world.node('b').kill();
   await expect(apps.world.settle(drained)).rejects.toThrow('no other process has accepted all');
 });
 
-test.each([500, 60_000])('a drain is refused %i ms into a cut, and ends when that has healed', async (forMs) => {
-  const apps = new SimApps('abc');
-  await apps.untilAllMet();
-  const cut = apps.world.net.partition(['a'], ['b', 'c']);
-  await apps.world.run({ forMs });
-  await apps.within('a', (node) => node.store('notes').set('key', 1));
-  await expect(apps.within('a', (node) => node.drain())).rejects.toThrow('no other process has accepted all');
-  cut[Symbol.dispose]();
-  await apps.world.run({ forMs: 30_000 });
-  await apps.within('a', (node) => node.drain().then(() => node.stop()));
-  expect(await apps.within('b', (node) => node.store('notes').get('key'))).toBe(1);
-});
+test.each([500, 60_000])(
+  'a drain rejects %i ms into a network partition, and succeeds after it heals',
+  async (forMs) => {
+    const apps = new SimApps('abc');
+    await apps.untilAllMet();
+    const cut = apps.world.net.partition(['a'], ['b', 'c']);
+    await apps.world.run({ forMs });
+    await apps.within('a', (node) => node.store('notes').set('key', 1));
+    await expect(apps.within('a', (node) => node.drain())).rejects.toThrow('no other process has accepted all');
+    cut[Symbol.dispose]();
+    await apps.world.run({ forMs: 30_000 });
+    await apps.within('a', (node) => node.drain().then(() => node.stop()));
+    expect(await apps.within('b', (node) => node.store('notes').get('key'))).toBe(1);
+  },
+);
 
 test.each([
   { other: 'has left', keys: ['key'] },
   { other: 'has died', keys: [] },
-])('nobody can miss anything when the only other $other, and the keys are $keys', async ({ other, keys }) => {
+])('a drain succeeds when the only other process $other and the keys are $keys', async ({ other, keys }) => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();
   await apps.within('a', (node) => node.store('notes').setMany(keys.map((key) => [key, 1])));
@@ -69,7 +72,7 @@ test.each([
   await expect(apps.within('a', (node) => node.drain())).resolves.toBeUndefined();
 });
 
-test('two that drain at once in a cut do not count on each other; all that drain at once do', async () => {
+test('two partitioned processes that drain together do not rely on each other, but a whole cluster can drain', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
   const drain = async (names: string): Promise<string[]> => {
@@ -85,7 +88,7 @@ test('two that drain at once in a cut do not count on each other; all that drain
   expect(await drain('abc')).toEqual(['fulfilled', 'fulfilled', 'fulfilled']);
 });
 
-test('a drain waits for writes that are still on their way', async () => {
+test('a drain waits for writes in flight', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();
   apps.world.net.degrade({ bytesPerMs: 1000 });
@@ -145,7 +148,7 @@ test('a restarted process does not serve its outdated disk while it catches up',
   expect(await keys).toHaveLength(1500);
 });
 
-test.each([1500, 90])('one that began without anybody is filling too, once %i keys come', async (length) => {
+test.each([1500, 90])('a process that started alone begins to bootstrap when %i keys arrive', async (length) => {
   const apps = new SimApps('a');
   await apps.untilAllMet();
   const entries = Array.from({ length }, (_, at) => [`key ${at}`, 'x'.repeat(6e6 / length)] as const);
@@ -163,7 +166,7 @@ test.each([1500, 90])('one that began without anybody is filling too, once %i ke
   expect(filling()).toEqual([false, false]);
 });
 
-test('one that is filling stays so when the others go', async () => {
+test('a process whose source dies during its bootstrap rejects reads until the loss is accepted', async () => {
   const apps = await withNewcomer();
   apps.world.node('a').kill();
   await apps.world.run({ forMs: 60_000 });
@@ -174,7 +177,7 @@ test('one that is filling stays so when the others go', async () => {
   expect((await keys()).length).toBeLessThan(1500);
 });
 
-test('one that has served alone is neither starting nor filling while it gives all to a newcomer that writes', async () => {
+test('a process that served alone stays complete while it sends everything to a new process that writes', async () => {
   const apps = new SimApps('a');
   await apps.untilAllMet();
   const entries = Array.from({ length: 150 }, (_, at) => [`key ${at}`, 'x'.repeat(40_000)] as const);
@@ -186,7 +189,7 @@ test('one that has served alone is neither starting nor filling while it gives a
   expect([apps.node('a').isArriving, apps.node('a').isFilling, apps.node('b').isFilling]).toEqual([false, false, true]);
 });
 
-test('two that are empty do not take each other for all there is', async () => {
+test('two empty processes do not count each other as complete', async () => {
   const apps = new SimApps('a');
   await apps.untilAllMet();
   const entries = Array.from({ length: 1500 }, (_, at) => [`key ${at}`, 'x'.repeat(4000)] as const);
@@ -203,7 +206,7 @@ test('two that are empty do not take each other for all there is', async () => {
   expect(filling()).toEqual([false, false, false]);
 });
 
-test('a start does not wait for one who has died after giving its data', async () => {
+test('startup does not wait for a peer that died after sending its data', async () => {
   const apps = new SimApps('ab');
   await apps.world.run({ forMs: 250 });
   apps.world.node('a').kill();

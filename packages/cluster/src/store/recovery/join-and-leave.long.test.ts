@@ -1,4 +1,4 @@
-/** What a deployment does: processes start beside others, and stop in order. */
+/** Tests processes that start next to others and stop gracefully, as in a deployment. */
 import { describe, expect, test } from 'vitest';
 import type { DataNode } from '../data-node.ts';
 import { SimApps } from '../testing/apps.fixture.ts';
@@ -12,7 +12,7 @@ async function met(names: string): Promise<SimApps> {
   return apps;
 }
 
-test('what was written just before a process stops is with the others', async () => {
+test('writes made just before a stop reach the other processes', async () => {
   const apps = await met('ab');
   await apps.within('a', async (node) => {
     await node.store('names').setMany(ENTRIES);
@@ -21,14 +21,14 @@ test('what was written just before a process stops is with the others', async ()
   expect(await apps.within('b', (node) => node.store('names').keys())).toHaveLength(ENTRIES.length);
 });
 
-test('a process has what the others have as soon as it has started', async () => {
+test('a process has the data of the others as soon as it has started', async () => {
   const apps = await met('a');
   await apps.within('a', (node) => node.store('logins', { type: 'expiring' }).setMany(ENTRIES));
   await apps.add('b');
   expect(await apps.within('b', (node) => node.store('logins', { type: 'expiring' }).delete('key 7'))).toBe(true);
 });
 
-test('who waits for others is woken when the last has come, and has its data', async () => {
+test('ready() resolves when the last process has joined and its data has arrived', async () => {
   const apps = await met('a');
   const found: number[] = [];
   const wait = async (node: DataNode): Promise<void> => {
@@ -56,7 +56,7 @@ describe('a store with replicas', () => {
     return apps;
   };
 
-  test('loses nothing when all its processes are replaced, each as soon as another is there', async () => {
+  test('loses nothing when its processes are replaced one by one', async () => {
     const apps = await filled();
     for (const [old, fresh] of ['ad', 'be', 'cf']) {
       await apps.add(fresh!);
@@ -77,7 +77,7 @@ describe('a store with replicas', () => {
     expect(await apps.within('f', (node) => names(node).getMany(KEYS))).toEqual(ENTRIES.map(([, value]) => value));
   });
 
-  test('is drained to a process that has only just come, so that there is no copy less', async () => {
+  test('is drained to a process that has only just started, so that no replica is missing', async () => {
     const apps = await filled();
     await apps.add('d');
     apps.begin('d', async (node) => names(node));
@@ -85,7 +85,7 @@ describe('a store with replicas', () => {
     expect(new Set(apps.node('a').ring.partitions.map(({ owners }) => owners.length))).toEqual(new Set([3]));
   });
 
-  test('holds up nobody when all stop at once', async () => {
+  test('does not delay the stop when all processes stop together', async () => {
     const apps = await filled();
     let stopped = 0;
     for (const name of apps.names) apps.begin(name, (node) => node.stop().then(() => stopped++));
@@ -93,7 +93,7 @@ describe('a store with replicas', () => {
     expect(stopped).toBe(3);
   });
 
-  test('goes on being kept by those who all want to give it away', async () => {
+  test('stays with its processes when all of them try to drain', async () => {
     const apps = await filled();
     const ends: string[] = [];
     for (const name of apps.names) apps.begin(name, (node) => node.drain().catch(({ message }) => ends.push(message)));
@@ -102,14 +102,14 @@ describe('a store with replicas', () => {
     expect(apps.node('a').ring.keepers).toHaveLength(3);
   });
 
-  test('takes a thousand values for one key at once, and keeps the last', async () => {
+  test('accepts a thousand concurrent values for one key, and keeps the last', async () => {
     const apps = await filled();
     const values = Array.from({ length: 1000 }, (_, i) => i);
     await apps.within('b', (node) => Promise.all(values.map((value) => names(node).set('hot', value))));
     expect(await apps.within('c', (node) => names(node).getAll('hot'))).toEqual([999]);
   });
 
-  test('says how many processes it takes, and is not mistaken for one without', async () => {
+  test('reports how many processes it needs, and cannot be reopened without replicas', async () => {
     const apps = await met('ab');
     await expect(apps.within('a', (node) => names(node).set('ann', 1))).rejects.toThrow(
       '"ann" was not written: its replicas are not assigned yet: with replicas: 3 it takes 2 processes that have called store(…), of which there are 1',

@@ -6,7 +6,7 @@ import { SimApps } from '../testing/apps.fixture.ts';
 const KEYS = Array.from({ length: 10 }, (_, i) => `key ${i}`);
 const spread = (node: DataNode) => node.store('spread', { replicas: 3 });
 
-/** `call` is the first thing that `a` does after it has stood still for five seconds. */
+/** Runs `call` as the first thing that `a` does after a pause of five seconds. */
 async function afterStandstill<T>(call: (node: DataNode) => Promise<T>, before?: (apps: SimApps) => void): Promise<T> {
   const apps = new SimApps('abcd');
   await apps.untilAllMet();
@@ -25,14 +25,14 @@ async function afterStandstill<T>(call: (node: DataNode) => Promise<T>, before?:
 
 test.each<[string, (node: DataNode) => Promise<unknown>, unknown]>([
   ['writes to two', (node) => node.store('names', { copies: 2 }).set('ann', 1), undefined],
-  ['writes to those who keep the keys', (node) => spread(node).setMany(KEYS.map((key) => [key, 2])), undefined],
+  ['writes to the owners', (node) => spread(node).setMany(KEYS.map((key) => [key, 2])), undefined],
   ['reads from them', (node) => spread(node).getMany(KEYS), KEYS.map(() => 1)],
   ['lists', (node) => spread(node).keys(), KEYS],
-])('a process that has stood still %s at once', async (_what, call, expected) => {
+])('after a pause, a process immediately %s', async (_what, call, expected) => {
   expect(await afterStandstill(call)).toEqual(expected);
 });
 
-test('what it publishes then arrives, in its order', async () => {
+test('messages published right after a pause arrive in order', async () => {
   const heard: unknown[] = [];
   const listen = async (node: DataNode): Promise<void> => {
     for await (const message of node.channel('news')) heard.push(message);
@@ -45,7 +45,7 @@ test('what it publishes then arrives, in its order', async () => {
 });
 
 test.each(['set', 'delete'] as const)(
-  'a %s that an owner finds when it goes on does not replace what was acknowledged since',
+  'a %s that an owner receives after its pause does not overwrite later acknowledged writes',
   async (call) => {
     const apps = new SimApps('abcd');
     await apps.untilAllMet();
@@ -65,7 +65,7 @@ test.each(['set', 'delete'] as const)(
   },
 );
 
-test('writes that all owners have stood still for, not long enough to be given up, are done once', async () => {
+test('writes are applied once if all owners pause briefly', async () => {
   const apps = new SimApps('abcd');
   await apps.untilAllMet();
   const counts = (node: DataNode) => node.store('counts', { type: 'counter', replicas: 3 });
@@ -78,7 +78,7 @@ test('writes that all owners have stood still for, not long enough to be given u
   expect(await apps.within('a', (node) => counts(node).getMany(KEYS))).toEqual(KEYS.map(() => 2));
 });
 
-test('what it writes then arrives, though it stops at once', async () => {
+test('writes made right after a pause arrive, even if the process then stops', async () => {
   let all!: SimApps;
   await afterStandstill(
     (node) =>

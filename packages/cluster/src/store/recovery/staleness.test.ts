@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { DataNode } from '../data-node.ts';
 import { SimApps } from '../testing/apps.fixture.ts';
 
-test('a process that has stood still is behind until it has what was written meanwhile, and the others are not', async () => {
+test('a paused process is behind until it has the writes that it missed, and the others are not', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
   apps.world.node('c').pause(16_000);
@@ -15,7 +15,7 @@ test('a process that has stood still is behind until it has what was written mea
   expect([behind(), await apps.within('c', async (node) => node.store('s').get('k'))]).toEqual([[], 1]);
 });
 
-/** Who is behind at any time within twenty seconds. */
+/** Returns the nodes that are behind at any time within twenty seconds. */
 async function everBehind(apps: SimApps, names: string): Promise<string> {
   const behind = new Set<string>();
   const look = (): boolean => {
@@ -26,7 +26,7 @@ async function everBehind(apps: SimApps, names: string): Promise<string> {
   return [...behind].sort().join('');
 }
 
-test('so are both sides after a cut, but not those who see others start', async () => {
+test('both sides of a healed network partition are behind, but nodes that see others start are not', async () => {
   const apps = new SimApps('abcd');
   await apps.untilAllMet();
   const cut = apps.world.net.partition(['a', 'b'], ['c', 'd']);
@@ -39,7 +39,7 @@ test('so are both sides after a cut, but not those who see others start', async 
   expect(await everBehind(apps, 'ab')).toBe('');
 });
 
-test('and who meets only one of two again, since the other has died in the cut', async () => {
+test('a node is behind if it meets only one of two again, because the other died during the partition', async () => {
   const apps = new SimApps('abcd');
   await apps.untilAllMet();
   const cut = apps.world.net.partition(['a', 'b'], ['c', 'd']);
@@ -50,7 +50,7 @@ test('and who meets only one of two again, since the other has died in the cut',
   expect(await everBehind(apps, 'acd')).toBe('');
 });
 
-test('not those to whom one comes back after another has left', async () => {
+test('a node is not behind when one peer returns after another has left', async () => {
   const apps = new SimApps('abcd');
   await apps.untilAllMet();
   await apps.within('d', (node) => node.stop());
@@ -58,7 +58,7 @@ test('not those to whom one comes back after another has left', async () => {
   expect(await everBehind(apps, 'ab')).toBe('');
 });
 
-test('who loses its connections before the data has come stays behind for a while', async () => {
+test('a node that loses its connections before the data has arrived stays behind for a while', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
   const cut = () => apps.world.net.partition(['a', 'b'], ['c']);
@@ -73,7 +73,7 @@ test('who loses its connections before the data has come stays behind for a whil
   expect(apps.node('c').isBehind).toBe(false);
 });
 
-test('with replicas, too, a process whose clock is ahead deletes what has not expired for the others', async () => {
+test('with replicas, a node whose clock is ahead can delete a value that has not expired for the others', async () => {
   const apps = new SimApps('abc');
   const logins = (node: DataNode) => node.store('logins', { type: 'expiring', replicas: 3 });
   await apps.untilAllMet();

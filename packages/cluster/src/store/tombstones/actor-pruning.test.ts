@@ -8,7 +8,7 @@ const storesOf = (node: DataNode) => [node.store('prices'), node.store('carts', 
 const read = (node: DataNode, session: Session): Promise<unknown[]> =>
   Promise.all(storesOf(node).map((store) => store.get('k', { session })));
 
-/** Of a new session that has read both. */
+/** Returns the token of a new session that has read both keys. */
 const tokenAt = (apps: SimApps, name: string): Promise<string> =>
   apps.within(name, async (node) => {
     const session = node.session();
@@ -28,7 +28,7 @@ async function writeInManyRuns(apps: SimApps): Promise<void> {
   await apps.world.run({ forMs: 100 });
 }
 
-test('keys forget the runs that have written to them, unseen by sessions and by who follows changes', async () => {
+test('old actor IDs are pruned from keys, without sessions or subscribers noticing', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
   await writeInManyRuns(apps);
@@ -46,7 +46,7 @@ test('keys forget the runs that have written to them, unseen by sessions and by 
   expect(changed).toEqual([]);
 });
 
-test('they wait a quarter of an hour for who is cut off, and what that has kept does not come back', async () => {
+test('pruning waits 15 minutes for an unreachable node, whose overwritten values do not reappear', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
   await apps.within('c', (node) => node.store('prices').set('k', 'old', { copies: 3 }));
@@ -63,7 +63,7 @@ test('they wait a quarter of an hour for who is cut off, and what that has kept 
     expect(await apps.within(name, (node) => node.store('prices').getAll('k'))).toEqual([STARTS]);
 });
 
-test('so they do in a process that is always alone', async () => {
+test('actor IDs are also pruned in a process that always runs alone', async () => {
   const apps = new SimApps('a', 1n, { onDisk: true });
   await apps.untilAllMet();
   await writeInManyRuns(apps);

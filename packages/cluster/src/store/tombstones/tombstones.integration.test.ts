@@ -14,7 +14,7 @@ const KEYS = ['ann', 'ben'];
 const view = (records: Records, kind: KindName, key: string): unknown =>
   viewOf(kind, records.state(records.namespace(kind, kind), key));
 
-test('ten thousand keys that have come and gone leave less than a byte each', () => {
+test('ten thousand deleted keys leave less than a byte each', () => {
   const replica = new Replica('a');
   for (let i = 0; i < 10_000; i++) {
     replica.edit('register', `session ${i}`, 'set', i);
@@ -25,7 +25,7 @@ test('ten thousand keys that have come and gone leave less than a byte each', ()
   expect(replica.all.reduce((sum, { key, state }) => sum + key.length + state.length, 0)).toBeLessThan(1000);
 });
 
-test('a disk that was put aside brings back no deleted key, and loses no write of its own', async () => {
+test('an old disk brings back no deleted key, and loses none of its own writes', async () => {
   const [here, aside] = [new Replica('a'), new Replica('b')];
   aside.take([here.edit('set', 'ann', 'add', 'tea'), here.edit('set', 'ben', 'add', 'tea')]);
   aside.edit('set', 'ben', 'add', 'milk');
@@ -39,7 +39,7 @@ test('a disk that was put aside brings back no deleted key, and loses no write o
 });
 
 test.each(['it', 'the other one'])(
-  'who has added to a key that was deleted elsewhere learns of that in one comparison, begun by %s',
+  'a replica that added to a key deleted elsewhere learns of the deletion in one round, started by %s',
   async (who) => {
     const [here, away] = [new Replica('a'), new Replica('b')];
     here.take([away.edit('set', 'ann', 'add', 'tea')]);
@@ -53,7 +53,7 @@ test.each(['it', 'the other one'])(
   },
 );
 
-test('a key that comes and goes gathers no names from one who never finds it gone', async () => {
+test('a key that is deleted and recreated accumulates no actor IDs from a replica that never sees it deleted', async () => {
   const [here, there] = [new Replica('a'), new Replica('b')];
   for (let i = 0; i < 50; i++) {
     const gone = here.edit('register', 'lock', 'clear');
@@ -68,7 +68,7 @@ test('a key that comes and goes gathers no names from one who never finds it gon
 });
 
 test.each(Array.from({ length: 80 }, (_, seed) => seed))(
-  'replicas that drop keys and former writers come to what one has that keeps them all: seed %i',
+  'replicas that drop keys and prune actors converge with one that keeps everything (seed %i)',
   async (seed) => {
     const random = new SeededStream(parseSeed(BigInt(seed)), 'steps');
     const options = { levels: 1, cachedMax: 3 };
@@ -114,7 +114,7 @@ test.each(Array.from({ length: 80 }, (_, seed) => seed))(
   },
 );
 
-test('a page of marks is read as it was written, and only in that form', () => {
+test('a tombstone page round-trips, and only its canonical encoding is accepted', () => {
   for (const marks of [[], [1], [0, 0, 7, 7, 1], Array(256).fill(300)])
     expect(decodeCrdt(marksType, encodeCrdt(marksType, marks))).toEqual(marks);
   expect(() => decodeCrdt(marksType, encodeCrdt(marksType, [1, 0]))).toThrow('must not end with 0');

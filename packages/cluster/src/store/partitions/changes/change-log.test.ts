@@ -17,7 +17,7 @@ async function ask(changeLog: ChangeLog, heard: Heard): Promise<Told> {
 const changed = (changeLog: ChangeLog, i: number, namespace = 'names') =>
   changeLog.note(3, { namespace, kind: 'register', key: `key ${i}`, state: Uint8Array.of(i % 256) });
 
-test('whoever asks again hears what has changed since, of that store alone', async () => {
+test('a repeated poll returns the changes since the last one, for that store only', async () => {
   const changeLog = new ChangeLog(env, 'first');
   const heard = await ask(changeLog, { run: '', count: 0 });
   changed(changeLog, 1);
@@ -28,7 +28,7 @@ test('whoever asks again hears what has changed since, of that store alone', asy
   expect((await ask(changeLog, told)).changed.map(({ key }) => key)).toEqual(['key 3']);
 });
 
-test('changes of other stores wake nobody, however many, and hide none of his own', async () => {
+test('changes of other stores neither wake a subscriber nor hide its own changes', async () => {
   const at = vi.fn(env.timers.at);
   const changeLog = new ChangeLog({ ...env, timers: { ...env.timers, at } }, 'first');
   const waiting = ask(changeLog, await ask(changeLog, { run: '', count: 0 }));
@@ -38,14 +38,14 @@ test('changes of other stores wake nobody, however many, and hide none of his ow
   expect(at).toHaveBeenCalledOnce();
 });
 
-test('whoever has been away for more than is remembered is told so', async () => {
+test('a subscriber whose position has left the log is told that it missed changes', async () => {
   const changeLog = new ChangeLog(env, 'first');
   const heard = await ask(changeLog, { run: '', count: 0 });
   for (let i = 0; i < 20_001; i++) changed(changeLog, i);
   expect((await ask(changeLog, heard)).isMissing).toBe(true);
 });
 
-test('a process that stops answers whoever waits, and keeps nobody waiting after that', async () => {
+test('a stopping node answers pending polls, and answers later ones immediately', async () => {
   const changeLog = new ChangeLog(env, 'first');
   const heard = await ask(changeLog, { run: '', count: 0 });
   const waiting = ask(changeLog, heard);
@@ -54,7 +54,7 @@ test('a process that stops answers whoever waits, and keeps nobody waiting after
   expect((await ask(changeLog, heard)).changed).toEqual([]);
 });
 
-test('the answer of a release that does not know the question is none', () => {
+test('the response of a release without change logs is ignored', () => {
   expect(
     toldIn(Uint8Array.of(2, ...new TextEncoder().encode('this version does not know that question'))),
   ).toBeUndefined();

@@ -5,7 +5,7 @@ import { SimApps } from '../../testing/apps.fixture.ts';
 const orders = (node: DataNode, replicas: number = 3) => node.store('orders', { replicas });
 const KEYS = Array.from({ length: 100 }, (_, i) => String(i));
 
-/** Each has the disk of the one at its position in `formerly`. */
+/** Restarts the nodes as `names`, each with the disk of the node at the same position in `formerly`. */
 async function comeBack(formerly: string, names: string, replicas?: number): Promise<SimApps> {
   const before = new SimApps(formerly, 1n, { onDisk: true });
   await before.untilAllMet();
@@ -33,7 +33,7 @@ test.each([
   ['abcde', 'vwxyz'],
   ['abc', 'xab'],
   ['abcdef', 'defabc'],
-])('%s that come back with their disks as %s have all copies within seconds', async (formerly, names) => {
+])('nodes %s that restart with their disks as %s have all copies within seconds', async (formerly, names) => {
   const apps = await comeBack(formerly, names);
   for (const name of names) expect(apps.node(name).figures.partitionsShort).toBe(0);
   expect(await readAll(apps)).toEqual(KEYS.map(() => 'paid'));
@@ -44,7 +44,7 @@ test.each([
   ['abcd', 'xab'],
   ['abcd', 'bca'],
   ['abcde', 'xayc'],
-])("%s that come back at each other's addresses as %s do without the last", async (formerly, names) => {
+])('nodes %s that swap addresses as %s serve all keys without the last node', async (formerly, names) => {
   expect(await readAll(await comeBack(formerly, names))).toEqual(KEYS.map(() => 'paid'));
 });
 
@@ -52,7 +52,7 @@ test.each([
   ['abcdef', 'def'],
   ['abcdefg', 'defg'],
 ])(
-  'of %s, owners that have only got the addresses %s do not say that there is no such key, also after a restart',
+  'nodes %s that only inherited the addresses %s never report a key as missing, even after a restart',
   async (formerly, names) => {
     const apps = await comeBack(formerly, names);
     const read = (node: DataNode) => Promise.allSettled(KEYS.map((key) => orders(node).get(key)));
@@ -68,13 +68,13 @@ test.each([
   },
 );
 
-test.each(['bc', 'cb'])('one that is missing is missed, though one of %s has its address', async (names) => {
+test.each(['bc', 'cb'])('an absent node is waited for, although one of %s has its address', async (names) => {
   const apps = await comeBack('abc', names, 1);
   const read = (node: DataNode) => Promise.allSettled(KEYS.map((key) => orders(node, 1).get(key)));
   expect(await apps.within('b', read)).not.toContainEqual({ status: 'fulfilled', value: undefined });
 });
 
-test('empty processes at the old addresses do not make those with the disks miss their keys', async () => {
+test('empty nodes at the old addresses do not hide the keys of the nodes with the disks', async () => {
   const apps = new SimApps('abc', 2n, { onDisk: true, seeds: [...'defabc'].map((name) => `${name}:7500`) });
   await apps.untilAllMet();
   for (const name of 'abc') await apps.within(name, async (node) => void orders(node));

@@ -1,4 +1,4 @@
-/** Processes that do not all open the same stores. */
+/** Tests clusters whose processes do not all open the same stores. */
 import { expect, test } from 'vitest';
 import type { DataNode } from '../../data-node.ts';
 import { SimApps } from '../../testing/apps.fixture.ts';
@@ -16,14 +16,14 @@ async function filled(names: string): Promise<SimApps> {
   return apps;
 }
 
-test('a number of replicas gets its partitions, though the process that plans does not use it', async () => {
+test('partitions are assigned for a number of replicas that the planning node does not use', async () => {
   const apps = await filled('abc');
   await apps.within('c', (node) => cache(node).set('rate', 7));
   expect(await apps.within('b', (node) => cache(node).get('rate'))).toBe(7);
 });
 
 test.each(['a', 'e'])(
-  'who starts at the address of %s, which has crashed, keeps its share without opening a store',
+  'a process at the address of the crashed node %s keeps its partitions without opening a store',
   async (name) => {
     const apps = await filled('abcde');
     apps.world.node(name).kill();
@@ -38,7 +38,7 @@ test.each(['a', 'e'])(
   },
 );
 
-test('a number of replicas gets its partitions while the one that plans waits for more processes than there are', async () => {
+test('partitions are assigned for one number of replicas while the planning node waits for more nodes for another', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();
   await apps.within('a', async (node) => void node.store('orders', { replicas: 5 }));

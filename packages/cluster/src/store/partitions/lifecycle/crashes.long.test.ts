@@ -26,7 +26,7 @@ async function add(apps: SimApps, name: string, forMs: number): Promise<void> {
   await apps.world.run({ forMs });
 }
 
-/** A second down, and a moment up. */
+/** In each round, the node is down for a second and up for a moment. */
 async function crashLoop(apps: SimApps, name: string, rounds: number): Promise<void> {
   const crashing = apps.world.node(name);
   for (let round = 0; round < rounds; round++) {
@@ -43,7 +43,7 @@ async function crashLoop(apps: SimApps, name: string, rounds: number): Promise<v
 const keptBy = (apps: SimApps, name: string): number =>
   apps.node(name).ring.held.filter(({ isWhole }) => isWhole).length;
 
-test('a deployment loses nothing while the one that would plan keeps crashing', async () => {
+test('a deployment loses nothing while the planning node is in a crash loop', async () => {
   const apps = await filled('bcd');
   await add(apps, 'a', 300);
   for (const [old, next] of ['be', 'cf', 'dg']) {
@@ -54,7 +54,7 @@ test('a deployment loses nothing while the one that would plan keeps crashing', 
   expect(await read(apps, 'e')).toEqual(ALL);
 });
 
-test('one that has died is replaced while the one that would plan keeps crashing', async () => {
+test('a dead node is replaced while the planning node is in a crash loop', async () => {
   const apps = await filled('bcde', { replaceMs: 5000 });
   await add(apps, 'a', 300);
   apps.world.node('e').kill();
@@ -62,7 +62,7 @@ test('one that has died is replaced while the one that would plan keeps crashing
   expect([...'bcd'].map((name) => keptBy(apps, name))).toEqual([128, 128, 128]);
 });
 
-test('a deployment loses nothing after processes have crashed at their start, each at another address', async () => {
+test('a deployment loses nothing after nodes crashed at startup, each at a new address', async () => {
   const apps = await filled('bcd');
   for (const name of 'axyz') {
     await add(apps, name, 300);
@@ -76,7 +76,7 @@ test('a deployment loses nothing after processes have crashed at their start, ea
   expect(await read(apps, 'e')).toEqual(ALL);
 });
 
-test('processes come back from their disks without waiting for those that have crashed at their start', async () => {
+test('nodes recover from their disks without waiting for nodes that crashed at startup', async () => {
   const apps = await filled('abc', { onDisk: true });
   for (const name of 'wxyz') {
     await add(apps, name, 300);
@@ -87,7 +87,7 @@ test('processes come back from their disks without waiting for those that have c
   expect(await read(apps, 'c')).toEqual(ALL);
 });
 
-test('when half of all have died, partitions that have most of their owners get a copy back after a minute', async () => {
+test('after half of the nodes died, partitions with a majority of owners get a new replica after a minute', async () => {
   const apps = await filled('abcdef');
   const alive = () => apps.node('a').ring.partitions.map(({ owners }) => owners.filter((owner) => owner < 'd').length);
   const before = alive();
@@ -98,7 +98,7 @@ test('when half of all have died, partitions that have most of their owners get 
   expect(alive()).toEqual(before.map((count) => (count === 2 ? 3 : count)));
 });
 
-test('a drain ends though others hear only then that an earlier run of that process took part', async () => {
+test('a drain finishes even if the registration of an earlier run arrives during it', async () => {
   const apps = await filled('abcde', { onDisk: true });
   const { world } = apps;
   const before = world.net.partition(['a', 'b', 'c'], ['d', 'e']);
@@ -118,10 +118,10 @@ test('a drain ends though others hear only then that an earlier run of that proc
   });
   await world.run({ forMs: 60_000 });
   expect(isDrained).toBe(true);
-  expect(apps.node('a').ring.keepers.map(({ name }) => name)).not.toContain('d:7500');
+  expect(apps.node('a').ring.storageNodes.map(({ name }) => name)).not.toContain('d:7500');
 });
 
-test('who gives up most owners of a partition warns, and not before', async () => {
+test('the planner warns when partitions continue without most owners, which needs an accepted loss', async () => {
   const apps = await filled('abcde', { replaceMs: 5000 });
   const logged = vi.spyOn(apps.world.node('a'), 'logged');
   const warnings = () =>
@@ -129,12 +129,13 @@ test('who gives up most owners of a partition warns, and not before', async () =
   for (const name of 'cde') apps.world.node(name).kill();
   await apps.world.run({ forMs: 45_000 });
   expect(warnings()).toEqual([]);
+  await apps.within('b', async (node) => node.acceptLoss());
   await apps.world.run({ forMs: 60_000 });
   expect(warnings().at(-1)).toMatchObject(['warn', expect.any(String), { away: 'c:7500,d:7500,e:7500' }]);
   expect(warnings().length).toBeLessThanOrEqual(2);
 });
 
-test('a drain that has passed over one that was cut off ends when all copies are there again', async () => {
+test('a drain that bypassed an unreachable owner finishes when all replicas exist again', async () => {
   const apps = await filled('abcd');
   const cut = apps.world.net.partition(['c'], ['a', 'b', 'd']);
   await apps.world.run({ forMs: 3000 });
@@ -149,9 +150,9 @@ test('a drain that has passed over one that was cut off ends when all copies are
   expect(new Set(owners)).toEqual(new Set([3]));
 });
 
-test('one that was passed over in a drain, and is back, does not plan against another', async () => {
+test('a node that was bypassed in a drain and returns does not plan against another', async () => {
   const apps = await filled('abcdefg');
-  // So that the drain lasts.
+  // Make the drain take a while.
   for (const name of 'fg') apps.world.node(name).kill();
   apps.begin('e', (node) => node.drain());
   const cut = apps.world.net.partition(['a'], [...'bcde']);
@@ -161,7 +162,7 @@ test('one that was passed over in a drain, and is back, does not plan against an
   expect(Math.max(...apps.node('b').ring.partitions.map(({ epoch }) => epoch))).toBeLessThan(20);
 });
 
-test('a drain that cannot go on says so once, and names who is away', async () => {
+test('a stalled drain warns once, and names the unreachable nodes', async () => {
   const apps = await filled('abcde');
   const logged = vi.spyOn(apps.world.node('a'), 'logged');
   for (const name of 'de') apps.world.node(name).kill();
@@ -171,7 +172,7 @@ test('a drain that cannot go on says so once, and names who is away', async () =
   expect(warnings).toMatchObject([['warn', expect.any(String), { away: expect.stringContaining('d:7500') }]]);
 });
 
-test('two owners that have forgotten all, and drain, do not go on without the third', async () => {
+test('two empty owners that drain do not continue without the third', async () => {
   const apps = await filled('abcde');
   const { owners } = apps.node('a').ring.partitions[partitionOf(KEYS[0]!, PARTITIONS)]!;
   const [knowing, ...blank] = owners.map((owner) => owner[0]!) as [string, ...string[]];

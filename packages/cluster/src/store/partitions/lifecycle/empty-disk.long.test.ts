@@ -12,7 +12,7 @@ async function placed(names: string): Promise<SimApps> {
   return apps;
 }
 
-test('one that is back with an empty disk does not make up for one that is away', async () => {
+test('an owner that restarts with an empty disk does not count towards replacing an absent one', async () => {
   const apps = await placed('abc');
   apps.world.node('a').kill();
   await apps.within('c', (node) => orders(node).set('7', 'paid'));
@@ -32,32 +32,29 @@ test('one that is back with an empty disk does not make up for one that is away'
   expect(await read()).toBe('paid');
 });
 
-test.each([1000, 10_000])(
-  'when one that was stopped for %i ms is ready again, the next one may stop',
-  async (awayMs) => {
-    const apps = await placed('abc');
-    const keys = Array.from({ length: 40 }, (_, at) => `order ${at}`);
-    await apps.within('a', (node) => orders(node).setMany(keys.map((key) => [key, 1])));
-    await apps.world.settle(apps.world.node('a').stop());
-    await apps.world.run({ forMs: awayMs });
-    apps.world.node('a').restart();
-    await apps.world.run({ forMs: 500 });
-    await apps.within('a', async (node) => {
-      orders(node);
-      await node.ready({ members: 3 });
-    });
-    expect(apps.node('a').ring.partitions.filter(({ owners }) => owners.length < 3)).toEqual([]);
-    await apps.world.settle(apps.world.node('b').stop());
-    expect(await apps.within('c', (node) => orders(node).getMany(keys))).toEqual(keys.map(() => 1));
-  },
-);
+test.each([1000, 10_000])('once a node that was stopped for %i ms is ready, the next one can stop', async (awayMs) => {
+  const apps = await placed('abc');
+  const keys = Array.from({ length: 40 }, (_, at) => `order ${at}`);
+  await apps.within('a', (node) => orders(node).setMany(keys.map((key) => [key, 1])));
+  await apps.world.settle(apps.world.node('a').stop());
+  await apps.world.run({ forMs: awayMs });
+  apps.world.node('a').restart();
+  await apps.world.run({ forMs: 500 });
+  await apps.within('a', async (node) => {
+    orders(node);
+    await node.ready({ members: 3 });
+  });
+  expect(apps.node('a').ring.partitions.filter(({ owners }) => owners.length < 3)).toEqual([]);
+  await apps.world.settle(apps.world.node('b').stop());
+  expect(await apps.within('c', (node) => orders(node).getMany(keys))).toEqual(keys.map(() => 1));
+});
 
 test.each([
   ['abc', 'c'],
   ['abce', 'c'],
   ['abc', undefined],
 ])(
-  'one that joins %s is ready when it has its share, and no copy is missing; killed before: %s',
+  'a node that joins %s is ready when it has its share and no replica is missing (killed before: %s)',
   async (names, killed) => {
     const apps = await placed(names);
     if (killed !== undefined) apps.world.node(killed).kill();
@@ -74,7 +71,7 @@ test.each([
   },
 );
 
-test('several that join at once are ready when each has its whole share', async () => {
+test('nodes that join together are ready when each has its whole share', async () => {
   const apps = await placed('abc');
   for (const name of 'def') await apps.add(name);
   const kept: number[] = [];
@@ -88,14 +85,14 @@ test('several that join at once are ready when each has its whole share', async 
   expect(kept).toEqual([64, 64, 64]);
 });
 
-test('those who have all replace one that is away after replaceMs', async () => {
+test('up-to-date owners replace an absent one after replaceMs', async () => {
   const apps = await placed('abcd');
   apps.world.node('d').kill();
   await apps.world.run({ forMs: 40_000 });
   expect(apps.node('a').ring.partitions.filter(({ owners }) => owners.includes('d:7500'))).toEqual([]);
 });
 
-test('two new ones that come first after all have stopped hide no key from old ones', async () => {
+test('two new nodes that start first after a full outage hide no keys from the old ones', async () => {
   const apps = await placed('abcde');
   const keys = Array.from({ length: 60 }, (_, at) => `order ${at}`);
   await apps.within('a', (node) =>

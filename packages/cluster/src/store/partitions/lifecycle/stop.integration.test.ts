@@ -4,11 +4,11 @@ import { SimApps } from '../../testing/apps.fixture.ts';
 
 const carts = (node: DataNode) => node.store('carts', { replicas: 3, sloppy: true });
 
-/** In all but the first, nobody would ask by himself in time whether the others are back. */
+/** With all but the first seed, gossip alone would not find the other side again in time. */
 const SEEDS = [1n, 13n, 14n, 17n];
 
 test.each(SEEDS)(
-  'stand-ins without a disk that are stopped just after a cut give away first what they have taken: seed %s',
+  'diskless stand-ins that stop right after a network partition deliver their hints first (seed %s)',
   async (seed) => {
     const apps = new SimApps('abcde', seed);
     await apps.untilAllMet();
@@ -26,7 +26,7 @@ test.each(SEEDS)(
 );
 
 test.each(['a while ago', 'just now', 'again and again'])(
-  'one that is stopped when another has crashed %s gives its share away all the same',
+  'a stopping node hands its partitions over although another has crashed %s',
   async (when) => {
     const apps = new SimApps('abc');
     const orders = (node: DataNode) => node.store('orders', { replicas: 3 });

@@ -4,68 +4,68 @@ import { SimApps } from '../../testing/apps.fixture.ts';
 
 const visits = (node: DataNode) => node.store('visits', { type: 'counter', replicas: 3 });
 
-test.each([1n, 2n, 3n])('an owner that stops in order fails no write of those that stay (seed %s)', async (seed) => {
-  const apps = new SimApps('abcd', seed, { onDisk: true });
-  await apps.untilAllMet();
-  for (const name of apps.names) await apps.within(name, async (node) => void visits(node));
-  await apps.world.run({ forMs: 15_000 });
-  const outcomes = { done: 0, failed: [] as unknown[], isExpired: false };
-  for (let writer = 0; writer < 16; writer++)
-    apps.begin('a', async (node) => {
-      for (let round = 0; !outcomes.isExpired; round++)
-        await visits(node)
-          .add(`${writer}-${round % 20}`)
-          .then(
-            () => outcomes.done++,
-            (error: unknown) => outcomes.failed.push(error),
-          );
-    });
-  await apps.world.run({ forMs: 100 });
-  await apps.within('b', (node) => node.stop());
-  const before = outcomes.done;
-  await apps.world.run({ forMs: 100 });
-  outcomes.isExpired = true;
-  await apps.world.run({ forMs: 3000 });
-  expect(outcomes.failed).toEqual([]);
-  expect(outcomes.done).toBeGreaterThan(before);
-});
-
-test.each([20, 5000])(
-  'of %i writes that stand in line at a stop, all that are acknowledged are on the disk',
-  async (count) => {
-    const apps = new SimApps('a', 1n, { onDisk: true });
+test.each([1n, 2n, 3n])(
+  'the graceful stop of an owner fails no write of the remaining nodes (seed %s)',
+  async (seed) => {
+    const apps = new SimApps('abcd', seed, { onDisk: true });
     await apps.untilAllMet();
-    const own = (node: DataNode) => node.store('visits', { type: 'counter', replicas: 1 });
-    const outcomes = await apps.within('a', async (node) => {
-      await own(node).add('home');
-      const calls = Array.from({ length: count }, () => [
-        own(node).add('home', 1, { timeoutMs: 60_000 }),
-        own(node).get('home'),
-      ]);
-      for (const [, read] of calls) read!.catch(() => {});
-      const writes = Promise.all(
-        calls.map(([write]) =>
-          write!.then(
-            () => 'done',
-            ({ code }) => code,
-          ),
-        ),
-      );
-      await node.stop();
-      return writes;
-    });
-    expect(new Set(outcomes)).toEqual(new Set(count === 20 ? ['done'] : ['done', 'stopped']));
-    apps.running.delete('a');
-    apps.world.node('a').kill();
-    apps.world.node('a').start();
-    await apps.untilAllMet();
-    expect(await apps.within('a', (node) => own(node).get('home'))).toBe(
-      1 + outcomes.filter((each) => each === 'done').length,
-    );
+    for (const name of apps.names) await apps.within(name, async (node) => void visits(node));
+    await apps.world.run({ forMs: 15_000 });
+    const outcomes = { done: 0, failed: [] as unknown[], isExpired: false };
+    for (let writer = 0; writer < 16; writer++)
+      apps.begin('a', async (node) => {
+        for (let round = 0; !outcomes.isExpired; round++)
+          await visits(node)
+            .add(`${writer}-${round % 20}`)
+            .then(
+              () => outcomes.done++,
+              (error: unknown) => outcomes.failed.push(error),
+            );
+      });
+    await apps.world.run({ forMs: 100 });
+    await apps.within('b', (node) => node.stop());
+    const before = outcomes.done;
+    await apps.world.run({ forMs: 100 });
+    outcomes.isExpired = true;
+    await apps.world.run({ forMs: 3000 });
+    expect(outcomes.failed).toEqual([]);
+    expect(outcomes.done).toBeGreaterThan(before);
   },
 );
 
-test('calls that stand in line while their owners are away end with their own time', async () => {
+test.each([20, 5000])('of %i writes that are queued at a stop, all acknowledged ones are on disk', async (count) => {
+  const apps = new SimApps('a', 1n, { onDisk: true });
+  await apps.untilAllMet();
+  const own = (node: DataNode) => node.store('visits', { type: 'counter', replicas: 1 });
+  const outcomes = await apps.within('a', async (node) => {
+    await own(node).add('home');
+    const calls = Array.from({ length: count }, () => [
+      own(node).add('home', 1, { timeoutMs: 60_000 }),
+      own(node).get('home'),
+    ]);
+    for (const [, read] of calls) read!.catch(() => {});
+    const writes = Promise.all(
+      calls.map(([write]) =>
+        write!.then(
+          () => 'done',
+          ({ code }) => code,
+        ),
+      ),
+    );
+    await node.stop();
+    return writes;
+  });
+  expect(new Set(outcomes)).toEqual(new Set(count === 20 ? ['done'] : ['done', 'stopped']));
+  apps.running.delete('a');
+  apps.world.node('a').kill();
+  apps.world.node('a').start();
+  await apps.untilAllMet();
+  expect(await apps.within('a', (node) => own(node).get('home'))).toBe(
+    1 + outcomes.filter((each) => each === 'done').length,
+  );
+});
+
+test('queued calls time out on their own deadlines while the owners are unreachable', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
   const logins = (node: DataNode) => node.store('logins', { type: 'expiring', replicas: 3 });
@@ -79,7 +79,7 @@ test('calls that stand in line while their owners are away end with their own ti
   expect(apps.world.nowMs - since).toBeLessThan(2100);
 });
 
-test('a sloppy write waits for an owner that is slow, when nobody could stand in for it', async () => {
+test('a sloppy write waits for a slow owner if no node can stand in', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
   const carts = (node: DataNode) => node.store('carts', { type: 'set', replicas: 3, sloppy: true });
@@ -104,7 +104,7 @@ async function cutOff(forMs: number): Promise<SimApps> {
   return apps;
 }
 
-test('a call ends with its own time behind a write that has a longer one', async () => {
+test('a call queued behind a write with a longer timeout keeps its own deadline', async () => {
   const apps = await cutOff(15_000);
   const since = apps.world.nowMs;
   const ends = await apps.within('a', (node) => {
@@ -120,7 +120,7 @@ test('a call ends with its own time behind a write that has a longer one', async
   expect(apps.world.nowMs - since).toBeLessThan(300);
 });
 
-test('a read whose turn comes late has only the rest of its time', async () => {
+test('a queued read has only the rest of its timeout', async () => {
   const apps = await cutOff(15_000);
   const since = apps.world.nowMs;
   await apps.within('a', (node) =>
@@ -132,7 +132,7 @@ test('a read whose turn comes late has only the rest of its time', async () => {
   expect(apps.world.nowMs - since).toBeLessThan(1100);
 });
 
-test.each([1000, 15_000])('reads, writes and lists end with a stop, %i ms after the start', async (forMs) => {
+test.each([1000, 15_000])('a stop ends pending reads, writes and listings, %i ms after the start', async (forMs) => {
   const apps = await cutOff(forMs);
   const afterMs = await apps.within('a', async (node) => {
     const patient = { timeoutMs: 20_000 };

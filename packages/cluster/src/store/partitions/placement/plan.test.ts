@@ -6,7 +6,7 @@ const PARTITIONS = 24;
 const nodes = (names: string) => [...names].map((id) => ({ id }));
 const stable = (names: string): Owners => ({ owners: [...names], next: [...names] });
 
-/** Until nothing is to be changed any more, with every move completed. Returns the moves of each partition. */
+/** Plans and completes moves until nothing changes. Returns the number of moves. */
 function settle(members: string, gone: string, current: (Owners | undefined)[]): number {
   for (let steps = 0; ; ) {
     const changes = planStep({
@@ -27,45 +27,45 @@ function settle(members: string, gone: string, current: (Owners | undefined)[]):
   }
 }
 
-test('nobody keeps anything: all is placed at once, each in three processes', () => {
+test('the first plan assigns every partition to three nodes', () => {
   const current: (Owners | undefined)[] = Array(PARTITIONS).fill(undefined);
   expect(settle('abcd', '', current)).toBe(0);
   expect(current.every((placed) => new Set(placed!.owners).size === 3)).toBe(true);
 });
 
-test('one that joins gets its share, one owner of a partition at a time, and nothing else moves', () => {
+test('a new node gets its share, one owner per partition at a time, and nothing else moves', () => {
   const current = Array.from({ length: PARTITIONS }, () => stable('abc'));
   expect(settle('abcd', '', current)).toBe((PARTITIONS * 3) / 4);
 });
 
-test('where one is gone another takes its place, and who was there stays', () => {
+test('a node that is gone is replaced, and the other owners stay', () => {
   const current = Array.from({ length: PARTITIONS }, () => stable('abc'));
   expect(settle('abd', 'c', current)).toBe(PARTITIONS);
   expect(current.every((placed) => sameNames(placed!.owners, ['a', 'b', 'd']))).toBe(true);
 });
 
-test('with fewer processes than copies each has all, and one alone decides nothing', () => {
+test('with fewer nodes than replicas each owns everything, and one node alone has no quorum', () => {
   const current: (Owners | undefined)[] = [undefined];
   expect(hasQuorum({ replicas: 3, members: nodes('ab'), present: new Set('a') })).toBe(false);
   settle('ab', '', current);
   expect(current).toEqual([stable('ab')]);
 });
 
-test('where most owners cannot be reached nobody takes their place', () => {
+test('a partition with most owners unreachable is not reassigned', () => {
   const current = [stable('abc'), stable('ade')];
   const request = { replicas: 3, members: nodes('acde'), gone: new Set('b'), lost: new Set<string>(), current };
   expect(planStep({ ...request, present: new Set('ade') })).toEqual([]);
   expect(planStep({ ...request, present: new Set('acde') }).map(([partition]) => partition)).toEqual([0]);
 });
 
-test('who is given up is not waited for, and where nobody else had anything others begin anew', () => {
+test('lost owners are not waited for, and a partition with only lost owners starts again', () => {
   const current = [stable('abc'), stable('ab')];
   const [gone, lost, present] = [new Set('ab'), new Set('ab'), new Set('cde')];
   const changes = planStep({ replicas: 3, members: nodes('cde'), gone, lost, present, current });
   expect(changes.map(([, { owners }]) => owners.length)).toEqual([1, 3]);
 });
 
-test('a move that is under way is left alone, unless somebody is gone that it needs', () => {
+test('a move in progress is left alone unless it needs a node that is gone', () => {
   const request = {
     replicas: 3,
     lost: new Set<string>(),
@@ -76,7 +76,7 @@ test('a move that is under way is left alone, unless somebody is gone that it ne
   expect(again).toEqual([[0, { owners: ['a', 'b'], next: ['a', 'b', 'e'] }]]);
 });
 
-test('a partition is in all zones at each step, while all of them grow', () => {
+test('a partition stays in every zone at each step while all zones grow', () => {
   const members = [...'abcABC'].map((id) => ({ id, zone: id.toLowerCase() }));
   const current = Array.from({ length: 128 }, () => stable('cab'));
   const none = new Set<string>();

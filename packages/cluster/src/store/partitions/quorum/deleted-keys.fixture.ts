@@ -1,4 +1,7 @@
-/** One user sets and deletes a few keys, by way of any process, while one after another is cut off or restarts and new ones come. Each read must give what he did last. */
+/**
+ * One client sets and deletes a few keys through random nodes, while nodes are partitioned, restart and join. Each read
+ * must return the client's last write.
+ */
 import { expect } from 'vitest';
 import { CoreError } from '../../../protocol/errors.ts';
 import type { DataNode } from '../../data-node.ts';
@@ -35,7 +38,7 @@ export async function setAndDeleted(seed: bigint): Promise<void> {
       reads += 1;
     } catch (error) {
       if (!(error instanceof CoreError)) throw error;
-      // It may still be done at any time: another key takes its place.
+      // The write can still take effect at any time, so continue with another key.
       if (error.outcome === 'unknown' && model.delete(key)) model.set(`key ${KEYS + count}`, []);
     }
   };
@@ -46,7 +49,7 @@ export async function setAndDeleted(seed: bigint): Promise<void> {
     const cut = world.net.partition([away], others);
     for (let left = CALLS; left > 0; left--) {
       await call(random.pick(others));
-      // Who looks at its digests drops what is deleted.
+      // Computing the digests drops deleted keys.
       if (random.chance(0.3)) void apps.node(random.pick(others)).ring.held;
     }
     if (random.chance(0.5)) await world.run({ forMs: 4000 });
@@ -68,11 +71,11 @@ export async function setAndDeleted(seed: bigint): Promise<void> {
   await world.run({ forMs: 30_000 });
   expect(
     apps.names.map((name) => entriesAt(apps, name)),
-    `what is left with seed ${seed}`,
+    `remaining entries with seed ${seed}`,
   ).toEqual(apps.names.map(() => 0));
 }
 
-/** Keys that a process has an entry for, whatever that holds. */
+/** The number of keys for which a node has an entry, with or without a value. */
 export const entriesAt = (apps: SimApps, name: string): number =>
   apps
     .node(name)

@@ -1,4 +1,4 @@
-/** Keys that were deleted are dropped in partitions too, and never come back. */
+/** Tests that deleted keys are dropped from partitions, and never reappear. */
 import { expect, test } from 'vitest';
 import type { DataNode } from '../../data-node.ts';
 import { Session } from '../../sessions/session.ts';
@@ -9,7 +9,10 @@ const KEYS = Array.from({ length: 40 }, (_, i) => `key ${i}`);
 const NOTHING = KEYS.map(() => undefined);
 const names = (node: DataNode) => node.store('names', { replicas: 3 });
 
-/** `c` has the keys, and was cut off while they were deleted; the others have dropped them. Nobody compares by himself before `compareMs` / 2. */
+/**
+ * `c` has the keys, because it was unreachable while the others deleted and dropped them. Anti-entropy starts after
+ * `compareMs` / 2 at the earliest.
+ */
 async function withOneBehind(compareMs: number, session?: Session) {
   const apps = new SimApps('abc', 1n, { compareMs });
   await apps.untilAllMet();
@@ -23,7 +26,7 @@ async function withOneBehind(compareMs: number, session?: Session) {
   return { apps, cut };
 }
 
-test('one that was away while keys were deleted drops them too, and all are alike', async () => {
+test('a replica that missed a deletion drops the keys too, and all replicas converge', async () => {
   const { apps, cut } = await withOneBehind(5000);
   await apps.world.run({ forMs: 20_000 });
   cut[Symbol.dispose]();
@@ -42,7 +45,7 @@ test.each([
   ['read', (node: DataNode) => names(node).getMany(KEYS), NOTHING],
   ['listed', (node: DataNode) => names(node).keys(), []],
 ] as const)(
-  'they are not %s by who hears one that has dropped them and one that is behind',
+  'deleted keys are not %s from a quorum of one replica that dropped them and one that is stale',
   async (_how, look, nothing) => {
     const { apps, cut } = await withOneBehind(3_600_000);
     cut[Symbol.dispose]();
@@ -50,13 +53,13 @@ test.each([
   },
 );
 
-test('a session that has deleted them does not wait for what was dropped', async () => {
+test('a session that deleted keys does not wait for their dropped entries', async () => {
   const session = new Session();
   const { apps } = await withOneBehind(3_600_000, session);
   expect(await apps.within('b', (node) => names(node).getMany(KEYS, { session }))).toEqual(NOTHING);
 });
 
-test('they can be written again, by those who have dropped them and by one that is behind', async () => {
+test('deleted keys can be written again, through a replica that dropped them and through a stale one', async () => {
   const { apps, cut } = await withOneBehind(5000);
   cut[Symbol.dispose]();
   for (const [at, key] of KEYS.entries()) await apps.within('ac'[at % 2]!, (node) => names(node).set(key, 2));
@@ -64,5 +67,4 @@ test('they can be written again, by those who have dropped them and by one that 
   for (const key of KEYS) expect(await apps.within('b', (node) => names(node).getAll(key))).toEqual([2]);
 });
 
-test('whoever is cut off, restarts or comes: reads give what was done last, and no entry is left', () =>
-  setAndDeleted(1n));
+test('under partitions, restarts and joins, reads return the last write and no entry is left', () => setAndDeleted(1n));

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { SimApps } from '../../testing/apps.fixture.ts';
 
-test('keys are listed while an owner has just fallen silent', async () => {
+test('keys are listed while an owner has just stopped responding', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
   for (const name of 'abc') apps.begin(name, (node) => node.store('s', { replicas: 3 }).set(name, 1));

@@ -10,7 +10,7 @@ const ALL = [...keysOf('a'), ...keysOf('d')];
 type Type = 'register' | 'expiring';
 const opened = (node: DataNode, type: Type) => node.store('names', { type: type as 'register', replicas: 3 });
 
-/** Two groups of three, each with keys of its own, at the moment when `a` and `d` have each other's placements. */
+/** Two groups of three nodes with their own keys, at the moment when `a` and `d` have exchanged placements. */
 async function justJoined(type: Type): Promise<SimApps> {
   const apps = new SimApps('abcdef', 1n, { seeds: [] });
   const join = (name: string, seed: string) =>
@@ -32,32 +32,32 @@ async function justJoined(type: Type): Promise<SimApps> {
 }
 
 test.each(['register', 'expiring'] as const)(
-  'when two groups have come together, both read the keys of both at once: %s',
+  'when two groups merge, both immediately read the keys of both (%s)',
   async (type) => {
     const apps = await justJoined(type);
     for (const side of 'adad') expect(await apps.within(side, (node) => opened(node, type).getMany(ALL))).toEqual(ALL);
   },
 );
 
-test('and list them', async () => {
+test('when two groups merge, both immediately list the keys of both', async () => {
   const apps = await justJoined('register');
   expect(await apps.within('a', (node) => opened(node, 'register').keys())).toEqual(ALL);
 });
 
-test('what is deleted at that moment does not come back with what earlier owners hand over', async () => {
+test('a key deleted during the merge does not reappear with the handoff from previous owners', async () => {
   const apps = await justJoined('register');
   await apps.within('d', (node) => opened(node, 'register').deleteMany(ALL));
   await apps.world.run({ forMs: 5000 });
   expect(await apps.within('a', (node) => opened(node, 'register').keys())).toEqual([]);
 });
 
-test('an earlier owner that is cut off holds up no read', async () => {
+test('an unreachable previous owner does not block reads', async () => {
   const apps = await justJoined('register');
   apps.world.net.partition(['b'], ['a', 'c', 'd', 'e', 'f']);
   expect(await apps.within('a', (node) => opened(node, 'register').getMany(ALL))).toEqual(ALL);
 });
 
-test('what was read from one that was replaced while it was cut off can be removed, before it has handed over', async () => {
+test('a value read from a replaced owner can be removed before that owner has handed it off', async () => {
   const apps = new SimApps('abcde');
   const carts = (node: DataNode) => node.store('carts', { type: 'set', replicas: 3 });
   await apps.untilAllMet();

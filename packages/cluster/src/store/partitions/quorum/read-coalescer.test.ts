@@ -8,7 +8,7 @@ import { Placement } from '../placement/placement.ts';
 import { ReadCoalescer } from './read-coalescer.ts';
 import { Reads } from './reads.ts';
 
-/** Time stands still until `due` is run. */
+/** Timers fire only when the test runs the functions in `due`. */
 function still(): { readonly env: Env; readonly due: (() => void)[] } {
   const due: (() => void)[] = [];
   const at = (_when: Instant, run: () => void): Disposable => {
@@ -18,7 +18,7 @@ function still(): { readonly env: Env; readonly due: (() => void)[] } {
   return { env: { clock: { monotonic: () => Instant.of(0) }, timers: { at } } as unknown as Env, due };
 }
 
-test('of reads that are asked for at once a few go alone, and the others share one that begins after all have come', async () => {
+test('of concurrent reads, a few run alone and the rest share one that starts after all have arrived', async () => {
   const { env, due } = still();
   const reads = new ReadCoalescer(env);
   let written = 1;
@@ -40,7 +40,7 @@ test('of reads that are asked for at once a few go alone, and the others share o
   expect(reads.spared).toBe(12);
 });
 
-test('a key that many read is read for several at once, and all see what was written before', async () => {
+test('reads of a hot key are coalesced, and all see earlier writes', async () => {
   const apps = new SimApps('abcd');
   await apps.untilAllMet();
   const prices = (node: DataNode) => node.store<'register', number>('prices', { replicas: 3 });
@@ -53,12 +53,12 @@ test('a key that many read is read for several at once, and all see what was wri
     );
     expect(new Set(seen)).toEqual(new Set([price]));
   }
-  // Of each 50 eight went alone, and one for all others.
+  // Of each 50 reads, eight ran alone and one served all the others.
   expect(apps.node('d').figures.readsShared).toBe(5 * 41);
   expect(apps.node('a').figures.readsShared).toBe(0);
 });
 
-test('reads are spread over those who keep a key, but where a write may be missed the same ones answer', async () => {
+test('reads rotate over the owners, unless the quorums do not overlap', async () => {
   const { env } = still();
   const owners = ['a', 'b', 'c'];
   const placement = new Placement(1, 'a', { owners, next: owners });
@@ -74,7 +74,7 @@ test('reads are spread over those who keep a key, but where a write may be misse
   };
   const holdings = { state: () => new Uint8Array(0) };
   const reads = new Reads(
-    { env, ring: { at: () => placement, earlier: () => [] }, rpc, holdings } as never,
+    { env, ring: { at: () => placement, previousOwners: () => [] }, rpc, holdings } as never,
     {} as never,
   );
   const counts = async (answers: number, copies: number = 2): Promise<number[]> => {

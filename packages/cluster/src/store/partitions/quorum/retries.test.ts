@@ -17,7 +17,7 @@ interface Owners {
   readonly isSilent?: boolean;
 }
 
-/** Of many reads at once, each of which needs one answer. */
+/** Runs many concurrent reads that each need one response. */
 async function outcomeOf({ answerMs, answer, isSilent = false }: Owners): Promise<{ asked: number; done: number }> {
   const world = new World({ seed: 1n });
   world.node('a').start(() => {});
@@ -33,8 +33,9 @@ async function outcomeOf({ answerMs, answer, isSilent = false }: Owners): Promis
     const options = {
       env,
       rpc,
-      ring: { at: () => placement, earlier: () => [] },
+      ring: { at: () => placement, previousOwners: () => [] },
       gatheringUntil: startedAt,
+      advice: () => '',
       isClosed: () => false,
     };
     const reads = new Reads(options as unknown as QuorumOptions, {} as never);
@@ -46,16 +47,16 @@ async function outcomeOf({ answerMs, answer, isSilent = false }: Owners): Promis
   return { asked, done: ended.filter(({ status }) => status === 'fulfilled').length };
 }
 
-test('where all owners are slow, few are asked a second time', async () => {
+test('few requests are hedged when all owners are slow', async () => {
   expect(await outcomeOf({ answerMs: 500, answer: () => NOTHING })).toEqual({ asked: 1.3 * READS, done: READS });
 });
 
-test('to go round one that is silent takes nothing of the budget', async () => {
+test('bypassing a suspected owner does not use the retry budget', async () => {
   const { asked } = await outcomeOf({ answerMs: 300, answer: () => NOTHING, isSilent: true });
   expect(asked).toBe(2 * READS);
 });
 
-test('reads that are refused for long are tried again seldom, and all succeed in the end', async () => {
+test('reads that are refused for a long time are retried rarely, and all succeed eventually', async () => {
   const answer = (nowMs: number): PartitionResponse => (nowMs < 1500 ? { kind: 'refused', why: 'not yet' } : NOTHING);
   const { asked, done } = await outcomeOf({ answerMs: 1, answer });
   expect(done).toBe(READS);

@@ -9,7 +9,7 @@ import { sloppyReplicas } from './sloppy-quorum.ts';
 const owners = ['a', 'b', 'c'];
 const placement = new Placement(1, 'a', { owners, next: owners });
 
-/** For each partition, who takes the part of `a` and `b`. */
+/** Returns the stand-ins for `a` and `b` in each partition. */
 function standIns(names: string): string[][] {
   const ring = { storageNodes: [...names].map((name) => ({ name })) } as unknown as Ring;
   const rpc = { isUp: (name: string) => name > 'b' } as unknown as PartitionRpc;
@@ -18,7 +18,7 @@ function standIns(names: string): string[][] {
   );
 }
 
-test('all others stand in for some partitions, and go on when one of them has gone', () => {
+test('every other node stands in for some partitions, and keeps doing so when another leaves', () => {
   const before = standIns('abcdefgh');
   expect([...new Set(before.flat())].sort()).toEqual([...'defgh']);
   const after = standIns('abcdefg');
@@ -26,12 +26,12 @@ test('all others stand in for some partitions, and go on when one of them has go
     expect(after[partition]).toEqual(expect.arrayContaining(names.filter((name) => name !== 'h')));
 });
 
-test('where too few are left, those stand in who are there', () => {
+test('with too few nodes, the available ones stand in', () => {
   expect(standIns('abcd')[0]).toEqual(['d']);
   expect(standIns('abc')[0]).toEqual([]);
 });
 
-test('one of another zone than that of the copy that is left stands in first', () => {
+test('a stand-in from a zone without a reachable copy is preferred', () => {
   const keepers = [...'abcdefgh'].map((name) => ({ name, zone: 'cdef'.includes(name) ? 'east' : 'west' }));
   const ring = { storageNodes: keepers } as unknown as Ring;
   const rpc = { isUp: (name: string) => name > 'b' } as unknown as PartitionRpc;
@@ -52,7 +52,7 @@ async function five(): Promise<SimApps> {
   return apps;
 }
 
-test('where owners and those who stand in are all slow, a write waits for them', async () => {
+test('a write waits if the owners and the stand-ins are all slow', async () => {
   const apps = await five();
   for (const name of 'bcde') apps.world.node(name).pause(1500);
   await apps.within('a', add(keys.slice(0, 10)));
@@ -60,7 +60,7 @@ test('where owners and those who stand in are all slow, a write waits for them',
   expect(await apps.within('b', (node) => carts(node).keys())).toEqual(keys.slice(0, 10));
 });
 
-test('with two of five away, keys of before and since are listed', async () => {
+test('with two of five nodes down, keys written before and since are listed', async () => {
   const apps = await five();
   await apps.within('a', add(keys.slice(0, 20)));
   await apps.world.run({ forMs: 1000 });
@@ -72,7 +72,7 @@ test('with two of five away, keys of before and since are listed', async () => {
 
 const KEYS = Array.from({ length: 60 }, (_, i) => `user ${i}`);
 
-test('those who stand in for all owners take additions, and refuse to remove what they cannot know', async () => {
+test('stand-ins for all owners accept additions, and refuse removals of what they cannot know', async () => {
   const apps = new SimApps('abcde');
   await apps.untilAllMet();
   for (const name of apps.names) await apps.within(name, async (node) => void carts(node));

@@ -13,7 +13,7 @@ async function started(names: string, options: StoreOptions): Promise<SimApps> {
   return apps;
 }
 
-/** How long it takes `a` to do that with all keys at once. */
+/** Returns how long `a` takes to make the call for all keys concurrently. */
 async function msFor(apps: SimApps, call: (node: DataNode, key: string) => Promise<unknown>): Promise<number> {
   const startedMs = apps.world.nowMs;
   await apps.within('a', (node) => Promise.all(KEYS.map((key) => call(node, key))));
@@ -30,7 +30,7 @@ test.each([
   { options: { replicas: 3 }, paused: 'b' },
   { options: { replicas: 3, sloppy: true }, paused: 'bc' },
 ])(
-  'with $options calls go round $paused, paused, long before a connection is given up',
+  'with $options, calls bypass the paused $paused long before the connection times out',
   async ({ options, paused }) => {
     const apps = await started('abcde', options);
     const set = (node: DataNode, key: string) => node.store('names', options).set(key, 1);
@@ -45,7 +45,7 @@ test.each([
   },
 );
 
-test('a process that has stood still itself suspects nobody for that, and a slow link is learned', async () => {
+test('a paused process does not suspect its peers afterwards, and adapts to a slow link', async () => {
   const options = { replicas: 1 };
   const apps = await started('ab', options);
   const set = (node: DataNode, key: string) => node.store('names', options).set(key, 1);

@@ -10,7 +10,7 @@ const PLACE = { replicas: 2, partition: 7 };
 const placed = (epoch: number, by: string, names: string) =>
   new Placement(epoch, by, { owners: [...names], next: [...names] });
 
-/** What one process knows of one partition. */
+/** A ring that knows one placement. */
 function ringWith(known: Placement): Ring {
   let table = PartitionTable.empty<Placement>(1).adopt(0, known);
   const at = () => table.entries[0];
@@ -21,7 +21,7 @@ function ringWith(known: Placement): Ring {
   return { at, adopt } as unknown as Ring;
 }
 
-/** Two processes, of which one asks the other. */
+/** Two nodes, of which one sends requests to the other. */
 function talking(asker: Placement, asked: Placement) {
   const rings = [ringWith(asker), ringWith(asked)] as const;
   let answer: Parameters<PeerTransport['answer']>[1];
@@ -54,7 +54,7 @@ function talking(asker: Placement, asked: Placement) {
   return { rings, heard, ask: () => here!.ask('b', RequestType.changes, PLACE, new Uint8Array(0), 1000) };
 }
 
-test('an owner of the past takes nothing, and the asker learns who the owners are', async () => {
+test('a former owner serves nothing, and the sender learns the current owners', async () => {
   const later = placed(3, 'c', 'cd');
   const { rings, heard, ask } = talking(placed(2, 'a', 'ab'), later);
   expect(await ask()).toEqual({ kind: 'moved' });
@@ -63,7 +63,7 @@ test('an owner of the past takes nothing, and the asker learns who the owners ar
   expect(await ask()).toMatchObject({ kind: 'done' });
 });
 
-test('who is asked in the knowledge of later owners learns of them first', async () => {
+test('a receiver adopts a newer placement before it serves the request', async () => {
   const later = placed(3, 'c', 'cd');
   const { rings, heard, ask } = talking(later, placed(2, 'a', 'ab'));
   expect(await ask()).toMatchObject({ kind: 'done' });
@@ -71,7 +71,7 @@ test('who is asked in the knowledge of later owners learns of them first', async
   expect(rings[1].at(PLACE)).toEqual(later);
 });
 
-test('of two placements of the same epoch the same one counts everywhere', async () => {
+test('of two placements with the same epoch, the same one wins on both nodes', async () => {
   const [one, other] = [placed(2, 'a', 'ab'), placed(2, 'b', 'cd')];
   for (const [asker, asked] of [
     [one, other],
