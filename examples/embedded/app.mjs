@@ -4,7 +4,8 @@
  *
  * Usage: node app.mjs a|b|c DATA_DIRECTORY [BASE_PORT]
  */
-import { startNode, toText, txn } from 'quorate';
+import { once } from 'node:events';
+import { startNode, toText } from 'quorate';
 
 const [name = 'a', dataDirectory = './data', basePort = '7500'] = process.argv.slice(2);
 const initialCluster = Object.fromEntries(
@@ -19,14 +20,17 @@ const node = await startNode({
   initialCluster,
   logLevel: 'warn',
 });
+const shared = await node.shared();
 const client = await node.client();
 
-// The elected leader writes the configuration. The guard makes the write fail if leadership was lost in the meantime.
-void (async () => {
-  const leadership = await client.election('app/leader').campaign(name);
-  print(`leads, with token ${leadership.token}`);
-  await client.txn({ if: [leadership.guard], then: [txn.put('app/config/greeting', `hello from ${name}`)] });
-})();
+// The elected leader writes the configuration, and then leads until the process stops.
+let isFinished = false;
+void shared.election('leader').run(async ({ token, signal }) => {
+  if (isFinished) return;
+  print(`leads, with token ${token}`);
+  await client.put('app/config/greeting', `hello from ${name}`);
+  await once(signal, 'abort');
+});
 
 // Every process watches the configuration and sees it as soon as it is written.
 for await (const { events } of client.watch('app/config/greeting', { fromRevision: 1 })) {
@@ -36,17 +40,19 @@ for await (const { events } of client.watch('app/config/greeting', { fromRevisio
   break;
 }
 
-// Increment a counter under a lock. Without the lock, this read-modify-write would lose updates.
+// Increment a counter under a lock. Passing the handle makes the write fail if the lock was lost in the meantime.
+const { records } = shared.backend;
 for (let turn = 0; turn < 5; turn++) {
-  const lock = await client.lock('app/turns/lock');
-  const before = Number(toText((await client.get('app/turns/count'))?.value ?? new Uint8Array()));
-  const { succeeded } = await client.txn({ if: [lock.guard], then: [txn.put('app/turns/count', String(before + 1))] });
-  if (!succeeded) throw new Error('the lock was lost before the write');
-  await lock.release();
-  print(`takes turn ${before + 1}`);
+  await shared.lock('turns').run(async (handle) => {
+    const { value = new Uint8Array(), revision = 0n } = (await records.get('turns')) ?? {};
+    const count = Number(toText(value)) + 1;
+    await records.put('turns', Buffer.from(String(count)), revision, handle);
+    print(`takes turn ${count}`);
+  });
 }
 
 // Wait until all processes have finished, because the others need this node for a majority.
+isFinished = true;
 await client.doubleBarrier('app/done', 3).enter();
 print('done');
 process.on('SIGTERM', () => void node.stop().then(() => process.exit(0)));

@@ -11,6 +11,7 @@ import { listOutboxes } from './features/inspection/outboxes.ts';
 import { listSagas, type SagaStatus } from './features/inspection/sagas.ts';
 import { Election } from './features/lock/election.ts';
 import { Lock, type LockOptions } from './features/lock/lock.ts';
+import { type LostLock, LostLocks } from './features/lock/lost-locks.ts';
 import { MultiLock } from './features/lock/multi-lock.ts';
 import { PendingReleases } from './features/lock/pending-releases.ts';
 import { ReadWriteLock, type ReadWriteLockOptions } from './features/lock/read-write-lock.ts';
@@ -126,7 +127,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   lock(name: string, options?: LockOptions): Lock<Tx> {
     checkOptions('lock', options);
-    return new Lock(this.#context, checkName(name), options);
+    return new Lock(this.#context, checkName(name), options, { reportsLoss: true });
   }
 
   /**
@@ -135,6 +136,11 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   async locks(prefix: string = '', options?: ListOptions): Promise<readonly HeldLock[]> {
     return heldLocks(this.#context.env, this.backend, checkName(prefix, 'prefix'), timeOfList('locks', options));
+  }
+
+  /** Lists the 50 locks most recently lost while any process was using them, the latest first. */
+  async lostLocks(options?: ListOptions): Promise<readonly LostLock[]> {
+    return this.#context.state(LostLocks).list(timeOfList('lostLocks', options));
   }
 
   /**

@@ -32,6 +32,7 @@ export type { SagaStatus } from './features/inspection/sagas.ts';
 export type { Election } from './features/lock/election.ts';
 export type { AcquireOptions, Lock, LockAcquireOptions, LockOptions, TokenOption } from './features/lock/lock.ts';
 export type { LockHandle } from './features/lock/lock-handle.ts';
+export type { LostLock } from './features/lock/lost-locks.ts';
 export type { MultiLock, MultiLockHandle } from './features/lock/multi-lock.ts';
 export type { Access, ReadWriteLock, ReadWriteLockOptions } from './features/lock/read-write-lock.ts';
 export type { OnceOptions } from './features/once/once.ts';

@@ -17,6 +17,7 @@ export {
 } from './lock-table.ts';
 export { type KeyInterval, RangeIndex } from './range-index.ts';
 export { RevisionLog } from './revision-log.ts';
+export { type QueuePosition, queuePosition, type RevisionEntry } from './revision-queue.ts';
 export { StateWatch, type StateWatchOptions, type WatchSource } from './state-watch.ts';
 export { TimingWheel, WheelTimer } from './timing-wheel.ts';
 export {

@@ -3,6 +3,7 @@
 import { type Client, type CoreStatus, findAddress, formatAddress } from '@quorate/cluster/client';
 import { type CoreNode, startCoreNode } from '@quorate/cluster/node';
 import type { DataNode } from '@quorate/cluster/store';
+import type { Coordinator } from '@quorate/engines';
 import { type Env, NetError } from '@quorate/env';
 import { Credentials, createNodeEnv } from '@quorate/env/node';
 import { startEtcdGateway } from '@quorate/gateways/etcd';
@@ -21,6 +22,7 @@ import { version } from '../version.ts';
 import { AuditFile } from './audit-file.ts';
 import { livePages } from './dashboard.ts';
 import { dataMetrics } from './data-metrics.ts';
+import { NodeCoordinator, type NodeSharedOptions } from './node-coordinator.ts';
 import { type Sharing, sharingOf } from './shared-data.ts';
 import { type NodeSharing, startSharing } from './start-shared-data.ts';
 
@@ -55,9 +57,8 @@ interface Addresses {
  *
  * @example
  * const node = await startNode({ name: 'a', dataDir: './data', initialCluster: { a: '127.0.0.1:7410' } });
- * const client = await node.client();
- * await client.put('greeting', 'hello');
- * await client.close();
+ * const shared = await node.shared();
+ * await shared.lock('report').run(() => buildReport());
  * await node.stop();
  */
 export interface RunningNode extends AsyncDisposable, Sharing {
@@ -80,6 +81,16 @@ export interface RunningNode extends AsyncDisposable, Sharing {
     /** The password of `user`. */
     readonly password?: string | undefined;
   }): Promise<Client>;
+  /**
+   * Returns the coordinator for locks, leader election, cron jobs and the other database features, running on this
+   * cluster. Waits until there is a quorum. All calls return the same coordinator, made with the first call's options,
+   * and `stop()` closes it.
+   *
+   * @example
+   * const shared = await node.shared();
+   * await shared.lock('report').run(() => buildReport());
+   */
+  shared(options?: NodeSharedOptions): Promise<Coordinator>;
   /** The current state of this node, including its Raft role, revision and alarms. */
   readonly status: CoreStatus;
   /** The `host:port` of the HTTP, etcd and Redis listeners. Each is undefined if it is disabled. */
@@ -301,7 +312,12 @@ interface Parts {
 
 function running({ node, listeners, addresses, env, data, auditFile }: Parts): RunningNode {
   let stopping: Promise<void> | undefined;
+  const client: RunningNode['client'] = (options) =>
+    node.client({ ...(options?.user === undefined ? loginFrom(process.env) : {}), ...options });
+  const coordinator = new NodeCoordinator(client);
   const stop = async (): Promise<void> => {
+    // Locks can be released only while the node is running.
+    await coordinator.close();
     // Close the gateways first, so that they accept no request that the node can no longer serve.
     await Promise.all(listeners.map((gateway) => gateway.close()));
     await node.stop();
@@ -310,7 +326,8 @@ function running({ node, listeners, addresses, env, data, auditFile }: Parts): R
   };
   return {
     name: node.core.status.name,
-    client: (options) => node.client({ ...(options?.user === undefined ? loginFrom(process.env) : {}), ...options }),
+    client,
+    shared: (options) => coordinator.get(options),
     get status() {
       return node.core.status;
     },

@@ -1,3 +1,4 @@
+import { queuePosition } from '@quorate/patterns/leases';
 import { compareBytes } from '../../protocol/compare-bytes.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import { hexLeaseId } from '../../protocol/lease-id.ts';
@@ -15,8 +16,7 @@ import type { QueueEntries, WaitQueue } from './wait-queue.ts';
  * One waiter's entry in a wait queue: a key attached to the waiter's lease and ordered by create revision. Locks,
  * elections, semaphores and double barriers all use it.
  *
- * A waiter for exclusive access watches only its predecessor, so a release wakes one waiter (Hunt et al., "ZooKeeper",
- * ATC 2010, section 2.4). After each wait it reads its own key again, because its lease may have expired meanwhile.
+ * The catalogue's `queuePosition` decides which waiters it must watch.
  */
 export class QueueEntry {
   readonly key: string;
@@ -41,7 +41,7 @@ export class QueueEntry {
 
   /** Whether fewer than `turns` waiters are ahead. Rejects with `lease-lost` if this entry no longer exists. */
   async isDue(turns: number, signal: AbortSignal | undefined): Promise<boolean> {
-    return (await this.#ahead(turns, signal)).places.length < turns;
+    return (await this.#ahead(turns, signal)) === undefined;
   }
 
   /** Resolves once fewer than `turns` waiters are ahead. Rejects with `lease-lost` if this entry is lost first. */
@@ -56,16 +56,17 @@ export class QueueEntry {
    */
   async #dueSoon(turns: number, signal: AbortSignal): Promise<boolean> {
     const ahead = await this.#ahead(turns, signal);
-    if (ahead.places.length < turns) return true;
+    if (ahead === undefined) return true;
     await this.#untilOneLeaves(ahead, signal);
     return false;
   }
 
-  /** Returns up to `turns` waiters ahead of this one, nearest first. */
-  async #ahead(turns: number, signal: AbortSignal | undefined): Promise<QueueEntries> {
+  /** Returns the waiters that block this one, nearest first, or undefined if it is its turn. */
+  async #ahead(turns: number, signal: AbortSignal | undefined): Promise<QueueEntries | undefined> {
     const { places, revision } = await this.#line.latest(this.token, turns + 1, signal);
-    if (places[0]?.createRevision !== this.token) throw this.#gone();
-    return { places: places.slice(1, turns + 1), revision };
+    const position = queuePosition(places, this.token, turns);
+    if (position.kind === 'gone') throw this.#gone();
+    return position.kind === 'admitted' ? undefined : { places: position.ahead, revision };
   }
 
   /** Waits until any of the given waiters leaves. This waiter's turn cannot come before that. */

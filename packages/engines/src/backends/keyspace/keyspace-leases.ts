@@ -4,6 +4,7 @@
  * kept in order, and a key that is gone never comes back under the same token.
  */
 import { createHash } from 'node:crypto';
+import { queuePosition, type RevisionEntry } from '@quorate/patterns/leases';
 import { LruMap } from '@quorate/patterns/resilience';
 import type { AcquireRequest, AcquireResult, Fence, HeldLease, LeaseStore } from '../../ports/backend.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
@@ -117,15 +118,15 @@ export class KeyspaceLeases implements LeaseStore {
     const line = this.#line(name);
     const own = line + attempt;
     const { revision, found } = await this.#keyspace.txn([], [keysOf(line)]);
-    const keys = new Set(found[0]!.map(({ key }) => key));
-    const isFirst = (): boolean => keys.values().next().value === own;
-    if (isFirst()) yield;
+    const entries = new Map<string, RevisionEntry>(found[0]!.map((entry) => [entry.key, entry]));
+    const position = () => queuePosition(entries.values(), entries.get(own)?.createRevision ?? 0n).kind;
+    if (position() === 'admitted') yield;
     for await (const batch of this.#keyspace.changes(line, revision + 1n, signal)) {
       if (batch === undefined) return yield;
-      for (const change of batch.changes)
-        if (change.revision === undefined) keys.delete(change.key);
-        else keys.add(change.key);
-      if (batch.changes.some((change) => change.revision === undefined) && (isFirst() || !keys.has(own))) yield;
+      for (const { key, revision } of batch.changes)
+        if (revision === undefined) entries.delete(key);
+        else if (!entries.has(key)) entries.set(key, { createRevision: revision });
+      if (batch.changes.some((change) => change.revision === undefined) && position() !== 'waiting') yield;
     }
   }
 

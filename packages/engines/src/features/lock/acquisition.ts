@@ -5,14 +5,12 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { LeaseDriver, type LeaseEvents, type LeaseRequest } from './lease-driver.ts';
 import { type Lease, LockHandle } from './lock-handle.ts';
+import { LostLocks } from './lost-locks.ts';
 import { WaitQueues } from './wait-queues.ts';
 
 const HOLD = new Operation('lock.hold');
 
-export interface LockRequest extends Omit<LeaseRequest, 'yields'> {
-  /** Called when the holder releases a lock that had been lost. */
-  readonly onLost: ((reason: EngineError) => void) | undefined;
-}
+export type LockRequest = Omit<LeaseRequest, 'yields'>;
 
 /** Resolves with undefined if another process holds the lock and `request.waits` is false. */
 export async function acquireLock<Tx>(
@@ -46,6 +44,8 @@ class Acquisition<Tx> implements LeaseEvents, Lease {
   readonly #isUnfair: boolean;
   #state: State<Tx> = { kind: 'acquiring' };
   #loss: EngineError | undefined;
+  /** Set once the application has the lock: the name under which it knows it. */
+  #publicName: string | undefined;
   #resolve!: (handle: LockHandle<Tx> | undefined) => void;
   #reject!: (error: unknown) => void;
   /** Lets the process exit on SIGTERM again. */
@@ -124,6 +124,7 @@ class Acquisition<Tx> implements LeaseEvents, Lease {
       : { kind: 'acquired', handle };
     holdings.add(handle);
     this.#resolve(handle);
+    this.#context.state(LostLocks).save();
   }
 
   lost(reason: EngineError): void {
@@ -169,14 +170,22 @@ class Acquisition<Tx> implements LeaseEvents, Lease {
           'lease-lost',
           `${this.#request.name}: the lease had already expired when it was released`,
         );
-        this.#request.onLost?.(this.#loss);
+        this.#reportLoss();
       }
     }
   }
 
   abandon(): void {
     this.#driver.abandon();
-    this.#request.onLost?.(this.#loss!);
+    this.#reportLoss();
+  }
+
+  reportLossAs(name: string): void {
+    this.#publicName = name;
+  }
+
+  #reportLoss(): void {
+    if (this.#publicName !== undefined) this.#context.state(LostLocks).report(this.#publicName, this.#loss!);
   }
 
   ended(): void {

@@ -12,6 +12,7 @@ export interface Lease {
   /** Called instead of `release` if the lease was lost, once its holder has stopped. */
   abandon?(): void;
   checkExpiry?(): void;
+  reportLossAs?(name: string): void;
   /** Called last, after a release or a loss. */
   ended(): void;
 }
@@ -153,6 +154,17 @@ export class LockHandle<Tx = never> implements AsyncDisposable, Fence {
     if (signal.aborted) stop.handleEvent();
     else onAbort(signal, stop);
     return inner;
+  }
+
+  /**
+   * Call this when the handle is given to the application: a loss is then reported under `name`. Features that recover
+   * from a loss themselves do not.
+   *
+   * @internal
+   */
+  reportLossAs(name: string): this {
+    this.outermost.#parts.lease.reportLossAs?.(name);
+    return this;
   }
 
   /** Sets a listener for the loss or release. `signal` cannot report that once it has aborted. @internal */

@@ -2,7 +2,7 @@ import type { Context } from '../../runtime/context.ts';
 import { invalid } from '../../runtime/errors/engine-error.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { checkAbove, checkFunction, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
-import { acquireLock, type LockRequest } from './acquisition.ts';
+import { acquireLock } from './acquisition.ts';
 import { criticalSection } from './critical-section.ts';
 import { handlesNamed, type LockHandle } from './lock-handle.ts';
 import { reenter } from './reentry.ts';
@@ -47,8 +47,8 @@ export interface LockUse {
   readonly mayOverlap?: boolean;
   /** False for the permits of a semaphore, which is traced as a whole. */
   readonly isTraced?: boolean;
-  /** Reports a lock that was lost while it was in use. Features that recover from a loss themselves omit it. */
-  readonly onLost?: LockRequest['onLost'];
+  /** True if the application uses the lock directly, so that a loss must be reported. */
+  readonly reportsLoss?: boolean;
 }
 
 const ACQUIRE = new Operation('lock.take');
@@ -126,14 +126,16 @@ export class Lock<Tx = never> {
   }
 
   #acquire(waits: boolean, signal: AbortSignal | undefined): Promise<LockHandle<Tx> | undefined> {
-    const [context, { name }, { mayOverlap = false, isTraced = true, onLost }] = [this.#context, this, this.#use];
-    const acquire = (): Promise<LockHandle<Tx> | undefined> => {
+    const [context, { name }] = [this.#context, this];
+    const { mayOverlap = false, isTraced = true, reportsLoss = false } = this.#use;
+    const acquire = async (): Promise<LockHandle<Tx> | undefined> => {
       refuseDeadlock(context, name);
-      const request = { name, ttlMs: this.#ttlMs, timeoutMs: this.#timeoutMs, waits, mayOverlap, onLost };
-      return acquireLock(context, request, signal);
+      const request = { name, ttlMs: this.#ttlMs, timeoutMs: this.#timeoutMs, waits, mayOverlap };
+      const handle = await acquireLock(context, request, signal);
+      return reportsLoss ? handle?.reportLossAs(name) : handle;
     };
     if (!isTraced || !ACQUIRE.isObserved) return acquire();
-    return ACQUIRE.trace({ engine: context.backend.name, name, waits }, async () => acquire());
+    return ACQUIRE.trace({ engine: context.backend.name, name, waits }, acquire);
   }
 }
 

@@ -111,7 +111,10 @@ export class MultiLock<Tx = never> {
       const joint = new MultiLockHandle(taken);
       // One may have been lost while another was waited for.
       for (const held of taken) held.checkExpiry();
-      if (!joint.signal.aborted) return joint;
+      if (!joint.signal.aborted) {
+        for (const held of taken) held.reportLossAs(held.name);
+        return joint;
+      }
       if (taken.some((held) => held.wasRenewed)) losses = 0;
       await joint[Symbol.asyncDispose]();
     }

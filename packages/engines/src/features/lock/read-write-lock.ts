@@ -77,7 +77,7 @@ export class ReadWriteLock<Tx = never> {
       take: (taking) => this.read.acquire(taking),
       acquire: async (taking) => {
         this.#refuseWithin([this.#gate.name]);
-        return partOf(this.#readAround(taking) ?? (await takeToRead(taking)));
+        return context.state(ReaderSlots).share(this.#readAround(taking) ?? (await takeToRead(taking)));
       },
       run: async (fn, taking) => {
         checkFunction('fn', fn);
@@ -151,7 +151,7 @@ export class ReadWriteLock<Tx = never> {
       }
       // Also giving back the gate may take longer than a lease lasts.
       entered?.checkExpiry();
-      if (isIn && !entered!.signal.aborted && options.signal?.aborted !== true) return entered!;
+      if (isIn && !entered!.signal.aborted && options.signal?.aborted !== true) return entered!.reportLossAs(this.name);
       if (gate.wasRenewed) losses = 0;
       await entered?.[Symbol.asyncDispose]();
     }
@@ -179,16 +179,17 @@ export class ReadWriteLock<Tx = never> {
   }
 }
 
-/** How many have a place to read. */
-const users = new WeakMap<object, number>();
+/** A reader's slot, which nested readers share. The last of them releases it. */
+class ReaderSlots {
+  readonly #readers = new Map<object, number>();
 
-/** A hold of its own, of a place that others may have as well. The last one gives that back. */
-function partOf<Tx>(context: LockHandle<Tx>): LockHandle<Tx> {
-  users.set(context, (users.get(context) ?? 0) + 1);
-  const end = async (): Promise<void> => {
-    const left = users.get(context)! - 1;
-    users.set(context, left);
-    if (left === 0) await context.release();
-  };
-  return context.inner(end);
+  share<Tx>(slot: LockHandle<Tx>): LockHandle<Tx> {
+    this.#readers.set(slot, (this.#readers.get(slot) ?? 0) + 1);
+    return slot.inner(async () => {
+      const left = this.#readers.get(slot)! - 1;
+      if (left > 0) return void this.#readers.set(slot, left);
+      this.#readers.delete(slot);
+      await slot.release();
+    });
+  }
 }

@@ -108,9 +108,10 @@ export class Semaphore<Tx = never> {
     await this.#observed(true, () => Promise.all(this.#locks.map(free)));
   }
 
-  #acquire(waits: boolean, signal: AbortSignal | undefined): Promise<LockHandle<Tx> | undefined> {
+  async #acquire(waits: boolean, signal: AbortSignal | undefined): Promise<LockHandle<Tx> | undefined> {
     const first = Math.floor(this.#context.env.random.stream('engine permits').float() * this.size);
-    return this.#observed(waits, () => takePermit(this.#context, this.#key, this.#locks, { first, waits, signal }));
+    const acquire = () => takePermit(this.#context, this.#key, this.#locks, { first, waits, signal });
+    return (await this.#observed(waits, acquire))?.reportLossAs(this.name);
   }
 
   #observed<T>(waits: boolean, work: () => Promise<T>): Promise<T> {

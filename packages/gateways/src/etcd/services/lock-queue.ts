@@ -3,6 +3,7 @@
  * `isWaitQueueKey`.
  */
 import { type Core, exactLeaseId, isWaitQueueKey, type KeyValue } from '@quorate/cluster/core';
+import { queuePosition } from '@quorate/patterns/leases';
 
 export interface QueueEntry {
   readonly key: Uint8Array;
@@ -75,9 +76,9 @@ export class LockQueue {
         { sortOrder: 'descend', maxCreateRevision: token, keysOnly: true },
         2,
       );
-      if (entries[0]?.createRevision !== token) return undefined;
-      if (entries[1] === undefined) return revision;
-      await this.#untilDeleted([key, entries[1].key], revision, signal);
+      const position = queuePosition(entries, token);
+      if (position.kind !== 'waiting') return position.kind === 'admitted' ? revision : undefined;
+      await this.#untilDeleted([key, ...position.ahead.map((entry) => entry.key)], revision, signal);
     }
     return undefined;
   }

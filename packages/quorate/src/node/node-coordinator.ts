@@ -1,0 +1,52 @@
+import type { Client } from '@quorate/cluster/client';
+import type { Coordinator } from '@quorate/engines';
+import type { KeyspaceOptions } from '@quorate/engines/quorate';
+
+interface ClientOptions {
+  /** Aborts this call's wait for a quorum. */
+  readonly signal?: AbortSignal | undefined;
+  /** User name, if authentication is enabled. Default: `QUORATE_USER`. */
+  readonly user?: string | undefined;
+  /** The password of `user`. */
+  readonly password?: string | undefined;
+}
+
+/** Options of `node.shared()`: those of `node.client()` and of the Quorate backend. */
+export interface NodeSharedOptions extends ClientOptions, KeyspaceOptions {}
+
+interface Opened {
+  readonly client: Client;
+  readonly shared: Coordinator;
+}
+
+/** The one coordinator of an embedded node. It has its own client, so that bulk requests cannot delay renewals. */
+export class NodeCoordinator {
+  readonly #connect: (options: ClientOptions) => Promise<Client>;
+  #opened: Opened | undefined;
+  #isClosed = false;
+
+  constructor(connect: (options: ClientOptions) => Promise<Client>) {
+    this.#connect = connect;
+  }
+
+  /** Concurrent calls each wait with their own signal, and the first to connect wins. */
+  async get({ signal, user, password, ...options }: NodeSharedOptions = {}): Promise<Coordinator> {
+    if (this.#opened !== undefined) return this.#opened.shared;
+    // Loaded on demand, because a node that only serves clients does not need these features.
+    const { quorate } = await import('@quorate/engines/quorate');
+    const client = await this.#connect({ signal, ...(user !== undefined && { user, password }) });
+    try {
+      this.#opened ??= { client, shared: quorate(client, options) };
+      if (this.#isClosed) await this.close();
+      return this.#opened.shared;
+    } finally {
+      if (this.#opened?.client !== client) await client.close();
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#opened?.shared.close();
+    await this.#opened?.client.close();
+  }
+}
