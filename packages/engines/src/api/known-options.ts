@@ -12,7 +12,7 @@ import type { SagaOptions } from '../features/saga/sagas.ts';
 import type { SemaphoreOptions } from '../features/semaphore/semaphore.ts';
 import { checkKnown, type Names } from '../runtime/validation/arguments.ts';
 
-/** What each thing that is shared can be told. */
+/** The options of each coordinator method. */
 interface Known {
   lock: LockOptions;
   lockAll: LockOptions;

@@ -1,6 +1,6 @@
 import type { HeldLease, LeaseStore } from './backend.ts';
 
-/** What `held` gives, put together from its parts. */
+/** Collects all pages of `heldPart` into the result that `held` would return. */
 export async function allHeld(leases: LeaseStore, prefix: string): Promise<readonly HeldLease[]> {
   const byName = new Map<string, HeldLease>();
   let from: string | undefined;

@@ -4,10 +4,10 @@ import { hex } from './random-id.ts';
 
 const encoder = new TextEncoder();
 
-/** From here on that of Node.js is worth its call. */
+/** From this size, the native hash outweighs its call overhead. */
 const NATIVE_FROM_BYTES = 1024;
 
-/** One digest for one list of texts, bytes and values that JSON can hold. */
+/** Returns a SHA-256 digest of a list of strings, byte arrays and JSON values. */
 export function fingerprintOf(parts: readonly unknown[]): string {
   const digests = parts.map((part) =>
     digestOf(isBytes(part) ? part : encoder.encode(typeof part === 'string' ? part : (JSON.stringify(part) ?? ''))),
@@ -16,7 +16,7 @@ export function fingerprintOf(parts: readonly unknown[]): string {
 }
 
 function digestOf(bytes: Uint8Array): string {
-  // It takes less than 2 GiB at once.
+  // The native hash accepts less than 2 GiB per call.
   const isNative = bytes.length >= NATIVE_FROM_BYTES && bytes.length < 2 ** 31;
   const native = isNative ? globalThis.process?.getBuiltinModule?.('node:crypto') : undefined;
   return native?.createHash('sha256').update(bytes).digest('hex') ?? hex(SHA256.of(bytes));

@@ -11,9 +11,10 @@ import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid, messageOf, shown } from '../../runtime/errors/engine-error.ts';
 import type { Shutdown } from '../../runtime/shutdown.ts';
 import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import type { Warnings } from '../../runtime/warnings.ts';
 import { ttlOn } from '../lock/ttl.ts';
 import type { AcquireOptions } from '../lock/wait-limit.ts';
-import { Numbers } from './numbers.ts';
+import { WorkerIdStore } from './worker-id-store.ts';
 
 /** Options of `shared.ids()`. */
 export interface IdsOptions {
@@ -29,13 +30,16 @@ export interface IdsOptions {
 const READY: Names<AcquireOptions> = { signal: true };
 
 const PROCESSES_MAX = 2 ** TWITTER_LAYOUT.workerBits;
-/** A clock that shows another time than ids can hold is wrong, and would spoil the number for whoever has it next. */
+/**
+ * A clock outside the range that ids can represent is wrong. Reserving its time would spoil the worker id for the next
+ * holder.
+ */
 const EPOCH_MS = TWITTER_LAYOUT.epochMs;
 const END_MS = EPOCH_MS + 2 ** TWITTER_LAYOUT.timeBits;
-/** So much time more than the lease lasts is set aside for ids: of each millisecond there are 4,096. */
+/** Time is reserved this far beyond the end of the lease. Each millisecond provides 4,096 ids. */
 const AHEAD_MS = 1000;
-/** Between two questions to an engine that does not answer. */
-const AGAIN_MS = 1000;
+/** The delay between requests to a backend that is not responding. */
+const RETRY_MS = 1000;
 
 /**
  * Generates unique 64-bit Snowflake ids as decimal strings. Each process leases a worker id, so generating an id needs
@@ -46,24 +50,27 @@ export class Ids implements AsyncDisposable {
   readonly name: string;
   readonly #env: EngineEnv;
   readonly #lease: WorkerIdLease;
-  readonly #numbers: Numbers;
+  readonly #numbers: WorkerIdStore;
   readonly #shutdown: Shutdown;
+  readonly #warnings: Warnings;
   readonly #processesMax: number;
   #generator: { readonly snowflake: Snowflake; readonly token: number } | undefined;
   #timer: Disposable | undefined;
   #hasEnded = false;
-  /** Why there is no number, as far as that is known. */
+  /** Why this process has no worker id, if known. */
   #problem: unknown;
   readonly #releases = new Set<Promise<void>>();
-  /** While everything is being closed, the number is kept to its end by those who finish their work, and not asked for again. One that is still starting has no work. */
+  /**
+   * When the coordinator closes, renewals stop, but work that is finishing may use the worker id until it expires. A
+   * generator that is still starting has no such work, and closes immediately.
+   */
   readonly #stopAsking = {
     handleEvent: (): void => (this.#generator === undefined ? void this.close() : this.#timer?.[Symbol.dispose]()),
   };
-  /** Aborts for whoever waits for a number. */
+  /** Aborts to wake the callers that are waiting for a worker id. */
   #change = new AbortController();
   #claimedAt = Number.NEGATIVE_INFINITY;
   #claiming: Promise<void> | undefined;
-  #hasWarned = false;
 
   /**
    * Resolves with a worker id. Retries while the backend is unreachable or all worker ids are in use.
@@ -83,23 +90,24 @@ export class Ids implements AsyncDisposable {
   private constructor(
     context: Context<unknown>,
     name: string,
-    { processesMax = PROCESSES_MAX, ttlMs: askedMs }: IdsOptions,
+    { processesMax = PROCESSES_MAX, ttlMs: requestedMs }: IdsOptions,
   ) {
     if (!Number.isInteger(processesMax) || processesMax < 1 || processesMax > PROCESSES_MAX)
       throw invalid(`processesMax must be an integer from 1 to ${PROCESSES_MAX}, not ${shown(processesMax)}`);
     const { env, backend, shutdown } = context;
-    const ttlMs = ttlOn(backend, askedMs, 30_000);
+    const ttlMs = ttlOn(backend, requestedMs, 30_000);
     this.name = checkName(name);
     this.#env = env;
     this.#shutdown = shutdown;
+    this.#warnings = context.warnings;
     this.#processesMax = processesMax;
-    this.#numbers = new Numbers(context, name, ttlMs);
+    this.#numbers = new WorkerIdStore(context, name, ttlMs);
     this.#lease = new WorkerIdLease({
       workers: processesMax,
       first: env.random.stream('engine numbers').below(processesMax),
       ttlMs,
       reserveMs: ttlMs + AHEAD_MS,
-      retryMs: Math.min(AGAIN_MS, ttlMs / 10),
+      retryMs: Math.min(RETRY_MS, ttlMs / 10),
     });
   }
 
@@ -123,7 +131,8 @@ export class Ids implements AsyncDisposable {
       const message = `${this.name}: this process has lost its worker id and has no new one yet: ${why}`;
       throw new EngineError('unavailable', message, { outcome: 'not-applied', cause });
     }
-    // A clock that was put right has passed what was set aside: until the engine is asked again, ids are behind it, and leave room for more.
+    // If the clock was corrected past the reserved time, ids lag behind it until the next renewal, and leave room for
+    // more.
     const id = generator.snowflake.next(WallTime.of(Math.min(this.#time, grant.notAfter - AHEAD_MS / 2)));
     if (id.kind === 'id') return id.toString();
     const message = `${this.name}: the ids reserved until the next renewal are used up, at more than four million per second: try again shortly`;
@@ -140,15 +149,18 @@ export class Ids implements AsyncDisposable {
       if (this.#hasEnded) throw new EngineError('closed', `${this.name}: the id generator is closed`);
       for (const signal of [options.signal, this.#shutdown.closing]) signal?.throwIfAborted();
       const problem = this.#problem;
-      // What was lost while this process stood still is asked for again.
-      const mayPass = problem instanceof EngineError && (problem.retryable || problem.code === 'lease-lost');
-      if (problem !== undefined && problem !== before && !mayPass) throw problem;
+      // A lease that was lost during a process pause is acquired again.
+      const isRetried = problem instanceof EngineError && (problem.retryable || problem.code === 'lease-lost');
+      if (problem !== undefined && problem !== before && !isRetried) throw problem;
       before = problem;
-      await sleepUnlessAborted(this.#env, AGAIN_MS, options.signal, this.#shutdown.closing, this.#change.signal);
+      await sleepUnlessAborted(this.#env, RETRY_MS, options.signal, this.#shutdown.closing, this.#change.signal);
     }
   }
 
-  /** By the clock, unless ids are ahead of it: those of this process, as it was set back, or those of whoever had the number before. Nobody waits for a clock. */
+  /**
+   * The wall clock, unless earlier ids are ahead of it: either the clock was set back, or the previous holder's clock
+   * was ahead. Generating an id never waits for the clock.
+   */
   get #time(): WallTime {
     const { clock } = this.#env;
     const wall = clock.wall();
@@ -166,7 +178,7 @@ export class Ids implements AsyncDisposable {
       offAbort(this.#shutdown.closing, this.#stopAsking);
       this.#timer?.[Symbol.dispose]();
       this.#step({ kind: 'stop', used: this.#generator?.snowflake.usedUntil ?? WallTime.of(0) });
-      // A start that `close` ends does not wait for its engine: `close` does, for a moment.
+      // If `close` interrupts the start, the start does not wait for the backend. The coordinator does, briefly.
       if (this.#generator === undefined && this.#shutdown.closing.aborted)
         void this.#shutdown.track(this.#numbers.withdraw(this.#claiming));
       else this.#giveBack(this.#numbers.withdraw());
@@ -214,14 +226,14 @@ export class Ids implements AsyncDisposable {
     this.#timer = timers.at(deadline, () => this.#step({ kind: 'tick', wall: this.#time }));
   }
 
-  /** Makes the generator that belongs to what is granted now. */
+  /** Creates or extends the generator for the current grant. */
   #follow(): void {
     const grant = this.#lease.grant(this.#env.clock.monotonic());
     if (grant === undefined) return;
     const { worker, fencingToken, notBefore, notAfter } = grant;
     if (this.#generator?.token === fencingToken) return this.#generator.snowflake.reserve(notAfter);
     const last = Math.max(notBefore ?? 0, this.#generator?.snowflake.usedUntil ?? 0);
-    // So far nothing can be made with it: the next renewal sets time aside behind that.
+    // All the reserved time is used. The next renewal reserves more.
     if (last >= notAfter) return;
     const snowflake = new Snowflake({
       worker,
@@ -234,7 +246,7 @@ export class Ids implements AsyncDisposable {
     this.#changed();
   }
 
-  /** `sentAt`: as the lease was told. It knows its requests by that. */
+  /** Executes an effect. The kernel identifies its requests by `sentAt`, the time of the step. */
   #run(effect: WorkerIdLeaseEffect, sentAt: Instant): void {
     switch (effect.kind) {
       case 'claim': {
@@ -272,15 +284,11 @@ export class Ids implements AsyncDisposable {
         return this.#numbers.forget(effect.worker);
       case 'exhausted':
         this.#problem = new EngineError('unavailable', `${this.name}: all ${this.#processesMax} worker ids are in use`);
-        if (!this.#hasWarned)
-          globalThis.process?.emitWarning?.(`${messageOf(this.#problem)}; this process is waiting for one`, {
-            code: 'QUORATE_IDS',
-          });
-        this.#hasWarned = true;
+        this.#warnings.once('QUORATE_IDS', `${messageOf(this.#problem)}; this process is waiting for one`);
     }
   }
 
-  /** Should it fail, the number is free when its lease ends. */
+  /** If the release fails, the worker id becomes free when its lease expires. */
   #giveBack(releasing: Promise<void>): void {
     const release = this.#shutdown.track(releasing).catch(() => {});
     this.#releases.add(release);
@@ -288,12 +296,12 @@ export class Ids implements AsyncDisposable {
   }
 
   #answered(input: WorkerIdLeaseInput): void {
-    // After the end, only what a claim has still brought is of interest: it is given back.
+    // After closing, only a late grant matters: the kernel then releases it.
     if (!this.#hasEnded || input.kind === 'claimed') this.#step(input);
   }
 
   #failed(error: unknown, sentAt: Instant): void {
-    // The lease would take the error of an earlier request for that of its claim, and give back what this brings.
+    // The kernel would attribute the error of an earlier request to its current claim, and release that claim's grant.
     if (this.#hasEnded || sentAt < this.#claimedAt) return;
     this.#problem = error;
     this.#changed();

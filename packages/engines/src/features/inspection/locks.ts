@@ -4,7 +4,7 @@ import type { EngineEnv } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 
-/** Caches know by leases that a value is fresh: nobody holds these. */
+/** Caches use leases to mark a value as fresh. No process holds these as locks. */
 const CACHES = /^cache\/[^/]*\//;
 
 /** A held lock, as listed by `shared.locks()`. */

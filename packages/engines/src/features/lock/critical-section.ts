@@ -6,7 +6,10 @@ interface Hold {
   assertHeld(): void;
 }
 
-/** The work of a `run` or a `once`, begun when what computes before it has left room for renewals, and only while it has its lease. */
+/**
+ * Wraps the callback of `run()` or `once()`. It starts after earlier callbacks have left the event loop time for
+ * renewals, and only if the lock is still held then.
+ */
 export function criticalSection<Tx, H extends Hold, T>(
   context: Context<Tx>,
   fn: (held: H) => T | Promise<T>,
@@ -17,7 +20,7 @@ export function criticalSection<Tx, H extends Hold, T>(
       held.assertHeld();
       return fn(held);
     };
-    // A holder who was asked to stop may enter by his token, to clear up.
+    // A holder that was asked to stop may still re-enter the lock to clean up.
     return context.runCallback(work, held.isReentrant === true ? undefined : held, options);
   };
 }

@@ -6,8 +6,8 @@ import { checkFunction } from '../../runtime/validation/arguments.ts';
 import type { AcquireOptions, Lock } from './lock.ts';
 import type { LockHandle } from './lock-handle.ts';
 
-/** Between two candidacies, when the engine could not be reached. */
-const AGAIN_MS = 1000;
+/** The delay between two campaigns while the backend is unreachable. */
+const RETRY_MS = 1000;
 
 /** A leader election. The leader's fencing token serves as its term number. Create it with `shared.election()`. */
 export class Election<Tx = never> {
@@ -38,9 +38,9 @@ export class Election<Tx = never> {
     checkFunction('lead', lead);
     const { signal } = options;
     for (;;) {
-      let end: 'never elected' | 'in office' | 'lost' = 'never elected';
+      let end: 'not elected' | 'leading' | 'lost' = 'not elected';
       const serve = async (term: LockHandle<Tx>): Promise<T> => {
-        // Aborted since the lock was won: a listener would hear nothing.
+        // The signal may have aborted since the lock was acquired, in which case a listener would never fire.
         signal?.throwIfAborted();
         const stop = { handleEvent: () => term.interrupt(signal?.reason) };
         onAbort(signal, stop);
@@ -48,31 +48,31 @@ export class Election<Tx = never> {
           return await lead(term);
         } finally {
           offAbort(signal, stop);
-          // `signal` may be that of another hold.
-          end = isLost(term.signal) && term.signal.reason !== signal?.reason ? 'lost' : 'in office';
+          // `signal` may belong to another lock, whose loss is not a loss of this leadership.
+          end = isLost(term.signal) && term.signal.reason !== signal?.reason ? 'lost' : 'leading';
         }
       };
       try {
         const led = await this.#lock.run(serve, options);
         if (!has(end, 'lost')) return led;
       } catch (error) {
-        if (has(end, 'in office')) throw error;
-        if (has(end, 'never elected')) {
-          // The lease may have ended before it was the turn of `serve`.
+        if (has(end, 'leading')) throw error;
+        if (has(end, 'not elected')) {
+          // The lease may have expired before `serve` could start.
           if (!(error instanceof EngineError && (error.retryable || error.code === 'lease-lost'))) throw error;
-          await sleep(this.#env, AGAIN_MS, signal);
+          await sleep(this.#env, RETRY_MS, signal);
         }
       }
     }
   }
 }
 
-/** Not when the holder was asked to stop. */
+/** False if the holder was only asked to stop. */
 function isLost({ aborted, reason }: AbortSignal): boolean {
   return aborted && reason instanceof EngineError && reason.code === 'lease-lost';
 }
 
-/** The compiler does not see what a callback has assigned. */
+/** Compares without narrowing, because the compiler does not see assignments in a callback. */
 function has<T extends string>(value: T, expected: T): boolean {
   return value === expected;
 }

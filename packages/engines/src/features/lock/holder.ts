@@ -1,6 +1,6 @@
 import type { LeaseStore } from '../../ports/backend.ts';
 
-/** The token of who has a name now. `unknown`: the engine does not tell. */
+/** Returns the current holder's token, or `unknown` if the backend cannot report it. */
 export async function holderOf(leases: LeaseStore, name: string): Promise<bigint | 'nobody' | 'unknown'> {
   if (leases.holder !== undefined) return (await leases.holder(name)) ?? 'nobody';
   if (leases.held === undefined) return 'unknown';

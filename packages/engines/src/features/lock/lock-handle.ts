@@ -2,7 +2,7 @@ import { offAbort, onAbort } from '@quorate/patterns/base';
 import type { Backend, Fence } from '../../ports/backend.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError, leaseLost, ROLL_BACK } from '../../runtime/errors/engine-error.ts';
-import { bindMethods } from './bound.ts';
+import { bindMethods } from './bind-methods.ts';
 
 /** What a handle needs from the lease behind it. */
 export interface Lease {

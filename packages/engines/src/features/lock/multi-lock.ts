@@ -4,14 +4,20 @@ import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { checkFunction, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
 import { checkLockResult } from '../../runtime/validation/results.ts';
-import { bindMethods } from './bound.ts';
+import { bindMethods } from './bind-methods.ts';
 import { criticalSection } from './critical-section.ts';
 import { Lock, type LockOptions, refuseDeadlock } from './lock.ts';
 import type { LockHandle } from './lock-handle.ts';
 import { runWithin } from './scopes.ts';
-import { afterGivingBack, checkLosses, type LockAcquireOptions, promptly, withWaitLimit } from './wait-limit.ts';
+import {
+  checkLosses,
+  type LockAcquireOptions,
+  releaseAfterError,
+  withPromptCancel,
+  withWaitLimit,
+} from './wait-limit.ts';
 
-const TAKE: Names<LockAcquireOptions> = { signal: true, waitMaxMs: true };
+const ACQUIRE_OPTIONS: Names<LockAcquireOptions> = { signal: true, waitMaxMs: true };
 
 /** The acquired locks of a {@link MultiLock}. */
 export class MultiLockHandle<Tx = never> implements AsyncDisposable {
@@ -81,16 +87,16 @@ export class MultiLock<Tx = never> {
 
   /** Waits until all the locks are acquired. Release the returned handle when you are done. */
   async acquire(options: LockAcquireOptions = {}): Promise<MultiLockHandle<Tx>> {
-    checkKnown('lockAll.acquire', options, TAKE);
+    checkKnown('lockAll.acquire', options, ACQUIRE_OPTIONS);
     const { holdings } = this.#context;
-    // Before the first is waited for: its holder may be waiting for the one that this code has.
+    // Check all names before waiting for the first: its holder may be waiting for one that this code holds.
     for (const name of this.names) refuseDeadlock(this.#context, name);
-    // Those that are taken for this are none that it waits for.
+    // Only locks that were held before this call can be the reason why it times out.
     const others = options.waitMaxMs === undefined ? [] : holdings.named(this.names);
     const isOurs = (): boolean => others.some((held) => holdings.has(held));
     const wanted = { name: this.names.join(', '), locks: this.names, isOurs };
     return withWaitLimit(this.#context, options, wanted, (signal) =>
-      promptly(this.#context, signal, this.#acquire(signal)),
+      withPromptCancel(this.#context, signal, this.#acquire(signal)),
     );
   }
 
@@ -106,32 +112,32 @@ export class MultiLock<Tx = never> {
       try {
         for (const lock of this.#locks) taken.push(await lock.acquire({ signal }));
       } catch (error) {
-        throw await afterGivingBack(new MultiLockHandle(taken), error, signal);
+        throw await releaseAfterError(new MultiLockHandle(taken), error, signal);
       }
-      const joint = new MultiLockHandle(taken);
-      // One may have been lost while another was waited for.
+      const handles = new MultiLockHandle(taken);
+      // One lock may have been lost during the wait for another.
       for (const held of taken) held.checkExpiry();
-      if (!joint.signal.aborted) {
+      if (!handles.signal.aborted) {
         for (const held of taken) held.reportLossAs(held.name);
-        return joint;
+        return handles;
       }
       if (taken.some((held) => held.wasRenewed)) losses = 0;
-      await joint[Symbol.asyncDispose]();
+      await handles[Symbol.asyncDispose]();
     }
   }
 
   /** Acquires all the locks, runs `fn`, releases them, and returns the result of `fn`. */
   async run<T>(fn: (held: MultiLockHandle<Tx>) => T | Promise<T>, options: LockAcquireOptions = {}): Promise<T> {
     checkFunction('fn', fn);
-    const joint = await this.acquire(options);
-    const within = joint.each.reduce<() => Promise<T>>(
+    const handles = await this.acquire(options);
+    const within = handles.each.reduce<() => Promise<T>>(
       (inner, held) => () => runWithin(this.#context, held, inner),
-      () => criticalSection(this.#context, fn, options)(joint),
+      () => criticalSection(this.#context, fn, options)(handles),
     );
     try {
       return checkLockResult(await within());
     } finally {
-      await joint[Symbol.asyncDispose]();
+      await handles[Symbol.asyncDispose]();
     }
   }
 }

@@ -9,15 +9,15 @@ import type { LockHandle } from './lock-handle.ts';
 import { heldInScope, runAndRelease } from './scopes.ts';
 import {
   type AcquireOptions,
-  afterGivingBack,
   checkLosses,
   type LockAcquireOptions,
-  promptly,
+  releaseAfterError,
+  withPromptCancel,
   withWaitLimit,
 } from './wait-limit.ts';
 
 export const READ_WRITE_LOCK: Names<ReadWriteLockOptions> = { ttlMs: true, timeoutMs: true, readersMax: true };
-const TAKE: Names<LockAcquireOptions> = { signal: true, waitMaxMs: true };
+const ACQUIRE_OPTIONS: Names<LockAcquireOptions> = { signal: true, waitMaxMs: true };
 
 /** Options of `shared.readWriteLock()`. */
 export interface ReadWriteLockOptions extends LockOptions {
@@ -64,42 +64,45 @@ export class ReadWriteLock<Tx = never> {
     this.#gate = new Lock(context, `read-write/${name}`, options);
     checkSize('readersMax', readersMax);
     this.#readers = new Semaphore(context, `readers/${name}`, { ...options, size: readersMax });
-    const takeToRead = this.#takeBy((taking) =>
-      this.#enter(taking, (_gate, signal) => this.#readers.acquire({ signal })),
+    const acquireRead = this.#takeBy((acquiring) =>
+      this.#enter(acquiring, (_gate, signal) => this.#readers.acquire({ signal })),
     );
-    const takeToWrite = this.#takeBy((taking) =>
-      this.#enter(taking, async (gate, signal) => {
+    const acquireWrite = this.#takeBy((acquiring) =>
+      this.#enter(acquiring, async (gate, signal) => {
         await this.#readers.untilFree(signal);
         return gate;
       }),
     );
     this.read = {
-      take: (taking) => this.read.acquire(taking),
-      acquire: async (taking) => {
+      take: (acquiring) => this.read.acquire(acquiring),
+      acquire: async (acquiring) => {
         this.#refuseWithin([this.#gate.name]);
-        return context.state(ReaderSlots).share(this.#readAround(taking) ?? (await takeToRead(taking)));
+        return context.state(ReaderSlots).share(this.#readAround(acquiring) ?? (await acquireRead(acquiring)));
       },
-      run: async (fn, taking) => {
+      run: async (fn, acquiring) => {
         checkFunction('fn', fn);
-        return runAndRelease(context, await this.read.acquire(taking), criticalSection(context, fn, taking));
+        return runAndRelease(context, await this.read.acquire(acquiring), criticalSection(context, fn, acquiring));
       },
     };
     this.write = {
-      take: (taking) => this.write.acquire(taking),
-      acquire: async (taking) => {
+      take: (acquiring) => this.write.acquire(acquiring),
+      acquire: async (acquiring) => {
         this.#refuseWithin([this.#gate.name, ...this.#readers.names]);
-        return takeToWrite(taking);
+        return acquireWrite(acquiring);
       },
-      run: async (fn, taking) => {
+      run: async (fn, acquiring) => {
         checkFunction('fn', fn);
-        return runAndRelease(context, await this.write.acquire(taking), criticalSection(context, fn, taking));
+        return runAndRelease(context, await this.write.acquire(acquiring), criticalSection(context, fn, acquiring));
       },
     };
   }
 
-  /** The place that this code has already. Another might be had only after a writer who waits for that one. */
+  /**
+   * Returns the reader slot that the calling code already holds. Acquiring another could deadlock with a writer that is
+   * waiting for this one.
+   */
   #readAround(options: LockAcquireOptions = {}): LockHandle<Tx> | undefined {
-    checkKnown('acquire', options, TAKE);
+    checkKnown('acquire', options, ACQUIRE_OPTIONS);
     const [outer] = heldInScope<Tx>(this.#context, (held) => this.#readers.names.includes(held));
     if (outer === undefined) return undefined;
     if (options.waitMaxMs !== undefined) checkFrom('waitMaxMs', options.waitMaxMs, 0);
@@ -111,18 +114,21 @@ export class ReadWriteLock<Tx = never> {
     const { holdings } = this.#context;
     const names = [this.#gate.name, ...this.#readers.names];
     return async (options = {}) => {
-      checkKnown('acquire', options, TAKE);
-      // Who waits has parts of it as well.
+      checkKnown('acquire', options, ACQUIRE_OPTIONS);
+      // Only parts that were held before this call count, because a waiting caller also holds some.
       const ours = options.waitMaxMs === undefined ? [] : holdings.named(names);
       const isOurs = (): boolean => ours.some((held) => holdings.has(held));
       const wanted = { name: this.name, locks: names, isOurs };
       return withWaitLimit(this.#context, options, wanted, (signal) =>
-        promptly(this.#context, signal, enter({ signal })),
+        withPromptCancel(this.#context, signal, enter({ signal })),
       );
     };
   }
 
-  /** `pass`: what there is to do behind the gate. Who loses that meanwhile cannot know who has come in since, and begins anew. */
+  /**
+   * Acquires the gate and runs `pass` behind it. If the gate is lost meanwhile, others may have entered, so it starts
+   * over.
+   */
   async #enter(
     options: AcquireOptions,
     pass: (gate: LockHandle<Tx>, signal: AbortSignal) => Promise<LockHandle<Tx>>,
@@ -144,12 +150,12 @@ export class ReadWriteLock<Tx = never> {
         gate.checkExpiry();
         isIn = !gate.signal.aborted;
       } catch (error) {
-        if (Object(error).code !== 'lease-lost') throw await afterGivingBack(gate, error, options.signal);
+        if (Object(error).code !== 'lease-lost') throw await releaseAfterError(gate, error, options.signal);
       } finally {
         for (const each of signals) offAbort(each, abort);
         if (!isIn || entered !== gate) await gate[Symbol.asyncDispose]();
       }
-      // Also giving back the gate may take longer than a lease lasts.
+      // Releasing the gate may itself take longer than a lease lasts.
       entered?.checkExpiry();
       if (isIn && !entered!.signal.aborted && options.signal?.aborted !== true) return entered!.reportLossAs(this.name);
       if (gate.wasRenewed) losses = 0;
@@ -157,7 +163,7 @@ export class ReadWriteLock<Tx = never> {
     }
   }
 
-  /** Who has lost the gate while he waited behind it goes on through the outage, like any who was told to wait. */
+  /** Acquires the gate again after losing it. Like any other waiter, the caller keeps waiting through an outage. */
   async #regain(options: AcquireOptions): Promise<LockHandle<Tx>> {
     for (;;) {
       try {
@@ -168,7 +174,7 @@ export class ReadWriteLock<Tx = never> {
     }
   }
 
-  /** It would wait for itself, for ever. */
+  /** Refuses a nested acquisition, which would wait for itself indefinitely. */
   #refuseWithin(names: readonly string[]): void {
     const [outer] = heldInScope(this.#context, (name) => names.includes(name));
     if (outer === undefined) return;

@@ -1,4 +1,7 @@
-/** Entering a lock by the token of its holder. Such a hold owns nothing: it neither renews the lease nor gives it back, and it ends when the holder's does. */
+/**
+ * Re-enters a lock with its holder's token. The inner handle neither renews nor releases the lease, and ends when the
+ * holder's does.
+ */
 
 import type { Fence } from '../../ports/backend.ts';
 import { orAborted } from '../../runtime/async/or-aborted.ts';
@@ -13,25 +16,25 @@ export interface Reentry extends Fence {
   readonly timeoutMs: number;
 }
 
-/** How often the engine is asked whether a holder in another process still has the lock, unless a third of the lease is less. */
-const LOOK_MS = 1000;
+/** How often to check that a holder in another process still has the lock. At most a third of the TTL. */
+const CHECK_MS = 1000;
 const ADVICE = ', or never was: pass the token of the current holder, or omit token to wait for the lock';
 
-/** Rejects with `lease-lost` unless the token is that of the present holder. */
+/** Rejects with `lease-lost` unless the token is the current holder's. */
 export async function reenter<Tx>(context: Context<Tx>, asked: Reentry, signal?: AbortSignal): Promise<LockHandle<Tx>> {
   const { name, token } = asked;
   if (typeof token !== 'bigint')
     throw invalid(`token must be a bigint, like held.token, not ${shown(token)}: convert a string with BigInt()`);
   signal?.throwIfAborted();
   const outer = handlesNamed(context, [name]).find((held) => held.token === token && !held.isReentrant);
-  if (outer === undefined) return underOther(context, asked, signal);
-  // The holder is in this process: the engine need not be asked.
+  if (outer === undefined) return reenterRemote(context, asked, signal);
+  // The holder is in this process, so no request is needed.
   if (!outer.hasEnded) return outer.inner(async () => {}, true);
   await context.shutdown.throttleRefusal();
   throw leaseLost(asked, ADVICE);
 }
 
-async function underOther<Tx>(
+async function reenterRemote<Tx>(
   context: Context<Tx>,
   asked: Reentry,
   signal: AbortSignal | undefined,
@@ -59,7 +62,7 @@ async function underOther<Tx>(
   return inner;
 }
 
-/** Ends `inner` when its holder has gone, or when the engine has not said otherwise for as long as a lease lasts. */
+/** Ends `inner` when the holder has lost the lock, or when the backend has not confirmed the holder for one TTL. */
 async function follow<Tx>(
   context: Context<Tx>,
   asked: Reentry,
@@ -69,19 +72,21 @@ async function follow<Tx>(
   const { env } = context;
   const { ttlMs } = asked;
   for (let seenAt = env.clock.monotonic(); ; ) {
-    await sleepUnlessAborted(env, Math.min(LOOK_MS, ttlMs / 3), left);
+    await sleepUnlessAborted(env, Math.min(CHECK_MS, ttlMs / 3), left);
     if (left.aborted) return;
-    const askedAt = env.clock.monotonic();
+    const sentAt = env.clock.monotonic();
     const timeoutMs = Math.min(asked.timeoutMs, ttlMs);
     const isPresent = await isHolder(context, { ...asked, timeoutMs }).catch(() => undefined);
-    if (isPresent === true) seenAt = askedAt;
+    if (isPresent === true) seenAt = sentAt;
     else if (isPresent === false) return inner.lose(leaseLost(asked));
     else if (env.clock.monotonic() - seenAt >= ttlMs)
       return inner.lose(leaseLost(asked, ', as far as is known: the backend is not responding'));
   }
 }
 
-/** By looking, not by renewing: that would keep the lease of a holder that has died, or cut one short. */
+/**
+ * Reads the holder instead of renewing, which could prolong the lease of a dead holder or shorten that of a live one.
+ */
 async function isHolder<Tx>({ backend, env }: Context<Tx>, { name, token, timeoutMs }: Reentry): Promise<boolean> {
   const holder = await withTimeout(env, timeoutMs, `looking up the holder of ${name}`, () =>
     holderOf(backend.leases, name),

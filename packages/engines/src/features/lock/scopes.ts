@@ -1,4 +1,4 @@
-/** What code runs within: whoever takes that again would wait for itself, for ever. */
+/** Tracks the locks that the calling code runs under, so that acquiring one again is refused instead of deadlocking. */
 import type { AsyncLocalStorage } from 'node:async_hooks';
 import type { Context } from '../../runtime/context.ts';
 import { checkLockResult } from '../../runtime/validation/results.ts';
@@ -10,13 +10,16 @@ interface Scope {
   outer: Scope | undefined;
 }
 
-/** Undefined where there is no such module, as in a browser: there nobody is warned. An import would keep everything from being loaded. */
+/**
+ * Undefined in runtimes without this module, such as browsers, where nesting goes undetected. A static import would
+ * fail there.
+ */
 const scopes: AsyncLocalStorage<Scope | undefined> | undefined = (() => {
   const module = globalThis.process?.getBuiltinModule?.('node:async_hooks');
   return module && new module.AsyncLocalStorage<Scope | undefined>();
 })();
 
-/** Runs `fn` within `held`, and gives what that gives. */
+/** Runs `fn` in the scope of `held`. */
 export async function runWithin<Tx, T>(
   context: Context<unknown>,
   held: LockHandle<Tx>,
@@ -28,7 +31,10 @@ export async function runWithin<Tx, T>(
   return scopes.run(scope, () => fn(held));
 }
 
-/** Work that plans its own next round would keep all rounds before it: by `outer`, and by each hold, whose promises know the scope that they were made in. */
+/**
+ * Unlinks released locks. Work that schedules its own next round would otherwise retain all earlier rounds, through
+ * `outer` and through each handle's promises.
+ */
 function dropReleased(innermost: Scope): void {
   for (let scope: Scope | undefined = innermost; scope !== undefined; scope = scope.outer)
     while (scope.outer !== undefined && isOver(scope.outer)) {
@@ -39,7 +45,7 @@ function dropReleased(innermost: Scope): void {
 
 const isOver = ({ context, held }: Scope): boolean => context !== undefined && held?.isReleased !== false;
 
-/** The same, and then gives it back. */
+/** Runs `fn` in the scope of `held`, and then releases it. */
 export async function runAndRelease<Tx, T>(
   context: Context<unknown>,
   held: LockHandle<Tx>,
@@ -52,12 +58,15 @@ export async function runAndRelease<Tx, T>(
   }
 }
 
-/** Runs `fn` as code that is within nothing. */
+/** Runs `fn` outside all scopes. */
 export function outsideAll<T>(fn: () => T): T {
   return scopes?.getStore() === undefined ? fn() : scopes.run(undefined, fn);
 }
 
-/** What `fn` leaves running is within nothing once it has ended, since its caller does not wait for that. */
+/**
+ * Runs `fn` in the current scopes. Work that it leaves running loses them when `fn` settles, because the caller does
+ * not wait for that work.
+ */
 export function whileAwaited<T>(fn: () => Promise<T>): Promise<T> {
   const outer = scopes?.getStore();
   if (outer === undefined) return fn();
@@ -67,7 +76,7 @@ export function whileAwaited<T>(fn: () => Promise<T>): Promise<T> {
   });
 }
 
-/** All that this code runs within, on whichever engine, whether or not it is lost by now. */
+/** Returns every handle in scope, on any coordinator, including lost ones. */
 export function allInScope(): readonly object[] {
   const found: object[] = [];
   for (let scope = scopes?.getStore(); scope !== undefined; scope = scope.outer)
@@ -75,13 +84,16 @@ export function allInScope(): readonly object[] {
   return found;
 }
 
-/** What this code runs within and still has, the innermost first, of those that are called so. Nothing after `close`, of which everybody is to be told. */
-export function heldInScope<Tx>(context: Context<unknown>, isMeant: (name: string) => boolean): LockHandle<Tx>[] {
+/**
+ * Returns the matching locks in scope that are still held, innermost first. Returns none after `close()`, so that
+ * callers get a `closed` error instead.
+ */
+export function heldInScope<Tx>(context: Context<unknown>, matches: (name: string) => boolean): LockHandle<Tx>[] {
   const found: LockHandle<Tx>[] = [];
   for (let scope = scopes?.getStore(); scope !== undefined; scope = scope.outer) {
     const { held } = scope;
     if (held === undefined || scope.context !== context) continue;
-    if (isMeant(held.name) && held.isHeld && !context.shutdown.closing.aborted)
+    if (matches(held.name) && held.isHeld && !context.shutdown.closing.aborted)
       found.push(held as unknown as LockHandle<Tx>);
   }
   return found;

@@ -1,4 +1,4 @@
-/** How long a caller waits for what it wants to have. */
+/** Implements `waitMaxMs`, and the cancellation of locks that consist of several leases. */
 import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import type { Context } from '../../runtime/context.ts';
 import { asUnknown, EngineError, invalid } from '../../runtime/errors/engine-error.ts';
@@ -6,7 +6,7 @@ import { checkAbove } from '../../runtime/validation/arguments.ts';
 
 import { WaitQueues } from './wait-queues.ts';
 
-const GIVING_BACK_MS = 250;
+const RELEASE_WAIT_MS = 250;
 const LOSSES_MAX = 10;
 
 /** Options of a call that waits for the backend. */
@@ -25,15 +25,15 @@ export interface LockAcquireOptions extends AcquireOptions {
 }
 
 export interface Wanted {
-  /** As the caller knows it. */
+  /** The name that the caller used. */
   readonly name: string;
-  /** The names of the locks that it is made of. */
+  /** The names of the leases that it consists of. */
   readonly locks: readonly string[];
-  /** Whether this process has it itself. */
+  /** Whether this process holds it. */
   isOurs(): boolean;
 }
 
-/** `work` gets a signal that aborts with that of the caller, and when the time is up. */
+/** Calls `work` with a signal that aborts when the caller's does, or when `waitMaxMs` has passed. */
 export async function withWaitLimit<Tx, T>(
   context: Context<Tx>,
   { signal, waitMaxMs }: LockAcquireOptions,
@@ -55,7 +55,7 @@ export async function withWaitLimit<Tx, T>(
   const began = { progress: queues.progress, isBehind: wanted.locks.some((lock) => !queues.isEmpty(lock)) };
   const end = Instant.add(env.clock.monotonic(), waitMaxMs);
   queues.noteDeadline(either.signal, () => end - env.clock.monotonic());
-  const timer = env.timers.at(end, () => either.abort(whyNot(context, wanted, waitMaxMs, began)));
+  const timer = env.timers.at(end, () => either.abort(timeoutError(context, wanted, waitMaxMs, began)));
   try {
     return await work(either.signal);
   } finally {
@@ -64,7 +64,7 @@ export async function withWaitLimit<Tx, T>(
   }
 }
 
-function whyNot<Tx>(
+function timeoutError<Tx>(
   context: Context<Tx>,
   wanted: Wanted,
   waitMaxMs: number,
@@ -82,7 +82,7 @@ function whyNot<Tx>(
     return notFree(
       failure ? `another process held it, and then the backend failed: ${failure.message}` : 'another process holds it',
     );
-  // Holds end in an outage, too.
+  // Locks are also lost during an outage, so progress alone does not show that the backend is responding.
   const hasMoved = queues.progress > began.progress && Object(failure).code !== 'unavailable';
   if (isBehindHolder || (hasMoved && began.isBehind))
     return notFree('other callers in this process were ahead in the queue');
@@ -95,8 +95,10 @@ function whyNot<Tx>(
 }
 
 /**
- * For locks of several parts, which begin anew when one is lost: a lease that lasts for less than two round trips is lost each time. `losses`: since a part was
- * last renewed, so that outages do not add up.
+ * Bounds the restarts of a lock with several leases. It starts over when one is lost, and a TTL shorter than two round
+ * trips is lost every time.
+ *
+ * @param losses Counted since a lease was last renewed, so that separate outages do not add up.
  */
 export function checkLosses(name: string, losses: number): void {
   if (losses < LOSSES_MAX) return;
@@ -104,8 +106,11 @@ export function checkLosses(name: string, losses: number): void {
   throw new EngineError('unavailable', message, { outcome: 'not-applied' });
 }
 
-/** For locks of several parts, of which one has failed with `error`: gives the others back, and what to reject with. One that stays taken is an effect. */
-export async function afterGivingBack(
+/**
+ * Releases the other leases of a lock after one failed with `error`, and returns the error for the caller. If a release
+ * fails too, the outcome becomes `unknown`.
+ */
+export async function releaseAfterError(
   parts: { release(): Promise<void> },
   error: unknown,
   signal: AbortSignal | undefined,
@@ -118,22 +123,22 @@ export async function afterGivingBack(
   }
 }
 
-/** For locks of several parts: who gives up waits for a moment until those are given back, and not for a silent engine. */
-export function promptly<Tx, T extends AsyncDisposable>(
+/** When `signal` aborts, waits briefly for the acquired leases to be released, but not for a silent backend. */
+export function withPromptCancel<Tx, T extends AsyncDisposable>(
   { env, shutdown }: Context<Tx>,
   signal: AbortSignal | undefined,
-  taking: Promise<T>,
+  acquiring: Promise<T>,
 ): Promise<T> {
-  if (signal === undefined) return taking;
+  if (signal === undefined) return acquiring;
   return new Promise((resolve, reject) => {
     let timer: Disposable | undefined;
     const leave = (): void => {
       reject(signal.reason);
-      void shutdown.track(taking.then((held) => held[Symbol.asyncDispose]()));
+      void shutdown.track(acquiring.then((held) => held[Symbol.asyncDispose]()));
     };
     const abort = {
       handleEvent(): void {
-        timer = env.timers.at(Instant.add(env.clock.monotonic(), GIVING_BACK_MS), leave);
+        timer = env.timers.at(Instant.add(env.clock.monotonic(), RELEASE_WAIT_MS), leave);
       },
     };
     const end = (): void => {
@@ -141,7 +146,7 @@ export function promptly<Tx, T extends AsyncDisposable>(
       offAbort(signal, abort);
     };
     onAbort(signal, abort);
-    taking.then(end, end);
-    taking.then(resolve, reject);
+    acquiring.then(end, end);
+    acquiring.then(resolve, reject);
   });
 }

@@ -7,8 +7,8 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { boundOption, checkAbove } from '../../runtime/validation/arguments.ts';
 import { outsideAll } from '../lock/scopes.ts';
-import { follow, tell, untilClosed } from './follow.ts';
-import { checkService, type Registered, signsOf, valuesOf } from './registration.ts';
+import { notify, pollChanges, untilClosed } from './polling.ts';
+import { checkService, heartbeatsOf, type Registered, valuesOf } from './registration.ts';
 
 /** Options of `shared.instances()`. */
 export interface InstancesOptions<V> {
@@ -30,18 +30,23 @@ interface Seen<V> {
   readonly instance: Instance<V>;
   readonly revision: bigint;
   readonly ttlMs: number;
-  sign: bigint;
-  /** Since that sign. `excused`: the engine has taken no write. `hidden`: it is gone, and this process may not remove it. */
+  heartbeat: bigint;
+  /**
+   * What happened since that heartbeat. `excused`: the backend accepted no writes. `hidden`: the instance is gone, but
+   * this process may not delete its records.
+   */
   state?: 'excused' | 'hidden' | undefined;
 }
 
-/** More than so many times the usual time between two looks was no looking. */
+/** A gap between polls longer than this multiple of the usual one is treated as time without observation. */
 const SLACK = 2;
-/** So many slow looks in a row are the usual thing. */
-const LOOKS_KEPT = 3;
-/** Side by side; more in one look only while that is quick, since the list stands still meanwhile. */
+/** After this many slow polls in a row, slow counts as usual. */
+const POLLS_KEPT = 3;
+/**
+ * Concurrent removals. A poll starts another batch only if it is still fast, because the list is not updated meanwhile.
+ */
 const REMOVALS_MAX = 32;
-const LAST_SIGN = new TextEncoder().encode('{}');
+const PROBE_HEARTBEAT = new TextEncoder().encode('{}');
 
 /**
  * A live list of the instances of a service. Create it with `shared.instances()`.
@@ -57,19 +62,19 @@ export class Instances<V> implements AsyncDisposable {
   readonly #pollMs: number;
   readonly #closing = new AbortController();
   readonly #seen = new Map<string, Seen<V>>();
-  /** Counts their time. The engine has what they say of themselves, whatever that is. */
+  /** Tracks the instances' TTLs. Their values stay in the backend and are not validated here. */
   readonly #registry = new ServiceRegistry({
     faultOf: () => undefined,
     instancesMax: Number.POSITIVE_INFINITY,
     removeCriticalMs: Number.POSITIVE_INFINITY,
     changesMax: 0,
-    // It finds a tenth of these with each look.
+    // Each poll then expires up to a tenth of this number.
     expiriesPerSecondMax: 100_000,
   });
   #lookedAt: number | undefined;
-  /** How long the last looks took. */
+  /** The durations of the last polls. */
   #tookMs: readonly number[] = [];
-  /** The time of the registry: it stands still while this process cannot look. */
+  /** The registry's clock. It stops while this process cannot poll. */
   #looked = Instant.of(0);
   #hasNews = false;
   #all: readonly Instance<V>[] = [];
@@ -81,10 +86,10 @@ export class Instances<V> implements AsyncDisposable {
     options: InstancesOptions<V> = {},
   ): Promise<Instances<V>> {
     const instances = new Instances<V>(context as unknown as Context<unknown>, service, options);
-    await instances.#look();
+    await instances.#poll();
     const { signal } = instances.#closing;
     void outsideAll(() =>
-      follow(context, valuesOf(service), instances.#pollMs, signal, (unwanted) => instances.#look(unwanted)),
+      pollChanges(context, valuesOf(service), instances.#pollMs, signal, (stopped) => instances.#poll(stopped)),
     );
     return instances;
   }
@@ -115,34 +120,35 @@ export class Instances<V> implements AsyncDisposable {
     this.close();
   }
 
-  async #look(unwanted?: AbortSignal): Promise<void> {
+  async #poll(stopped?: AbortSignal): Promise<void> {
     const begunAt = this.#env.clock.monotonic();
-    const [values, signs] = [valuesOf(this.service), signsOf(this.service)];
+    const [values, heartbeats] = [valuesOf(this.service), heartbeatsOf(this.service)];
     const found = new Map(
       (await this.#records.list(values)).map(({ key, revision }) => [key.slice(values.length), revision]),
     );
     const alive = new Map(
-      (await this.#records.list(signs)).map(({ key, revision }) => [key.slice(signs.length), revision]),
+      (await this.#records.list(heartbeats)).map(({ key, revision }) => [key.slice(heartbeats.length), revision]),
     );
-    const blindMs = this.#count(begunAt);
+    const unobservedMs = this.#count(begunAt);
     const now = this.#looked;
     for (const [id, revision] of found) {
-      const [before, sign] = [this.#seen.get(id), alive.get(id) ?? 0n];
-      if (before?.state === 'hidden' && (before.sign !== sign || before.revision !== revision)) this.#seen.delete(id);
+      const [before, heartbeat] = [this.#seen.get(id), alive.get(id) ?? 0n];
+      if (before?.state === 'hidden' && (before.heartbeat !== heartbeat || before.revision !== revision))
+        this.#seen.delete(id);
       if (this.#seen.get(id)?.revision !== revision) await this.#read(id, revision, now);
       const seen = this.#seen.get(id);
       if (seen === undefined || seen.state === 'hidden') continue;
-      if (seen.sign !== sign) seen.state = undefined;
-      // After a long outage it may have lost its lease, and needs its whole time to show itself again.
-      if (seen.sign !== sign || blindMs > seen.ttlMs / 2) this.#step('renew', id, now);
-      seen.sign = sign;
+      if (seen.heartbeat !== heartbeat) seen.state = undefined;
+      // After a long outage the instance may have lost its lease, and needs a full TTL to send a heartbeat again.
+      if (seen.heartbeat !== heartbeat || unobservedMs > seen.ttlMs / 2) this.#step('renew', id, now);
+      seen.heartbeat = heartbeat;
     }
     for (const id of this.#seen.keys()) if (!found.has(id)) this.#forget(id, now);
     this.#registry.step({ kind: 'tick' }, now, []);
     const lost = this.#registry.catalog.instancesOf(this.service).filter(({ isLost }) => isLost);
     do await Promise.all(lost.splice(0, REMOVALS_MAX).map(({ id }) => this.#giveUp(id, now)));
     while (lost.length > 0 && this.#env.clock.monotonic() - begunAt < this.#pollMs / 2);
-    if (!unwanted?.aborted) this.#tell();
+    if (!stopped?.aborted) this.#notify();
   }
 
   async #giveUp(id: string, now: Instant): Promise<void> {
@@ -156,18 +162,21 @@ export class Instances<V> implements AsyncDisposable {
     this.#step(seen.state === 'hidden' ? 'deregister' : 'renew', id, now);
   }
 
-  /** Unless it shows itself at this moment: then the revision is another one. It would not notice that its value is gone, as long as its sign is as it left it. */
-  async #remove(id: string, { sign, revision, state, ttlMs }: Seen<V>): Promise<boolean> {
-    const key = signsOf(this.service) + id;
-    const askedAt = this.#env.clock.monotonic();
-    // An etcd that is full takes no sign of life, and still removes them.
-    const proof = await this.#records.put(key, LAST_SIGN, sign);
-    // The engine may take writes again only since a moment: with that sign the count begins anew, for all who follow.
+  /**
+   * Deletes an instance's records, unless a new heartbeat changes the revision meanwhile. The heartbeat record goes
+   * first: the instance would not notice a missing value while its heartbeat record is intact.
+   */
+  async #remove(id: string, { heartbeat, revision, state, ttlMs }: Seen<V>): Promise<boolean> {
+    const key = heartbeatsOf(this.service) + id;
+    const sentAt = this.#env.clock.monotonic();
+    // First prove that writes work. A full etcd rejects heartbeats but still accepts deletions.
+    const proof = await this.#records.put(key, PROBE_HEARTBEAT, heartbeat);
+    // The backend may have only just begun to accept writes again. This write restarts the TTL for all observers.
     if (state === 'excused') return false;
-    // Where writes had to wait, so had its own.
+    // If this write was delayed, so were the instance's heartbeats.
     await sleepUnlessAborted(
       this.#env,
-      Math.min(this.#env.clock.monotonic() - askedAt, ttlMs / 2),
+      Math.min(this.#env.clock.monotonic() - sentAt, ttlMs / 2),
       this.#closing.signal,
     );
     const removal = proof.stored ? await this.#records.put(key, undefined, proof.revision) : proof;
@@ -176,28 +185,28 @@ export class Instances<V> implements AsyncDisposable {
     return true;
   }
 
-  /** Adds the time up to a look that has been answered. Gives how much of it does not count. */
+  /** Advances the registry's clock after a successful poll. Returns the time that was not counted. */
   #count(begunAt: Instant): number {
     const now = this.#env.clock.monotonic();
-    this.#tookMs = [...this.#tookMs, now - begunAt].slice(-LOOKS_KEPT);
+    this.#tookMs = [...this.#tookMs, now - begunAt].slice(-POLLS_KEPT);
     const [sinceMs, usualMs] = [now - (this.#lookedAt ?? now), this.#pollMs + Math.min(...this.#tookMs)];
-    const lookedMs = sinceMs > SLACK * usualMs ? usualMs : sinceMs;
+    const observedMs = sinceMs > SLACK * usualMs ? usualMs : sinceMs;
     this.#lookedAt = now;
-    this.#looked = Instant.add(this.#looked, lookedMs);
-    return sinceMs - lookedMs;
+    this.#looked = Instant.add(this.#looked, observedMs);
+    return sinceMs - observedMs;
   }
 
-  /** What an instance says of itself is new, and as good as a sign of life. */
+  /** Reads a changed value. The change also counts as a heartbeat. */
   async #read(id: string, revision: bigint, now: Instant): Promise<void> {
     const stored = await this.#records.get(valuesOf(this.service) + id);
     const registered = stored && registeredIn<V>(stored);
-    // Removed meanwhile, or written by hand.
+    // It was deleted meanwhile, or edited by hand.
     if (registered === undefined) return;
     const { value, ttlMs } = registered;
     const before = this.#seen.get(id);
     const isSame = before !== undefined && JSON.stringify(before.instance.value) === JSON.stringify(value);
     const instance = isSame ? before.instance : { id, value };
-    this.#seen.set(id, { instance, revision, ttlMs, sign: before?.sign ?? -1n });
+    this.#seen.set(id, { instance, revision, ttlMs, heartbeat: before?.heartbeat ?? -1n });
     if (isSame && before.ttlMs === ttlMs) return this.#step('renew', id, now);
     const registration = { service: this.service, id, addresses: [], ports: [], ttlMs: ttlMs + this.#pollMs };
     this.#registry.step({ kind: 'register', registration }, now, []);
@@ -212,15 +221,15 @@ export class Instances<V> implements AsyncDisposable {
     this.#registry.step({ kind, service: this.service, id }, now, []);
   }
 
-  #tell(): void {
+  #notify(): void {
     while (this.#registry.flush());
     if (!this.#hasNews) return;
     this.#hasNews = false;
     const all = this.#registry.catalog.instancesOf(this.service).map(({ id }) => this.#seen.get(id)!.instance);
-    // One that was lost and has shown itself again before anybody was told.
+    // An instance expired and came back before any listener was notified.
     if (all.length === this.#all.length && all.every((instance, i) => instance === this.#all[i])) return;
     this.#all = Object.freeze(all);
-    tell(this.#onChange, this.#all);
+    notify(this.#onChange, this.#all);
   }
 }
 

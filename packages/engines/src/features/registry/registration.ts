@@ -21,29 +21,32 @@ export interface RegisterOptions {
   readonly ttlMs?: number;
 }
 
-/** What others read of an instance. */
+/** The content of an instance's value record. */
 export interface Registered<V> {
   readonly value: V;
   readonly ttlMs: number;
 }
 
-/** Two records for each instance: what it says of itself, which is read when it changes, and a sign of life, of which only the revision counts. */
+/**
+ * Each instance has two records: its value, which observers read when it changes, and its heartbeat, of which only the
+ * revision matters.
+ */
 export const valuesOf = (service: string): string => `instances/${service}/value/`;
-export const signsOf = (service: string): string => `instances/${service}/sign/`;
+export const heartbeatsOf = (service: string): string => `instances/${service}/sign/`;
 
-/** A part of the lease: three signs may be lost. */
-const SIGN = 0.25;
-const AGAIN_MS = 200;
-/** One finds what another has left, which that may remove before the second. */
+/** The heartbeat interval as a fraction of the TTL, so three heartbeats may be lost. */
+const HEARTBEAT_FRACTION = 0.25;
+const RETRY_MS = 200;
+/** The first write may find a predecessor's record, which the predecessor may delete before the second. */
 const WRITES_MAX = 3;
-/** The engine may still be away. */
-const TIDY_MS = 1000;
-/** After an error that takes somebody to mend it. */
+/** The timeout of the final cleanup, during which the backend may still be unreachable. */
+const CLEANUP_MS = 1000;
+/** The delay after an error that needs an operator. */
 const REFUSED_MS = 1000;
-/** So many signs later the records of who has vanished may be removed by the engine, should nobody have done it. */
-const SIGNS_KEPT = 200;
+/** After this many missed heartbeats the backend may expire the records, if no observer has deleted them. */
+const HEARTBEATS_KEPT = 200;
 
-const TAKEN =
+const ID_IN_USE =
   'another instance has this id, or a slow backend still holds an earlier attempt of this one. Stop the other instance, or use a unique id for each';
 
 export function checkService(service: string): string {
@@ -54,8 +57,8 @@ export function checkService(service: string): string {
 
 const isLost = (error: unknown): boolean => error instanceof EngineError && error.code === 'lease-lost';
 
-/** A record that this instance writes, whatever its last revision was. */
-class Shown {
+/** A record that this instance overwrites, whatever its revision. */
+class OwnRecord {
   readonly key: string;
   #revision = 0n;
 
@@ -63,26 +66,26 @@ class Shown {
     this.key = key;
   }
 
-  /** False when it was not there as this instance had left it. */
+  /** Returns false if the record was missing or had been changed by another process. */
   async write(records: RecordStore, term: LockHandle<unknown>, value: unknown): Promise<boolean> {
     const bytes = new TextEncoder().encode(JSON.stringify(value));
     const wasThere = this.#revision !== 0n;
     for (let attempt = 0; attempt < WRITES_MAX; attempt++) {
-      const answer = await records.put(this.key, bytes, this.#revision, term, 'kept');
-      this.#revision = answer.revision;
-      if (answer.stored) return wasThere && attempt === 0;
+      const result = await records.put(this.key, bytes, this.#revision, term, 'kept');
+      this.#revision = result.revision;
+      if (result.stored) return wasThere && attempt === 0;
     }
     return false;
   }
 
-  /** Needs no lease. */
+  /** Works without the lease. */
   async removeUnlessChanged(records: RecordStore): Promise<boolean> {
     return this.#revision !== 0n && (await records.put(this.key, undefined, this.#revision)).stored;
   }
 
   async remove(records: RecordStore, term: LockHandle<unknown> | undefined): Promise<void> {
     const { stored, revision } = await records.put(this.key, undefined, this.#revision, term);
-    // On etcd a record gets another revision when it is told to expire.
+    // On etcd, setting an expiry changes the revision.
     if (!stored && revision !== 0n) await records.put(this.key, undefined, revision, term);
   }
 }
@@ -93,18 +96,18 @@ export class Registration<V> implements AsyncDisposable {
   readonly service: string;
   /** The id of this instance. */
   readonly id: string;
-  /** One that was drawn nobody else has: it waits at most for an attempt of its own that came late. */
+  /** A random id has no other holder. It can only wait for a late request of its own. */
   readonly #isIdGiven: boolean;
   readonly #context: Context<unknown>;
   readonly #ttlMs: number;
   readonly #ending = new AbortController();
-  /** As JSON: the application may change its object, and give it again. */
+  /** Kept as JSON, because the application may modify its object and pass it again. */
   #value: string;
-  /** The last one that the engine took. */
-  #taken: string | undefined;
+  /** The last value that the backend accepted. */
+  #accepted: string | undefined;
   #warning: string | undefined;
-  /** Its sign and its value, which stay when a lease is lost. */
-  #left: readonly Shown[] = [];
+  /** The heartbeat and value records, which remain when the lease is lost. */
+  #left: readonly OwnRecord[] = [];
   /** Aborts when the value has changed. */
   #change = new AbortController();
   #running: Promise<void> = Promise.resolve();
@@ -119,7 +122,7 @@ export class Registration<V> implements AsyncDisposable {
     const registration = new Registration(context as unknown as Context<unknown>, service, value, options);
     const warning = registration.#warnIfTaken();
     await new Promise<void>((resolve, reject) => {
-      // `close` waits for what is held; this goes on under a lease that counts as lost, too.
+      // `close()` waits only for held locks, and this also continues after a loss, so it is tracked separately.
       registration.#running = context.shutdown.track(registration.#run(resolve).finally(() => registration.#tidy()));
       registration.#running.then(resolve, reject);
     }).finally(() => warning[Symbol.dispose]());
@@ -164,30 +167,30 @@ export class Registration<V> implements AsyncDisposable {
   async #run(seen: () => void): Promise<void> {
     const { env } = this.#context;
     const { signal } = this.#ending;
-    // Only one can write under it in any case, and an instance that lives must not be kept from its own id.
+    // Overlap is harmless, because writes are fenced, and a live instance must not be locked out of its own id.
     const lock = new Lock(this.#context, this.#name, { ttlMs: this.#ttlMs }, { mayOverlap: true });
-    let isSeen = false;
-    const show = (term: LockHandle<unknown>): Promise<void> =>
-      this.#show(term, () => {
-        isSeen = true;
+    let isRegistered = false;
+    const publish = (term: LockHandle<unknown>): Promise<void> =>
+      this.#publish(term, () => {
+        isRegistered = true;
         seen();
       });
     for (;;) {
       try {
-        return await new Election(lock, env).run(show, { signal });
+        return await new Election(lock, env).run(publish, { signal });
       } catch (error) {
         if (signal.aborted || (error instanceof EngineError && error.code === 'closed')) return;
-        // From then on no caller waits who could be told, and the instance lives.
-        if (!isSeen) throw error;
+        // Once registered there is no caller left to reject, and the instance is still alive.
+        if (!isRegistered) throw error;
         this.#warn('could not register and keeps retrying', error);
         await sleepUnlessAborted(env, REFUSED_MS, signal, this.#context.shutdown.closing);
       }
     }
   }
 
-  /** Unless another has its id by now. */
+  /** Deletes the remaining records, unless another instance has taken over the id. */
   async #tidy(): Promise<void> {
-    const records = withTimeouts(this.#context.env, this.#context.backend.records, TIDY_MS);
+    const records = withTimeouts(this.#context.env, this.#context.backend.records, CLEANUP_MS);
     for (const each of this.#left) if (!(await each.removeUnlessChanged(records).catch(() => false))) return;
   }
 
@@ -195,35 +198,38 @@ export class Registration<V> implements AsyncDisposable {
     return valuesOf(this.service) + this.id;
   }
 
-  /** Once the lease of one that has died would be over. */
+  /** Warns once the lease of a crashed predecessor would have expired. */
   #warnIfTaken(): Disposable {
     const { env } = this.#context;
     const queues = this.#context.state(WaitQueues);
     return env.timers.at(Instant.add(env.clock.monotonic(), 1.5 * this.#ttlMs), () => {
       if (this.#isIdGiven && (queues.isHeldElsewhere(this.#name) || queues.hasWaiters(this.#name)))
-        this.#warn('is waiting to register', TAKEN);
+        this.#warn('is waiting to register', ID_IN_USE);
     });
   }
 
   #warn(what: string, error: unknown): void {
     const warning = `instance ${this.id} of ${this.service} ${what}: ${reasonOf(error)}`;
-    if (warning !== this.#warning) globalThis.process?.emitWarning?.(warning, { code: 'QUORATE_REGISTRY' });
+    if (warning !== this.#warning) this.#context.warnings.emit('QUORATE_REGISTRY', warning);
     this.#warning = warning;
   }
 
-  /** Gives what the engine has afterwards: `present`, or else what it took last. `written`: what it has now. */
+  /**
+   * Writes `present`, or the last accepted value if the backend refuses it. Returns the value that is stored
+   * afterwards. `written` is the one stored now.
+   */
   async #say(write: (value: string) => Promise<unknown>, present: string, written?: string): Promise<string> {
     try {
       await write(present);
-      this.#taken = present;
+      this.#accepted = present;
       this.#warning = undefined;
       return present;
     } catch (error) {
-      const taken = this.#taken ?? present;
-      if (taken === present || !(error instanceof EngineError && error.code === 'refused')) throw error;
+      const accepted = this.#accepted ?? present;
+      if (accepted === present || !(error instanceof EngineError && error.code === 'refused')) throw error;
       this.#warn('is still listed with its previous value', error);
-      if (written !== taken) await write(taken);
-      return taken;
+      if (written !== accepted) await write(accepted);
+      return accepted;
     }
   }
 
@@ -235,48 +241,50 @@ export class Registration<V> implements AsyncDisposable {
     return holder !== 'unknown' && holder !== token;
   }
 
-  async #show(term: LockHandle<unknown>, seen: () => void): Promise<void> {
+  async #publish(term: LockHandle<unknown>, seen: () => void): Promise<void> {
     const { env, backend, shutdown } = this.#context;
     const records = withTimeouts(env, backend.records);
-    const [value, sign] = [valuesOf, signsOf].map((keysOf) => new Shown(keysOf(this.service) + this.id));
+    const [value, heartbeat] = [valuesOf, heartbeatsOf].map((keysOf) => new OwnRecord(keysOf(this.service) + this.id));
     const write = (text: string): Promise<boolean> =>
       value!.write(records, term, { value: JSON.parse(text), ttlMs: this.#ttlMs } satisfies Registered<V>);
-    const signMs = this.#ttlMs * SIGN;
-    // The engine may have a lease still that is lost by this process's count: etcd gives each its full time when it starts. Nobody gets the id until then, so signs go on
-    // for as long as the engine takes them.
+    const heartbeatMs = this.#ttlMs * HEARTBEAT_FRACTION;
+    // The backend may keep a lease that this process considers lost: etcd restarts every TTL when it starts. No other
+    // instance can get the id until then, so heartbeats continue for as long as the backend accepts them.
     const ends = (): AbortSignal[] =>
       isLost(term.signal.reason) ? [this.#ending.signal, shutdown.closing] : [term.signal];
     for (let count = 0, written: string | undefined; !ends().some(({ aborted }) => aborted); ) {
       try {
-        // PostgreSQL takes them under a lease that is over, too, until somebody else has the id. So it is taken again, and what is shown stays meanwhile.
+        // Some backends accept fenced writes after an expiry, until there is a new holder. Acquire the lease again in
+        // that case, and leave the records in place.
         if (isLost(term.signal.reason) && (await this.#isOver(term))) return;
         const present = this.#value;
         if (this.#change.signal.aborted) this.#change = new AbortController();
         if (written !== present) written = await this.#say(write, present, written);
-        // Others remove what they count as gone; then all of it is written again.
-        if (!(await sign!.write(records, term, {}))) written = undefined;
-        this.#left = [sign!, value!];
-        if (count % (SIGNS_KEPT / 2) === 0)
-          for (const each of [value!, sign!]) await records.expire?.(each.key, SIGNS_KEPT * signMs);
+        // An observer may have deleted the records. The value is then written again.
+        if (!(await heartbeat!.write(records, term, {}))) written = undefined;
+        this.#left = [heartbeat!, value!];
+        if (count % (HEARTBEATS_KEPT / 2) === 0)
+          for (const each of [value!, heartbeat!]) await records.expire?.(each.key, HEARTBEATS_KEPT * heartbeatMs);
         count += 1;
         seen();
-        await sleepUnlessAborted(env, written === undefined ? 0 : signMs, ...ends(), this.#change.signal);
+        await sleepUnlessAborted(env, written === undefined ? 0 : heartbeatMs, ...ends(), this.#change.signal);
       } catch (error) {
         if (isLost(error) && term.signal.aborted) break;
         if (!(isLost(error) || (error instanceof EngineError && error.retryable))) throw error;
-        // The lost answer may be the one that said so.
+        // The lost response may have been the one that reported a deletion.
         written = undefined;
-        await sleepUnlessAborted(env, AGAIN_MS, ...ends());
+        await sleepUnlessAborted(env, RETRY_MS, ...ends());
       }
     }
-    // When the lease is lost, whoever has it next writes there, or others remove it. An id that was drawn has no next but this instance.
+    // After a loss, the next holder overwrites the records, or observers delete them. A random id has no next holder,
+    // so no fence is needed.
     const isEnding = this.#ending.signal.aborted || shutdown.closing.aborted;
     const under = isEnding && !this.#isIdGiven ? undefined : term;
     let isRefused = false;
-    for (const each of [value!, sign!]) {
+    for (const each of [value!, heartbeat!]) {
       const error = await each.remove(records, under).catch((thrown: unknown) => thrown);
       isRefused = isLost(error);
-      // Each question to a silent engine keeps the process for seconds more.
+      // Each request to a silent backend would delay the exit by several seconds.
       if (shutdown.closing.aborted && Object(error).code === 'timed-out') break;
     }
     if (isEnding && !isRefused) this.#left = [];

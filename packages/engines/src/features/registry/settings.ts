@@ -7,8 +7,9 @@ import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.t
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { boundOption, checkAbove, checkJson, checkName } from '../../runtime/validation/arguments.ts';
 import { lossIn, partOf } from '../../runtime/validation/json.ts';
+import type { Warnings } from '../../runtime/warnings.ts';
 import { outsideAll } from '../lock/scopes.ts';
-import { follow, tell, untilClosed } from './follow.ts';
+import { notify, pollChanges, untilClosed } from './polling.ts';
 
 /** Options of `shared.settings()`. */
 export interface SettingsOptions<T> {
@@ -21,12 +22,12 @@ export interface SettingsOptions<T> {
   readonly pollMs?: number;
 }
 
-/** What somebody has set; the rest has its defaults. */
+/** The settings that have been set. The others have their defaults. */
 type Changed = Readonly<Record<string, unknown>>;
 
 const ATTEMPTS_MAX = 20;
-/** From then on, those who meet make way for each other: by up to so much more with each attempt. */
-const ATTEMPTS_AT_ONCE = 3;
+/** After this many conflicts, writers back off by a random delay that grows by up to `PAUSE_MS` per attempt. */
+const IMMEDIATE_ATTEMPTS = 3;
 const PAUSE_MS = 50;
 
 /**
@@ -38,15 +39,18 @@ export class Settings<T extends object> implements AsyncDisposable {
   readonly name: string;
   readonly #env: EngineEnv;
   readonly #records: RecordStore;
+  readonly #warnings: Warnings;
   readonly #defaults: T;
   readonly #onChange: SettingsOptions<T>['onChange'];
   readonly #closing = new AbortController();
   #changed: Changed = {};
   #revision = 0n;
-  /** Of the record. It may change under one revision: by hand, or on an engine that was made anew. */
+  /**
+   * The record's content. It can change without a new revision, after a manual edit or when the backend is recreated.
+   */
   #text = '{}';
   #values: Readonly<T>;
-  /** What was asked for while the last change was under way, in one. */
+  /** The changes requested while the previous write was in flight, merged. */
   #unsent: Changed = {};
   readonly #writes = new Coalescer<void>();
 
@@ -58,10 +62,10 @@ export class Settings<T extends object> implements AsyncDisposable {
     options: SettingsOptions<T> = {},
   ): Promise<Settings<T>> {
     const settings = new Settings(context as unknown as Context<unknown>, name, defaults, options);
-    await settings.#look();
+    await settings.#poll();
     const pollMs = checkAbove('pollMs', options.pollMs ?? 1000, 0);
     const { signal } = settings.#closing;
-    void outsideAll(() => follow(context, settings.#key, pollMs, signal, (unwanted) => settings.#look(unwanted)));
+    void outsideAll(() => pollChanges(context, settings.#key, pollMs, signal, (stopped) => settings.#poll(stopped)));
     return settings;
   }
 
@@ -69,6 +73,7 @@ export class Settings<T extends object> implements AsyncDisposable {
     this.name = checkName(name);
     checkObject('the defaults', defaults);
     this.#env = context.env;
+    this.#warnings = context.warnings;
     this.#records = withTimeouts(context.env, context.backend.records);
     this.#defaults = copyOf({ ...defaults });
     this.#onChange = untilClosed(boundOption(options, 'onChange'), this.#closing.signal, context.shutdown.closing);
@@ -99,14 +104,14 @@ export class Settings<T extends object> implements AsyncDisposable {
 
   async #write(changes: Changed): Promise<void> {
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-      // Also at first: what was edited by hand may have the revision that is known here.
-      await this.#look();
-      // What others have set stays, also settings that only a newer version of the application knows.
+      // Also read before the first attempt: a manual edit may have kept the revision.
+      await this.#poll();
+      // Keep what others have set, including settings that only a newer version of the application knows.
       const text = JSON.stringify({ ...this.#changed, ...changes });
       const known = this.#revision;
       const { stored, revision } = await this.#records.put(this.#key, new TextEncoder().encode(text), known);
       if (stored) return this.#apply(text, revision, known);
-      if (attempt >= ATTEMPTS_AT_ONCE)
+      if (attempt >= IMMEDIATE_ATTEMPTS)
         await sleep(this.#env, this.#env.random.stream('engine settings').float() * attempt * PAUSE_MS);
     }
     throw new EngineError(
@@ -132,65 +137,66 @@ export class Settings<T extends object> implements AsyncDisposable {
     return `settings/${this.name}`;
   }
 
-  async #look(unwanted?: AbortSignal): Promise<void> {
+  async #poll(stopped?: AbortSignal): Promise<void> {
     const known = this.#revision;
     const stored = await this.#records.get(this.#key);
-    if (unwanted?.aborted) return;
+    if (stopped?.aborted) return;
     const revision = stored?.revision ?? 0n;
     const text = stored === undefined ? '{}' : new TextDecoder().decode(stored.value);
     if (revision !== this.#revision || text !== this.#text) this.#apply(text, revision, known);
   }
 
-  /** `known`: the revision that was known here when the engine was asked. */
+  /** Applies a response. `known` is the revision that was current here when the request was sent. */
   #apply(text: string, revision: bigint, known: bigint): void {
-    // An answer that was overtaken. Any other counts, whatever its revision: the record may have been removed, or the engine put back to an older copy.
+    // Ignore a response that was overtaken. Any other counts, even with a lower revision: the record may have been
+    // deleted, or a backup restored.
     if (known !== this.#revision && revision <= this.#revision) return;
-    const changed = changedIn(this.name, text);
+    const changed = changedIn(this.#warnings, this.name, text);
     this.#text = text;
     this.#changed = changed;
     this.#revision = revision;
-    const alike = Object.entries(this.#defaults).map(([setting, preset]) => {
+    const entries = Object.entries(this.#defaults).map(([setting, defaultValue]) => {
       const value = Object.hasOwn(changed, setting) ? changed[setting] : undefined;
-      return [setting, value !== undefined && isAlike(value, preset) ? value : preset];
+      return [setting, value !== undefined && hasTypeOf(value, defaultValue) ? value : defaultValue];
     });
-    const values = copyOf(Object.fromEntries(alike) as T);
+    const values = copyOf(Object.fromEntries(entries) as T);
     if (JSON.stringify(values) === JSON.stringify(this.#values)) return;
     this.#values = Object.freeze(values);
-    tell(this.#onChange, this.#values);
+    notify(this.#onChange, this.#values);
   }
 
-  /** The value as others will read it. */
+  /** Validates a value, and returns it as other instances will read it. */
   #read(setting: string, value: unknown): unknown {
     const known = Object.keys(this.#defaults);
     if (!known.includes(setting))
       throw invalid(`there is no setting "${setting}" in ${this.name}${hintFor(setting, known)}`);
-    const preset = this.#defaults[setting as keyof T];
+    const defaultValue = this.#defaults[setting as keyof T];
     if (value === undefined) return undefined;
-    if (!isAlike(value, preset))
-      throw invalid(`${setting} must be ${kindOf(preset)}, like its default, not ${shown(value)}`);
+    if (!hasTypeOf(value, defaultValue))
+      throw invalid(`${setting} must be ${kindOf(defaultValue)}, like its default, not ${shown(value)}`);
     const read: unknown = JSON.parse(checkJson(setting, value));
-    if (!isAlike(read, preset))
+    if (!hasTypeOf(read, defaultValue))
       throw invalid(`${setting} cannot be ${shown(value)}: other instances would read ${shown(read)}`);
-    const endless = partOf(value, (part) => typeof part === 'number' && !Number.isFinite(part));
-    if (endless !== undefined)
-      throw invalid(`${setting}${endless.path} cannot be ${endless.part}: other instances would read null`);
+    const nonFinite = partOf(value, (part) => typeof part === 'number' && !Number.isFinite(part));
+    if (nonFinite !== undefined)
+      throw invalid(`${setting}${nonFinite.path} cannot be ${nonFinite.part}: other instances would read null`);
     return read;
   }
 }
 
-function changedIn(name: string, text: string): Changed {
+function changedIn(warnings: Warnings, name: string, text: string): Changed {
   try {
     const found: unknown = JSON.parse(text);
     return typeof found === 'object' && found !== null ? (found as Changed) : {};
   } catch {
-    // Somebody has written it by hand.
+    // The record was edited by hand.
     const warning = `the record of settings ${name} is not valid JSON: the defaults apply until the next set() replaces it`;
-    globalThis.process?.emitWarning?.(warning, { code: 'QUORATE_SETTINGS' });
+    warnings.emit('QUORATE_SETTINGS', warning);
     return {};
   }
 }
 
-/** Of lists and plain objects: who changes one in `values` changes neither a default nor what is written next. */
+/** Copies arrays and plain objects, so that modifying `values` changes neither a default nor the next write. */
 function copyOf<V>(value: V): V {
   if (Array.isArray(value)) return value.map(copyOf) as V;
   if (!isObject(value) || Object.getPrototypeOf(value) !== Object.prototype) return value;
@@ -204,10 +210,11 @@ function checkObject(what: string, value: unknown): void {
   if (loss !== undefined) throw invalid(loss);
 }
 
-/** A default of null says nothing of what may take its place. */
 const isObject = (value: unknown): boolean => typeof value === 'object' && value !== null && !Array.isArray(value);
 
-const isAlike = (value: unknown, preset: unknown): boolean => preset === null || kindOf(value) === kindOf(preset);
+/** A default of null allows any type. */
+const hasTypeOf = (value: unknown, defaultValue: unknown): boolean =>
+  defaultValue === null || kindOf(value) === kindOf(defaultValue);
 
 function kindOf(value: unknown): string {
   if (value === null) return 'null';

@@ -1,4 +1,4 @@
-/** Drives a `LeaseSemaphore` over locks, one for each permit. */
+/** Drives the catalogue's `LeaseSemaphore` over one lock per permit. */
 import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import { LeaseSemaphore, type LeaseSemaphoreEffect, type LeaseSemaphoreInput } from '@quorate/patterns/leases';
 import type { EngineEnv } from '../../runtime/async/time.ts';
@@ -12,33 +12,36 @@ interface Caller<Tx> {
   reject(error: unknown): void;
 }
 
-export interface Wish {
+export interface PermitRequest {
   readonly first: number;
   readonly waits: boolean;
   readonly signal: AbortSignal | undefined;
 }
 
-/** After the last failure. */
-const AGAIN_MS = 2500;
+/** How long after the last failed request the failed permits are tried again. */
+const RETRY_MS = 2500;
 
 /** The semaphores that have waiting callers, by key. */
 class Wanted {
   readonly all = new Map<string, unknown>();
 }
 
-/** All callers with that `key` stand in one line, also when each has made an object of its own: else each would ask for all permits. */
-export async function takePermit<Tx>(
+/**
+ * Acquires a permit. All callers with the same `key` share one queue, even through different `Semaphore` objects.
+ * Otherwise each would request every permit.
+ */
+export async function acquirePermit<Tx>(
   context: Context<Tx>,
   key: string,
   locks: readonly Lock<Tx>[],
-  wish: Wish,
+  request: PermitRequest,
 ): Promise<LockHandle<Tx> | undefined> {
   const { all } = context.state(Wanted);
   const permits = (all.get(key) as Permits<Tx> | undefined) ?? new Permits(context.env, locks);
   all.set(key, permits);
   permits.callers += 1;
   try {
-    return await permits.acquire(wish);
+    return await permits.acquire(request);
   } finally {
     permits.callers -= 1;
     if (permits.callers === 0) {
@@ -54,7 +57,7 @@ class Permits<Tx> {
   readonly #env: EngineEnv;
   readonly #locks: readonly Lock<Tx>[];
   readonly #kernel: LeaseSemaphore<Caller<Tx>>;
-  /** Of the questions that are under way. */
+  /** Cancels the requests in flight, by id. */
   readonly #withdrawals = new Map<number, AbortController>();
 
   constructor(env: EngineEnv, locks: readonly Lock<Tx>[]) {
@@ -63,8 +66,8 @@ class Permits<Tx> {
     this.#kernel = new LeaseSemaphore({ size: locks.length });
   }
 
-  /** Undefined when all are taken and it does not wait. */
-  async acquire({ first, waits, signal }: Wish): Promise<LockHandle<Tx> | undefined> {
+  /** Resolves with undefined if all permits are held and `waits` is false. */
+  async acquire({ first, waits, signal }: PermitRequest): Promise<LockHandle<Tx> | undefined> {
     signal?.throwIfAborted();
     const abort = { handleEvent: (): void => {} };
     try {
@@ -82,7 +85,7 @@ class Permits<Tx> {
     }
   }
 
-  /** `held`, `error`: what came with an answer. */
+  /** Steps the kernel. `held` and `error` carry the result of the request that `input` reports. */
   #step(input: LeaseSemaphoreInput<Caller<Tx>>, held?: LockHandle<Tx>, error?: unknown): void {
     const out: LeaseSemaphoreEffect<Caller<Tx>>[] = [];
     this.#kernel.step(input, out);
@@ -109,21 +112,21 @@ class Permits<Tx> {
   #planAgain(): void {
     const { clock, timers } = this.#env;
     this.again?.[Symbol.dispose]();
-    this.again = timers.at(Instant.add(clock.monotonic(), AGAIN_MS), () => this.#step({ kind: 'again' }));
+    this.again = timers.at(Instant.add(clock.monotonic(), RETRY_MS), () => this.#step({ kind: 'again' }));
   }
 
   #ask(id: number, lock: Lock<Tx>, how: 'acquire' | 'tryAcquire'): void {
-    const withdrawal = new AbortController();
-    this.#withdrawals.set(id, withdrawal);
-    const answered = (kind: 'granted' | 'refused' | 'failed', held?: LockHandle<Tx>, error?: unknown): void => {
+    const cancellation = new AbortController();
+    this.#withdrawals.set(id, cancellation);
+    const responded = (kind: 'granted' | 'refused' | 'failed', held?: LockHandle<Tx>, error?: unknown): void => {
       this.#withdrawals.delete(id);
-      if (kind === 'failed' && how === 'acquire' && !withdrawal.signal.aborted) this.#planAgain();
+      if (kind === 'failed' && how === 'acquire' && !cancellation.signal.aborted) this.#planAgain();
       this.#step({ kind, id }, held, error);
     };
-    // The line asks for all who wait, also when the code that set it going runs within that permit.
-    outsideAll<Promise<LockHandle<Tx> | undefined>>(() => lock[how]({ signal: withdrawal.signal })).then(
-      (held) => answered(held === undefined ? 'refused' : 'granted', held),
-      (error: unknown) => answered('failed', undefined, error),
+    // The request serves all waiters, so it must not count as nested in a permit that the triggering code holds.
+    outsideAll<Promise<LockHandle<Tx> | undefined>>(() => lock[how]({ signal: cancellation.signal })).then(
+      (held) => responded(held === undefined ? 'refused' : 'granted', held),
+      (error: unknown) => responded('failed', undefined, error),
     );
   }
 }

@@ -7,7 +7,7 @@ import { Lock, type LockOptions } from '../lock/lock.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { heldInScope, runAndRelease } from '../lock/scopes.ts';
 import { type AcquireOptions, type LockAcquireOptions, withWaitLimit } from '../lock/wait-limit.ts';
-import { takePermit } from './permits.ts';
+import { acquirePermit } from './permits.ts';
 
 /** Options of `shared.semaphore()`. */
 export interface SemaphoreOptions extends LockOptions {
@@ -15,12 +15,12 @@ export interface SemaphoreOptions extends LockOptions {
   readonly size: number;
 }
 
-const TAKE: Names<LockAcquireOptions> = { signal: true, waitMaxMs: true };
-const TRY: Names<AcquireOptions> = { signal: true };
+const ACQUIRE_OPTIONS: Names<LockAcquireOptions> = { signal: true, waitMaxMs: true };
+const TRY_OPTIONS: Names<AcquireOptions> = { signal: true };
 
 const OPERATION = new Operation('lock.take');
 
-/** Each permit is a lease, and who waits asks for all of them. */
+/** Each permit is a lease, and a waiter requests all of them. */
 const SIZE_MAX = 100;
 
 export function checkSize(what: string, size: number): void {
@@ -39,7 +39,7 @@ export class Semaphore<Tx = never> {
   readonly size: number;
   readonly #locks: readonly Lock<Tx>[];
   readonly #names: readonly string[];
-  /** The same for all objects that may stand for each other. */
+  /** Equal for semaphore objects that are interchangeable. */
   readonly #key: string;
   readonly #context: Context<Tx>;
 
@@ -62,7 +62,7 @@ export class Semaphore<Tx = never> {
    * Acquires a permit without waiting. Returns undefined if all are held, or awaited by other callers in this process.
    */
   async tryAcquire(options: AcquireOptions = {}): Promise<LockHandle<Tx> | undefined> {
-    checkKnown('semaphore.tryAcquire', options, TRY);
+    checkKnown('semaphore.tryAcquire', options, TRY_OPTIONS);
     const held = await this.#acquire(false, options.signal);
     if (held === undefined) await this.#context.shutdown.throttleRefusal();
     return held;
@@ -75,7 +75,7 @@ export class Semaphore<Tx = never> {
 
   /** Waits for a permit. Release the returned handle when you are done. */
   async acquire(options: LockAcquireOptions = {}): Promise<LockHandle<Tx>> {
-    checkKnown('semaphore.acquire', options, TAKE);
+    checkKnown('semaphore.acquire', options, ACQUIRE_OPTIONS);
     const { holdings } = this.#context;
     const isOurs = (): boolean => holdings.named(this.names).length >= this.size;
     this.#refuseWithinAll();
@@ -110,7 +110,7 @@ export class Semaphore<Tx = never> {
 
   async #acquire(waits: boolean, signal: AbortSignal | undefined): Promise<LockHandle<Tx> | undefined> {
     const first = Math.floor(this.#context.env.random.stream('engine permits').float() * this.size);
-    const acquire = () => takePermit(this.#context, this.#key, this.#locks, { first, waits, signal });
+    const acquire = () => acquirePermit(this.#context, this.#key, this.#locks, { first, waits, signal });
     return (await this.#observed(waits, acquire))?.reportLossAs(this.name);
   }
 
@@ -119,7 +119,7 @@ export class Semaphore<Tx = never> {
     return OPERATION.isObserved ? OPERATION.trace(call, work) : work();
   }
 
-  /** It would wait for itself, for ever. */
+  /** Refuses a nested acquisition that would wait for itself indefinitely. */
   #refuseWithinAll(): void {
     if (heldInScope(this.#context, (name) => this.names.includes(name)).length < this.size) return;
     const what = this.size === 1 ? `the only permit of ${this.name}` : `all ${this.size} permits of ${this.name}`;

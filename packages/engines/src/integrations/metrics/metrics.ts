@@ -1,19 +1,28 @@
 import { Gauge, Histogram, type Registry } from 'prom-client';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { stateOf } from '../../runtime/process/shared-state.ts';
 import { observeOnce } from '../../runtime/tracing/observe.ts';
 import type { OperationKind } from '../../runtime/tracing/operation.ts';
 
-/** Names that a program has a few of. Locks, limits and keys may have one for each customer, and each value of a label is kept for ever. */
+/**
+ * Operations whose name becomes a label. Locks, limits and keys may have one name per customer, and a label value is
+ * never forgotten.
+ */
 const NAMED: readonly OperationKind[] = ['job.run', 'outbox.deliver', 'saga.step', 'cache.fill'];
 
-/** Alarms hang on their failures. */
-const ALARMING: readonly OperationKind[] = ['lock.take', 'lock.hold', 'job.run'];
-const zeroed = new WeakMap<Histogram, Set<string>>();
+/** Operations whose failures are used in alerts. */
+const ALERTED: readonly OperationKind[] = ['lock.take', 'lock.hold', 'job.run'];
 
-/** What a registry has now: it may have been cleared since it was first measured into. */
-const present = new WeakMap<Registry, { readonly seconds: Histogram; readonly running: Gauge }>();
+/** The current metrics of a registry, which may have been cleared since the first call. */
+class CurrentMetrics {
+  seconds!: Histogram;
+  running!: Gauge;
+}
 
-/** From a lock in memory to a job that takes hours. */
+/** The series of a histogram that have been initialised. */
+class InitialisedSeries extends Set<string> {}
+
+/** From an in-memory lock to a job that takes an hour. */
 const BUCKETS = [0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1, 3, 10, 30, 100, 300, 1000, 3600];
 
 /**
@@ -51,12 +60,12 @@ export function measureOperations(registry: Registry): Disposable {
       labelNames: about,
       registers: [registry],
     });
-  present.set(registry, { seconds, running });
+  const current = Object.assign(stateOf(registry, CurrentMetrics), { seconds, running });
   const count = counter();
   return observeOnce(registry, (kind, { engine, name }) => {
-    const { seconds, running } = present.get(registry)!;
+    const { seconds, running } = current;
     const labels = { engine, operation: kind, name: NAMED.includes(kind) ? name : '' };
-    if (ALARMING.includes(kind)) beginAtZero(seconds, { ...labels, outcome: 'failed' });
+    if (ALERTED.includes(kind)) initialiseSeries(seconds, { ...labels, outcome: 'failed' });
     const startedAt = performance.now();
     count(running, labels, 1);
     return (outcome) => {
@@ -66,7 +75,10 @@ export function measureOperations(registry: Registry): Disposable {
   });
 }
 
-/** Counts beside the gauge, which may be reset while something runs. It begins at nothing: the end of what ran when an earlier one was disposed was never seen. */
+/**
+ * Keeps its own counts, because the gauge may be reset while operations run. They start at zero, since an earlier,
+ * disposed observer missed the end of its operations.
+ */
 function counter(): (running: Gauge, labels: Record<string, string>, by: number) => void {
   const counted = new WeakMap<Gauge, Map<string, number>>();
   return (running, labels, by) => {
@@ -78,10 +90,13 @@ function counter(): (running: Gauge, labels: Record<string, string>, by: number)
   };
 }
 
-/** `increase()` sees nothing of the value that a series begins with. Only once: it would take away what has been counted. */
-function beginAtZero(seconds: Histogram, labels: Record<string, string>): void {
-  const [begun, key] = [zeroed.get(seconds) ?? new Set<string>(), JSON.stringify(labels)];
+/**
+ * Initialises a series once, because Prometheus's `increase()` ignores the first value. Repeating it would erase the
+ * counts.
+ */
+function initialiseSeries(seconds: Histogram, labels: Record<string, string>): void {
+  const [begun, key] = [stateOf(seconds, InitialisedSeries), JSON.stringify(labels)];
   if (begun.has(key)) return;
-  zeroed.set(seconds, begun.add(key));
+  begun.add(key);
   seconds.zero(labels);
 }

@@ -13,10 +13,10 @@ export interface TraceOptions {
   readonly tracer?: Tracer;
 }
 
-/** Stands for the tracer of whatever provider is the global one. */
+/** The key for the global provider's tracer. */
 const GLOBAL = {};
 
-/** What an operation says of itself, as far as a span can hold it. */
+/** The fields of an operation that a span attribute can hold. */
 function attributesOf(call: OperationCall): Attributes {
   const attributes: Attributes = {};
   for (const [name, value] of Object.entries(call)) {
@@ -28,17 +28,20 @@ function attributesOf(call: OperationCall): Attributes {
   return attributes;
 }
 
-/** One of a few words, to group by. */
+/** A low-cardinality value for `error.type`. */
 const typeOf = (error: Error): string =>
   [fieldOf(error, 'code'), fieldOf(error, 'name')].find((each) => typeof each === 'string') ?? '_OTHER';
 
-/** They begin because it is time, in whatever context somebody once asked for them. So do the locks beneath them, and those of sagas, which last as long as the process. */
-const UNASKED: readonly OperationKind[] = ['job.run', 'outbox.deliver'];
-const BENEATH = /^(?:job|outbox|saga)\//;
-const isUnasked = (kind: OperationKind, name: string): boolean =>
-  UNASKED.includes(kind) || (kind.startsWith('lock.') && BENEATH.test(name));
+/**
+ * These operations are started by a timer, so the context that once declared them is not their parent. The same holds
+ * for their locks, and for the locks of sagas, which last as long as the process.
+ */
+const SCHEDULED: readonly OperationKind[] = ['job.run', 'outbox.deliver'];
+const BACKGROUND_LOCKS = /^(?:job|outbox|saga)\//;
+const isBackground = (kind: OperationKind, name: string): boolean =>
+  SCHEDULED.includes(kind) || (kind.startsWith('lock.') && BACKGROUND_LOCKS.test(name));
 
-/** These run code of the application: what it does is within their span. */
+/** These operations run application code, whose spans become their children. */
 const ENCLOSING: readonly OperationKind[] = ['once', 'job.run', 'outbox.deliver', 'saga.step', 'cache.fill'];
 
 /**
@@ -59,7 +62,7 @@ export function traceOperations(options: TraceOptions = {}): Disposable {
   return observeOnce(options.tracer ?? GLOBAL, (kind, call) => {
     const span = tracer.startSpan(`quorate ${kind}`, {
       attributes: attributesOf(call),
-      root: isUnasked(kind, call.name),
+      root: isBackground(kind, call.name),
     });
     if (ENCLOSING.includes(kind)) {
       const within = trace.setSpan(context.active(), span);
@@ -67,7 +70,7 @@ export function traceOperations(options: TraceOptions = {}): Disposable {
       call.within = (work) => context.with(within, () => (outer === undefined ? work() : outer(work)));
     }
     return (outcome) => {
-      // Known only now.
+      // Some fields are set only at the end.
       if (kind === 'once') span.setAttributes(attributesOf(call));
       span.setAttribute('quorate.outcome', outcome);
       if (outcome === 'failed') {
@@ -77,7 +80,7 @@ export function traceOperations(options: TraceOptions = {}): Disposable {
           span.recordException(error);
           span.setStatus({ code: SpanStatusCode.ERROR, message: error.message });
         } catch {
-          // A getter of the error has thrown, which here would end the process.
+          // A getter of the error has thrown. Here, that would end the process.
           span.setStatus({ code: SpanStatusCode.ERROR, message: reasonOf(error) });
         }
       }

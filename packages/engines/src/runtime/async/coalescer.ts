@@ -3,16 +3,19 @@ interface Round<T> {
   isBegun: boolean;
 }
 
-/** For calls that say the same, and would defeat each other's writes: one is under way for each key, and all who come meanwhile share the next. */
+/**
+ * Merges equivalent calls that would conflict with each other's writes. One runs per key, and all callers that arrive
+ * meanwhile share the next run.
+ */
 export class Coalescer<T> {
   readonly #last = new Map<string, Round<T>>();
 
-  /** Of all calls so far, unless they are done. */
+  /** Settles after all calls so far. Undefined if none is pending. */
   last(key: string): Promise<T> | undefined {
     return this.#last.get(key)?.done;
   }
 
-  /** What a `work` gives that is begun after this call. */
+  /** Resolves with the result of a run of `work` that starts after this call. */
   join(key: string, work: () => Promise<T>): Promise<T> {
     const last = this.#last.get(key);
     if (last?.isBegun === false) return last.done;

@@ -1,23 +1,23 @@
-/** Tells those who wait under a name that something has happened there. What rings while nobody listens, or before the last ring was heard, is one or none. */
+/** Wakes the listeners of a name. Notifications are dropped without a listener, and coalesced while one is pending. */
 export class Notifier {
   readonly #listeners = new Map<string, Set<() => void>>();
 
   #ends = 0;
 
-  /** Whether anybody listens. */
+  /** Returns whether the name has a listener. */
   ring(name: string): boolean {
     const listeners = this.#listeners.get(name);
     for (const listener of listeners ?? []) listener();
     return listeners !== undefined;
   }
 
-  /** Sends away all who listen now. */
+  /** Ends all current listeners. */
   end(): void {
     this.#ends += 1;
     for (const name of this.#listeners.keys()) this.ring(name);
   }
 
-  /** Listens from the first `next()` on, until the signal aborts or `end` is called. */
+  /** Yields for each notification, from the first `next()` until the signal aborts or `end` is called. */
   async *listen(name: string, signal: AbortSignal): AsyncGenerator<void, void> {
     const ends = this.#ends;
     const isOver = (): boolean => signal.aborted || this.#ends !== ends;

@@ -1,7 +1,7 @@
-/** One at a time would take long where the engine is far, and all at once would keep renewals waiting. */
+/** Sequential reads are slow on a distant server, and unbounded ones would delay lease renewals. */
 const AT_A_TIME = 32;
 
-/** What `read` gives for each, in their order, without what is gone. */
+/** Reads the keys in batches. Returns the results in order, without the undefined ones. */
 export async function readEach<K, T>(
   keys: readonly K[],
   read: (key: K) => Promise<T | undefined>,

@@ -1,4 +1,4 @@
-/** `Promise.allSettled`, also where Bluebird stands in the place of `Promise`: its results have another shape. */
+/** Like `Promise.allSettled`, but also correct if Bluebird replaces `Promise`, whose results have another shape. */
 export function settleAll<T>(promises: readonly Promise<T>[]): Promise<PromiseSettledResult<T>[]> {
   return Promise.all(promises.map(settle));
 }

@@ -1,15 +1,16 @@
 import { fieldOf } from '@quorate/patterns/base';
 import { EngineError, isInstance } from '../errors/engine-error.ts';
+import { stateOf } from '../process/shared-state.ts';
 import { channelOf, OPERATION_KINDS, type OperationCall, type OperationKind } from './operation.ts';
 
-/** `refused`: nothing is wrong; it was somebody else's turn, or the caller gave up. */
+/** `refused` is not a fault: another process had its turn, or the caller cancelled. */
 export type OperationOutcome = 'done' | 'refused' | 'failed';
 
-/** Told of each operation that begins, and by what that gives, of its end. */
+/** Called when an operation starts. Returns a function that is called when it ends. */
 export type Observer = (kind: OperationKind, call: OperationCall) => (outcome: OperationOutcome) => void;
 
 const REFUSALS = ['rate-limited', 'in-progress', 'mismatch', 'closed'];
-/** These run code of the application: when that is refused something, its work is not done. */
+/** These operations run application code. If a call within that code is refused, the operation has failed. */
 const OWN_REFUSALS: Partial<Record<OperationKind, readonly string[]>> = {
   once: ['in-progress', 'mismatch', 'closed'],
   'outbox.deliver': ['closed'],
@@ -19,22 +20,22 @@ const OWN_REFUSALS: Partial<Record<OperationKind, readonly string[]>> = {
 
 function outcomeOf(kind: OperationKind, call: OperationCall): OperationOutcome {
   const { result } = call;
-  // Node.js hands on the reason of a signal within an error of its own.
+  // Node.js wraps the reason of a signal in an `AbortError`.
   const [name, cause] = [fieldOf(call.error, 'name'), fieldOf(call.error, 'cause')];
   const error = name === 'AbortError' && isInstance(EngineError, cause) ? cause : call.error;
   const takes = kind === 'lock.take' || kind === 'limit.take';
   if ('error' in call) {
     if (kind === 'job.run') return (call as OperationCall<'job.run'>).isInterrupted === true ? 'refused' : 'failed';
     if (isInstance(EngineError, error)) {
-      // Who waited as long as he wanted to, while somebody else had it.
+      // The caller's own `waitMaxMs` passed while another process held the lock.
       const hasGivenUp =
         takes && error.code === 'timed-out' && error.outcome === 'not-applied' && error.cause === undefined;
       const isRefusal = (OWN_REFUSALS[kind] ?? REFUSALS).includes(error.code);
-      // The signal of another hold.
+      // The caller passed the signal of another lock.
       const wasAborted = takes && error.code === 'lease-lost';
       return hasGivenUp || wasAborted || isRefusal ? 'refused' : 'failed';
     }
-    // The reason of a signal, or what a step was refused with.
+    // The reason of an aborted signal, or the refusal of a saga step.
     return takes || (name === 'SagaRefusal' && (kind === 'saga.step' || kind === 'once')) ? 'refused' : 'failed';
   }
   if ((call as Partial<OperationCall<'once'>>).isPutOff === true) return 'refused';
@@ -42,7 +43,7 @@ function outcomeOf(kind: OperationKind, call: OperationCall): OperationOutcome {
   return takes && isTaken === false ? 'refused' : 'done';
 }
 
-/** Looks at all operations of all engines in this process until it is disposed. */
+/** Observes the operations of all coordinators in this process, until it is disposed of. */
 export function observe(observer: Observer): Disposable {
   const stops = OPERATION_KINDS.map((kind) => {
     const ends = new WeakMap<object, (outcome: OperationOutcome) => void>();
@@ -65,12 +66,15 @@ export function observe(observer: Observer): Disposable {
   };
 }
 
-const begun = new WeakMap<object, { users: number; readonly watch: Disposable }>();
+class SharedObserver {
+  users = 0;
+  subscription: Disposable | undefined;
+}
 
-/** The same for something that may be asked for in several places of a program: it looks once for each `key`, until all who asked have disposed of it. */
+/** Like `observe`, but subscribes only once per `key`, until every caller has disposed of its result. */
 export function observeOnce(key: object, observer: Observer): Disposable {
-  const shared = begun.get(key) ?? { users: 0, watch: observe(observer) };
-  begun.set(key, shared);
+  const shared = stateOf(key, SharedObserver);
+  shared.subscription ??= observe(observer);
   shared.users += 1;
   let isOver = false;
   return {
@@ -79,8 +83,8 @@ export function observeOnce(key: object, observer: Observer): Disposable {
       isOver = true;
       shared.users -= 1;
       if (shared.users > 0) return;
-      begun.delete(key);
-      shared.watch[Symbol.dispose]();
+      shared.subscription?.[Symbol.dispose]();
+      shared.subscription = undefined;
     },
   };
 }

@@ -1,6 +1,6 @@
 /**
- * What can be seen of the work here from outside: one `TracingChannel` of `node:diagnostics_channel` for each kind of operation. Without subscribers each costs one look
- * at whether there are any.
+ * Publishes each kind of operation on a `TracingChannel` of `node:diagnostics_channel`. Without subscribers, the cost
+ * is one check.
  */
 import type { TracingChannel } from 'node:diagnostics_channel';
 
@@ -61,10 +61,10 @@ export const OPERATION_KINDS: readonly OperationKind[] = [
   'cache.fill',
 ];
 
-/** Both the same: versions of `@types/node` differ in their order. */
+/** Both type arguments are the same, because versions of `@types/node` differ in their order. */
 type Channel<Kind extends OperationKind> = TracingChannel<OperationCall<Kind>, OperationCall<Kind>>;
 
-/** Undefined where there is no such module, as in a browser. An import would keep everything from being loaded there. */
+/** Undefined in runtimes without this module, such as browsers. A static import would fail there. */
 export function channelOf<Kind extends OperationKind>(kind: Kind): Channel<Kind> | undefined {
   const module = globalThis.process?.getBuiltinModule?.('node:diagnostics_channel');
   return module?.tracingChannel(`quorate:${kind}`) as Channel<Kind> | undefined;
@@ -77,7 +77,7 @@ export class Operation<Kind extends OperationKind> {
     this.#channel = channelOf(kind);
   }
 
-  /** To be asked first, so that nothing is built for nobody. */
+  /** Check this first, to avoid building a message that has no subscriber. */
   get isObserved(): boolean {
     return this.#channel?.hasSubscribers === true;
   }
@@ -86,13 +86,16 @@ export class Operation<Kind extends OperationKind> {
     return this.#channel!.tracePromise(() => (call.within === undefined ? work() : call.within(work)), call);
   }
 
-  /** For what does not end in the function that begins it. To be called at its end, with the error if it failed. */
+  /**
+   * Traces an operation that outlives the function that starts it. Call the result at its end, with the error if it
+   * failed.
+   */
   begin(call: OperationCall<Kind>): (error?: unknown) => void {
     let end!: (error?: unknown) => void;
     const lasting = new Promise<void>((resolve, reject) => {
       end = (error) => (error === undefined ? resolve() : reject(error));
     });
-    // Nobody waits for it but those who look on.
+    // Only the subscribers await this promise.
     this.trace(call, () => lasting).catch(() => {});
     return end;
   }

@@ -5,15 +5,16 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { outsideAll } from '../lock/scopes.ts';
 
 /**
- * Calls `look` every `pollMs`, and sooner when the engine hints that something below `prefix` has changed, until `signal` aborts or all is closed. What a hint says is not
- * used: it may be late, repeated or missing. A look that fails is made again.
+ * Calls `poll` every `pollMs` until `signal` aborts or the coordinator closes, and sooner if the backend reports a
+ * change under `prefix`. The content of a notification is ignored, because it may be late, repeated or missing. A
+ * failed poll is simply repeated.
  */
-export async function follow<Tx>(
+export async function pollChanges<Tx>(
   { backend, env, shutdown }: Pick<Context<Tx>, 'backend' | 'env' | 'shutdown'>,
   prefix: string,
   pollMs: number,
   signal: AbortSignal,
-  look: (unwanted: AbortSignal) => Promise<void>,
+  poll: (stopped: AbortSignal) => Promise<void>,
 ): Promise<void> {
   const { records } = backend;
   const ending = new AbortController();
@@ -25,7 +26,7 @@ export async function follow<Tx>(
     try {
       for await (const _ of records.watch!(prefix, ending.signal, 'latest')) hint.abort();
     } catch {
-      // It is listened for again after the next look.
+      // The watch is restarted after the next poll.
     } finally {
       isListening = false;
     }
@@ -35,9 +36,9 @@ export async function follow<Tx>(
     if (!isListening && records.watch !== undefined) void listen();
     await sleepUnlessAborted(env, pollMs, hint.signal, ending.signal);
     if (ending.signal.aborted) break;
-    // What happens during the look is looked at again.
+    // A change during the poll triggers another one.
     hint = new AbortController();
-    await look(ending.signal).catch((error: unknown) => {
+    await poll(ending.signal).catch((error: unknown) => {
       if (!(error instanceof EngineError)) throw error;
     });
   }
@@ -45,8 +46,8 @@ export async function follow<Tx>(
   for (const each of [signal, shutdown.closing]) offAbort(each, end);
 }
 
-/** Tells the application. Its own fault is told as one, and the rest goes on. */
-export function tell<T>(listener: ((value: T) => void) | undefined, value: T): void {
+/** Calls a listener of the application. Its exception becomes an unhandled rejection, and polling continues. */
+export function notify<T>(listener: ((value: T) => void) | undefined, value: T): void {
   try {
     outsideAll(() => listener?.(value));
   } catch (error) {
@@ -54,10 +55,10 @@ export function tell<T>(listener: ((value: T) => void) | undefined, value: T): v
   }
 }
 
-/** A look may be under way when one of `closing` aborts. */
+/** Mutes a listener once one of `closing` has aborted, since a poll may still be in flight then. */
 export function untilClosed<T>(
-  listener: ((news: T) => void) | undefined,
+  listener: ((change: T) => void) | undefined,
   ...closing: readonly AbortSignal[]
-): (news: T) => void {
-  return (news) => (closing.some(({ aborted }) => aborted) ? undefined : listener?.(news));
+): (change: T) => void {
+  return (change) => (closing.some(({ aborted }) => aborted) ? undefined : listener?.(change));
 }
