@@ -18,7 +18,10 @@ export interface WatchOptions {
    * With the default, changes by other clients can be missed until the watch has started. Await `started` to be sure.
    */
   readonly fromRevision?: number;
-  /** Includes each key's previous version in its event. Default `false`. */
+  /**
+   * Includes each key's previous version in its event. The watch fails with `compacted` if that version has been
+   * compacted. Default `false`.
+   */
   readonly previous?: boolean;
   /** Omits put events or delete events. */
   readonly without?: 'puts' | 'deletes';

@@ -46,7 +46,9 @@ export async function runChaos(seed: bigint, durationMs: number, nodes = 3): Pro
   }
   await cluster.untilLeader(60_000);
   await world.run({ forMs: Math.ceil(world.nowMs) - world.nowMs });
-  const nemesis = new Nemesis(world, { nodes: names, faults: planFaults(profile), leader: () => cluster.leader });
+  // A disk that silently reverts to an older copy can lose acknowledged writes, unless it is timed as in `sim core`.
+  const planned = planFaults(profile).filter(({ kind }) => kind !== 'old-disk');
+  const nemesis = new Nemesis(world, { nodes: names, faults: planned, leader: () => cluster.leader });
   return cluster.run(async (app) => {
     const chaos = new Chaos(app);
     await chaos.run(durationMs);

@@ -61,7 +61,11 @@ export class MethodsByCaller {
       open(stream) {
         const open = (): StreamListener<unknown> => (of(stream.context) as typeof method).open(stream);
         if (!isTokenInDoubt(users, stream.context)) return open();
-        return openAfter(Promise.resolve(users.catchUp?.(callOptions(stream.context))), stream, open);
+        const caughtUp = users.catchUp?.(callOptions(stream.context)).catch((error: unknown) => {
+          // While authentication is disabled, a token is ignored and the stream works without a leader.
+          if (users.enabled || users.isBehind === true) throw error;
+        });
+        return openAfter(Promise.resolve(caughtUp), stream, open);
       },
     };
   }

@@ -212,7 +212,7 @@ export const mutants: readonly Mutant[] = [
                 if (!this.#unconfirmed.delete(job) || this.#closed)
                     return;
                 if (error === undefined && permitted)
-                    return this.#found(id, this.#backend.readNow(request));`,
+                    return this.#found(id, Reply.of(this.#backend.readNow(request)));`,
     plan: plans.rightsComeAndGo,
     seed: '560',
     checks: ['permissions'],

@@ -141,6 +141,10 @@ export class CoreMachine implements StateMachine {
     return this.#state.leases.all();
   }
 
+  get leaseIds(): readonly number[] {
+    return this.#state.leases.ids();
+  }
+
   get sessionCount(): number {
     return this.#state.sessions.size;
   }

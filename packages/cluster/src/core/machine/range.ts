@@ -37,7 +37,8 @@ export function* readRange(
   });
   if (count >= gatherMax) count = yield* space.count(range, revision, meter);
   const order = versions.length > 1 ? orderOf(request, meter) : undefined;
-  if (order !== undefined) versions = yield* sortInSlices(versions, meter, order);
+  if (order === 'reverse') versions.reverse();
+  else if (order !== undefined) versions = yield* sortInSlices(versions, meter, order);
   const limit = request.limit ?? 0;
   const more = limit > 0 && versions.length > limit;
   if (more) versions.length = limit;
@@ -104,19 +105,18 @@ function filterOf(request: RangeRequest): ((version: StoredVersion) => boolean) 
 
 type Order = (a: StoredVersion, b: StoredVersion) => number;
 
-const orders: Readonly<Record<SortTarget, Order>> = {
-  key: (a, b) => (a.cell.key < b.cell.key ? -1 : a.cell.key > b.cell.key ? 1 : 0),
+const orders: Readonly<Record<Exclude<SortTarget, 'key'>, Order>> = {
   version: (a, b) => a.version - b.version,
   create: (a, b) => a.createRevision - b.createRevision,
   mod: (a, b) => a.revision - b.revision,
   value: (a, b) => compareBytes(a.slab.bytes, a.start, a.length, b.slab.bytes, b.start, b.length),
 };
 
-/** Returns the requested order, or `undefined` if the scan's key order will do. Ties stay in key order. */
-function orderOf(request: RangeRequest, meter: WorkMeter): Order | undefined {
+/** Returns how to reorder what the scan found in key order, or `undefined` to keep it. Ties stay in key order. */
+function orderOf(request: RangeRequest, meter: WorkMeter): Order | 'reverse' | undefined {
   const target = request.sortTarget ?? 'key';
   const descends = request.sortOrder === 'descend';
-  if (target === 'key' && !descends) return undefined;
+  if (target === 'key') return descends ? 'reverse' : undefined;
   const ascending = orders[target];
   return (a, b) => {
     if (target === 'value') meter.spend(unitsOfBytes(Math.min(a.length, b.length)));

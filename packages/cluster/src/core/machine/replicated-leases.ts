@@ -37,6 +37,11 @@ export class ReplicatedLeases {
     return this.#leases.values();
   }
 
+  /** The ids, in the same order. Much faster than iterating over `all`. */
+  ids(): number[] {
+    return [...this.#leases.keys()];
+  }
+
   add(id: number, ttlSeconds: number): void {
     this.#leases.set(id, { id, ttlSeconds, keys: new Set() });
     this.listener?.granted(id, ttlSeconds);

@@ -392,7 +392,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
 
   async leases(options?: CallOptions & { serializable?: boolean }): Promise<readonly number[]> {
     if (options?.serializable !== true) await this.#localReads.barrier('list the leases', options);
-    return Array.from(this.#machine.leases, ({ id }) => id);
+    return this.#machine.leaseIds;
   }
 
   async hash(
