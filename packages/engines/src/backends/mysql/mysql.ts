@@ -39,18 +39,18 @@ import {
   type Result,
   unwrapped,
 } from './client.ts';
+import { queryWithin, writeWithin } from './driver/in-transaction.ts';
+import { warningOfOpenTransactions } from './driver/open-transactions.ts';
 import { ALL, bytes, GROWN, INSERT, microseconds, NOW, rangeOf, unchecked } from './expressions.ts';
-import { checkHeld, fenceOf, guard, heldIn } from './fences.ts';
+import { checkHeld, fenceOf, guard, heldIn } from './fencing.ts';
+import { MysqlMeters } from './meters.ts';
 import { prepareSchema } from './migrations/prepare.ts';
 import { migrationScript } from './migrations/script.ts';
-import { MysqlMeters } from './mysql-meters.ts';
-import { MysqlOutboxes } from './mysql-outboxes.ts';
-import { warningOfOpenTransactions } from './open-transactions.ts';
+import { MysqlOutboxes } from './outboxes.ts';
 import { type Tables, tablesIn } from './schema.ts';
 import { checkDurability, warnIfMultiPrimary } from './server-checks.ts';
 import { storedIn } from './stored.ts';
 import { MysqlTransactions, poolOf } from './transactions.ts';
-import { queryWithin, writeWithin } from './within.ts';
 
 const OPTIONS: Names<MysqlOptions> = { database: true, ...BACKEND_OPTIONS };
 

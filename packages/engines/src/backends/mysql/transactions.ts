@@ -17,11 +17,11 @@ import {
   saysReadOnly,
   undoneBy,
 } from './client.ts';
+import { lacksSavepoint, queryWithin } from './driver/in-transaction.ts';
+import { warningOfOpenTransactions } from './driver/open-transactions.ts';
 import { bytes, either, GROWN, INSERT } from './expressions.ts';
-import { warningOfOpenTransactions } from './open-transactions.ts';
 import { CLAIMS } from './schema.ts';
 import { storedIn } from './stored.ts';
-import { lacksSavepoint, queryWithin } from './within.ts';
 
 interface PoolConnection extends MysqlPromiseClient {
   readonly connection?: {

@@ -6,8 +6,8 @@ import { OF_AN_ORM, refusalOf } from '../sql/foreign-clients.ts';
 import { missingTable } from '../sql/migrations.ts';
 import { has } from '../sql/pool.ts';
 import { reasonInServerText } from '../support/server-refusals.ts';
-import { watchCancels } from './cancelled-waits.ts';
-import { warnOfVersion3 } from './unsafe-clients.ts';
+import { watchCancels } from './driver/cancelled-waits.ts';
+import { warnOfVersion3 } from './driver/unsafe-clients.ts';
 
 /** A `pg.Pool`, a `pg.Client`, or a client from `pool.connect()`. */
 export interface PgClient {

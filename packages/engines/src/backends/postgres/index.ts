@@ -1,4 +1,4 @@
 export type { PgClient, PgPool, PostgresClient, PostgresJsClient, PostgresJsPool } from './client.ts';
 export { PostgresEngine } from './deprecated.ts';
+export type { PgSubscriber, PostgresJsSubscriber, PostgresSubscriber } from './leases/subscriber.ts';
 export { PostgresBackend, type PostgresOptions, postgres } from './postgres.ts';
-export type { PgSubscriber, PostgresJsSubscriber, PostgresSubscriber } from './subscriber.ts';

@@ -21,18 +21,18 @@ import {
   queryWithin,
   unwrapped,
 } from './client.ts';
+import { warnOfBinary, warnOfOpenTransactions } from './driver/unsafe-clients.ts';
 import { MICROSECONDS } from './expressions.ts';
+import { PostgresLeases } from './leases/leases.ts';
+import { owning, type PostgresSubscriber, turnsOn } from './leases/subscriber.ts';
+import { PostgresLine } from './leases/wait-queue.ts';
+import { PostgresMeters } from './meters.ts';
 import { type PrepareOptions, prepareSchema } from './migrations/prepare.ts';
 import { migrationScript } from './migrations/script.ts';
-import { PostgresLeases } from './postgres-leases.ts';
-import { PostgresLine } from './postgres-line.ts';
-import { PostgresMeters } from './postgres-meters.ts';
-import { PostgresOutboxes } from './postgres-outboxes.ts';
-import { hasEndsIn, PostgresLogs, PostgresRecords } from './postgres-store.ts';
+import { PostgresOutboxes } from './outboxes.ts';
+import { hasEndsIn, PostgresLogs, PostgresRecords } from './records.ts';
 import { tablesIn } from './schema.ts';
-import { owning, type PostgresSubscriber, turnsOn } from './subscriber.ts';
 import { PostgresTransactions } from './transactions.ts';
-import { warnOfBinary, warnOfOpenTransactions } from './unsafe-clients.ts';
 
 const OPTIONS: Names<PostgresOptions> = { schema: true, prepares: true, subscriber: true, ...BACKEND_OPTIONS };
 

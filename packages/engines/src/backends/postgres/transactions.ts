@@ -17,9 +17,9 @@ import {
   queryWithin,
   saysReadOnly,
 } from './client.ts';
+import { type PostgresJs, withPostgresJs } from './driver/postgres-js-transaction.ts';
 import { BEGUN } from './expressions.ts';
-import { type PostgresJs, withPostgresJs } from './postgres-js-transaction.ts';
-import type { PostgresRecords } from './postgres-store.ts';
+import type { PostgresRecords } from './records.ts';
 
 interface PgPoolClient extends PgClient {
   on(event: 'error', listener: () => void): unknown;

@@ -2,9 +2,9 @@
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { creatingSteps, unqualified } from '../../sql/migrations.ts';
 import { type Query, saysReadOnly } from '../client.ts';
+import { IN_TRANSACTION } from '../driver/in-transaction.ts';
 import { either } from '../expressions.ts';
 import { CLAIMS, type Tables, tablesIn } from '../schema.ts';
-import { IN_TRANSACTION } from '../within.ts';
 import { existingTables } from './existing-tables.ts';
 import { migrationsFor } from './list.ts';
 import { createDatabase, fillClaims, recordVersions } from './script.ts';

@@ -1,6 +1,6 @@
-import { has, hasOnlyOne } from '../sql/pool.ts';
-import type { MysqlClient, Query } from './client.ts';
-import { IN_TRANSACTION } from './within.ts';
+import { has, hasOnlyOne } from '../../sql/pool.ts';
+import type { MysqlClient, Query } from '../client.ts';
+import { IN_TRANSACTION } from './in-transaction.ts';
 
 const warned = new WeakSet<object>();
 

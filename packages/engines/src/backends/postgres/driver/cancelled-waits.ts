@@ -3,7 +3,7 @@
  * statement: so all are in doubt that were under way at that server.
  */
 import { subscribe } from 'node:diagnostics_channel';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
 
 const MESSAGE =
   'PostgreSQL: a wait for the synchronous standby was cancelled, so a failover may lose the write: do not set query_timeout in postgres.js';

@@ -1,7 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { type PostgresClient, postgres } from './index.ts';
+import { type PostgresClient, postgres } from '../index.ts';
 
 function heapBytes(): number {
   setFlagsFromString('--expose-gc');

@@ -15,8 +15,8 @@ import type {
 import { countFitting, cutAt } from '../../ports/outbox-store.ts';
 import type { Transactions } from '../../ports/transactions.ts';
 import { untilDone } from './client.ts';
+import { ZERO_IF_WITHIN } from './driver/in-transaction.ts';
 import { ALL, bytes, INSERT, SELECT_BY_KEYS, unchecked } from './expressions.ts';
-import { ZERO_IF_WITHIN } from './within.ts';
 
 type Row = Readonly<Record<string, unknown>>;
 type Ask = (

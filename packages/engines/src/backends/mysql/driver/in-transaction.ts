@@ -1,11 +1,11 @@
 /** Statements that mean something only in a transaction of the application: outside, each would be one of its own, and what it writes would stay. */
 
-import { settle } from '../../runtime/async/settled.ts';
-import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
-import { has } from '../sql/pool.ts';
-import { isControl } from '../sql/transaction-scope.ts';
-import { type MysqlClient, type Query, queryOf } from './client.ts';
-import { either } from './expressions.ts';
+import { settle } from '../../../runtime/async/settled.ts';
+import { EngineError, invalid } from '../../../runtime/errors/engine-error.ts';
+import { has } from '../../sql/pool.ts';
+import { isControl } from '../../sql/transaction-scope.ts';
+import { type MysqlClient, type Query, queryOf } from '../client.ts';
+import { either } from '../expressions.ts';
 
 export const IN_TRANSACTION = 1;
 const AUTOCOMMIT = 2;

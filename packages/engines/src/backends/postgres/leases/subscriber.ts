@@ -1,10 +1,10 @@
 /** The connections over which waiters hear of their turn, by their shapes. */
 
-import type { EngineEnv } from '../../runtime/async/time.ts';
-import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
-import { randomId } from '../../runtime/random-id.ts';
-import { type Subscribe, Turns } from '../support/release-subscription.ts';
-import { isUnconnected } from './client.ts';
+import type { EngineEnv } from '../../../runtime/async/time.ts';
+import { EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import { randomId } from '../../../runtime/random-id.ts';
+import { type Subscribe, Turns } from '../../support/release-subscription.ts';
+import { isUnconnected } from '../client.ts';
 
 /** A connected `pg.Client` that is used for nothing else. */
 export interface PgSubscriber {

@@ -1,9 +1,9 @@
 import { EventEmitter } from 'node:events';
 import { expect, test, vi } from 'vitest';
-import { simulated } from '../../api/simulated.fixture.ts';
-import { sleep } from '../../runtime/async/time.ts';
-import { processEnv } from '../../runtime/process/process-env.ts';
-import { Turns } from '../support/release-subscription.ts';
+import { simulated } from '../../../api/simulated.fixture.ts';
+import { sleep } from '../../../runtime/async/time.ts';
+import { processEnv } from '../../../runtime/process/process-env.ts';
+import { Turns } from '../../support/release-subscription.ts';
 import { owning, subscribeBy, turnsOn } from './subscriber.ts';
 
 class Connection extends EventEmitter {

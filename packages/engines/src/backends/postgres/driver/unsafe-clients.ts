@@ -1,5 +1,5 @@
 /** Warnings of clients whose statements may run in another transaction than is meant, or whose answers are garbled. They are the application's, so only it can mend that. */
-import { has, hasOnlyOne } from '../sql/pool.ts';
+import { has, hasOnlyOne } from '../../sql/pool.ts';
 
 interface Connection {
   /** Otherwise its commit may be on the way. */

@@ -8,14 +8,14 @@
  * - `clock_timestamp()`, since `now()` stands still within a transaction.
  */
 import { LruMap } from '@quorate/patterns/resilience';
-import type { AcquireRequest, AcquireResult, Fence, HeldLease, LeaseStore } from '../../ports/backend.ts';
-import { type EngineError, leaseLost, messageOf, ROLL_BACK } from '../../runtime/errors/engine-error.ts';
-import { obstacleOf, takesMaxOn } from '../sql/pool.ts';
-import { LOOK_AT, UNUSED_MS, UnusedNames } from '../sql/unused-names.ts';
-import { codeOf, isInTransaction, type PostgresClient, type Query, queryWithin } from './client.ts';
-import { beginning, END, GROWN, LEFT } from './expressions.ts';
-import { type PostgresLine, standing } from './postgres-line.ts';
-import type { Tables } from './schema.ts';
+import type { AcquireRequest, AcquireResult, Fence, HeldLease, LeaseStore } from '../../../ports/backend.ts';
+import { type EngineError, leaseLost, messageOf, ROLL_BACK } from '../../../runtime/errors/engine-error.ts';
+import { obstacleOf, takesMaxOn } from '../../sql/pool.ts';
+import { LOOK_AT, UNUSED_MS, UnusedNames } from '../../sql/unused-names.ts';
+import { codeOf, isInTransaction, type PostgresClient, type Query, queryWithin } from '../client.ts';
+import { beginning, END, GROWN, LEFT } from '../expressions.ts';
+import type { Tables } from '../schema.ts';
+import { type PostgresLine, standing } from './wait-queue.ts';
 
 /** The row whose token is the floor: longer than any name that one can have. It has no owner, and so is never shown. */
 const FLOOR = `repeat('floor ', 101)`;

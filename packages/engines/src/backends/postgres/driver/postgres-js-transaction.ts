@@ -1,10 +1,10 @@
 /** A transaction of postgres.js. Before its version 4, that sends on the connection whatever it is asked, also when the transaction is over and somebody else has it. */
 
-import { settleAll } from '../../runtime/async/settled.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { type Ask, Loan } from '../sql/transaction-scope.ts';
+import { settleAll } from '../../../runtime/async/settled.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { type Ask, Loan } from '../../sql/transaction-scope.ts';
+import { asked, expectCommitted, IS_WITHIN, type PostgresClient, type PostgresJsClient } from '../client.ts';
 import { watchCancels } from './cancelled-waits.ts';
-import { asked, expectCommitted, IS_WITHIN, type PostgresClient, type PostgresJsClient } from './client.ts';
 import { ownTransactions } from './unsafe-clients.ts';
 
 export interface PostgresJs extends PostgresJsClient {

@@ -3,12 +3,12 @@
  * a notification keeps all others waiting that commit at the same moment.
  */
 
-import type { AcquireRequest } from '../../ports/backend.ts';
-import { Awaited } from '../support/contended-leases.ts';
-import { TURN_MS, type Turns } from '../support/release-subscription.ts';
-import { isNull, type Query, type Row } from './client.ts';
-import { END, GROWN, LEFT } from './expressions.ts';
-import type { Tables } from './schema.ts';
+import type { AcquireRequest } from '../../../ports/backend.ts';
+import { Awaited } from '../../support/contended-leases.ts';
+import { TURN_MS, type Turns } from '../../support/release-subscription.ts';
+import { isNull, type Query, type Row } from '../client.ts';
+import { END, GROWN, LEFT } from '../expressions.ts';
+import type { Tables } from '../schema.ts';
 
 export class PostgresLine {
   readonly #query: Query;
