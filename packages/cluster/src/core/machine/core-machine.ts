@@ -229,9 +229,7 @@ export class CoreMachine implements StateMachine {
    * the generator to its end or call `return`.
    */
   longRange(request: RangeRequest, copies: boolean): Generator<undefined, RangeResponse | CoreError> {
-    return this.#read(request, function* (response, meter) {
-      return copies ? { ...response, kvs: yield* mapInSlices(response.kvs, meter, copyCost, plainKeyValue) } : response;
-    });
+    return this.#read(request, (response, meter) => withKeys(response, copies, meter));
   }
 
   /**
@@ -242,11 +240,7 @@ export class CoreMachine implements StateMachine {
     request: RangeRequest,
     checkSize: (bytes: number) => CoreError | undefined,
   ): Generator<undefined, Reply | CoreError> {
-    return this.#read(request, function* (response, meter) {
-      if (responseCost(response, meter.sliceUnits) <= meter.sliceUnits) return Reply.of(response);
-      const rejection = checkSize(yield* encodedBytesInSlices(response.kvs, meter));
-      return rejection ?? Reply.encoded(yield* encodeInSlices(response, meter));
-    });
+    return this.#read(request, (response, meter) => replyOf(response, checkSize, meter));
   }
 
   /** Returns a slight underestimate of the encoded size of a range, in slices. */
@@ -338,4 +332,20 @@ export class CoreMachine implements StateMachine {
     this.#hub.rebase(state.space);
     this.#wake();
   }
+}
+
+// These are not inline, because V8 creates a prototype for each generator closure, which costs more than a small read.
+
+function* withKeys(response: RangeResponse, copies: boolean, meter: WorkMeter): Sliced<RangeResponse> {
+  return copies ? { ...response, kvs: yield* mapInSlices(response.kvs, meter, copyCost, plainKeyValue) } : response;
+}
+
+function* replyOf(
+  response: RangeResponse,
+  checkSize: (bytes: number) => CoreError | undefined,
+  meter: WorkMeter,
+): Sliced<Reply | CoreError> {
+  if (responseCost(response, meter.sliceUnits) <= meter.sliceUnits) return Reply.of(response);
+  const rejection = checkSize(yield* encodedBytesInSlices(response.kvs, meter));
+  return rejection ?? Reply.encoded(yield* encodeInSlices(response, meter));
 }
