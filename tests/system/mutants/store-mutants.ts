@@ -197,7 +197,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a message that arrives by two routes is delivered twice',
-    file: 'cluster/dist/store/broadcast/in-order.js',
+    file: 'cluster/dist/store/broadcast/reorder-buffer.js',
     find: 'if (number <= this.#last)',
     replace: 'if (number < 0)',
     run: { nodes: 4, seconds: 40, faults: ['partition', 'pause'] },

@@ -12,7 +12,7 @@ const { encodeRecord } = await built('cluster/dist/store/records/packed-hash-map
 const { readTarget, writeTarget } = await built('cluster/dist/store/partitions/replicas/holdings.js');
 const { decodeRefusal, PROCESS_PAUSED } = await built('cluster/dist/store/partitions/rpc/refusals.js');
 const epochs = await built('cluster/dist/protocol/epoch-records.js');
-const { piecesOf, saidIn } = await built('cluster/dist/store/broadcast/said.js');
+const { encodeParts, broadcastMessageIn } = await built('cluster/dist/store/broadcast/messages.js');
 const { RequestReader } = await built('gateways/dist/redis/resp/request-reader.js');
 const { parseScript } = await built('gateways/dist/redis/lua/parser.js');
 
@@ -88,8 +88,8 @@ export const DATA = {
     samples: [
       { kind: 'hello', run: 300, number: 2 },
       { kind: 'tree', run: 300, message: { kind: 'gossip', id: '7', round: 1, body: text('news') } },
-    ].map((said) => Buffer.concat(piecesOf(said))),
-    decode: saidIn,
+    ].map((said) => Buffer.concat(encodeParts(said))),
+    decode: broadcastMessageIn,
   },
   'partition keys': {
     errors: ['BytesError'],

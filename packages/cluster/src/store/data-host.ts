@@ -14,7 +14,7 @@ export interface DataHost {
   readonly replicator: Replicator;
   readonly suspicions: PeerFailureDetector;
   readonly pauses: Pick<PauseDetector, 'over' | 'doubt'>;
-  /** Counts reads and writes per key. See `inspection/heat.ts`. */
+  /** Counts reads and writes per key. See `inspection/hot-keys.ts`. */
   readonly heat: { note(kind: 'read' | 'write', store: string, key: string): void };
   /** The local copies of partitions. */
   readonly shares: Shares;

@@ -19,7 +19,7 @@ import type { StoreDisk } from './disk/store-disk.ts';
 import { ExpiringStore } from './expiry/expiring-store.ts';
 import { Host, type HostConfig } from './host.ts';
 import { Inspector } from './inspection/inspector.ts';
-import type { DataMetrics, InspectionRequest, InspectionResponses } from './inspection/questions.ts';
+import type { DataMetrics, InspectionRequest, InspectionResponses } from './inspection/protocol.ts';
 import type { AcceptedLoss } from './partitions/lifecycle/data-loss.ts';
 import type { RingView } from './partitions/placement/ring-view.ts';
 import { Presence, Presences } from './presence/presence.ts';

@@ -1,5 +1,5 @@
 import type { Json } from '@quorate/patterns/crdt';
-import type { DataMetrics, InspectionRequest, InspectionResponses } from './inspection/questions.ts';
+import type { DataMetrics, InspectionRequest, InspectionResponses } from './inspection/protocol.ts';
 import type { StorageNode } from './partitions/placement/ring.ts';
 import type { LocalPartition, PartitionAssignment } from './partitions/placement/ring-view.ts';
 import type { PresenceEntry } from './presence/roster.ts';

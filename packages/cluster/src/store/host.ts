@@ -8,7 +8,7 @@ import type { NodeTransport } from '../transport/index.ts';
 import { Feed } from './api/feed.ts';
 import { Shares } from './disk/shares.ts';
 import type { StoreDisk } from './disk/store-disk.ts';
-import { Heat } from './inspection/heat.ts';
+import { HotKeys } from './inspection/hot-keys.ts';
 import { onAddressReuse } from './partitions/lifecycle/address-reuse.ts';
 import type { AcceptedLoss } from './partitions/lifecycle/data-loss.ts';
 import { NO_RECIPIENT_MS, POLL_MS } from './partitions/lifecycle/decommission.ts';
@@ -60,7 +60,7 @@ const OPENING_MS = 2000;
 export class Host implements StoreHost {
   readonly records: Records;
   readonly replicator: Replicator;
-  readonly heat: Heat;
+  readonly heat: HotKeys;
   readonly times: WriteClock;
   readonly suspicions: PeerFailureDetector;
   readonly pauses: PauseDetector;
@@ -101,7 +101,7 @@ export class Host implements StoreHost {
     void disk?.failed.then((reason) => {
       this.#diskFailure = reason;
     });
-    this.heat = new Heat(env);
+    this.heat = new HotKeys(env);
     this.waitingWrites = new WaitingWrites(env);
     this.suspicions = new PeerFailureDetector(env, transport);
     this.pauses = new PauseDetector(env, transport);

@@ -29,7 +29,7 @@ export type {
   SeenRing,
   SeenSiblings,
   SeenStore,
-} from './inspection/questions.ts';
+} from './inspection/protocol.ts';
 export type { AcceptedLoss } from './partitions/lifecycle/data-loss.ts';
 export type { StorageNode } from './partitions/placement/ring.ts';
 export type { LocalPartition, PartitionAssignment, RingView } from './partitions/placement/ring-view.ts';

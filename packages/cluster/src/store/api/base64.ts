@@ -1,4 +1,4 @@
-/** Bytes as a text that JSON can hold, in browsers and on Node.js. */
+/** Base64 conversion that works in browsers and in Node.js. */
 const CHUNK = 8192;
 
 export function toBase64(bytes: Uint8Array): string {

@@ -1,4 +1,4 @@
-/** Keys that hold named bytes: what a gateway makes the values of its own protocol of. */
+/** A low-level store whose keys are maps from cell names to bytes. Gateways build their own value types on it. */
 import { dotsOf, latestFirst, listOf, type Page } from '@quorate/patterns/crdt';
 import { cellsType, cellType, mergeAll, type States } from '../records/kinds.ts';
 import type { CopyPlace } from '../replication/replicator.ts';
@@ -6,21 +6,24 @@ import type { StoreHost } from '../store-host.ts';
 import { Store } from './store.ts';
 import type { StoreOptions, WriteOptions } from './store-options.ts';
 
-/** What one writer keeps under a name with `setOwn`. */
+/** One actor's value of a cell, as written by `setOwn`. */
 export interface CellShare {
   readonly actor: string;
-  /** The same until it is removed, and then never again. */
+  /** Identifies this share. It stays the same until the share is removed, and is never reused. */
   readonly since: number;
-  /** Grows each time that it is written. */
+  /** Increases with every write of the share. */
   readonly count: number;
   readonly bytes: Uint8Array;
 }
 
-/** A share needs no time, and has the counter of its first write in its place. One from an earlier build has a time there, and begins anew with each write. */
+/**
+ * A share needs no timestamp, so that field holds the counter of its first write. Earlier builds stored a real
+ * timestamp, which makes each of their writes look like a new share.
+ */
 const sinceOf = ({ counter, value }: { readonly counter: number; readonly value: { readonly atMs: number } }): number =>
   Math.min(value.atMs, counter);
 
-/** What a key holds at one instant. */
+/** An immutable snapshot of a key's cells. */
 export class Cells {
   static readonly none: Cells = new Cells(cellsType.empty);
   readonly #state: States['cells'];
@@ -34,22 +37,22 @@ export class Cells {
     return this.#state;
   }
 
-  /** Their names, in no order that means anything. */
+  /** The cell names, in no particular order. */
   get names(): string[] {
     return cellsType.keys(this.#state);
   }
 
-  /** Some of their names: see `PersistentMap.page`. */
+  /** Returns a page of cell names. See `PersistentMap.page`. */
   page(place: number, count: number): Page<string> {
     return this.#state.store.entries.page(place, count);
   }
 
-  /** How many there are. O(1). */
+  /** The number of cells. O(1). */
   get size(): number {
     return this.#state.store.entries.size;
   }
 
-  /** Whether these are the same cells, and not only equal ones. O(1). */
+  /** Whether both are the same snapshot, rather than merely equal. O(1). */
   is(other: Cells): boolean {
     return this.#state === other.#state;
   }
@@ -58,7 +61,7 @@ export class Cells {
     return cellsType.get(this.#state, name) !== undefined;
   }
 
-  /** What was written under a name by those who did not know of each other's, the latest first. */
+  /** Returns the concurrently written values of a cell, latest first. */
   all(name: string): Uint8Array[] {
     const found = cellsType.get(this.#state, name);
     return found === undefined ? [] : latestFirst(cellType.value(found));
@@ -68,7 +71,7 @@ export class Cells {
     return this.all(name)[0];
   }
 
-  /** Who has written what `all` gives, and when; in no order. */
+  /** Returns the actor and timestamp of each value of a cell, in no particular order. */
   writers(name: string): { readonly actor: string; readonly atMs: number }[] {
     const found = cellsType.get(this.#state, name);
     return (found === undefined ? [] : listOf(found.store)).map(({ actor, value }) => ({ actor, atMs: value.atMs }));
@@ -81,7 +84,7 @@ export class Cells {
     });
   }
 
-  /** What they would be after a change that no store hears of. */
+  /** Returns the cells as they would be after an edit, without changing any store. */
   changed(make: (edit: CellEdit) => void): Cells {
     const edit = new CellEdit(this.#state, '', 0);
     make(edit);
@@ -89,13 +92,13 @@ export class Cells {
   }
 }
 
-/** About what its delta takes in memory. */
+/** The approximate memory overhead of one delta. */
 const CHANGE_BYTES = 256;
 
-/** Several changes of one key that others see at once. */
+/** An atomic edit of several cells of one key. */
 export class CellEdit {
   readonly actor: string;
-  /** Of the names and values that `set` has got, and what each change takes besides. */
+  /** The size of the names and values passed to `set`, plus a fixed overhead per change. */
   writtenBytes = 0;
   readonly #atMs: number;
   #state: States['cells'];
@@ -108,17 +111,20 @@ export class CellEdit {
     this.#atMs = atMs;
   }
 
-  /** With the changes so far. */
+  /** The cells, including the changes so far. */
   get cells(): Cells {
     return new Cells(this.#state);
   }
 
-  /** Made of deltas alone, unless all was cleared: with a whole state among them, to merge it would take a look at every name. */
+  /**
+   * The delta to replicate. It is the complete state only after `clear`, because merging a complete state has to visit
+   * every cell.
+   */
   get delta(): States['cells'] {
     return this.#isCleared ? this.#state : mergeAll(cellsType, this.#deltas);
   }
 
-  /** What was there, with the changes so far. */
+  /** The key's state, including the changes so far. */
   get merged(): States['cells'] {
     return this.#state;
   }
@@ -129,7 +135,10 @@ export class CellEdit {
     this.#add(cellsType.update(this.#state, name, (held) => cellType.set(held, cell, this.actor)));
   }
 
-  /** Replaces only what this process has written there, and leaves others' beside it: for what is to be added up. `make` gets what it was. */
+  /**
+   * Replaces only this actor's value of a cell and keeps those of other actors, as a counter needs. `make` receives the
+   * previous value.
+   */
   setOwn(name: string, make: (before: Uint8Array | undefined) => Uint8Array): void {
     this.#add(
       cellsType.update(this.#state, name, ({ store, context }) => {
@@ -145,7 +154,10 @@ export class CellEdit {
     this.#add(cellsType.remove(this.#state, name));
   }
 
-  /** Also where a write is still held that had been replaced here: the change that did so may reach that process later. */
+  /**
+   * Removes all cells. On other replicas this also removes writes that were already overwritten here, even if the
+   * overwriting change has not arrived there yet.
+   */
   clear(): void {
     if (this.cells.size === 0) return;
     for (const name of this.cells.names) this.remove(name);
@@ -161,12 +173,12 @@ export class CellEdit {
 
 export interface CellChange {
   readonly before: Cells;
-  /** Of the cells that may have changed; undefined when that can be any. */
+  /** The names of the cells that may have changed, or undefined if any may have. */
   readonly names: readonly string[] | undefined;
 }
 
 export class CellStore extends Store<'cells'> {
-  /** Applications that share the data of nodes do not stand in for them. */
+  /** Diskless application processes that share data with cluster nodes do not count towards the write quorum. */
   protected override readonly copyPlace: CopyPlace = 'on disks';
   readonly #times: StoreHost['times'];
   readonly #writers: StoreHost['writers'];
@@ -177,12 +189,15 @@ export class CellStore extends Store<'cells'> {
     this.#writers = host.writers;
   }
 
-  /** Whether this run of this process writes under that name. */
+  /** Whether the actor belongs to the current run of this process. */
   isOwn(actor: string): boolean {
     return this.#writers.has(actor);
   }
 
-  /** The edits that `write` makes before it returns are all earlier, or all later, than one that is made elsewhere meanwhile. */
+  /**
+   * Gives all edits that `write` makes synchronously the same timestamp, so that they win or lose together against a
+   * concurrent edit.
+   */
   atOneTime(write: () => void): void {
     this.#times.atOneTime(write);
   }
@@ -191,13 +206,13 @@ export class CellStore extends Store<'cells'> {
     return new Cells(this.state(key));
   }
 
-  /** The same for a client: counts as a read of that key. */
+  /** Like {@link read}, but counts towards the hot-key statistics. */
   get(key: string): Cells {
     this.note('read', key);
     return this.read(key);
   }
 
-  /** Calls `listener` with each key that changes, by whichever process. */
+  /** Calls `listener` for each local or remote change of a key. */
   onChange(listener: (key: string, change: CellChange) => void): Disposable {
     return this.listen((key, before, { store }) => {
       listener(key, {
@@ -209,7 +224,7 @@ export class CellStore extends Store<'cells'> {
     });
   }
 
-  /** In no order that means anything. */
+  /** The keys that have cells, in no particular order. */
   get names(): string[] {
     return this.held;
   }
@@ -222,17 +237,20 @@ export class CellStore extends Store<'cells'> {
     return this.heldInBatches(exceptOnlyCell);
   }
 
-  /** How many keys hold something. O(1). */
+  /** The number of keys that have cells. O(1). */
   get size(): number {
     return this.heldCount;
   }
 
-  /** About `count` of their names from a place on: 0, or `next` of the page before, of whichever process. A key that is there all the while is on one of the pages. */
+  /**
+   * Returns about `count` keys. `place` is 0, or the `next` of the previous page from any process. A key that exists
+   * throughout is on one of the pages.
+   */
   page(place: number, count: number): Page<string> {
     return this.heldPage(place, count);
   }
 
-  /** Here it counts at once; resolves like every write. */
+  /** Applies an edit to the local replica synchronously. Resolves when it is acknowledged, like any write. */
   async edit(key: string, make: (edit: CellEdit) => void, options?: WriteOptions): Promise<void> {
     await this.change(key, options, (state, actor) => {
       const edit = new CellEdit(state, actor, this.timeOf(options));

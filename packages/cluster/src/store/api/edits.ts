@@ -1,4 +1,7 @@
-/** What can be done to a key, by name and in JSON: so that another process, which has the key, can be asked to do it. */
+/**
+ * Write operations as a name with JSON arguments, so that they can be forwarded to a replica of the key. The names are
+ * part of the wire format.
+ */
 import {
   changedPart,
   decodeCrdt,
@@ -18,14 +21,16 @@ import { fromBase64 } from './base64.ts';
 export interface Edit {
   readonly name: string;
   readonly args: readonly Json[];
-  /** When its author made it: see `write-times.ts`. Of a sweep, by the wall clock. */
+  /** The write's timestamp from `write-clock.ts`. For a sweep, it is the wall-clock time. */
   readonly atMs: number;
 }
 
 interface Known<S> {
-  /** Delta: this change of the state. */
+  /** Returns the operation's delta. */
   make(state: S, actor: string, atMs: number, ...args: readonly Json[]): S;
-  /** It takes away what was seen there, so all that was written must have been. */
+  /**
+   * Whether the operation overwrites what it observes. It must then be applied to a state that has all earlier writes.
+   */
   readonly replaces: boolean;
 }
 
@@ -40,7 +45,7 @@ const EDITS: { readonly [K in KindName]: KnownEdits<States[K]> } = {
   },
   counter: {
     add: {
-      // It says all that its writer has counted: also what a deletion has taken away that was not seen.
+      // The delta carries the actor's running total, which would undo a deletion that the replica has not seen.
       replaces: true,
       make: (state, actor, _atMs, by) => {
         return counterType.update(state, actor, (count) => counted(count, actor, by as number));
@@ -73,7 +78,7 @@ const EDITS: { readonly [K in KindName]: KnownEdits<States[K]> } = {
     merge: { replaces: false, make: (_state, _actor, _atMs, bytes) => receivedText(bytes as string) },
   },
   marks: {},
-  // Of values that end by themselves; the first argument is the key.
+  // The operations of expiring stores. The first argument is the key.
   cells: {
     set: {
       replaces: true,
@@ -84,7 +89,7 @@ const EDITS: { readonly [K in KindName]: KnownEdits<States[K]> } = {
       make: (state, actor, atMs, key, endMs) => putOff(state, actor, atMs, key as string, endMs as number),
     },
     delete: { replaces: true, make: (state, _actor, _atMs, key) => drop(state, [key as string]) },
-    /** Of these keys those whose time is over. */
+    /** Removes those of the given keys that have expired. */
     sweep: {
       replaces: true,
       make: (state, _actor, atMs, ...keys) => drop(state, expiredKeysIn(state, atMs, keys as string[])),
@@ -108,10 +113,13 @@ function receivedText(bytes: string): TextState {
   }
 }
 
-/** Of every kind. */
+/** The operation that deletes a key of any kind. */
 const CLEAR = 'clear';
 
-/** The change as a delta. Throws `TypeError` for one that this version does not know, and what the types throw for wrong values. */
+/**
+ * Returns the delta of an operation. Throws `TypeError` for an unknown operation, and the CRDT's own errors for invalid
+ * arguments.
+ */
 export function deltaOf<K extends KindName>(
   kind: K,
   { name, args, atMs }: Edit,
@@ -124,18 +132,21 @@ export function deltaOf<K extends KindName>(
   return known.make(state, by, atMs, ...args);
 }
 
-/** Letters are known by their author and a number that begins anew with each key, and one key's text may be merged into another's. */
+/**
+ * Returns the actor id for a write. Text characters are identified by actor and a per-key counter, and one key's text
+ * may be merged into another's, so text actors include the key.
+ */
 export function authorOf(kind: KindName, writer: string, store: string, key: string): string {
   return kind === 'text' ? `${writer}/${hashKey(`${store}/${key}`).toString(36)}` : writer;
 }
 
-/** Of a record that many keys share, those that an edit is about. */
+/** For an edit of a record that many keys share, returns the keys that it affects. */
 export function keysIn(kind: KindName, { name, args }: Edit): readonly string[] | undefined {
   if (kind !== 'cells') return undefined;
   return (name === 'sweep' ? args : args.slice(0, 1)) as string[];
 }
 
-/** About how large it is. O(values). */
+/** Estimates the size of a value in bytes. O(size). */
 export function sizeOf(value: Json): number {
   if (typeof value === 'string') return value.length;
   if (typeof value !== 'object' || value === null) return 8;
@@ -148,12 +159,18 @@ export function isReplacing(kind: KindName, { name }: Edit): boolean {
   return name === CLEAR || EDITS[kind][name]?.replaces === true;
 }
 
-/** It means nothing without what is there: an addition, or a value beside the earlier ones, does. */
+/**
+ * Whether the operation is meaningless without the current state. An add or a set is not, because it merges as a
+ * concurrent write.
+ */
 export function needsState(kind: KindName, { name }: Edit): boolean {
   return kind === 'text' ? name !== 'merge' : name !== 'add' && name !== 'set';
 }
 
-/** With which other edits of its key it may go together. `likeness`: the same for calls that ask for the same, but for the edit. */
+/**
+ * Returns the scope that determines which other edits of the key may run concurrently. `likeness` is equal for calls
+ * with the same options.
+ */
 export function scopeOf(kind: KindName, edit: Edit, likeness: string | undefined): Scope {
   const { name, args } = edit;
   if (name === CLEAR || (name === 'set' && kind !== 'map')) return { kind: 'whole', likeness };

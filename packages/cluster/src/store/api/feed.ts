@@ -2,7 +2,7 @@ import { Feed as AnyFeed } from '@quorate/patterns/channels';
 import { CoreError } from '../../protocol/errors.ts';
 
 export class Feed<T> extends AnyFeed<T> {
-  /** `what` is read, in errors. `ended` is called once. */
+  /** `what` names the subscription in error messages. `ended` is called once. */
   constructor(what: string, ended: () => void) {
     const tooSlow = (heldMax: number): CoreError =>
       new CoreError(

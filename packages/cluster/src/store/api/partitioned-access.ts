@@ -1,4 +1,4 @@
-/** A store whose keys are kept by some processes each. */
+/** Routes the calls of a store with `replicas` to the replicas of each key. */
 import { Instant, shownValue } from '@quorate/patterns/base';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import { describeReadWrite, type ReadWriteFacts, readWriteFacts } from '@quorate/patterns/quorum';
@@ -26,11 +26,11 @@ import {
 const REPLICAS_MAX = 100;
 const LIST_MS = 10_000;
 const SLOPPY =
-  'With sloppy, others stand in for copies that are down: then calls go on with more of them down, and a read can miss acknowledged writes.';
+  'With sloppy, other processes stand in for unreachable replicas. Calls then survive more failures, but a read can miss acknowledged writes.';
 
 export interface PartitionedWrite<S> extends WriteOptions {
   readonly sight: SessionGuard | undefined;
-  /** It is written only when this says so of what is there. */
+  /** The write is made only if this returns true for the current state. */
   readonly condition?: (state: S) => boolean;
 }
 
@@ -54,7 +54,7 @@ export class PartitionedAccess<K extends KindName> {
     this.#partitions.use(replicas);
   }
 
-  /** Undefined for a store that all processes have. */
+  /** Returns undefined for a fully replicated store. */
   static of<K extends KindName>(
     host: StoreHost,
     namespace: string,
@@ -84,16 +84,16 @@ export class PartitionedAccess<K extends KindName> {
     return state;
   }
 
-  /** False when its condition did not hold. */
+  /** Resolves with false if the write's condition did not hold. */
   async write(
     key: string,
     given: Edit,
     { copies, timeoutMs, sight, condition }: PartitionedWrite<States[K]>,
   ): Promise<boolean> {
     if (copies !== undefined) expectCount('copies', copies, this.#replicas);
-    // What is wrong with the values is told here, as for every other store, and not by another process.
+    // Validate the arguments locally, so that they fail with the same errors as in a fully replicated store.
     deltaOf(this.#kind, given, kinds[this.#kind].crdt.empty as States[K], 'nobody');
-    // Their owner may change them before it is their turn.
+    // Copy the arguments, because the caller may modify them while the write is queued.
     const edit = { ...given, args: frozenJson(given.args, 'a value') as readonly Json[] };
     const target = targetOf(this.#replicas, this.#namespace, this.#kind, key);
     const sizeBytes = sizeOf(edit.args);
@@ -104,7 +104,7 @@ export class PartitionedAccess<K extends KindName> {
     const settings = this.#partitions.settings(call);
     const likeness = sight === undefined && condition === undefined ? JSON.stringify(call) : undefined;
     const write = async (): Promise<boolean> => {
-      // What stand-ins do not find may be there.
+      // In a sloppy quorum without any real replica, a key that was not found may still exist.
       const isRefuted =
         condition !== undefined && !condition(await this.#partitions.read(target, call, settings.until));
       if (isRefuted && (!call.isSloppy || this.#partitions.hasOwner(target))) return false;
@@ -116,7 +116,10 @@ export class PartitionedAccess<K extends KindName> {
     );
   }
 
-  /** Rejects at a `timeoutMs` that is over before the call has begun: an earlier one may have a longer time. When its turn comes, it finds its time gone, and does nothing. */
+  /**
+   * Rejects if `timeoutMs` expires while the call is queued behind one with a longer timeout. When the call does start,
+   * it finds its deadline passed and does nothing.
+   */
   #inTurn<T>(
     key: string,
     timeoutMs: number | undefined,
@@ -166,7 +169,7 @@ export class PartitionedAccess<K extends KindName> {
     return nameOf({ namespace: this.#namespace, key });
   }
 
-  /** Unless something else is said, a read hears as many as it takes to meet every write of this store. */
+  /** Resolves the quorum sizes. By default, the read quorum overlaps the store's write quorum. */
   #call(given: {
     copies?: number | undefined;
     answers?: number | undefined;
@@ -183,7 +186,7 @@ export class PartitionedAccess<K extends KindName> {
   }
 }
 
-/** Of a store that says no `replicas`. */
+/** Describes a store without `replicas`. */
 export function describeFullReplication(copies: number, waitForPeers: boolean): string[] {
   return [
     waitForPeers

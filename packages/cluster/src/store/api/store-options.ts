@@ -62,9 +62,9 @@ export interface StoreOptions {
 }
 
 export const TIMEOUT_MS: number = 2000;
-/** A write has a second more for so much. */
+/** The default timeout of a write grows by one second for each of these. */
 const BYTES_PER_SECOND = 2 * 1024 * 1024;
-/** Of a change or a message. Each travels in one frame, which may have twice as much. */
+/** The maximum size of a change or message. Each is sent in one frame, and frames may be twice as large. */
 export const SIZE_BYTES_MAX: number = 256 * 1024 * 1024;
 const TIMEOUT_MAX_MS = 86_400_000;
 const STORE = ['type', 'copies', 'replicas', 'answers', 'sloppy', 'waitForDisk', 'waitForPeers'];
@@ -77,12 +77,14 @@ export const CALLS: { readonly [call in 'read' | 'list' | 'write' | 'expiring']:
   expiring: [...WRITE, 'ttlMs'],
 };
 
-/** What is added to the time that a write is given, unless it says how long it waits. Whole seconds: 0 for nearly all. */
+/**
+ * Returns the time to add to the default timeout of a write. It is in whole seconds, and so is 0 for nearly all writes.
+ */
 export function transferTimeMs(sizeBytes: number): number {
   return 1000 * Math.floor(sizeBytes / BYTES_PER_SECOND);
 }
 
-/** Throws `CoreError`, `request-too-large`, for what no other process would be sure to get. */
+/** Throws `request-too-large` for data that might not fit into a frame. */
 export function expectSizeWithinLimit(
   what: 'a write to store' | 'a message of channel',
   name: string,
@@ -93,12 +95,12 @@ export function expectSizeWithinLimit(
   throw new CoreError('request-too-large', `${what} "${name}" ${sizes}: nothing was sent; split it`);
 }
 
-/** Throws `TypeError` for an option that is misspelt. */
+/** Throws `TypeError` for an unknown option. */
 export function expectStoreOptions(store: string, options: StoreOptions): void {
   expectKnown(store, options, STORE);
 }
 
-/** The same for those of a call, and for a time or a session that is none. */
+/** Throws `TypeError` for an unknown option of a call, or an invalid `timeoutMs` or `session`. */
 export function expectCallOptions(store: string, options: ReadOptions | undefined, known: readonly string[]): void {
   if (options === undefined) return;
   expectKnown(store, options, known);
@@ -111,7 +113,7 @@ export function expectCallOptions(store: string, options: ReadOptions | undefine
     throw new TypeError(`session must be a session returned by node.session(token), not ${JSON.stringify(session)}`);
 }
 
-/** Of those of a read, those that are for a list of keys too. */
+/** Returns the read options that also apply to listing keys. */
 export function listOptionsOf(options: ReadOptions | undefined): ListOptions | undefined {
   return options && { timeoutMs: options.timeoutMs, session: options.session };
 }

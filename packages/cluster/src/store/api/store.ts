@@ -42,21 +42,22 @@ export abstract class Store<K extends KindName> {
   readonly #copies: number;
   readonly #waitForDisk: boolean;
   readonly #waitForPeers: boolean;
-  /** Undefined: all processes have all. */
-  readonly #spread: PartitionedAccess<K> | undefined;
-  #latest: Awaited | undefined;
+  /** Undefined for a fully replicated store. */
+  readonly #partitioned: PartitionedAccess<K> | undefined;
+  #lastWait: WriteWait | undefined;
 
   constructor(host: StoreHost, name: string, kind: K, options: StoreOptions = {}) {
     this.name = wellFormedKey(name, 'the name of a store');
     this.#host = host;
     if (kind === 'cells' && options.replicas !== undefined)
       throw new TypeError(`store "${name}": values of this type are kept in all processes; remove the replicas option`);
-    this.#spread = PartitionedAccess.of(host, name, kind, options);
+    this.#partitioned = PartitionedAccess.of(host, name, kind, options);
     this.#copies = expectCount('copies', options.copies ?? 1);
     this.#waitForDisk = options.waitForDisk ?? true;
     this.#waitForPeers = options.waitForPeers ?? false;
     this.#namespace = host.records.namespace(name, kind);
-    // To look through all cells of a key would make each read as dear as the key is large.
+    // Advance the clock on each change. Doing it on each read, as other kinds do, would have to visit every cell of the
+    // key.
     if (kind === 'cells')
       host.whileThere(`\0times of ${name}`, () => this.listen((_key, _before, change) => host.times.saw(kind, change)));
   }
@@ -66,11 +67,11 @@ export abstract class Store<K extends KindName> {
     const { kind } = this.#namespace;
     expectCallOptions(this.name, options, CALLS.list);
     if (options?.session !== undefined) expectSessionSupport(this.name, kind);
-    if (this.#spread !== undefined) this.#host.expectOpen();
-    const loading = this.#spread === undefined ? this.#host.whenReadable(this.name, options?.timeoutMs) : undefined;
+    if (this.#partitioned !== undefined) this.#host.expectOpen();
+    const loading = this.#partitioned === undefined ? this.#host.whenReadable(this.name, options?.timeoutMs) : undefined;
     if (loading !== undefined) await loading;
     const list: ListKeys =
-      this.#spread?.listing(options) ?? ((followed) => runSliced(this.#listLocal(followed), () => this.nextTurn()));
+      this.#partitioned?.listing(options) ?? ((followed) => runSliced(this.#listLocal(followed), () => this.nextTurn()));
     const holds = async (key: string): Promise<boolean> =>
       !kinds[kind].isNothing((await this.look(key, options)) as never);
     return keysOf(this.#host, { store: this.name, list, holds }, prefix, options);
@@ -78,7 +79,7 @@ export abstract class Store<K extends KindName> {
 
   /** Explains in sentences the guarantees and costs of this store's `replicas`, `copies` and `answers`. */
   describe(): string[] {
-    return this.#spread?.describe() ?? describeFullReplication(this.#copies, this.#waitForPeers);
+    return this.#partitioned?.describe() ?? describeFullReplication(this.#copies, this.#waitForPeers);
   }
 
   /** Deletes a key. A concurrent write by another process survives. */
@@ -95,9 +96,9 @@ export abstract class Store<K extends KindName> {
     const feed = this.#host.feed<StoreChange>(`changes of store "${this.name}"`, () => listening[Symbol.dispose]());
     const changed = (key: string): void => feed.push({ key }, key.length);
     const listening =
-      this.#spread === undefined
-        ? this.listen((key, before) => (this.#holdsTheSame(key, before) ? undefined : changed(key)))
-        : this.#spread.follow({ changed, failed: (error) => feed.fail(error) });
+      this.#partitioned === undefined
+        ? this.listen((key, before) => (this.#isValueUnchanged(key, before) ? undefined : changed(key)))
+        : this.#partitioned.follow({ changed, failed: (error) => feed.fail(error) });
     return feed;
   }
 
@@ -105,7 +106,7 @@ export abstract class Store<K extends KindName> {
     return this.#host.records.onChange(this.name, listener as ChangeListener);
   }
 
-  /** The keys that hold something, of those that this process has. */
+  /** The local keys that have a value. */
   protected get held(): string[] {
     return this.#namespace.keys;
   }
@@ -123,24 +124,24 @@ export abstract class Store<K extends KindName> {
     return this.#namespace.page(place, count);
   }
 
-  /** What this process has of a key. */
+  /** Returns a key's local state. */
   protected state(key: string): States[K] {
     return this.#host.records.state(this.#namespace, wellFormedKey(key, 'a key'));
   }
 
-  /** What a key holds. */
+  /** Reads a key's state, with the guarantees that the options ask for. */
   protected async look(given: string, options?: ReadOptions): Promise<States[K]> {
     const key = wellFormedKey(given, 'a key');
     const sight = this.#sight(key, options, CALLS.read);
     this.note('read', key);
-    if (this.#spread !== undefined) {
+    if (this.#partitioned !== undefined) {
       this.#host.expectOpen();
-      return this.#spread.read(key, options, sight);
+      return this.#partitioned.read(key, options, sight);
     }
-    let waiting = this.#turn('read', key, options, sight, true);
+    let waiting = this.#waitFor('read', key, options, sight, true);
     while (waiting !== undefined) {
       await waiting;
-      // It may have changed once more.
+      // The key may have changed again while this call was waiting to resume.
       waiting = sight && this.#catchUp(key, options, sight);
     }
     const state = this.state(key);
@@ -148,38 +149,38 @@ export abstract class Store<K extends KindName> {
     return state;
   }
 
-  /** Between parts of a call about many keys. */
+  /** Yields to the event loop, between the batches of a call on many keys. */
   protected nextTurn(): Promise<void> {
     return this.#host.nextTurn();
   }
 
-  /** Counts what is done with a key: see `quorate store hot`. */
+  /** Counts an access for the hot-key statistics of `quorate store hot`. */
   protected note(kind: 'read' | 'write', key: string): void {
     this.#host.heat.note(kind, this.name, key);
   }
 
-  /** Of a write that is made now. */
+  /** Returns the timestamp for a new write. */
   protected timeOf(options: WriteOptions | undefined): number {
     return this.#host.times.ofWrite(options?.session);
   }
 
-  /** Makes a change that has a name (see `edits.ts`), here or where the key is kept. */
+  /** Applies an operation from `edits.ts`, locally or at the key's replicas. */
   protected async act(given: string, options: WriteOptions | undefined, name: string, ...args: Json[]): Promise<void> {
     const { kind } = this.#namespace;
     const key = wellFormedKey(given, 'a key');
     const sight = this.#sight(key, options, CALLS.write);
     let edit: Edit = { name, args, atMs: this.timeOf(options) };
-    if (this.#spread !== undefined) {
+    if (this.#partitioned !== undefined) {
       this.#host.expectOpen();
       this.note('write', key);
-      return void (await this.#spread.write(key, edit, { ...options, sight }));
+      return void (await this.#partitioned.write(key, edit, { ...options, sight }));
     }
-    const turn = this.#turn('write', key, options, sight, needsState(kind, edit));
-    // Else at once, before any later call.
-    if (turn !== undefined) {
-      // Their owner may change them meanwhile.
+    const waiting = this.#waitFor('write', key, options, sight, needsState(kind, edit));
+    // Without a reason to wait, apply the write synchronously, before any later call.
+    if (waiting !== undefined) {
+      // Copy the arguments, because the caller may modify them in the meantime.
       edit = { ...edit, args: frozenJson(args, 'a value') as readonly Json[] };
-      await turn;
+      await waiting;
     }
     return this.change(key, options, (state, actor) => {
       const change = deltaOf(kind, edit, state, authorOf(kind, actor, this.name, key));
@@ -187,7 +188,10 @@ export abstract class Store<K extends KindName> {
     });
   }
 
-  /** Makes a change from what is here, keeps it, and tells the others; and the `sight` of a session, unless it is refused. */
+  /**
+   * Derives a change from the local state, stores it and replicates it. If `make` returns a session guard, the guard
+   * observes the change unless it is rejected.
+   */
   protected async change(
     key: string,
     options: WriteOptions | undefined,
@@ -200,7 +204,7 @@ export abstract class Store<K extends KindName> {
     const waitForPeers = (options?.waitForPeers ?? this.#waitForPeers) && this.#host.replicator.reachable.size > 0;
     expectCount('copies', copies);
     this.#host.expectOpen();
-    // Who is present is on no disk.
+    // Presence is not stored on disk.
     if (this.name !== PRESENCE) this.#host.expectDisk();
     this.note('write', key);
     const before = this.state(key);
@@ -210,7 +214,7 @@ export abstract class Store<K extends KindName> {
     expectSizeWithinLimit('a write to store', namespace, bytes.length);
     sight?.saw(observedStateOf(kind, change));
     this.#host.records.replace(this.#namespace, key, { before, change, merged, bytes });
-    const spread = this.#host.replicator.spread(
+    const replicated = this.#host.replicator.spread(
       { namespace, kind, key, state: bytes },
       { copies, waitForPeers },
       timeoutMs,
@@ -219,11 +223,11 @@ export abstract class Store<K extends KindName> {
     const writing = waitForDisk ? this.#host.written() : undefined;
     const written =
       writing && withDiskTimeout(this.#host, writing, timeoutMs ?? DISK_TIMEOUT_MS + transferTimeMs(bytes.length));
-    await (spread && written ? this.#both(spread, written) : (spread ?? written ?? this.#breath()));
+    await (replicated && written ? this.#combined(replicated, written) : (replicated ?? written ?? this.#yieldIfBusy()));
   }
 
-  /** A loop of writes that wait for nothing would keep the process from hearing the others. */
-  #breath(): Promise<void> | undefined {
+  /** Yields now and then, because a loop of writes that wait for nothing would starve network I/O. */
+  #yieldIfBusy(): Promise<void> | undefined {
     return this.#host.replicator.isTurnLong ? this.nextTurn() : undefined;
   }
 
@@ -234,8 +238,8 @@ export abstract class Store<K extends KindName> {
     return sessionGuardOf(options, this.name, key);
   }
 
-  /** Only what is known of its writers has changed. */
-  #holdsTheSame(key: string, before: States[K]): boolean {
+  /** Whether only the key's causal context has changed, and not its value. */
+  #isValueUnchanged(key: string, before: States[K]): boolean {
     return (
       isCausal(this.#namespace.kind) && (before as Causal<unknown>).store === (this.state(key) as Causal<unknown>).store
     );
@@ -264,7 +268,7 @@ export abstract class Store<K extends KindName> {
     });
   }
 
-  #turn(
+  #waitFor(
     kind: 'read' | 'write',
     key: string,
     options: ReadOptions | undefined,
@@ -282,16 +286,16 @@ export abstract class Store<K extends KindName> {
     return catchUp(this.#host, awaited, sight, () => observedStateOf(this.#namespace.kind, this.state(key)));
   }
 
-  /** What is changed in one turn waits for the same two. */
-  #both(spread: Promise<void>, written: Promise<void>): Promise<unknown> {
-    if (this.#latest?.spread !== spread || this.#latest.written !== written)
-      this.#latest = { spread, written, both: Promise.all([spread, written]) };
-    return this.#latest.both;
+  /** The writes of one event-loop iteration wait for the same two promises, so they share the combined one. */
+  #combined(replicated: Promise<void>, written: Promise<void>): Promise<unknown> {
+    if (this.#lastWait?.replicated !== replicated || this.#lastWait.written !== written)
+      this.#lastWait = { replicated, written, combined: Promise.all([replicated, written]) };
+    return this.#lastWait.combined;
   }
 }
 
-interface Awaited {
-  readonly spread: Promise<void>;
+interface WriteWait {
+  readonly replicated: Promise<void>;
   readonly written: Promise<void>;
-  readonly both: Promise<unknown>;
+  readonly combined: Promise<unknown>;
 }

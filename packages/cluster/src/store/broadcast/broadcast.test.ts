@@ -5,7 +5,7 @@ import { expect, test } from 'vitest';
 import { BULK_QUEUED_BYTES_MAX, Channels, type PeerTransport } from '../../transport/index.ts';
 import { SimApps } from '../testing/apps.fixture.ts';
 import { Broadcast } from './broadcast.ts';
-import { InOrder } from './in-order.ts';
+import { ReorderBuffer } from './reorder-buffer.ts';
 
 type Handler = Parameters<PeerTransport['receive']>[1];
 
@@ -130,9 +130,9 @@ test('a message of megabytes goes to each directly, and once', async () => {
 
 test('one of 70 MB that overtakes another waits for it', () => {
   const heard: number[] = [];
-  const inOrder = new InOrder(({ length }) => heard.push(length));
-  inOrder.take(2, 1, new Uint8Array(70_000_000));
-  inOrder.take(1, 0, new Uint8Array(1));
+  const buffer = new ReorderBuffer(({ length }) => heard.push(length));
+  buffer.take(2, 1, new Uint8Array(70_000_000));
+  buffer.take(1, 0, new Uint8Array(1));
   expect(heard).toEqual([1, 70_000_000]);
 });
 

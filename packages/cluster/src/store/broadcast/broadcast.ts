@@ -1,46 +1,54 @@
 /**
- * Brings a publication to all other processes: directly, or along a tree (Plumtree) where that spares the publisher much, or reaches one with whom it has no connection. Publications
- * are numbered, so that they arrive in order and once by whichever way they come.
+ * Delivers a published message to all other processes. It goes directly, or along a Plumtree broadcast tree if that
+ * saves the publisher bandwidth or reaches a process that it is not connected to. Messages are numbered, so they arrive
+ * once and in order by either route.
  *
- * A process of a release without trees says no `hello`: it gets everything directly, and does not read the numbers, which stand behind the body.
+ * A process of a release without trees sends no `hello`. It receives everything directly, and ignores the numbers,
+ * which follow the body.
  */
 import type { Env } from '@quorate/env';
 import { ByteReader, BytesError, ByteWriter, Instant } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { BULK_QUEUED_BYTES_MAX, Channels, type PeerTransport } from '../../transport/index.ts';
 import { expectSizeWithinLimit } from '../api/store-options.ts';
-import { InOrder } from './in-order.ts';
+import { ReorderBuffer } from './reorder-buffer.ts';
 import { Neighbours } from './neighbours.ts';
 import { Outbox } from './outbox.ts';
-import { piecesOf, type Said, saidIn } from './said.ts';
+import { encodeParts, type BroadcastMessage, broadcastMessageIn } from './messages.ts';
 import { Trees } from './trees.ts';
 
-/** A publisher has some six neighbours, and each process announces a publication to as many: the tree pays from twice as many processes on, and for what is much larger than those announcements. */
+/**
+ * A process has about six neighbours, and announces each message to all of them. A tree pays off with twice that many
+ * peers, and for messages much larger than the announcements.
+ */
 const TREE_PEERS_MIN = 12;
 const TREE_BYTES_MIN = 1024;
-/** More takes longer from one to the next than the tree waits: it would go several times, and be given up for those that overtake it. */
+/**
+ * A larger message takes longer per hop than the tree's timeouts. It would be sent repeatedly, and skipped in favour of
+ * later ones.
+ */
 const TREE_BYTES_MAX = 4 * 1024 * 1024;
-const LOOK_MS = 50;
-/** After so much the publisher is told at once, and else with the next look. */
-const UNTOLD_BYTES_MAX = 256 * 1024;
-/** Runs that are remembered beyond those that there is a connection with. */
+const TICK_MS = 50;
+/** After this many bytes, the publisher gets an acknowledgement immediately instead of at the next tick. */
+const UNACKNOWLEDGED_BYTES_MAX = 256 * 1024;
+/** The number of disconnected publishers that are remembered. */
 const PAST_RUNS_MAX = 256;
 
 export interface BroadcastOptions {
   readonly env: Env;
   readonly transport: PeerTransport;
-  /** How many other processes are there, with a connection or without. */
+  /** Returns the number of other live processes, whether connected or not. */
   readonly others: () => number;
-  /** A payload begins with the two texts of a publication. */
+  /** A payload starts with the channel name and the JSON text. */
   readonly deliver: (payload: Uint8Array) => void;
 }
 
 interface Publisher {
   readonly run: number;
-  readonly inOrder: InOrder;
+  readonly buffer: ReorderBuffer;
   peer: NodeId | undefined;
-  /** Some came by the tree, of which it has not been told that they are here. */
-  untoldBytes: number;
+  /** The bytes received through the tree and not yet acknowledged to the publisher. */
+  unacknowledgedBytes: number;
 }
 
 export class Broadcast implements Disposable {
@@ -49,7 +57,7 @@ export class Broadcast implements Disposable {
   readonly #outbox: Outbox;
   readonly #neighbours: Neighbours;
   readonly #trees: Trees;
-  /** All that there is a connection with; undefined until one has said `hello`. */
+  /** The connected peers. The value is undefined until a peer has sent `hello`. */
   readonly #peers: Map<NodeId, Publisher | undefined> = new Map();
   readonly #publishers: Map<number, Publisher> = new Map();
   #published = 0;
@@ -68,27 +76,30 @@ export class Broadcast implements Disposable {
       return hasRoom;
     });
     this.#neighbours = new Neighbours(transport.self, {
-      chose: (peer, kind) => this.#say(peer, { kind }),
+      chose: (peer, kind) => this.#sendTo(peer, { kind }),
       changed: (peer, kind) => this.#trees.changed(peer, kind, env.clock.monotonic()),
     });
     this.#trees = new Trees({
       neighbours: () => this.#neighbours.all,
-      send: (to, run, message) => this.#say(to, { kind: 'tree', run, message }),
-      deliver: (run, number, body) => this.#takeFromTree(run, number, body),
+      send: (to, run, message) => this.#sendTo(to, { kind: 'tree', run, message }),
+      deliver: (run, number, body) => this.#receiveFromTree(run, number, body),
     });
-    transport.receive(Channels.publications, (from, payload) => this.#takeDirectly(from, payload));
-    transport.receive(Channels.trees, (from, payload) => this.#hear(from, saidIn(payload)));
+    transport.receive(Channels.publications, (from, payload) => this.#receiveDirect(from, payload));
+    transport.receive(Channels.trees, (from, payload) => this.#handle(from, broadcastMessageIn(payload)));
     transport.onReachable((peer, isReachable) => this.#reachable(peer, isReachable));
   }
 
-  /** How far the slowest is behind. One that takes nothing is soon cut off. */
+  /** The backlog of the slowest peer. A peer that reads nothing is soon disconnected. */
   get behindBytes(): number {
     let most = this.#outbox.bytes;
     for (const peer of this.#peers.keys()) most = Math.max(most, this.#options.transport.queuedBytes(peer));
     return most;
   }
 
-  /** Throws `CoreError`, with nothing sent, when it is too large. `spelling`: a byte behind the numbers. */
+  /**
+   * Throws `CoreError` without sending if the message is too large. `spelling` is the encoding byte, which follows the
+   * numbers.
+   */
   send(channel: string, json: string, spelling: number = 0): void {
     const { env, transport, others } = this.#options;
     const number = this.#published + 1;
@@ -102,15 +113,15 @@ export class Broadcast implements Disposable {
     expectSizeWithinLimit('a message of channel', channel, payload.length);
     this.#published = number;
     const isLarge = payload.length > TREE_BYTES_MAX;
-    const pays = this.#peers.size >= TREE_PEERS_MIN && payload.length >= TREE_BYTES_MIN && !isLarge;
-    const isByTree = (pays || this.#peers.size < others()) && this.#neighbours.all.length > 0;
+    const isWorthwhile = this.#peers.size >= TREE_PEERS_MIN && payload.length >= TREE_BYTES_MIN && !isLarge;
+    const isByTree = (isWorthwhile || this.#peers.size < others()) && this.#neighbours.all.length > 0;
     for (const [peer, publisher] of this.#peers)
       if (!isByTree || isLarge || publisher === undefined) transport.send(peer, Channels.publications, 'bulk', payload);
     if (!isByTree) return;
     this.#lastByTree = number;
     if (!isLarge) this.#outbox.keep(number, payload);
     this.#trees.broadcast(this.#run, number, payload, env.clock.monotonic());
-    this.#lookLater();
+    this.#scheduleTick();
   }
 
   [Symbol.dispose](): void {
@@ -119,8 +130,8 @@ export class Broadcast implements Disposable {
     this.#timer?.[Symbol.dispose]();
   }
 
-  #say(to: NodeId, said: Said): void {
-    this.#options.transport.sendParts(to, Channels.trees, 'bulk', piecesOf(said));
+  #sendTo(to: NodeId, received: BroadcastMessage): void {
+    this.#options.transport.sendParts(to, Channels.trees, 'bulk', encodeParts(received));
   }
 
   #reachable(peer: NodeId, isReachable: boolean): void {
@@ -128,42 +139,42 @@ export class Broadcast implements Disposable {
     this.#peers.delete(peer);
     if (publisher !== undefined) {
       publisher.peer = undefined;
-      publisher.inOrder.disconnected();
+      publisher.buffer.disconnected();
       this.#outbox.remove(peer);
       this.#neighbours.remove(peer);
     }
     if (!isReachable) return;
     this.#peers.set(peer, undefined);
-    this.#say(peer, { kind: 'hello', run: this.#run, number: this.#published });
+    this.#sendTo(peer, { kind: 'hello', run: this.#run, number: this.#published });
   }
 
-  #hear(from: NodeId, said: Said | undefined): void {
-    if (said === undefined || !this.#peers.has(from)) return;
-    switch (said.kind) {
+  #handle(from: NodeId, received: BroadcastMessage | undefined): void {
+    if (received === undefined || !this.#peers.has(from)) return;
+    switch (received.kind) {
       case 'hello': {
-        const publisher = this.#publisher(said.run);
+        const publisher = this.#publisher(received.run);
         publisher.peer = from;
         this.#peers.set(from, publisher);
         this.#outbox.add(from, this.#published);
         this.#neighbours.add(from);
-        publisher.inOrder.connected(said.number);
-        if (publisher.inOrder.isWaiting) this.#lookLater();
+        publisher.buffer.connected(received.number);
+        if (publisher.buffer.isWaiting) this.#scheduleTick();
         return;
       }
       case 'has':
-        if (said.run === this.#run) this.#outbox.acknowledged(from, said.number);
+        if (received.run === this.#run) this.#outbox.acknowledged(from, received.number);
         return;
       case 'link':
       case 'unlink':
-        return this.#neighbours.told(from, said.kind);
+        return this.#neighbours.told(from, received.kind);
       case 'tree':
-        if (said.run !== this.#run) this.#publisher(said.run);
-        this.#lookLater();
-        return this.#trees.receive(from, said.run, said.message, this.#options.env.clock.monotonic());
+        if (received.run !== this.#run) this.#publisher(received.run);
+        this.#scheduleTick();
+        return this.#trees.receive(from, received.run, received.message, this.#options.env.clock.monotonic());
     }
   }
 
-  #takeDirectly(from: NodeId, payload: Uint8Array): void {
+  #receiveDirect(from: NodeId, payload: Uint8Array): void {
     const publisher = this.#peers.get(from);
     if (publisher === undefined) return this.#options.deliver(payload);
     const reader = new ByteReader(payload);
@@ -178,23 +189,23 @@ export class Broadcast implements Disposable {
       if (!(error instanceof BytesError)) throw error;
       return;
     }
-    publisher.inOrder.take(number, lastByTree, payload);
-    if (publisher.inOrder.isWaiting) this.#lookLater();
+    publisher.buffer.take(number, lastByTree, payload);
+    if (publisher.buffer.isWaiting) this.#scheduleTick();
   }
 
-  #takeFromTree(run: number, number: number, body: Uint8Array): void {
+  #receiveFromTree(run: number, number: number, body: Uint8Array): void {
     if (run === this.#run) return;
     const publisher = this.#publisher(run);
-    publisher.inOrder.take(number, number - 1, body);
-    publisher.untoldBytes += body.length;
-    if (publisher.untoldBytes > UNTOLD_BYTES_MAX) this.#tell(publisher);
+    publisher.buffer.take(number, number - 1, body);
+    publisher.unacknowledgedBytes += body.length;
+    if (publisher.unacknowledgedBytes > UNACKNOWLEDGED_BYTES_MAX) this.#acknowledge(publisher);
   }
 
-  #tell(publisher: Publisher): void {
-    const { peer, run, inOrder } = publisher;
-    if (peer !== undefined) this.#say(peer, { kind: 'has', run, number: inOrder.last });
-    // Of those that are held it is yet to hear.
-    publisher.untoldBytes = inOrder.isWaiting ? 1 : 0;
+  #acknowledge(publisher: Publisher): void {
+    const { peer, run, buffer } = publisher;
+    if (peer !== undefined) this.#sendTo(peer, { kind: 'has', run, number: buffer.last });
+    // Buffered messages still have to be acknowledged once they are delivered.
+    publisher.unacknowledgedBytes = buffer.isWaiting ? 1 : 0;
   }
 
   #publisher(run: number): Publisher {
@@ -205,27 +216,27 @@ export class Broadcast implements Disposable {
       this.#publishers.delete(oldest.run);
       this.#trees.drop(oldest.run);
     }
-    const publisher = { run, inOrder: new InOrder(this.#options.deliver), peer: undefined, untoldBytes: 0 };
+    const publisher = { run, buffer: new ReorderBuffer(this.#options.deliver), peer: undefined, unacknowledgedBytes: 0 };
     this.#publishers.set(run, publisher);
     return publisher;
   }
 
-  #lookLater(): void {
+  #scheduleTick(): void {
     const { clock, timers } = this.#options.env;
-    if (!this.#isClosed) this.#timer ??= timers.at(Instant.add(clock.monotonic(), LOOK_MS), () => this.#look());
+    if (!this.#isClosed) this.#timer ??= timers.at(Instant.add(clock.monotonic(), TICK_MS), () => this.#tick());
   }
 
-  #look(): void {
+  #tick(): void {
     this.#timer = undefined;
     const now = this.#options.env.clock.monotonic();
-    this.#trees.look(now);
-    this.#outbox.look(now);
+    this.#trees.tick(now);
+    this.#outbox.tick(now);
     let isBusy = this.#trees.isBusy || this.#outbox.bytes > 0;
     for (const publisher of this.#publishers.values()) {
-      publisher.inOrder.look(now);
-      if (publisher.untoldBytes > 0) this.#tell(publisher);
-      isBusy ||= publisher.inOrder.isWaiting;
+      publisher.buffer.tick(now);
+      if (publisher.unacknowledgedBytes > 0) this.#acknowledge(publisher);
+      isBusy ||= publisher.buffer.isWaiting;
     }
-    if (isBusy) this.#lookLater();
+    if (isBusy) this.#scheduleTick();
   }
 }

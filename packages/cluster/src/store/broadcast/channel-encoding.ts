@@ -1,16 +1,22 @@
-/** Applications publish text, and clients of a gateway bytes, kept as a letter for each. Between the two, text is UTF-8. */
+/**
+ * Applications publish text. Gateway clients publish bytes, which are held as one character per byte. Conversion
+ * between the two uses UTF-8.
+ */
 import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
 
 export type Spelling = 'text' | 'bytes';
 
-/** By their number on the wire. */
+/** The encodings, by their number on the wire. */
 export const SPELLINGS: readonly Spelling[] = ['text', 'bytes'];
 
 const BEYOND_ASCII = /[^\0-\x7f]/;
 const BEYOND_BYTES = /[^\0-\xff]/;
 
-/** `from` is undefined for what an earlier build has published, which does not say. Bytes that are no UTF-8 become U+FFFD in text. */
+/**
+ * `from` is undefined for messages from earlier builds, which do not state their encoding. Invalid UTF-8 becomes
+ * U+FFFD.
+ */
 export function transcode(text: string, from: Spelling | undefined, to: Spelling): string {
   if (from === to || !BEYOND_ASCII.test(text)) return text;
   if (to === 'bytes')
@@ -18,7 +24,7 @@ export function transcode(text: string, from: Spelling | undefined, to: Spelling
   return from === 'bytes' ? new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytesFromBinary(text)) : text;
 }
 
-/** Who hears bytes gets the JSON of what is no text. */
+/** A subscriber to bytes receives a message that is not a string as its JSON text. */
 export function transcodeMessage(message: Json, from: Spelling | undefined, to: Spelling): Json {
   if (typeof message === 'string') return transcode(message, from, to);
   return to === 'text' ? message : transcode(JSON.stringify(message), 'text', to);

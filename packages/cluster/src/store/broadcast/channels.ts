@@ -1,4 +1,4 @@
-/** What is published goes once to every process that can be reached, and is kept nowhere. */
+/** Pub/sub with at-most-once delivery to every reachable process. Messages are not stored. */
 import { ByteReader, BytesError, Instant, InvariantError } from '@quorate/patterns/base';
 import { frozenJson, type Json, parseFrozen } from '@quorate/patterns/crdt';
 import { CoreError } from '../../protocol/errors.ts';
@@ -8,12 +8,15 @@ import type { StoreHost } from '../store-host.ts';
 import { Broadcast, type BroadcastOptions } from './broadcast.ts';
 import { SPELLINGS, type Spelling, transcode, transcodeMessage } from './channel-encoding.ts';
 
-/** Beyond the first a publisher waits; a connection would drop what is well beyond the second. */
+/**
+ * Above the first backlog a publisher waits, and above the second it is rejected. A connection drops messages only well
+ * above that.
+ */
 const QUEUED_BYTES = 4 * 1024 * 1024;
 const QUEUED_BYTES_MAX = 48 * 1024 * 1024;
-const LOOK_MS = 2;
+const POLL_MS = 2;
 
-/** `size`: about how many bytes it has. */
+/** `size` is the message's approximate size in bytes. */
 type Listener = (message: Json, size: number) => void;
 
 interface Audience {
@@ -31,29 +34,32 @@ export class PubSub implements Disposable {
     bytes: { byChannel: new Map(), toAll: new Set() },
   };
 
-  constructor(host: StoreHost, ways: Omit<BroadcastOptions, 'deliver'>) {
+  constructor(host: StoreHost, options: Omit<BroadcastOptions, 'deliver'>) {
     this.#host = host;
-    this.#broadcast = new Broadcast({ ...ways, deliver: (payload) => this.#receive(payload) });
+    this.#broadcast = new Broadcast({ ...options, deliver: (payload) => this.#receive(payload) });
   }
 
-  /** Throws, with nothing sent, what is too large, and what a connection would drop. */
+  /** Throws without sending if the message is too large, or if a connection would drop it. */
   publish(channel: string, message: Json, spelling: Spelling = 'text'): void {
     this.#host.expectOpen();
     this.#expectRoom(channel, BULK_QUEUED_BYTES_MAX, 'publish more slowly');
     const json = JSON.stringify(message);
     this.#broadcast.send(channel, json, SPELLINGS.indexOf(spelling));
-    this.#tell(channel, () => message, spelling, json.length);
+    this.#deliverLocally(channel, () => message, spelling, json.length);
   }
 
-  /** Like `publish`, for who can wait: resolves when nobody is far behind. Rejects, with nothing sent, when one is too far. */
-  async publishInTurn(channel: string, message: Json): Promise<void> {
+  /**
+   * Like `publish`, with back-pressure. Resolves when no peer is far behind, and rejects without sending if one is too
+   * far behind.
+   */
+  async publishWithBackPressure(channel: string, message: Json): Promise<void> {
     const over = this.#host.pauses.over();
     if (over !== undefined) await over;
     this.#expectRoom(channel, QUEUED_BYTES_MAX, 'await each publish');
     this.publish(channel, message);
     const { timers } = this.#host;
     while (this.#broadcast.behindBytes > QUEUED_BYTES)
-      await new Promise<void>((resolve) => timers.at(Instant.add(this.#host.monotonic(), LOOK_MS), resolve));
+      await new Promise<void>((resolve) => timers.at(Instant.add(this.#host.monotonic(), POLL_MS), resolve));
   }
 
   subscribe(channel: string, listener: Listener, spelling: Spelling = 'text'): Disposable {
@@ -69,7 +75,7 @@ export class PubSub implements Disposable {
     };
   }
 
-  /** To all channels. */
+  /** Subscribes to all channels. */
   subscribeToAll(listener: (message: Json, channel: string) => void, spelling: Spelling = 'text'): Disposable {
     const { toAll } = this.#audiences[spelling];
     toAll.add(listener);
@@ -99,14 +105,14 @@ export class PubSub implements Disposable {
       const spelling = spellingIn(reader);
       let message: Json | undefined;
       const parsed = (): Json => (message ??= parseFrozen(decoder.decode(json)));
-      this.#tell(channel, parsed, spelling, payload.length);
+      this.#deliverLocally(channel, parsed, spelling, payload.length);
     } catch (error) {
       if (!(error instanceof BytesError || error instanceof InvariantError)) throw error;
     }
   }
 
-  /** `published` is asked only when somebody listens. */
-  #tell(name: string, published: () => Json, from: Spelling | undefined, size: number): void {
+  /** Delivers a message to local subscribers. `published` is called only if there are any. */
+  #deliverLocally(name: string, published: () => Json, from: Spelling | undefined, size: number): void {
     for (const to of SPELLINGS) {
       const { byChannel, toAll } = this.#audiences[to];
       const channel = transcode(name, from, to);
@@ -118,7 +124,7 @@ export class PubSub implements Disposable {
   }
 }
 
-/** Behind the two numbers of a publication. Earlier builds send these alone, or nothing. */
+/** Reads the encoding byte, which follows the two sequence numbers. Earlier builds omit it, or all three. */
 function spellingIn(rest: ByteReader): Spelling | undefined {
   for (let numbers = 2; numbers > 0 && rest.remaining > 0; numbers--) rest.uint();
   return rest.remaining > 0 ? SPELLINGS[rest.u8()] : undefined;
@@ -134,24 +140,24 @@ function spellingIn(rest: ByteReader): Spelling | undefined {
  * for await (const message of news) console.log(message); // In the others.
  */
 export class Channel<T = Json> {
-  readonly #publications: PubSub;
+  readonly #pubSub: PubSub;
   /** The channel's name. */
   readonly name: string;
 
-  constructor(publications: PubSub, name: string) {
-    this.#publications = publications;
+  constructor(pubSub: PubSub, name: string) {
+    this.#pubSub = pubSub;
     this.name = name;
   }
 
   /** Sends a JSON message to all subscribers, including those in this process. Await it to get back-pressure. */
   async publish(message: T): Promise<void> {
-    await this.#publications.publishInTurn(this.name, frozenJson(message, 'a message'));
+    await this.#pubSub.publishWithBackPressure(this.name, frozenJson(message, 'a message'));
   }
 
   /** Subscribes, and yields the messages published from now on. */
   [Symbol.asyncIterator](): AsyncIterableIterator<T> {
-    const feed = this.#publications.feed<T>(`channel "${this.name}"`, () => listening[Symbol.dispose]());
-    const listening = this.#publications.subscribe(this.name, (message, size) => feed.push(message as T, size));
+    const feed = this.#pubSub.feed<T>(`channel "${this.name}"`, () => listening[Symbol.dispose]());
+    const listening = this.#pubSub.subscribe(this.name, (message, size) => feed.push(message as T, size));
     return feed;
   }
 }

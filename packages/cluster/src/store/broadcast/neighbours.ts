@@ -1,12 +1,18 @@
-/** The few with whom a process passes on what is published: three that it has chosen of those whom it reaches, and those who have chosen it. */
+/**
+ * The overlay on which broadcast trees are built. A process's neighbours are three connected peers that it has chosen,
+ * and the peers that have chosen it.
+ */
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { hashKey } from '@quorate/patterns/partitioning';
 
-/** With three each, by lot, all hang together but for a chance too small to matter; and then the publisher sends it directly. */
+/**
+ * With three random choices each, the overlay is almost certainly connected. If it is not, the publisher resends
+ * directly.
+ */
 const CHOSEN = 3;
 
 export interface NeighboursOwner {
-  /** The other one is to be told. */
+  /** The peer must be notified. */
   chose(peer: NodeId, kind: 'link' | 'unlink'): void;
   changed(peer: NodeId, kind: 'peer-up' | 'peer-down'): void;
 }
@@ -14,7 +20,7 @@ export interface NeighboursOwner {
 export class Neighbours {
   readonly #self: NodeId;
   readonly #owner: NeighboursOwner;
-  /** With their rank, which stays when others come and go. */
+  /** Each peer's rank is a hash, so it does not change when other peers come and go. */
   readonly #candidates: Map<NodeId, number> = new Map();
   readonly #chosenBy: Set<NodeId> = new Set();
   #chosen: readonly NodeId[] = [];

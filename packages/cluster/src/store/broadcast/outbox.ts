@@ -1,19 +1,20 @@
 /**
- * What a publisher has given to the tree, until all whom it reaches have said that they have it. So a process in between that is slow, or dies, costs time and no message; and the
- * publisher knows how far the slowest is behind.
+ * Retains the messages that a publisher has sent through the tree, until all connected peers have acknowledged them. A
+ * slow or crashed relay therefore delays messages but loses none, and the publisher knows the backlog of the slowest
+ * peer.
  */
 import type { Instant } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 
-/** Who gets no further for so long is sent the rest directly. */
-const PATIENCE_MS = 600;
+/** A peer that makes no progress for this long is sent the remaining messages directly. */
+const RESEND_MS = 600;
 
-/** False when the connection has no room for it now. */
+/** Returns false if the connection has no room for the message. */
 type Send = (to: NodeId, payload: Uint8Array) => boolean;
 
-interface Kept {
+interface Retained {
   readonly number: number;
-  /** As it is sent directly. */
+  /** The message as it would be sent directly. */
   readonly payload: Uint8Array;
 }
 
@@ -25,19 +26,19 @@ interface Progress {
 export class Outbox {
   readonly #send: Send;
   readonly #progress: Map<NodeId, Progress> = new Map();
-  #kept: Kept[] = [];
+  #retained: Retained[] = [];
   #bytes = 0;
 
   constructor(send: Send) {
     this.#send = send;
   }
 
-  /** That somebody may lack. */
+  /** The size of the unacknowledged messages. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** It is owed those after `published`. */
+  /** Adds a peer, which must receive the messages after `published`. */
   add(peer: NodeId, published: number): void {
     this.#progress.set(peer, { has: published, stuckSince: undefined });
   }
@@ -48,7 +49,7 @@ export class Outbox {
   }
 
   keep(number: number, payload: Uint8Array): void {
-    this.#kept.push({ number, payload });
+    this.#retained.push({ number, payload });
     this.#bytes += payload.length;
   }
 
@@ -60,26 +61,26 @@ export class Outbox {
     this.#trim();
   }
 
-  /** To be called from time to time while it has any. */
-  look(now: Instant): void {
-    const newest = this.#kept.at(-1)?.number ?? 0;
+  /** Must be called periodically while there are unacknowledged messages. */
+  tick(now: Instant): void {
+    const newest = this.#retained.at(-1)?.number ?? 0;
     for (const [peer, progress] of this.#progress) {
       if (progress.has >= newest) continue;
       progress.stuckSince ??= now;
-      if (now - progress.stuckSince >= PATIENCE_MS) this.#sendRest(peer, progress);
+      if (now - progress.stuckSince >= RESEND_MS) this.#sendRest(peer, progress);
     }
     this.#trim();
   }
 
-  /** Leaves nothing to the tree: for a process that stops. */
+  /** Sends all unacknowledged messages directly, before the process stops. */
   flush(): void {
     for (const [peer, progress] of this.#progress) this.#sendRest(peer, progress);
     this.#trim();
   }
 
-  /** From then on the connection sees to them. */
+  /** These messages count as acknowledged, because the connection is reliable. */
   #sendRest(peer: NodeId, progress: Progress): void {
-    for (const { number, payload } of this.#kept) {
+    for (const { number, payload } of this.#retained) {
       if (number <= progress.has) continue;
       if (!this.#send(peer, payload)) return;
       progress.has = number;
@@ -90,8 +91,8 @@ export class Outbox {
   #trim(): void {
     let least = Number.POSITIVE_INFINITY;
     for (const { has } of this.#progress.values()) least = Math.min(least, has);
-    if ((this.#kept[0]?.number ?? Number.POSITIVE_INFINITY) > least) return;
-    this.#kept = this.#kept.filter(({ number }) => number > least);
-    this.#bytes = this.#kept.reduce((sum, { payload }) => sum + payload.length, 0);
+    if ((this.#retained[0]?.number ?? Number.POSITIVE_INFINITY) > least) return;
+    this.#retained = this.#retained.filter(({ number }) => number > least);
+    this.#bytes = this.#retained.reduce((sum, { payload }) => sum + payload.length, 0);
   }
 }

@@ -1,13 +1,13 @@
-/** A broadcast tree for each publisher: in one for all, those who publish at the same time would prune each other's branches. */
+/** One broadcast tree per publisher. In a shared tree, concurrent publishers would prune each other's branches. */
 import type { Instant } from '@quorate/patterns/base';
 import { NodeId } from '@quorate/patterns/consensus/raft';
 import { Plumtree, type PlumtreeEffect, type PlumtreeInput, type PlumtreeMessage } from '@quorate/patterns/gossip';
 
-/** Bodies are kept for those who ask for them: so long, so many, and so much of all publishers together. */
-const KEPT_MS = 3000;
-const KEPT_MAX = 20_000;
-const KEPT_BYTES_MAX = 32 * 1024 * 1024;
-const TIMES = { graftAfterMs: 200, regraftAfterMs: 100, maxBodies: KEPT_MAX + 1 } as const;
+/** Limits on the message bodies that are retained for graft requests: age, count and size, over all publishers. */
+const RETAINED_MS = 3000;
+const RETAINED_MAX = 20_000;
+const RETAINED_BYTES_MAX = 32 * 1024 * 1024;
+const TIMES = { graftAfterMs: 200, regraftAfterMs: 100, maxBodies: RETAINED_MAX + 1 } as const;
 
 export interface TreesOwner {
   neighbours(): readonly NodeId[];
@@ -18,11 +18,11 @@ export interface TreesOwner {
 interface Tree {
   readonly run: number;
   readonly kernel: Plumtree<Uint8Array>;
-  /** What comes with a number up to this one is not passed on: it might go round for ever. */
+  /** Messages up to this number are not forwarded, because they could circulate forever. */
   forgotten: number;
 }
 
-interface Kept {
+interface Retained {
   readonly tree: Tree;
   readonly number: number;
   readonly sizeBytes: number;
@@ -32,19 +32,19 @@ interface Kept {
 export class Trees {
   readonly #owner: TreesOwner;
   readonly #trees: Map<number, Tree> = new Map();
-  /** From `#first` on, the oldest first. */
-  #kept: Kept[] = [];
+  /** A queue that starts at `#first`, oldest first. */
+  #retained: Retained[] = [];
   #first = 0;
-  #keptBytes = 0;
+  #retainedBytes = 0;
 
   constructor(owner: TreesOwner) {
     this.#owner = owner;
   }
 
-  /** Whether `look` has something to do, now or later. */
+  /** Whether a later tick has work to do. */
   get isBusy(): boolean {
     return (
-      this.#first < this.#kept.length || [...this.#trees.values()].some(({ kernel }) => kernel.deadline !== undefined)
+      this.#first < this.#retained.length || [...this.#trees.values()].some(({ kernel }) => kernel.deadline !== undefined)
     );
   }
 
@@ -65,12 +65,12 @@ export class Trees {
     for (const tree of this.#trees.values()) this.#step(tree, { kind, peer: String(peer) }, now);
   }
 
-  look(now: Instant): void {
+  tick(now: Instant): void {
     for (const tree of this.#trees.values()) this.#step(tree, { kind: 'tick' }, now);
     this.#trim(now);
   }
 
-  /** Its publisher is long gone. */
+  /** Discards the tree of a publisher that left long ago. */
   drop(run: number): void {
     this.#trees.delete(run);
   }
@@ -89,7 +89,7 @@ export class Trees {
     tree.kernel.step(input, now, out);
     for (const effect of out)
       if (effect.kind === 'send') this.#owner.send(NodeId.of(Number(effect.to)), tree.run, effect.message);
-    // Afterwards: others are not to wait for the listeners here.
+    // Deliver last, so that local listeners do not delay forwarding.
     for (const effect of out) {
       if (effect.kind !== 'deliver') continue;
       const number = Number(effect.id);
@@ -98,23 +98,23 @@ export class Trees {
     }
   }
 
-  #keep(kept: Kept): void {
-    this.#kept.push(kept);
-    this.#keptBytes += kept.sizeBytes;
-    this.#trim(kept.at);
+  #keep(retained: Retained): void {
+    this.#retained.push(retained);
+    this.#retainedBytes += retained.sizeBytes;
+    this.#trim(retained.at);
   }
 
   #trim(now: Instant): void {
-    for (; this.#first < this.#kept.length; this.#first++) {
-      const { tree, number, sizeBytes, at } = this.#kept[this.#first]!;
-      const hasRoom = this.#kept.length - this.#first <= KEPT_MAX && this.#keptBytes <= KEPT_BYTES_MAX;
-      if (hasRoom && now - at < KEPT_MS) break;
+    for (; this.#first < this.#retained.length; this.#first++) {
+      const { tree, number, sizeBytes, at } = this.#retained[this.#first]!;
+      const hasRoom = this.#retained.length - this.#first <= RETAINED_MAX && this.#retainedBytes <= RETAINED_BYTES_MAX;
+      if (hasRoom && now - at < RETAINED_MS) break;
       this.#step(tree, { kind: 'forget', id: String(number) }, now);
       tree.forgotten = Math.max(tree.forgotten, number);
-      this.#keptBytes -= sizeBytes;
+      this.#retainedBytes -= sizeBytes;
     }
-    if (2 * this.#first <= this.#kept.length) return;
-    this.#kept = this.#kept.slice(this.#first);
+    if (2 * this.#first <= this.#retained.length) return;
+    this.#retained = this.#retained.slice(this.#first);
     this.#first = 0;
   }
 }

@@ -1,4 +1,8 @@
-/** What another process has left on its disk is merged as if the two had met, while it is read: there may be no memory for both. Not its shares: those are their keeper's. */
+/**
+ * Merges the data directory of a process that has gone, as if the two processes had run anti-entropy. It is streamed,
+ * because there may not be memory for both copies. Partitions are left out, because they belong to the process that
+ * stored them.
+ */
 import type { ByteReader } from '@quorate/patterns/base';
 import { isBlock, type Records } from '../records/records.ts';
 import { type ReadMode, readInto } from './content.ts';
@@ -9,7 +13,10 @@ import { partsIn } from './snapshot.ts';
 
 const KEYS_AT_ONCE = 256;
 
-/** A slice with each step, and nothing after the last. Throws `TypeError` then for the stores that are of another type there, and were passed over. */
+/**
+ * Yields after each slice, and does no work after the last. It then throws `TypeError` if any stores were skipped
+ * because they have another type there.
+ */
 export async function* adoption(own: Records, left: Storage): AsyncGenerator<void> {
   const others = new Set<string>();
   let keys = 0;
@@ -32,7 +39,7 @@ export async function* adoption(own: Records, left: Storage): AsyncGenerator<voi
     if (hasSlice()) yield;
   }
   for (let bucket = 0; bucket < own.buckets; bucket++) {
-    keys += applyMarks(own, bucket);
+    keys += applyTombstones(own, bucket);
     if (hasSlice()) yield;
   }
   yield;
@@ -49,8 +56,11 @@ async function* storedParts({ snapshots, log }: Storage): AsyncGenerator<Uint8Ar
   yield* partsInLog(log.recovered.get(REPLICATED_GROUP));
 }
 
-/** Of keys that were deleted there, only marks may have come. Gives the number of keys. */
-function applyMarks(own: Records, bucket: number): number {
+/**
+ * Applies tombstones to a bucket, because they may be all that is left of keys deleted in the other directory. Returns
+ * the number of keys.
+ */
+function applyTombstones(own: Records, bucket: number): number {
   const entries = [...own.bucket(bucket)];
   for (const entry of entries) {
     const { namespace, kind, key } = entry;

@@ -1,14 +1,14 @@
-/** A volume may hang instead of failing. */
+/** Timeouts for disk writes, because a volume can hang instead of failing. */
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import { CoreError } from '../../protocol/errors.ts';
 import type { DataHost } from '../data-host.ts';
 import { within } from '../replication/within.ts';
 
-/** For a write that does not say how long it waits: longer than a disk takes that is only busy. */
+/** The default timeout. It is longer than a merely busy disk takes. */
 export const DISK_TIMEOUT_MS = 30_000;
 
-/** What is changed in one turn shares a timer. */
+/** The writes of one event-loop iteration share a timer. */
 const latest = new WeakMap<Promise<void>, { readonly limitMs: number; readonly inTime: Promise<void> }>();
 
 export function withDiskTimeout(
@@ -29,7 +29,7 @@ export function withDiskTimeout(
   return inTime;
 }
 
-/** For a disk that is one copy among others: false, too, when it has not answered in time. */
+/** For a disk that is one replica among several. Resolves with false if the write fails or does not finish in time. */
 export async function isDurableWithin(
   env: Pick<Env, 'clock' | 'timers'>,
   forMs: number,

@@ -1,4 +1,7 @@
-/** One content on the disk: its entries in the log, and its last snapshot. Several have one log, so that one sync is enough for all. */
+/**
+ * Stores one `Content` as a snapshot and the log entries after it. All contents share one log, so one sync covers them
+ * all.
+ */
 import type { Env } from '@quorate/env';
 import { reasonOf } from '@quorate/patterns/base';
 import type { SnapshotMark } from '@quorate/patterns/consensus/raft';
@@ -9,46 +12,48 @@ import { partsIn, writeParts } from './snapshot.ts';
 
 const SLICE_BYTES = 128 * 1024;
 
-type KeptEnv = Pick<Env, 'log' | 'tasks' | 'clock'>;
+type ContentEnv = Pick<Env, 'log' | 'tasks' | 'clock'>;
 
 export interface Storage {
   readonly log: LogStore;
   readonly snapshots: SnapshotStore;
 }
 
-/** A snapshot says who the members of its group are; this one has none. */
-const NOBODY = { voters: [], outgoing: [], learners: [], learnersNext: [] };
+/** The snapshot format requires a Raft configuration, which a store does not have. */
+const NO_MEMBERS = { voters: [], outgoing: [], learners: [], learnersNext: [] };
 
 export class DurableContent {
-  readonly #env: KeptEnv;
+  readonly #env: ContentEnv;
   readonly #storage: Storage;
   readonly #content: Content;
   #journal!: Journal;
-  /** What had been written when the last snapshot began, and how large that is. */
-  #cutAtBytes = 0;
+  /**
+   * The journal's byte count at the start of the last snapshot. It starts negative, by the size of the replayed log.
+   */
+  #bytesAtSnapshot = 0;
   #snapshotBytes = 0;
   #loss: string | undefined;
 
-  private constructor(env: KeptEnv, storage: Storage, content: Content) {
+  private constructor(env: ContentEnv, storage: Storage, content: Content) {
     this.#env = env;
     this.#storage = storage;
     this.#content = content;
   }
 
-  /** Reads what is there into `content`. Rejects with `BytesError`, or `TypeError`, for what cannot be understood. */
-  static async open(env: KeptEnv, storage: Storage, content: Content): Promise<DurableContent> {
+  /** Loads the stored data into `content`. Rejects with `BytesError` or `TypeError` if it cannot be decoded. */
+  static async open(env: ContentEnv, storage: Storage, content: Content): Promise<DurableContent> {
     const kept = new DurableContent(env, storage, content);
     await kept.#load();
     return kept;
   }
 
-  /** What was acknowledged and cannot be read any more: nothing may be kept before `mend`. */
+  /** Describes acknowledged data that could not be read. If it is set, call `repair` before writing. */
   get loss(): string | undefined {
     return this.#loss;
   }
 
-  /** Makes what is left whole: the next start would not find what was behind the damage. */
-  async mend(): Promise<void> {
+  /** Writes a snapshot of what was recovered, because the next start would not find the entries after the damage. */
+  async repair(): Promise<void> {
     this.#loss = undefined;
     this.#restart(await this.#snapshot());
   }
@@ -57,7 +62,10 @@ export class DurableContent {
     this.#journal.keep(write);
   }
 
-  /** Resolves when all that was kept is on the disk; undefined when it is already. Rejects when the disk has failed. */
+  /**
+   * Resolves when all writes so far are durable, or returns undefined if they already are. Rejects if the disk has
+   * failed.
+   */
   written(): Promise<void> | undefined {
     return this.#journal.written();
   }
@@ -66,23 +74,23 @@ export class DurableContent {
     return this.#journal.waitingMs;
   }
 
-  /** Hands all to the log. */
+  /** Passes the buffered writes to the log. */
   flush(): void {
     this.#journal.flush();
   }
 
-  /** In the log since the last snapshot, about. */
+  /** The approximate size of the log since the last snapshot. */
   get logBytes(): number {
-    return this.#journal.writtenBytes - this.#cutAtBytes;
+    return this.#journal.writtenBytes - this.#bytesAtSnapshot;
   }
 
-  /** Of the last one. */
+  /** The size of the last snapshot. */
   get snapshotBytes(): number {
     return this.#snapshotBytes;
   }
 
-  /** Lets go of the log before a new snapshot. */
-  async cut(): Promise<void> {
+  /** Writes a snapshot and releases the log before it. */
+  async compact(): Promise<void> {
     if (this.logBytes === 0) return;
     try {
       const mark = await this.#snapshot();
@@ -111,13 +119,14 @@ export class DurableContent {
     // A damaged log may lack the latest write of a key, so what is left of it must not overwrite the snapshot.
     const isComplete = this.#loss === undefined;
     await this.#readAll(partsInLog(found, isComplete ? reader?.mark.index : undefined), isComplete);
-    // Beyond what was lost: a log that ends before what it has called committed is damaged at every start.
+    // Continue after the lost entries. A log that ends before its own commit index would be reported as damaged at
+    // every start.
     const reached = Math.max(lastIndex, mark?.index ?? 0, this.#loss === undefined ? 0 : (found?.commit ?? 0));
     this.#journal = new Journal(this.#env, log, this.#content, reached);
     if (this.#loss === undefined && mark !== undefined && mark.index > lastIndex) this.#restart(mark);
   }
 
-  /** In slices: a node's core runs already, and its probes are asked. */
+  /** Yields between slices, because the node's Raft member is already running and health probes must be served. */
   async #readAll(parts: Iterable<Uint8Array> | AsyncIterable<Uint8Array>, isComplete: boolean): Promise<void> {
     let bytes = 0;
     for await (const part of parts) {
@@ -129,7 +138,7 @@ export class DurableContent {
     }
   }
 
-  /** The log goes on behind a snapshot. */
+  /** Makes the log continue after a snapshot. */
   #restart(mark: SnapshotMark): void {
     const { group } = this.#content;
     const request = { group, entries: [], state: undefined, commit: mark.index, restart: mark, repaired: true };
@@ -137,14 +146,15 @@ export class DurableContent {
   }
 
   async #snapshot(): Promise<SnapshotMark> {
-    // What is written from now on is behind the mark, and may be in the snapshot too.
+    // Writes from now on come after the mark in the log, and may be in the snapshot too.
     this.#journal.flush();
-    this.#cutAtBytes = this.#journal.writtenBytes;
-    const mark: SnapshotMark = { index: this.#journal.lastIndex, term: 1, configuration: NOBODY };
+    this.#bytesAtSnapshot = this.#journal.writtenBytes;
+    const mark: SnapshotMark = { index: this.#journal.lastIndex, term: 1, configuration: NO_MEMBERS };
     const writer = await this.#storage.snapshots.create(this.#content.group, mark);
     try {
       this.#snapshotBytes = await writeParts(this.#content, writer);
-      // A key that was dropped meanwhile may be missing in it, and so may its mark: that is in the log.
+      // A key that was dropped meanwhile may be missing from the snapshot together with its tombstone, so the log must
+      // be durable first.
       await this.#journal.written();
       await writer.commit();
     } finally {
@@ -154,13 +164,13 @@ export class DurableContent {
   }
 }
 
-/** Also those behind damage. */
+/** Yields the log entries after an index, including those that follow damage. */
 export function* partsInLog(found: RecoveredGroup | undefined, afterIndex: number = 0): Generator<Uint8Array> {
   for (const entry of [...(found?.entries ?? []), ...(found?.beyond ?? [])])
     if (entry.kind === 'data' && entry.index > afterIndex) yield entry.data;
 }
 
-/** The log begins behind a snapshot that is no longer there. */
+/** Describes the loss if the log starts after a snapshot that no longer exists. */
 function gapBefore({ entries, commit }: RecoveredGroup, mark: SnapshotMark | undefined): string | undefined {
   const first = entries[0]?.index ?? commit + 1;
   return first <= (mark?.index ?? 0) + 1

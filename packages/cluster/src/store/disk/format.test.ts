@@ -3,7 +3,7 @@ import { inflateSync } from 'node:zlib';
 import { SimDisk } from '@quorate/sim/disk';
 import { expect, test } from 'vitest';
 import { testEnv } from '../../storage/storage.fixture.ts';
-import { viewOf } from '../inspection/show.ts';
+import { viewOf } from '../inspection/state-view.ts';
 import { fingerprintOf } from '../records/entry.ts';
 import { SimApps } from '../testing/apps.fixture.ts';
 import { StoreDisk } from './store-disk.ts';

@@ -1,19 +1,19 @@
 /**
- * Every change on its way to the disk. All of one turn of the event loop are one entry of the log, and whatever comes while the disk is at work goes with the next write: a
- * group commit without a timer.
+ * The write-ahead log of a store. All changes of one event-loop iteration form one log entry. Entries that arrive while
+ * the disk is busy go into the next write, which gives group commit without a timer.
  */
 import type { Env } from '@quorate/env';
 import type { ByteWriter, Instant } from '@quorate/patterns/base';
 import { CoreError } from '../../protocol/errors.ts';
 import type { LogStore } from '../../storage/index.ts';
-import { Deferred } from '../replication/waiting.ts';
+import { Deferred } from '../replication/deferred.ts';
 import { beginPart, type Content, type Write } from './content.ts';
 
-/** That a turn takes in the log besides its changes: more when it is written alone, less among many. */
-const TURN_BYTES = 100;
+/** The average overhead of an entry in the log. It is more if the entry is written alone, and less in a group. */
+const ENTRY_OVERHEAD_BYTES = 100;
 
-/** What was written in one turn, and who waits until it is on the disk. */
-interface Turn {
+/** The changes of one event-loop iteration, and the callers that wait for them to become durable. */
+interface PendingEntry {
   readonly index: number;
   readonly since: Instant;
   readonly writer: ByteWriter;
@@ -24,15 +24,15 @@ export class Journal {
   readonly #env: Pick<Env, 'tasks' | 'clock'>;
   readonly #log: LogStore;
   readonly #content: Content;
-  #turn: Turn | undefined;
-  /** On their way to the disk, oldest first. */
-  readonly #leaving: Turn[] = [];
+  #pending: PendingEntry | undefined;
+  /** The entries that are being written, oldest first. */
+  readonly #inFlight: PendingEntry[] = [];
   #lastIndex: number;
   #durableIndex: number;
   #writtenBytes = 0;
   #failure: CoreError | undefined;
 
-  /** `lastIndex`: of the last entry of this content. */
+  /** `lastIndex` is the index of this content's last entry. */
   constructor(env: Pick<Env, 'tasks' | 'clock'>, log: LogStore, content: Content, lastIndex: number) {
     this.#env = env;
     this.#log = log;
@@ -42,53 +42,58 @@ export class Journal {
     void log.failed.then((reason) => this.#fail(reason));
   }
 
-  /** Of the last entry that has begun: a snapshot of all that is in memory now holds it, and all before it. */
+  /**
+   * The index of the last entry that was started. A snapshot of the memory taken now includes it and all earlier ones.
+   */
   get lastIndex(): number {
     return this.#lastIndex;
   }
 
-  /** Since the process has started, about. */
+  /** The approximate number of bytes written since the process started. */
   get writtenBytes(): number {
     return this.#writtenBytes;
   }
 
-  /** How long the oldest change has been on its way to the disk. */
+  /** How long the oldest pending change has been waiting for the disk. */
   get waitingMs(): number {
-    const [oldest] = this.#leaving;
+    const [oldest] = this.#inFlight;
     return oldest === undefined ? 0 : this.#env.clock.monotonic() - oldest.since;
   }
 
   keep(write: Write): void {
     if (this.#failure !== undefined) return;
-    this.#turn ??= this.#begin();
-    write(this.#turn.writer);
+    this.#pending ??= this.#begin();
+    write(this.#pending.writer);
   }
 
-  /** Resolves when all that was kept is on the disk; undefined when it is there already. Rejects when the disk has failed. */
+  /**
+   * Resolves when all writes so far are durable, or returns undefined if they already are. Rejects if the disk has
+   * failed.
+   */
   written(): Promise<void> | undefined {
-    const turn = this.#turn ?? this.#leaving.at(-1);
+    const pending = this.#pending ?? this.#inFlight.at(-1);
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
-    if (turn === undefined) return undefined;
-    turn.waiting ??= new Deferred();
-    return turn.waiting.done;
+    if (pending === undefined) return undefined;
+    pending.waiting ??= new Deferred();
+    return pending.waiting.done;
   }
 
-  /** Hands what was kept to the log. */
+  /** Passes the current entry to the log. */
   flush(): void {
-    const turn = this.#turn;
-    this.#turn = undefined;
-    if (turn === undefined || this.#failure !== undefined) return;
-    const data = turn.writer.take();
-    this.#writtenBytes += data.length + TURN_BYTES;
-    this.#leaving.push(turn);
-    const entries = [{ kind: 'data', index: turn.index, term: 1, data } as const];
+    const pending = this.#pending;
+    this.#pending = undefined;
+    if (pending === undefined || this.#failure !== undefined) return;
+    const data = pending.writer.take();
+    this.#writtenBytes += data.length + ENTRY_OVERHEAD_BYTES;
+    this.#inFlight.push(pending);
+    const entries = [{ kind: 'data', index: pending.index, term: 1, data } as const];
     this.#log.persist([{ group: this.#content.group, entries, state: undefined, commit: this.#durableIndex }], () => {
-      this.#durableIndex = turn.index;
-      this.#leaving.shift()!.waiting?.resolve();
+      this.#durableIndex = pending.index;
+      this.#inFlight.shift()!.waiting?.resolve();
     });
   }
 
-  #begin(): Turn {
+  #begin(): PendingEntry {
     this.#lastIndex += 1;
     this.#env.tasks.defer(() => this.flush());
     return {
@@ -102,7 +107,7 @@ export class Journal {
   #fail(cause: Error): void {
     const message = `the disk has failed, and nothing more is written to it: ${cause.message}`;
     this.#failure = new CoreError('unavailable', message, { outcome: 'unknown', cause });
-    const turns = [...this.#leaving.splice(0), ...(this.#turn === undefined ? [] : [this.#turn])];
-    for (const { waiting } of turns) waiting?.reject(this.#failure);
+    const entries = [...this.#inFlight.splice(0), ...(this.#pending === undefined ? [] : [this.#pending])];
+    for (const { waiting } of entries) waiting?.reject(this.#failure);
   }
 }

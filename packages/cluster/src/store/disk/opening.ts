@@ -1,4 +1,4 @@
-/** The directory of a process that shares data, with its log and its snapshots, before anything is read of them. */
+/** Opens a store's data directory with its log and snapshots, without reading their contents. */
 import type { Env } from '@quorate/env';
 import { BytesError } from '@quorate/patterns/base';
 import { idOf } from '../../protocol/id-of.ts';
@@ -16,15 +16,15 @@ import {
 import type { Storage } from './durable-content.ts';
 
 export interface StoreDiskOptions {
-  /** As of the node. */
+  /** The same as the node's `cluster`. */
   readonly cluster: string;
-  /** The first that no other process holds is taken, and made if need be. */
+  /** Candidate directories. The first that no other process has locked is used, and created if necessary. */
   readonly directories: readonly string[];
-  /** The log is cut when it has at least so many bytes, and as many as the last snapshot. Default 16 MiB. */
+  /** A snapshot is taken when the log is at least this large, and as large as the last snapshot. Default 16 MiB. */
   readonly logBytes?: number | undefined;
-  /** Awaited before a directory is tried, and disposed afterwards. */
+  /** Called before each directory is tried. Its result is disposed afterwards. */
   readonly enter?: ((path: string) => Promise<AsyncDisposable | undefined>) | undefined;
-  /** Awaited once it has one, before that is read. */
+  /** Called once a directory has been locked, before it is read. */
   readonly onTaken?: ((path: string) => Promise<void>) | undefined;
 }
 
@@ -39,7 +39,7 @@ const ZERO_AHEAD_BYTES = 1024 * 1024;
 
 export async function openStorage(env: DiskEnv, options: StoreDiskOptions): Promise<Opened> {
   const { cluster, logBytes = LOG_BYTES } = options;
-  // Any process may go on with the data of any other.
+  // The node id is fixed, because any process may continue with the data of any other.
   const owner = { clusterId: idOf('data', cluster), nodeId: 1 };
   const directory = await firstFree(env, owner, options);
   let log: LogStore | undefined;
@@ -67,13 +67,13 @@ export async function closeStorage({ log, directory }: Opened): Promise<void> {
   await directory[Symbol.asyncDispose]();
 }
 
-/** Names the directory, where the error is about what stands in it. */
+/** Wraps a decoding error in a `StorageError` that names the directory. Returns other errors unchanged. */
 export function unreadable({ path }: DataDirectory, error: unknown): unknown {
   if (!(error instanceof BytesError || error instanceof TypeError)) return error;
   return new StorageError('version', `${path} cannot be read: ${error.message}`, { cause: error });
 }
 
-/** The first that no other process holds. */
+/** Opens the first directory that no other process has locked. */
 async function firstFree(env: DiskEnv, owner: LogOwner, options: StoreDiskOptions): Promise<DataDirectory> {
   const { cluster, directories, enter } = options;
   const [path, ...others] = directories;

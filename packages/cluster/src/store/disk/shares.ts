@@ -1,8 +1,9 @@
 /**
- * What this process has of stores with `replicas`: its share of each partition that it holds, how much reads may expect of that, and who keeps which partitions. With a disk all of it is
- * there too, in the order in which it happened: so a share is never taken for more than it is.
+ * This process's part of the partitioned stores: its replica of each partition, how complete each replica is, and the
+ * partition assignments. All of it is logged in order, so a recovered replica never appears more complete than it is.
  *
- * It is apart from the data that all processes have: that may be anybody's, and this is of use only to the process that others know under its name.
+ * It is stored separately from the fully replicated data. Any process can adopt that, whereas this is useful only under
+ * the name by which the other processes know this one.
  */
 import type { ByteReader } from '@quorate/patterns/base';
 import { GroupId } from '../../storage/index.ts';
@@ -12,26 +13,26 @@ import { writeUpdates } from '../replication/codec.ts';
 import type { Content, ReadMode, Write } from './content.ts';
 import { piecesOf, replay, storedUpdates } from './replicated-data.ts';
 
-/** 256 buckets: a partition is a small part of all. */
+/** 256 buckets, because a partition is a small part of the data. */
 const TREE_LEVELS = 2;
-/** Of each of the 128 partitions. */
+/** The number of decoded keys in each of the 128 partitions. */
 const CACHED_MAX = 256;
 
-/** What stands on the disk, by number. A number is never reused. */
+/** The item types on disk. Numbers are never reused. */
 const Item = {
-  /** Changes of data that all processes have. */
+  /** Updates of the replicated namespaces that describe partitions. */
   common: 0,
-  /** Changes of a share. */
+  /** Updates of one partition. */
   changes: 1,
   /** `Share.level`. */
   level: 2,
-  /** A share that is no longer held. */
+  /** A partition that is no longer stored here. */
   dropped: 3,
   /** `Shares.run`. */
   run: 4,
 } as const;
 
-/** Of what all processes have: what is only of use with their shares, and is kept with them. */
+/** Whether a fully replicated namespace is useful only together with the partitions, and so is stored with them. */
 export const isAboutShares = (namespace: string): boolean => namespace === PLACEMENTS || namespace === KEEPERS;
 
 export interface Share {
@@ -41,15 +42,15 @@ export interface Share {
   readonly level: number;
 }
 
-/** A process while it runs, or a part of that time. */
+/** One run of a process, or a part of one. */
 export interface Run {
-  /** What others call the process. */
+  /** The name by which other processes know this one. */
   readonly name: string;
-  /** Another one each time. */
+  /** Unique for each run. */
   readonly id: string;
 }
 
-/** Where changes are kept. */
+/** The log to which changes are written. */
 export interface ShareJournal {
   keep(write: Write): void;
   written(): Promise<void> | undefined;
@@ -62,7 +63,7 @@ export class Shares implements Content {
   #run: Run | undefined;
   #kept: ShareJournal | undefined;
 
-  /** `common`: what all processes have. */
+  /** `common` is the fully replicated data. */
   constructor(common: Records) {
     this.#common = common;
   }
@@ -71,7 +72,7 @@ export class Shares implements Content {
     return this.#shares.values();
   }
 
-  /** The last one that has kept something here. */
+  /** The last run that wrote to this disk. */
   get run(): Run | undefined {
     return this.#run;
   }
@@ -81,7 +82,7 @@ export class Shares implements Content {
     this.#keep((to) => writeRun(run, to));
   }
 
-  /** From now on all is kept there; nowhere when undefined. */
+  /** Sets the log for all further changes. Undefined turns persistence off. */
   keepIn(kept: ShareJournal | undefined): void {
     this.#kept = kept;
   }
@@ -91,12 +92,15 @@ export class Shares implements Content {
     return this.#kept !== undefined;
   }
 
-  /** Resolves when all is on the disk; undefined when it is already, or when there is none. Rejects when the disk has failed. */
+  /**
+   * Resolves when all writes so far are durable. Returns undefined if they already are or there is no disk. Rejects if
+   * the disk has failed.
+   */
   written(): Promise<void> | undefined {
     return this.#kept?.written();
   }
 
-  /** Begins one, unless it is held already. */
+  /** Returns the replica of a partition, creating it if necessary. */
   hold(place: Place): Share {
     const found = this.#shares.get(keyOf(place));
     if (found !== undefined) return found;
@@ -122,7 +126,7 @@ export class Shares implements Content {
     this.#keep((to) => writePlace(Item.dropped, place, to));
   }
 
-  /** Something that was acknowledged may be missing in any of them. */
+  /** Marks all replicas as incomplete, because acknowledged writes may be missing from any of them. */
   doubt(): void {
     for (const { place } of [...this.#shares.values()]) this.setLevel(place, 0);
   }
@@ -142,7 +146,7 @@ export class Shares implements Content {
 
   *pieces(): Generator<Write> {
     const { run } = this;
-    // As they are before their data is looked at, which may say more by then, and never less.
+    // Read the levels before the data, which can only have become more complete by then.
     const shares = [...this.#shares.values()];
     if (run !== undefined) yield (to) => writeRun(run, to);
     yield* piecesOf(this.#common, writeCommon, isAboutShares);

@@ -1,15 +1,16 @@
 /**
- * Everything at once, so that the log may be cut. Writes go on meanwhile: a state that holds later changes too is as good, for whatever the log says again is merged again.
+ * Snapshots, which allow the log to be truncated. They are fuzzy: writes continue while one is taken. That is safe
+ * because those writes are also in the log, and replaying them gives the same result.
  */
 import { BytesError } from '@quorate/patterns/base';
 import type { SnapshotReader, SnapshotWriter } from '../../storage/index.ts';
 import { beginPart, type Content } from './content.ts';
 
-/** Written at once; and between two of them others have their turn. */
+/** The size of a part. The event loop can run between parts. */
 const PART_BYTES = 128 * 1024;
 const LENGTH_BYTES = 4;
 
-/** Each part is preceded by its length. Resolves with the number of bytes. */
+/** Writes each part preceded by its length. Resolves with the total number of bytes. */
 export async function writeParts(content: Content, writer: SnapshotWriter): Promise<number> {
   let part = beginPart(2 * PART_BYTES);
   let sizeBytes = 0;
@@ -39,7 +40,7 @@ export async function* partsIn(reader: SnapshotReader): AsyncGenerator<Uint8Arra
   }
 }
 
-/** A reader gives less where one of its chunks ends. */
+/** A single read stops at the end of a chunk. */
 async function readAll(reader: SnapshotReader, position: number, lengthBytes: number): Promise<Uint8Array> {
   const all = new Uint8Array(lengthBytes);
   for (let filled = 0; filled < lengthBytes; ) {

@@ -1,8 +1,8 @@
 /**
- * What a process that shares data has on its disk: a log of all changes, and now and then a snapshot of everything, after which the log is cut.
+ * A store node's persistence: a write-ahead log of all changes, truncated by occasional snapshots.
  *
- * What was lost of it costs only that much: changes are merged in any order, so whatever can still be read counts, and the rest comes from the others. That is why a
- * process that finds damage says so (`forgotten`), until it has asked them.
+ * Damage loses only the damaged part. Changes merge in any order, so everything readable is used, and the rest comes
+ * from peers. Until it has, the disk reports that it is incomplete (`forgotten`).
  */
 import type { Env } from '@quorate/env';
 import { reasonOf } from '@quorate/patterns/base';
@@ -13,7 +13,7 @@ import { writeUpdates } from '../replication/codec.ts';
 import { adoption } from './adoption.ts';
 import type { Write } from './content.ts';
 import { DurableContent } from './durable-content.ts';
-import { noteLoss, readLoss, settleLoss } from './loss.ts';
+import { writeLossMarker, readLoss, removeLossMarker } from './loss-marker.ts';
 import {
   closeStorage,
   type DiskEnv,
@@ -28,17 +28,17 @@ import { isAboutShares, Shares } from './shares.ts';
 
 export class StoreDisk implements AsyncDisposable {
   readonly records: Records = new Records();
-  /** What this process has of stores with `replicas`. */
+  /** This process's part of the stores with `replicas`. */
   readonly shares: Shares = new Shares(this.records);
   readonly #env: DiskEnv;
   readonly #opened: Opened;
   readonly #logBytesMin: number;
   #common!: DurableContent;
-  #keptShares!: DurableContent;
+  #partitioned!: DurableContent;
   #forgotten: string | undefined;
-  /** The last change of the note that says so. */
-  #noting: Promise<void> | undefined;
-  #cutting: Promise<void> | undefined;
+  /** The last pending change of the marker file. */
+  #markerWrite: Promise<void> | undefined;
+  #compacting: Promise<void> | undefined;
   #closing: Promise<void> | undefined;
 
   private constructor(env: DiskEnv, opened: Opened, logBytes: number) {
@@ -47,7 +47,7 @@ export class StoreDisk implements AsyncDisposable {
     this.#logBytesMin = logBytes;
   }
 
-  /** Rejects with `StorageError` when the directory cannot be used, and with `DiskError`. */
+  /** Opens and loads a directory. Rejects with `StorageError` if it cannot be used, or with `DiskError`. */
   static async open(env: DiskEnv, options: StoreDiskOptions): Promise<StoreDisk> {
     const opened = await openStorage(env, options);
     const { directory } = opened;
@@ -65,27 +65,29 @@ export class StoreDisk implements AsyncDisposable {
     }
   }
 
-  /** Whether a directory has data of that cluster; undefined when it does not say. */
+  /** Whether a directory belongs to the cluster. Resolves with undefined if it does not record its owner. */
   static async isOf(env: Pick<Env, 'disk'>, path: string, cluster: string): Promise<boolean | undefined> {
     const owner = await readDataDirectoryOwner(env, path).catch(() => undefined);
     return owner && owner.clusterId === idOf('data', cluster);
   }
 
-  /** Not one that was emptied, nor a folder of somebody else's. */
+  /** False for a directory that was emptied or belongs to something else. */
   static async mayHaveDataOf(env: Pick<Env, 'disk'>, path: string, cluster: string): Promise<boolean> {
     return (await StoreDisk.isOf(env, path, cluster)) ?? hasBegun(env.disk, path);
   }
 
   /**
-   * Merges what another directory has of stores without `replicas`. `finish` is awaited once that is on this disk, while the other is still held. Rejects as `open` does, and
-   * with `TypeError`, after the rest, for a store that has another type there.
+   * Merges the fully replicated stores of another directory. `finish` is awaited once the data is durable here, while
+   * the other directory is still locked.
+   *
+   * Rejects like `open`. If a store has another type there, the rest is merged and the call rejects with `TypeError`.
    */
   async adopt(cluster: string, path: string, finish: () => Promise<void>): Promise<void> {
     const left = await openStorage(this.#env, { cluster, directories: [path] });
     try {
       for await (const _ of adoption(this.records, left)) {
         await (this.written() ?? new Promise<void>((resolve) => this.#env.tasks.defer(resolve)));
-        if (this.#closing !== undefined) throw new Error('this process has stopped meanwhile');
+        if (this.#closing !== undefined) throw new Error('this process stopped during the merge');
       }
       await finish();
     } finally {
@@ -93,70 +95,76 @@ export class StoreDisk implements AsyncDisposable {
     }
   }
 
-  /** That of `directories` which was taken. */
+  /** The one of `directories` that is in use. */
   get path(): string {
     return this.#opened.directory.path;
   }
 
-  /** Nothing was there: it is the first start of this process, or its disk was replaced. */
+  /** Whether the directory was empty, because this is the first start or the disk was replaced. */
   get isNew(): boolean {
     return !this.#opened.directory.existed;
   }
 
-  /** What others called the process that had this before, if it kept partitions: they look for those under that name. */
+  /**
+   * The name of the last process that stored partitions here. Other processes look for those partitions under that
+   * name.
+   */
   get lastName(): string | undefined {
     return this.shares.run?.name;
   }
 
-  /** What was acknowledged here and cannot be read any more; undefined when that is nothing, or when `remembered` was called. */
+  /** Why acknowledged data is missing from this disk. Undefined if none is, or after {@link remembered}. */
   get forgotten(): string | undefined {
     return this.#forgotten;
   }
 
-  /** Resolves with the reason when the disk has failed. Nothing is kept from then on, and the process should end. */
+  /** Resolves with the error if the disk fails. Nothing is stored from then on, and the process should exit. */
   get failed(): Promise<Error> {
     return this.#opened.log.failed;
   }
 
-  /** Resolves when all that the records hold is on the disk; undefined when it is already. Rejects when the disk has failed. */
+  /**
+   * Resolves when all fully replicated data is durable, or returns undefined if it already is. Rejects if the disk has
+   * failed.
+   */
   written(): Promise<void> | undefined {
     return this.#common.written();
   }
 
-  /** How long the oldest change has been on its way to the disk. */
+  /** How long the oldest pending change has been waiting for the disk. */
   get waitingMs(): number {
-    return Math.max(this.#common.waitingMs, this.#keptShares.waitingMs);
+    return Math.max(this.#common.waitingMs, this.#partitioned.waitingMs);
   }
 
-  /** The next start takes it for one that has forgotten, unless `remembered` is called before. */
+  /** Marks the disk as incomplete, also for later starts, until {@link remembered} is called. */
   lacks(why: string): void {
     if (this.#forgotten !== undefined || this.#closing !== undefined) return;
     this.#forgotten = why;
-    // A disk that fails says so by its log.
-    this.#noting = noteLoss(this.#env.disk, this.#opened.directory.path, why).catch(() => {});
+    // A failing disk is reported through the log store.
+    this.#markerWrite = writeLossMarker(this.#env.disk, this.#opened.directory.path, why).catch(() => {});
   }
 
-  /** All that was lost has come from another process. */
+  /** Records that all missing data has been received from a peer. */
   async remembered(): Promise<void> {
     if (this.#forgotten === undefined || this.#closing !== undefined) return;
     this.#forgotten = undefined;
-    this.#noting = this.#settle(this.#noting);
-    await this.#noting;
+    this.#markerWrite = this.#settle(this.#markerWrite);
+    await this.#markerWrite;
   }
 
-  async #settle(noting: Promise<void> | undefined): Promise<void> {
+  async #settle(markerWrite: Promise<void> | undefined): Promise<void> {
     try {
-      await Promise.all([noting, this.written()]);
-      await settleLoss(this.#env.disk, this.#opened.directory.path);
+      await Promise.all([markerWrite, this.written()]);
+      await removeLossMarker(this.#env.disk, this.#opened.directory.path);
     } catch (error) {
-      // The next start asks once more.
+      // The next start will fetch the data again.
       this.#env.log.warn('this process has caught up, but could not record that on its disk', {
         reason: reasonOf(error),
       });
     }
   }
 
-  /** Waits for what is on its way. Idempotent. */
+  /** Waits for pending writes and closes the directory. Idempotent. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -170,24 +178,24 @@ export class StoreDisk implements AsyncDisposable {
     const { path } = this.#opened.directory;
     const common = new ReplicatedData(this.records, (name) => name !== PRESENCE && !isAboutShares(name));
     this.#common = await DurableContent.open(this.#env, this.#opened, common);
-    this.#keptShares = await DurableContent.open(this.#env, this.#opened, this.shares);
+    this.#partitioned = await DurableContent.open(this.#env, this.#opened, this.shares);
     const { loss } = this.#common;
     if (loss !== undefined) {
       this.#env.log.error('data on the disk is lost: it will be copied again from a process that has it', {
         why: loss,
       });
-      await noteLoss(this.#env.disk, path, loss);
-      await this.#common.mend();
+      await writeLossMarker(this.#env.disk, path, loss);
+      await this.#common.repair();
     }
-    if (this.#keptShares.loss !== undefined) {
+    if (this.#partitioned.loss !== undefined) {
       this.shares.doubt();
-      await this.#keptShares.mend();
+      await this.#partitioned.repair();
     }
     this.#forgotten = await readLoss(this.#env.disk, path);
     this.records.keep = (change) => this.#keep(change);
     this.shares.keepIn({
       keep: (write) => this.#keepShares(write),
-      written: () => this.#keptShares.written(),
+      written: () => this.#partitioned.written(),
     });
   }
 
@@ -195,25 +203,25 @@ export class StoreDisk implements AsyncDisposable {
     if (isAboutShares(change.namespace)) return this.shares.keepCommon(change);
     if (change.namespace === PRESENCE) return;
     this.#common.keep((to) => writeUpdates([change], to));
-    this.#cutWhenLong();
+    this.#compactIfLarge();
   }
 
   #keepShares(write: Write): void {
-    this.#keptShares.keep(write);
-    this.#cutWhenLong();
+    this.#partitioned.keep(write);
+    this.#compactIfLarge();
   }
 
-  /** Both at once: they have one log, and its oldest part goes when neither needs it. */
-  #cutWhenLong(): void {
-    const kept = [this.#common, this.#keptShares];
+  /** Snapshots both contents together, because the shared log can be truncated only where neither needs it. */
+  #compactIfLarge(): void {
+    const kept = [this.#common, this.#partitioned];
     const sum = (of: (each: DurableContent) => number): number => kept.reduce((total, each) => total + of(each), 0);
     const leastBytes = Math.max(
       this.#logBytesMin,
       sum(({ snapshotBytes }) => snapshotBytes),
     );
-    if (this.#cutting !== undefined || sum(({ logBytes }) => logBytes) < leastBytes) return;
-    this.#cutting = Promise.all(kept.map((each) => each.cut())).then(() => {
-      this.#cutting = undefined;
+    if (this.#compacting !== undefined || sum(({ logBytes }) => logBytes) < leastBytes) return;
+    this.#compacting = Promise.all(kept.map((each) => each.compact())).then(() => {
+      this.#compacting = undefined;
     });
   }
 
@@ -221,8 +229,8 @@ export class StoreDisk implements AsyncDisposable {
     this.records.keep = undefined;
     this.shares.keepIn(undefined);
     this.#common.flush();
-    this.#keptShares.flush();
-    await Promise.all([this.#cutting, this.#noting]);
+    this.#partitioned.flush();
+    await Promise.all([this.#compacting, this.#markerWrite]);
     await closeStorage(this.#opened);
   }
 }

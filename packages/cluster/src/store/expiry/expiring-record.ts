@@ -1,6 +1,7 @@
 /**
- * Values that end by themselves, in partitions: many keys share a record, under two names each, so one that is gone leaves nothing behind but its place in the record's own clock. What
- * travels of a record is what concerns one key.
+ * The layout of expiring stores. Many keys share one record of type `cells`, with a value cell and an expiry cell each.
+ * A deleted key needs no tombstone, because the record's causal context covers it. Partitioned stores send only the
+ * cells of the keys concerned.
  */
 import { type Json, latestFirst } from '@quorate/patterns/crdt';
 import { hashKey } from '@quorate/patterns/partitioning';
@@ -9,7 +10,9 @@ import { cellsType, cellType, mergeAll, type States } from '../records/kinds.ts'
 
 type State = States['cells'];
 
-/** Never changes: processes find a key by it. 512 for each partition. */
+/**
+ * The number of records of a partitioned store, 512 per partition. It must never change, because it locates the keys.
+ */
 const RECORDS = 65_536;
 const VALUE = 'v';
 const END = 'e';
@@ -23,40 +26,43 @@ export function valueOf(state: State, key: string, nowMs: number): Json | undefi
   return bytes && JSON.parse(decoder.decode(bytes));
 }
 
-/** All that a record has, or had until their time was over: whether they are still there. */
+/** Returns the keys of a record, each with whether it is still live. */
 export function keysOf(state: State, nowMs: number): [key: string, isHeld: boolean][] {
   return cellsType
     .keys(state)
     .flatMap((name) => (name.startsWith(VALUE) ? [[name.slice(1), !isExpired(state, name.slice(1), nowMs)]] : []));
 }
 
-/** How many those are, about. O(1). */
+/** Returns the approximate number of keys in a record, including expired ones. O(1). */
 export const countOf = ({ store }: State): number => Math.floor(store.entries.size / 2);
 
-/** Keys that only take up room: their time is over, or one process has put off their end while another has deleted them. */
+/**
+ * Returns the keys that only take up space. They have expired, or only an expiry is left after a concurrent touch and
+ * delete.
+ */
 export function expiredKeysIn(state: State, nowMs: number, keys: Iterable<string> = allIn(state)): string[] {
   return [...keys].filter((key) => isExpired(state, key, nowMs) || cellOf(state, VALUE + key) === undefined);
 }
 
-/** Delta. `endMs`: by the wall clock; 0 for never. */
+/** Returns the delta that sets a key. `endMs` is a wall-clock time, or 0 for no expiry. */
 export function put(state: State, actor: string, atMs: number, key: string, value: Json, endMs: number): State {
   const written = write(state, actor, atMs, VALUE + key, encoder.encode(JSON.stringify(value)));
   const end = putOff(cellsType.merge(state, written), actor, atMs, key, endMs);
   return cellsType.merge(written, end);
 }
 
-/** Delta: it has another end. */
+/** Returns the delta that changes a key's expiry. */
 export function putOff(state: State, actor: string, atMs: number, key: string, endMs: number): State {
   return write(state, actor, atMs, END + key, encoder.encode(endMs === 0 ? '' : String(endMs)));
 }
 
-/** Delta. */
+/** Returns the delta that deletes the keys. */
 export function drop(state: State, keys: readonly string[]): State {
   const removals = keys.flatMap((key) => [VALUE + key, END + key]).map((name) => cellsType.remove(state, name));
   return mergeAll(cellsType, [NOTHING, ...removals]);
 }
 
-/** What a record says of these keys. Only to be merged with what others say of the same. */
+/** Returns the part of a record that concerns the keys. It may be merged only with other excerpts for the same keys. */
 export function excerptOf(state: State, keys: readonly string[]): State {
   return keys
     .flatMap((key) => [VALUE + key, END + key])
@@ -64,9 +70,12 @@ export function excerptOf(state: State, keys: readonly string[]): State {
     .reduce((a, b) => cellsType.merge(a, b));
 }
 
-/** What has come of several excerpts, as a delta that any of their records can take: it has seen nothing but what was there of these keys. */
+/**
+ * Merges excerpts into a delta for read repair. Its context covers only the writes to these keys, so any replica can
+ * merge it.
+ */
 export function correctionOf(concluded: State, excerpts: readonly State[]): State {
-  // One may have come after the read was concluded: to have seen its writes, and not to hold them, would delete them.
+  // An excerpt may have arrived after the read finished. Covering its writes without including them would delete them.
   const merged = excerpts.reduce((a, b) => cellsType.merge(a, b), concluded);
   const dots: Dot[] = [];
   for (const { store } of [merged, ...excerpts]) cellsType.store.forEachDot(store, (dot) => dots.push(dot));
@@ -75,7 +84,7 @@ export function correctionOf(concluded: State, excerpts: readonly State[]): Stat
 
 const NOTHING: State = cellsType.remove(cellsType.empty, '');
 
-/** The keys that a record or a change of it is about. */
+/** Returns the keys that a record or delta mentions. */
 export const namedIn = ({ store }: State): Set<string> => new Set(store.entries.keys().map((name) => name.slice(1)));
 
 const allIn = (state: State): Set<string> => new Set(cellsType.keys(state).map((name) => name.slice(1)));
@@ -84,7 +93,7 @@ function write(state: State, actor: string, atMs: number, name: string, value: U
   return cellsType.update(state, name, (held) => cellType.set(held, { atMs, value }, actor));
 }
 
-/** Of ends that were given at once, the furthest counts; none that was given before the value was set. */
+/** Of concurrent expiry times, the furthest counts. Those that were set before the current value are ignored. */
 export function isExpired(state: State, key: string, nowMs: number): boolean {
   const hasPassed = (end: Uint8Array): boolean => end.length > 0 && Number(decoder.decode(end)) <= nowMs;
   const ends = cellsOf(state, END + key);
@@ -92,7 +101,7 @@ export function isExpired(state: State, key: string, nowMs: number): boolean {
   const [setAtMs = 0, otherAtMs] = cellsOf(state, VALUE + key)
     .map(({ atMs }) => atMs)
     .sort((a, b) => b - a);
-  // A tie between values is decided as that between their ends.
+  // If two values have the same timestamp, the expiry that wins the same tie-break decides.
   return setAtMs === otherAtMs || ends.every(({ atMs, value }) => atMs < setAtMs || hasPassed(value));
 }
 

@@ -1,4 +1,4 @@
-/** Values that end by themselves, of which some processes have each. */
+/** An expiring store with `replicas`. */
 import { wellFormedKey } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
 import { PartitionedAccess } from '../api/partitioned-access.ts';
@@ -19,17 +19,17 @@ import type { ExpiringValues } from './expiring-values.ts';
 export class PartitionedExpiringValues implements ExpiringValues {
   readonly #host: StoreHost;
   readonly #name: string;
-  readonly #spread: PartitionedAccess<'cells'>;
+  readonly #partitioned: PartitionedAccess<'cells'>;
 
   constructor(host: StoreHost, name: string, options: StoreOptions) {
     this.#host = host;
     this.#name = name;
-    this.#spread = PartitionedAccess.of(host, wellFormedKey(name, 'the name of a store'), 'cells', options)!;
+    this.#partitioned = PartitionedAccess.of(host, wellFormedKey(name, 'the name of a store'), 'cells', options)!;
   }
 
   async get(key: string, options?: ReadOptions): Promise<Json | undefined> {
     this.#host.expectOpen();
-    const state = await this.#spread.read(key, options, sessionGuardOf(options, this.#name, key));
+    const state = await this.#partitioned.read(key, options, sessionGuardOf(options, this.#name, key));
     return valueOf(state, key, this.#host.wallMs());
   }
 
@@ -47,31 +47,31 @@ export class PartitionedExpiringValues implements ExpiringValues {
 
   listing(options?: ListOptions): ListKeys {
     this.#host.expectOpen();
-    return this.#spread.listing(options);
+    return this.#partitioned.listing(options);
   }
 
   follow(follower: Follower): Disposable {
-    return this.#spread.follow(follower);
+    return this.#partitioned.follow(follower);
   }
 
   describe(): string[] {
-    return this.#spread.describe();
+    return this.#partitioned.describe();
   }
 
-  /** All but `set` are done only when something is there, and say whether it was. */
+  /** Operations other than `set` apply only if the key has a value, and resolve with whether it had one. */
   async #act(name: string, args: [key: string, ...Json[]], options?: WriteOptions): Promise<boolean> {
     this.#host.expectOpen();
     const [key] = args;
     const edit = { name, args, atMs: this.#host.times.ofWrite(options?.session) };
     const write = { ...options, sight: sessionGuardOf(options, this.#name, key) };
-    if (name === 'set') return this.#spread.write(key, edit, write);
-    let isSpent = false;
+    if (name === 'set') return this.#partitioned.write(key, edit, write);
+    let hasExpired = false;
     const condition = (state: States['cells']): boolean => {
       if (valueOf(state, key, this.#host.wallMs()) !== undefined) return true;
-      // By the clocks of others its time may not be over.
-      isSpent = name === 'delete' && valueOf(state, key, Number.NEGATIVE_INFINITY) !== undefined;
-      return isSpent;
+      // Delete an expired value too, because it may still be live by another process's clock.
+      hasExpired = name === 'delete' && valueOf(state, key, Number.NEGATIVE_INFINITY) !== undefined;
+      return hasExpired;
     };
-    return (await this.#spread.write(key, edit, { ...write, condition })) && !isSpent;
+    return (await this.#partitioned.write(key, edit, { ...write, condition })) && !hasExpired;
   }
 }

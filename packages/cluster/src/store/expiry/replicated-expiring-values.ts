@@ -1,8 +1,7 @@
 /**
- * Values that end by themselves, in every process.
+ * A fully replicated expiring store. See `expiring-record.ts` for the layout.
  *
- * Many keys share a record, under two names each: one that is gone leaves nothing behind but its place in the record's own clock, so they may come and go by the million.
- * Its end stands beside the value, so that whoever puts it off neither brings back what others delete at the same time nor undoes what they set.
+ * The expiry is a separate cell, so a touch neither undoes a concurrent set nor revives a concurrently deleted value.
  */
 import { Instant, wellFormedKey } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
@@ -21,29 +20,29 @@ import type { StoreHost } from '../store-host.ts';
 import { excerptOf, isExpired, keysOf } from './expiring-record.ts';
 import { type ExpiringValues, NEVER } from './expiring-values.ts';
 
-/** Never changes: processes find a key by it. */
+/** The number of records. It must never change, because it locates the keys. */
 const RECORDS = 1024;
-/** All are looked through in a minute. */
-const RECORDS_AT_ONCE = 17;
-const LOOK_MS = 1000;
+/** At this rate, the sweep visits every record once a minute. */
+const RECORDS_PER_SWEEP = 17;
+const SWEEP_MS = 1000;
 
 const VALUE = 'v';
 const END = 'e';
 const encoder: TextEncoder = new TextEncoder();
 const decoder: TextDecoder = new TextDecoder();
 
-/** Keys are counted by their own names. */
+/** Records are left out of the hot-key statistics, which count the application's keys instead. */
 class SharedRecords extends CellStore {
   protected override readonly copyPlace = 'anywhere';
 
   protected override note(): void {}
 
-  /** Which writes a record has had. */
+  /** Returns the writes that a record has received. */
   seen(record: string): ObservedState {
     return observedStateOf('cells', this.state(record));
   }
 
-  /** What the record of a key says of that key. */
+  /** Returns the part of a key's record that concerns the key. */
   excerpt(key: string): States['cells'] {
     return excerptOf(this.state(recordOf(key)), [key]);
   }
@@ -96,7 +95,8 @@ export class ReplicatedExpiringValues implements ExpiringValues {
       const cells = this.#cells.read(record);
       const isKept = cells.has(VALUE + key);
       const wasThere = isKept && !isExpired(cells.state, key, this.#host.wallMs());
-      // It may be gone by a deletion that too few have: said again, that must not succeed by this process alone.
+      // Write even if the key is gone. This may be the retry of a delete that missed its quorum, and must reach the
+      // quorum itself.
       await this.#cells.edit(record, isKept ? remove : () => {}, options);
       return wasThere;
     });
@@ -136,7 +136,7 @@ export class ReplicatedExpiringValues implements ExpiringValues {
     return { keys, isDeleted: (each) => received.includes(each) };
   }
 
-  /** `call` reads and changes the key before it first waits. */
+  /** Runs `call` once the session allows it. `call` must read and change the key before its first `await`. */
   async #inSession<T>(
     kind: 'read' | 'write',
     key: string,
@@ -167,7 +167,10 @@ function isSame(before: Cells, after: Cells, name: string): boolean {
 
 const endOf = (endMs: number): Uint8Array => (endMs === NEVER ? new Uint8Array(0) : encoder.encode(String(endMs)));
 
-/** Gives the memory back that ended values take. Every process does it at its own times, and they do not disturb each other. */
+/**
+ * Removes expired values to free their memory. Every process sweeps independently, and concurrent removals do not
+ * conflict.
+ */
 class Sweep implements Disposable {
   readonly #host: StoreHost;
   readonly #cells: CellStore;
@@ -177,33 +180,33 @@ class Sweep implements Disposable {
   constructor(host: StoreHost, cells: CellStore) {
     this.#host = host;
     this.#cells = cells;
-    // Not always at the first: a program may never run for a whole round.
-    this.#next = Math.floor(host.wallMs() / LOOK_MS) * RECORDS_AT_ONCE;
+    // Vary the starting point, because a program may never run for a full round.
+    this.#next = Math.floor(host.wallMs() / SWEEP_MS) * RECORDS_PER_SWEEP;
     host.horizon.heardUntilMs();
-    this.#timer = this.#later();
+    this.#timer = this.#schedule();
   }
 
   [Symbol.dispose](): void {
     this.#timer[Symbol.dispose]();
   }
 
-  #later(): Disposable {
-    return this.#host.timers.at(Instant.add(this.#host.monotonic(), LOOK_MS), () => {
+  #schedule(): Disposable {
+    return this.#host.timers.at(Instant.add(this.#host.monotonic(), SWEEP_MS), () => {
       const untilMs = this.#host.horizon.heardUntilMs();
-      for (let i = 0; i < RECORDS_AT_ONCE; i++) this.#look(String(this.#next++ % RECORDS), untilMs);
-      this.#timer = this.#later();
+      for (let i = 0; i < RECORDS_PER_SWEEP; i++) this.#sweep(String(this.#next++ % RECORDS), untilMs);
+      this.#timer = this.#schedule();
     });
   }
 
-  #look(record: string, untilMs: number): void {
+  #sweep(record: string, untilMs: number): void {
     const cells = this.#cells.read(record);
-    const over = cells.names.filter((name) => isExpired(cells.state, name.slice(1), untilMs));
-    if (over.length === 0) return;
+    const expired = cells.names.filter((name) => isExpired(cells.state, name.slice(1), untilMs));
+    if (expired.length === 0) return;
     const remove = (edit: CellEdit): void => {
-      for (const name of over) edit.remove(name);
+      for (const name of expired) edit.remove(name);
     };
     const edited = this.#cells.edit(record, remove, { waitForPeers: false });
-    // Whoever cannot be reached does it by himself.
+    // An unreachable peer removes the keys in its own sweep.
     edited.catch(() => {});
   }
 }

@@ -1,4 +1,4 @@
-/** An operator's connection to the data port of one process. */
+/** A client for the inspection requests that a process serves on its data port. */
 import type { Address, Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import { formatAddress } from '../../protocol/addresses.ts';
@@ -7,7 +7,7 @@ import { ClientFrame } from '../../protocol/operations.ts';
 import type { FramedConnection, FrameListener } from '../../transport/framed-connection.ts';
 import { OutgoingHandshake } from '../../transport/outgoing-handshake.ts';
 import { FRUGAL_MEMORY, PROTOCOL_VERSION, PROTOCOL_VERSION_MIN, type Welcome, WireError } from '../../wire/index.ts';
-import type { InspectionRequest, InspectionResponses } from './questions.ts';
+import type { InspectionRequest, InspectionResponses } from './protocol.ts';
 
 interface PendingRequest {
   resolve(answer: unknown): void;
@@ -34,7 +34,7 @@ export class DataClient implements Disposable {
     framed.establish(this.#listener(), welcome.frameBytesMax, FRUGAL_MEMORY);
   }
 
-  /** Rejects with `CoreError` when nobody answers there within that time, or this caller is not let in. */
+  /** Rejects with `CoreError` if the process does not respond in time or refuses the connection. */
   static connect(env: Env, address: Address, timeoutMs: number = 2000): Promise<DataClient> {
     const name = formatAddress(address);
     const hello = {
@@ -57,7 +57,7 @@ export class DataClient implements Disposable {
     });
   }
 
-  /** Rejects with `CoreError`. */
+  /** Sends a request. Rejects with `CoreError`. */
   ask<Q extends InspectionRequest>(question: Q): Promise<InspectionResponses[Q['ask']]> {
     return new Promise((resolve, reject) => {
       const late = Instant.add(this.#env.clock.monotonic(), this.#timeoutMs);

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import type { DataNode } from '../data-node.ts';
 import { SimApps } from '../testing/apps.fixture.ts';
-import { asked } from './asked.fixture.ts';
-import type { InspectionResponses } from './questions.ts';
+import { asked } from '../testing/inspect.fixture.ts';
+import type { InspectionResponses } from './protocol.ts';
 
 test('an operator sees who is there, who is suspected, and who has gone', async () => {
   const apps = new SimApps('abcd');

@@ -1,4 +1,4 @@
-/** Answers operators: what this process knows of the others, and what it holds. */
+/** Serves inspection requests about this process's data and its view of the other members. */
 import { BytesError, reasonOf } from '@quorate/patterns/base';
 import type { Members } from '../../membership/index.ts';
 import { findAddress } from '../../protocol/addresses.ts';
@@ -11,8 +11,8 @@ import type { RingView } from '../partitions/placement/ring-view.ts';
 import type { Namespace } from '../records/namespace.ts';
 import type { Records } from '../records/records.ts';
 import type { Replicator } from '../replication/replicator.ts';
-import type { Heat } from './heat.ts';
-import { heldIn, keysIn, namespacesOf, seenKey, seenStore } from './holdings-seen.ts';
+import type { HotKeys } from './hot-keys.ts';
+import { heldIn, keysIn, namespacesOf, seenKey, seenStore } from './store-view.ts';
 import { KeyPages } from './key-pages.ts';
 import type {
   DataMetrics,
@@ -22,13 +22,13 @@ import type {
   SeenKey,
   SeenMember,
   SeenStore,
-} from './questions.ts';
+} from './protocol.ts';
 import { Siblings } from './siblings.ts';
 
 const HOT_KEYS = 100;
 const QUEUED_REQUESTS_MAX = 1000;
-/** Within which who waits for a drain asks again. Who asks later wants a new one. */
-const ASKS_AGAIN_MS = 10_000;
+/** A client that waits for a drain polls within this time. A later request starts a new drain. */
+const DRAIN_POLL_MS = 10_000;
 const NO_PARTITIONS: PartitionFigures = {
   partitions: 0,
   partitionsMoving: 0,
@@ -47,18 +47,18 @@ export interface Inspected {
   readonly members: Members;
   readonly records: Records;
   readonly replicator: Replicator;
-  readonly heat: Heat;
+  readonly heat: HotKeys;
   isConnected(member: string): boolean;
   isHeard(member: string): boolean;
   suspicionOf(member: string): number;
-  /** Undefined for a process that has used no store with `replicas`. */
+  /** Returns undefined if this process has used no store with `replicas`. */
   partitionFigures(): PartitionFigures | undefined;
   ring(): RingView;
   drain(): Promise<void>;
   acceptLoss(isDryRun: boolean): AcceptedLoss;
-  /** What it has of stores with `replicas`. */
+  /** Returns the records of the partitions stored here. */
   parts(): Iterable<Records>;
-  /** Whether this process has opened that store with `replicas`. */
+  /** Whether this process has opened the store with `replicas`. */
   isSpread(store: string): boolean;
   wallMs(): number;
   nextTurn(): Promise<void>;
@@ -69,8 +69,8 @@ export class Inspector {
   #suspicions = 0;
   #deaths = 0;
   #isMeasuring = false;
-  /** How it has ended is told once. */
-  #draining: 'goes on' | { readonly failure?: string; readonly atMs: number } | undefined;
+  /** The outcome of a drain is reported once. */
+  #draining: 'in progress' | { readonly failure?: string; readonly atMs: number } | undefined;
   readonly #siblings: Siblings = new Siblings();
 
   constructor(inspected: Inspected) {
@@ -155,7 +155,7 @@ export class Inspector {
 
   get figures(): DataMetrics {
     const { members, records, replicator, heat } = this.#of;
-    const there = members.all.filter(({ state }) => state.rank === 'alive' || state.rank === 'suspect');
+    const live = members.all.filter(({ state }) => state.rank === 'alive' || state.rank === 'suspect');
     // With peers, anti-entropy keeps the sizes up to date.
     if (replicator.reachable.size === 0) this.#measure();
     const stores = namespacesOf(records);
@@ -164,8 +164,8 @@ export class Inspector {
     return {
       ...partitions,
       siblings: partitions.siblings + records.withSiblings,
-      members: there.length,
-      suspected: there.filter(({ state }) => state.rank === 'suspect').length,
+      members: live.length,
+      suspected: live.filter(({ state }) => state.rank === 'suspect').length,
       suspicions: this.#suspicions,
       deaths: this.#deaths,
       healthScore: members.healthScore,
@@ -202,14 +202,14 @@ export class Inspector {
   #drain(): SeenDraining {
     const { members, drain, ring, partitionFigures, wallMs } = this.#of;
     const before = this.#draining;
-    const end = typeof before === 'object' && wallMs() - before.atMs < ASKS_AGAIN_MS ? before : undefined;
+    const end = typeof before === 'object' && wallMs() - before.atMs < DRAIN_POLL_MS ? before : undefined;
     if (typeof before === 'object') this.#draining = undefined;
     if (end?.failure !== undefined) throw new TypeError(`${members.self} stays: ${end.failure}`);
     const kept = ring().partitions.filter(({ owners, next }) => [...owners, ...next].includes(members.self)).length;
     const left = kept + (partitionFigures()?.partitionsLent ?? 0);
     const isDone = left === 0 && end !== undefined;
     if (!isDone && this.#draining === undefined) {
-      this.#draining = 'goes on';
+      this.#draining = 'in progress';
       drain().then(
         () => (this.#draining = { atMs: wallMs() }),
         (error: unknown) => (this.#draining = { failure: reasonOf(error), atMs: wallMs() }),
@@ -232,7 +232,7 @@ export class Inspector {
     }));
   }
 
-  /** All that this process has. */
+  /** The fully replicated data and all local partitions. */
   get #records(): readonly Records[] {
     return [this.#of.records, ...this.#of.parts()];
   }
@@ -253,19 +253,19 @@ export class Inspector {
   }
 
   *#keysIn(store: string): Generator<string[]> {
-    for (const [, namespace] of this.#spaces(store)) yield* keysIn(namespace, this.#of.wallMs());
+    for (const [, namespace] of this.#namespacesOf(store)) yield* keysIn(namespace, this.#of.wallMs());
   }
 
   #key({ store, key }: InspectionRequest & { ask: 'key' }): SeenKey {
-    for (const [records, namespace] of this.#spaces(store)) {
+    for (const [records, namespace] of this.#namespacesOf(store)) {
       const seen = seenKey(records, namespace, key, this.#of.wallMs());
       if (seen !== undefined) return seen;
     }
     throw new TypeError(`store "${store}" has no key "${key}" here`);
   }
 
-  /** One, or with `replicas` one for each partition that this process has something of. */
-  #spaces(store: string): (readonly [Records, Namespace])[] {
+  /** Returns the store's namespace, or with `replicas`, its namespace in each local partition. */
+  #namespacesOf(store: string): (readonly [Records, Namespace])[] {
     const found = this.#records.flatMap((records) =>
       namespacesOf(records).flatMap((namespace) => (namespace.name === store ? [[records, namespace] as const] : [])),
     );

@@ -1,6 +1,6 @@
 /** Pages through a store's keys for one client. The keys are listed and sorted once, and kept until the last page. */
 import { forEachKey, type Sliced, sortKeys } from '../api/slices.ts';
-import type { InspectionRequest, SeenKeys } from './questions.ts';
+import type { InspectionRequest, SeenKeys } from './protocol.ts';
 
 const PAGE_KEYS = 1000;
 /** A page ends with the key that reaches this total length. */

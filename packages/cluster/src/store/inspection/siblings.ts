@@ -1,26 +1,29 @@
-/** Looks for keys that hold several values, set at once by processes that did not know of each other's. Little by little: there may be millions of keys, and they are looked at while others wait. */
+/**
+ * Finds registers with concurrent values. The scan is spread over several calls, so that it does not block the event
+ * loop.
+ */
 import { latestFirst } from '@quorate/patterns/crdt';
 import { type KindName, registerType, type States } from '../records/kinds.ts';
 import { KEEPERS, PLACEMENTS, type Records, TYPES } from '../records/records.ts';
-import type { SeenSiblings } from './questions.ts';
+import type { SeenSiblings } from './protocol.ts';
 
-const LOOKS = 10_000;
+const KEYS_PER_CALL = 10_000;
 const SHOWN = 50;
 const VALUES_SHOWN = 5;
 const TEXT_LENGTH = 100;
-const INNER: readonly string[] = [PLACEMENTS, KEEPERS, TYPES];
+const INTERNAL: readonly string[] = [PLACEMENTS, KEEPERS, TYPES];
 
 export class Siblings {
-  /** On its way through all keys. */
+  /** The scan in progress. */
   #walk: Iterator<SeenSiblings | undefined> | undefined;
   #found: SeenSiblings[] = [];
-  /** When it has been through all of them: what it found then. */
+  /** The result of the last complete scan. */
   #whole: readonly SeenSiblings[] | undefined;
 
-  /** Some of them. Of a store with very many keys: as it was some calls ago. */
+  /** Returns some of the keys. For a very large store, the result is from a few calls ago. */
   seen(all: Iterable<Records>): readonly SeenSiblings[] {
     this.#walk ??= walk(all);
-    for (let looks = 0; looks < LOOKS; looks++) {
+    for (let examined = 0; examined < KEYS_PER_CALL; examined++) {
       const { done, value } = this.#walk.next();
       if (done === true) {
         this.#whole = this.#found;
@@ -37,7 +40,7 @@ export class Siblings {
 function* walk(all: Iterable<Records>): Generator<SeenSiblings | undefined, undefined> {
   for (const { namespaces } of all)
     for (const { name: store, kind, cached } of namespaces)
-      if (kind === 'register' && !INNER.includes(store))
+      if (kind === 'register' && !INTERNAL.includes(store))
         for (const [key, { state }] of cached) yield siblingsOf(store, key, state);
 }
 

@@ -35,7 +35,7 @@ import { Reads, stopped } from './quorum/reads.ts';
 import { type WriteSettings, Writes } from './quorum/writes.ts';
 import { Exchange } from './replicas/exchange.ts';
 import { Holdings, nameOf, type Target } from './replicas/holdings.ts';
-import { Pace } from './replicas/pace.ts';
+import { TransferThrottle } from './replicas/transfer-throttle.ts';
 import { PartitionRpc, RequestType } from './rpc/partition-rpc.ts';
 
 /** A read that was queued for longer than this is not coalesced with others. */
@@ -99,7 +99,7 @@ export class Partitions implements Disposable {
   readonly #writes: Writes;
   readonly #listing: Listing;
   readonly #exchange: Exchange;
-  readonly #pace: Pace;
+  readonly #pace: TransferThrottle;
   readonly #changeLog: ChangeLog;
   readonly #follow: (followed: Followed, follower: Follower) => ChangeSubscription;
   readonly #sweep: ExpirySweep;
@@ -130,7 +130,7 @@ export class Partitions implements Disposable {
     const warn = env.log.warn.bind(env.log);
     const { actor, shares, replicator } = host;
     const changeLog = new ChangeLog(env, actor);
-    const pace = new Pace(env);
+    const pace = new TransferThrottle(env);
     this.#pace = pace;
     const holdings = new Holdings({ ring, self, actor, shares, changeLog, pace, warn, types: new StoreTypes(host) });
     this.#startupUntil = Instant.add(env.clock.monotonic(), STARTUP_MS);

@@ -1,6 +1,6 @@
 /**
- * Who is here: entries that last as long as the process that made them. They are data like any other, so whoever hears of a process hears of its entries; whether they count
- * is decided by each process for itself, from what it knows of the others.
+ * Presence entries last as long as the process that made them. They are replicated like any other data. Each process
+ * decides for itself which entries count, from its own view of the membership.
  */
 import { Instant, wellFormedKey } from '@quorate/patterns/base';
 import { frozenJson, type Json, latestFirst } from '@quorate/patterns/crdt';
@@ -10,18 +10,21 @@ import { MapStore } from '../api/stores.ts';
 import { mapType, registerType, type States } from '../records/kinds.ts';
 import { PRESENCE } from '../records/records.ts';
 import type { StoreHost } from '../store-host.ts';
-import { type Kept, type PresenceChange, type PresenceEntry, Roster } from './roster.ts';
+import { type StoredEntry, type PresenceChange, type PresenceEntry, Roster } from './roster.ts';
 
-/** Entries of a process that has been gone for so long are taken away. Should it come back, it makes them anew. */
-const FORGET_MS = 600_000;
+/** The entries of a process that has been gone for this long are removed. If it comes back, it writes them again. */
+const ABANDONED_MS = 600_000;
 
-/** Between looks at all rooms, also those that nobody asks for any more. */
-const SWEEP_MS = FORGET_MS / 2;
+/** The interval between sweeps of all rooms, including those that are no longer read. */
+const SWEEP_MS = ABANDONED_MS / 2;
 
-/** More go when others hear that their process has left: one by one they would take the time of its last writes. */
+/**
+ * With more entries, removing each would delay the process's last writes. They disappear when the others learn that it
+ * has left.
+ */
 const LEAVING_MAX = 2000;
 
-/** `names`: of the entries that may have changed; undefined when that can be any. */
+/** `names` are the entries that may have changed, or undefined if any may have. */
 type Listener = (names: readonly string[] | undefined) => void;
 
 class Rooms extends MapStore {
@@ -33,20 +36,20 @@ class Rooms extends MapStore {
     return mapType.keys(this.state(room));
   }
 
-  entry(room: string, name: string): Kept | undefined {
+  entry(room: string, name: string): StoredEntry | undefined {
     const found = mapType.get(this.state(room), name);
-    return found && (latestFirst(registerType.value(found))[0] as unknown as Kept);
+    return found && (latestFirst(registerType.value(found))[0] as unknown as StoredEntry);
   }
 }
 
-/** All rooms of one process. */
+/** All presence rooms of one process. */
 export class Presences {
   readonly #host: StoreHost;
   readonly #members: Members;
   readonly #rooms: Rooms;
-  /** What this process has said, by room, then by id. */
-  readonly #own: Map<string, Map<string, Kept>> = new Map();
-  /** Since when processes have not been there. */
+  /** This process's own entries, by room and id. */
+  readonly #own: Map<string, Map<string, StoredEntry>> = new Map();
+  /** The time since which each absent process has been gone. */
   readonly #gone: Map<string, Instant> = new Map();
   /** By room. */
   readonly #listeners: Map<string, Set<Listener>> = new Map();
@@ -60,7 +63,7 @@ export class Presences {
     host.records.onChange(PRESENCE, (room, _before, change) => {
       const { part, entries } = (change as States['map']).store;
       const names = part ? entries.keys() : undefined;
-      this.#repeat(room, names).catch(unlessStopped);
+      this.#restoreOwn(room, names).catch(unlessStopped);
       for (const listener of this.#listeners.get(room) ?? []) listener(names);
     });
     members.onRenewed(() => void this.#renew().catch(unlessStopped));
@@ -91,129 +94,129 @@ export class Presences {
 
   #sweep(room: string): void {
     for (const name of this.#rooms.names(room)) {
-      const kept = this.#rooms.entry(room, name);
-      if (kept === undefined || this.#members.isThere(kept.member, kept.run)) continue;
-      // It may have gone before this process came.
-      if (!this.#gone.has(kept.member) && !this.#members.others.has(kept.member))
-        this.#gone.set(kept.member, this.#host.monotonic());
-      if (this.#isForgotten(kept)) this.#rooms.remove(room, name).catch(unlessStopped);
+      const entry = this.#rooms.entry(room, name);
+      if (entry === undefined || this.#members.isThere(entry.member, entry.run)) continue;
+      // The process may have left before this one started.
+      if (!this.#gone.has(entry.member) && !this.#members.others.has(entry.member))
+        this.#gone.set(entry.member, this.#host.monotonic());
+      if (this.#isAbandoned(entry)) this.#rooms.remove(room, name).catch(unlessStopped);
       else this.#sweepLater();
     }
   }
 
-  /** What was said under the epoch before counts no more. */
+  /** Writes this process's entries again under its new epoch, because those of the old epoch no longer count. */
   async #renew(): Promise<void> {
-    const said = [...this.#own].flatMap(([room, own]) => [...own.values()].map((kept) => ({ room, ...kept })));
+    const entries = [...this.#own].flatMap(([room, own]) => [...own.values()].map((entry) => ({ room, ...entry })));
     await Promise.all(
-      said.flatMap(({ room, id, data, atMs }) => [this.leave(room, id), this.join(room, id, data, atMs)]),
+      entries.flatMap(({ room, id, data, atMs }) => [this.leave(room, id), this.join(room, id, data, atMs)]),
     );
   }
 
-  async join(room: string, id: string, data: Json, atMs: number = this.#afterAll(room, id)): Promise<void> {
+  async join(room: string, id: string, data: Json, atMs: number = this.#nextTimestamp(room, id)): Promise<void> {
     this.#host.expectOpen();
     const { self: member, epoch: run } = this.#members;
-    const kept: Kept = { member, run, id, data, atMs };
-    // Refused now or never: it is said again where nobody hears of an error.
-    frozenJson(kept, 'data');
-    this.#own.set(room, (this.#own.get(room) ?? new Map<string, Kept>()).set(id, kept));
-    await this.#say(room, kept);
+    const entry: StoredEntry = { member, run, id, data, atMs };
+    // Validate now, because the entry is later rewritten in the background, where an error would go unnoticed.
+    frozenJson(entry, 'data');
+    this.#own.set(room, (this.#own.get(room) ?? new Map<string, StoredEntry>()).set(id, entry));
+    await this.#write(room, entry);
   }
 
   async leave(room: string, id: string): Promise<void> {
     const own = this.#own.get(room);
-    const kept = own?.get(id);
-    if (own === undefined || kept === undefined) return;
+    const entry = own?.get(id);
+    if (own === undefined || entry === undefined) return;
     own.delete(id);
     if (own.size === 0) this.#own.delete(room);
-    await this.#rooms.remove(room, nameOf(kept));
+    await this.#rooms.remove(room, nameOf(entry));
   }
 
-  /** Before the process leaves: others need not wait until they miss it. */
+  /** Called before the process stops, so that the others need not wait for failure detection. */
   async leaveAll(): Promise<void> {
     const all = [...this.#own].flatMap(([room, own]) => [...own.keys()].map((id) => [room, id] as const));
     if (all.length <= LEAVING_MAX) await Promise.all(all.map(([room, id]) => this.leave(room, id)));
   }
 
-  /** Sorted by id. */
+  /** Returns the participants, sorted by id. */
   list(room: string): readonly PresenceEntry[] {
-    const attendance = this.#attendance();
-    this.#look(room, attendance, this.#rooms.names(room));
-    return attendance.takeChange().joined;
+    const roster = this.#roster();
+    this.#update(room, roster, this.#rooms.names(room));
+    return roster.takeChange().joined;
   }
 
-  /** All that changes in one turn is told at once. */
+  /** Changes within one tick are reported together. */
   follow(room: string): AsyncIterableIterator<PresenceChange> {
     this.#host.expectOpen();
-    const attendance = this.#attendance();
+    const roster = this.#roster();
     const listeners = this.#listeners.get(room) ?? new Set();
     const feed = this.#host.feed<PresenceChange>(`presence "${room}"`, () => {
-      listeners.delete(hear);
+      listeners.delete(listener);
       if (listeners.size === 0) this.#listeners.delete(room);
     });
-    const heard: (readonly string[] | undefined)[] = [];
-    const tell = (): void => {
-      const some = heard.splice(0);
+    const pending: (readonly string[] | undefined)[] = [];
+    const report = (): void => {
+      const some = pending.splice(0);
       const isAny = some.includes(undefined);
-      this.#look(
+      this.#update(
         room,
-        attendance,
-        isAny ? [...attendance.names, ...this.#rooms.names(room)] : (some.flat() as string[]),
+        roster,
+        isAny ? [...roster.names, ...this.#rooms.names(room)] : (some.flat() as string[]),
       );
-      const change = attendance.takeChange();
+      const change = roster.takeChange();
       if (change.joined.length + change.left.length + change.changed.length > 0) feed.push(change);
     };
-    const hear: Listener = (names) => {
-      if (heard.push(names) === 1) void Promise.resolve().then(tell);
+    const listener: Listener = (names) => {
+      if (pending.push(names) === 1) void Promise.resolve().then(report);
     };
-    this.#listeners.set(room, listeners.add(hear));
-    this.#look(room, attendance, this.#rooms.names(room));
-    feed.push(attendance.takeChange());
+    this.#listeners.set(room, listeners.add(listener));
+    this.#update(room, roster, this.#rooms.names(room));
+    feed.push(roster.takeChange());
     return feed;
   }
 
-  /** Now, but later than all that is known to have been said of `id`: clocks differ. */
-  #afterAll(room: string, id: string): number {
+  /** Returns the current time, or a later one than any known entry for `id` if clocks differ. */
+  #nextTimestamp(room: string, id: string): number {
     let atMs = Math.floor(this.#host.wallMs());
     for (const member of [this.#members.self, ...this.#members.others]) {
-      const kept = this.#rooms.entry(room, nameOf({ member, run: this.#members.epochOf(member) ?? 0, id }));
-      if (kept !== undefined) atMs = Math.max(atMs, kept.atMs + (member === this.#members.self ? 0 : 1));
+      const entry = this.#rooms.entry(room, nameOf({ member, run: this.#members.epochOf(member) ?? 0, id }));
+      if (entry !== undefined) atMs = Math.max(atMs, entry.atMs + (member === this.#members.self ? 0 : 1));
     }
     return atMs;
   }
 
-  #attendance(): Roster {
+  #roster(): Roster {
     return new Roster(({ member, run }) => this.#members.isThere(member, run));
   }
 
-  #look(room: string, attendance: Roster, names: readonly string[]): void {
+  #update(room: string, roster: Roster, names: readonly string[]): void {
     for (const name of new Set(names)) {
-      const kept = this.#rooms.entry(room, name);
-      attendance.note(name, kept);
-      if (kept !== undefined && this.#isForgotten(kept)) this.#rooms.remove(room, name).catch(unlessStopped);
+      const entry = this.#rooms.entry(room, name);
+      roster.note(name, entry);
+      if (entry !== undefined && this.#isAbandoned(entry)) this.#rooms.remove(room, name).catch(unlessStopped);
     }
   }
 
-  #isForgotten({ member, run }: Kept): boolean {
+  #isAbandoned({ member, run }: StoredEntry): boolean {
     if (this.#members.isThere(member, run)) return false;
-    // A later run has taken its place.
+    // A later run of the process has replaced this one.
     if (this.#members.knows(member, run + 1)) return true;
     const since = this.#gone.get(member);
-    return since !== undefined && this.#host.monotonic() >= Instant.add(since, FORGET_MS);
+    return since !== undefined && this.#host.monotonic() >= Instant.add(since, ABANDONED_MS);
   }
 
-  #say(room: string, kept: Kept): Promise<void> {
-    return this.#rooms.set(room, nameOf(kept), kept as unknown as Json);
+  #write(room: string, entry: StoredEntry): Promise<void> {
+    return this.#rooms.set(room, nameOf(entry), entry as unknown as Json);
   }
 
-  /** Says again what somebody has taken away who could not reach this process. */
-  async #repeat(room: string, names: readonly string[] | undefined): Promise<void> {
+  /** Restores own entries that were removed by a process that could not reach this one. */
+  async #restoreOwn(room: string, names: readonly string[] | undefined): Promise<void> {
     if (!this.#own.has(room)) return;
-    // Not within the change that is being told.
+    // Do not write from inside a change notification.
     await undefined;
-    const own = this.#own.get(room) ?? new Map<string, Kept>();
+    const own = this.#own.get(room) ?? new Map<string, StoredEntry>();
     const concerned = names === undefined ? [...own.values()] : names.flatMap((name) => own.get(idIn(name)) ?? []);
-    const missing = concerned.filter((kept) => this.#rooms.entry(room, nameOf(kept)) === undefined);
-    await Promise.all(missing.map((kept) => this.#say(room, kept)));
+    const missing = concerned.filter((entry) => this.#rooms.entry(room, nameOf(entry)) === undefined);
+    await Promise.all(missing.map((entry) => this.#write(room, entry)));
   }
 }
 
@@ -259,12 +262,12 @@ export class Presence<T = Json> {
   }
 }
 
-/** What a process still does for others while it leaves need not succeed. */
+/** Ignores the failure of background work during shutdown. */
 function unlessStopped(error: unknown): void {
   if (!(error instanceof CoreError && error.code === 'stopped')) throw error;
 }
 
-function nameOf({ member, run, id }: Pick<Kept, 'member' | 'run' | 'id'>): string {
+function nameOf({ member, run, id }: Pick<StoredEntry, 'member' | 'run' | 'id'>): string {
   return `${member} ${run} ${id}`;
 }
 

@@ -1,13 +1,18 @@
-/** Who is in one room, kept up to date entry by entry: a change costs what it changes, however many are there. */
+/**
+ * The participants of one room, maintained incrementally so that the cost of a change does not depend on the room's
+ * size.
+ */
 import type { Json } from '@quorate/patterns/crdt';
 
-/** An entry: whose it is, and of which run of that process. */
-export interface Kept {
+/** A stored presence entry, with the process and run that wrote it. The field names are part of the wire format. */
+export interface StoredEntry {
   readonly member: string;
   readonly run: number;
   readonly id: string;
   readonly data: Json;
-  /** When it was said, by the clock of its process, or later, after what that knew of the same id. */
+  /**
+   * When it was written, by its process's clock. It is later than all entries for the same id that the process knew.
+   */
   readonly atMs: number;
 }
 
@@ -32,33 +37,33 @@ export interface PresenceChange<T = Json> {
 }
 
 export class Roster {
-  readonly #counts: (kept: Kept) => boolean;
-  /** By id, then by name. */
-  readonly #entries: Map<string, Map<string, Kept>> = new Map();
+  readonly #counts: (entry: StoredEntry) => boolean;
+  /** By id, then by entry name. */
+  readonly #entries: Map<string, Map<string, StoredEntry>> = new Map();
   readonly #ids: Map<string, string> = new Map();
-  /** As it was told last. */
-  readonly #told: Map<string, Json> = new Map();
+  /** The data of each participant as last reported. */
+  readonly #reported: Map<string, Json> = new Map();
   readonly #touched: Set<string> = new Set();
 
-  /** `counts`: whether the process of an entry is there. */
-  constructor(counts: (kept: Kept) => boolean) {
+  /** `counts` returns whether an entry's process is alive. */
+  constructor(counts: (entry: StoredEntry) => boolean) {
     this.#counts = counts;
   }
 
-  /** Of all entries that it has. */
+  /** The names of all known entries. */
   get names(): string[] {
     return [...this.#ids.keys()];
   }
 
-  /** What stands under a name now. */
-  note(name: string, kept: Kept | undefined): void {
-    const id = kept?.id ?? this.#ids.get(name);
+  /** Records the current entry under a name. */
+  note(name: string, entry: StoredEntry | undefined): void {
+    const id = entry?.id ?? this.#ids.get(name);
     if (id === undefined) return;
-    const entries = this.#entries.get(id) ?? new Map<string, Kept>();
+    const entries = this.#entries.get(id) ?? new Map<string, StoredEntry>();
     this.#touched.add(id);
-    if (kept !== undefined) {
+    if (entry !== undefined) {
       this.#ids.set(name, id);
-      this.#entries.set(id, entries.set(name, kept));
+      this.#entries.set(id, entries.set(name, entry));
       return;
     }
     this.#ids.delete(name);
@@ -66,13 +71,13 @@ export class Roster {
     if (entries.size === 0) this.#entries.delete(id);
   }
 
-  /** Since it was last asked; at first, everybody has joined. Each list is sorted by id. */
+  /** Returns the changes since the last call. The first call reports all participants as joined. */
   takeChange(): PresenceChange {
     const [joined, left, changed]: [PresenceEntry[], PresenceEntry[], PresenceEntry[]] = [[], [], []];
     for (const id of [...this.#touched].sort()) {
-      const [before, now] = [this.#told.get(id), this.#dataOf(id)];
-      if (now === undefined) this.#told.delete(id);
-      else this.#told.set(id, now);
+      const [before, now] = [this.#reported.get(id), this.#dataOf(id)];
+      if (now === undefined) this.#reported.delete(id);
+      else this.#reported.set(id, now);
       if (before === now || JSON.stringify(before) === JSON.stringify(now)) continue;
       const data = (now === undefined ? before : now) ?? undefined;
       (before === undefined ? joined : now === undefined ? left : changed).push({ id, data });
@@ -81,9 +86,9 @@ export class Roster {
     return { joined, left, changed };
   }
 
-  /** Of what several processes say of one, what was said last; at the same time, by the one with the greater name. */
+  /** If several processes use an id, the latest entry wins. Ties go to the greater entry name. */
   #dataOf(id: string): Json | undefined {
-    const there = [...(this.#entries.get(id) ?? [])].filter(([, kept]) => this.#counts(kept));
+    const there = [...(this.#entries.get(id) ?? [])].filter(([, entry]) => this.#counts(entry));
     there.sort(([a, x], [b, y]) => x.atMs - y.atMs || (a < b ? -1 : 1));
     return there.at(-1)?.[1].data;
   }

@@ -1,4 +1,4 @@
-/** What a key may hold, and how changes meet that were made at once. */
+/** The CRDTs that a key can hold. */
 import {
   bytesCodec,
   type Causal,
@@ -26,7 +26,7 @@ import {
 import { type Marks, marksType } from '../tombstones/tombstone-page.ts';
 
 export type Written = Dated<Json>;
-/** Bytes that a gateway keeps under a name of its own. */
+/** A timestamped byte string, the value of one cell in a `CellStore`. */
 export type Cell = Dated<Uint8Array>;
 
 export const registerType: ReturnType<typeof mvRegister<Written>> = mvRegister(dated(jsonCodec));
@@ -47,11 +47,11 @@ export interface States {
 }
 export type KindName = keyof States;
 
-/** One kind of data. A state of nothing still says what was removed. */
+/** A type of value. A state without a value still records which writes were removed. */
 export interface Kind<S> {
   readonly crdt: Crdt<S>;
   isNothing(state: S): boolean;
-  /** Delta: all that was seen is gone. */
+  /** Returns the delta that removes all observed writes. */
   clear(state: S): S;
 }
 
@@ -80,15 +80,15 @@ function cleared<S>(type: OrMapType<S>, state: OrMap<S>): OrMap<S> {
   return type.merge(type.empty, mergeAll(type, removals));
 }
 
-/** By halves: one after the other, each would cost as much as all before it, whose writes lie scattered. */
+/** Merges pairwise. Merging one delta at a time would be quadratic, because the accumulated context is fragmented. */
 export function mergeAll<S>(type: Crdt<S>, deltas: readonly S[]): S {
   if (deltas.length <= 1) return deltas[0] ?? type.empty;
   const half = deltas.length >> 1;
   return type.merge(mergeAll(type, deltas.slice(0, half)), mergeAll(type, deltas.slice(half)));
 }
 
-/** By their number on the wire. A number is never reused. */
+/** The kinds, by their number on the wire and on disk. Numbers are never reused. */
 export const KIND_NAMES: readonly KindName[] = ['register', 'counter', 'set', 'map', 'cells', 'text', 'marks'];
 
-/** Whether its states are dots under a context. */
+/** Whether the kind's states consist of a dot store and a causal context. */
 export const isCausal = (kind: KindName): boolean => kind !== 'text' && kind !== 'marks';

@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter } from '@quorate/patterns/base';
 import { parseSeed, SeededStream } from '@quorate/sim/random';
 import { expect, test } from 'vitest';
-import { viewOf } from '../inspection/show.ts';
+import { viewOf } from '../inspection/state-view.ts';
 import { readUpdates, writeUpdates } from '../replication/codec.ts';
 import { Replica } from '../testing/replica.fixture.ts';
 import { decoded } from './entry.ts';

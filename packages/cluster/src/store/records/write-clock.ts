@@ -1,8 +1,10 @@
 /**
- * The times by which one of several values that were set at once counts: those of a hybrid clock, so that a write is later than all that its process has read, whatever the wall clocks
- * say. A time is one number, 256 for each millisecond: with whole milliseconds, processes that answer each other faster would run ahead of their clocks.
+ * Timestamps for last-writer-wins conflicts. They come from a hybrid logical clock, so a write is later than everything
+ * that its process has read, regardless of clock skew.
  *
- * Times of earlier builds are plain milliseconds, and so before all of these.
+ * A timestamp is one number with 256 steps per millisecond. With whole milliseconds, processes that exchange writes
+ * faster than that would run ahead of their wall clocks. Earlier builds used plain milliseconds, which sort before all
+ * of these.
  */
 import type { Env } from '@quorate/env';
 import type { CausalType, Dated } from '@quorate/patterns/crdt';
@@ -11,52 +13,56 @@ import type { Session } from '../sessions/session.ts';
 import { type KindName, kinds, type States } from './kinds.ts';
 
 const STEPS_PER_MS = 256;
-/** A time that is further ahead of the wall clock here is not followed. */
+/** The clock does not advance to a timestamp that is further ahead of the local wall clock than this. */
 const AHEAD_MAX_MS = 10_000;
-const COMPLAIN_MS = 60_000;
+const WARNING_INTERVAL_MS = 60_000;
 
 export class WriteClock {
   readonly #actor: string;
   readonly #wallMs: () => number;
   readonly #log: Env['log'];
   #clock: HybridClock = new HybridClock({ maxOffsetMs: AHEAD_MAX_MS });
-  /** Invariant: above all that was seen and followed. */
+  /** Invariant: later than every remote timestamp that was accepted. */
   #time = 0;
-  /** Within `atOneTime`: before its first write, and after it. */
-  #standing: 'not' | 'soon' | 'now' = 'not';
-  #complainedMs = Number.NEGATIVE_INFINITY;
+  /** Inside `atOneTime`, the time is frozen by the first write. */
+  #frozen: 'no' | 'at next write' | 'yes' = 'no';
+  #warnedAtMs = Number.NEGATIVE_INFINITY;
 
-  /** `actor`: how the names begin under which this process writes. */
+  /** `actor` is the prefix of this process's actor ids. */
   constructor(env: Env, actor: string) {
     this.#actor = actor;
     this.#wallMs = () => env.clock.wall();
     this.#log = env.log;
   }
 
-  /** Of a write that is made now. Those of one process may have the same: of one key the later replaces the earlier. */
+  /**
+   * Returns the timestamp for a new write. Local writes may share one, because on the same key the later write causally
+   * replaces the earlier.
+   */
   ofWrite(session?: Session): number {
     if (session !== undefined) this.#follow(session.time);
-    if (this.#standing !== 'now') this.#advance();
-    if (this.#standing === 'soon') this.#standing = 'now';
+    if (this.#frozen !== 'yes') this.#advance();
+    if (this.#frozen === 'at next write') this.#frozen = 'yes';
     session?.reach(this.#time);
     return this.#time;
   }
 
-  /** All that `write` writes has one time, so that it wins or loses as a whole. */
+  /** Gives all writes that `write` makes the same timestamp, so that they win or lose together. */
   atOneTime(write: () => void): void {
-    const outer = this.#standing;
-    if (outer === 'not') this.#standing = 'soon';
+    const outer = this.#frozen;
+    if (outer === 'no') this.#frozen = 'at next write';
     try {
       write();
     } finally {
-      if (outer === 'not') this.#standing = 'not';
+      if (outer === 'no') this.#frozen = 'no';
     }
   }
 
   #advance(): void {
     const wallMs = this.#wallMs();
     const aheadMs = this.#time / STEPS_PER_MS - Math.floor(wallMs);
-    // The wall clock was wrong, and has been put right: this process is not to win until that time has come.
+    // The wall clock was far ahead and has been corrected. Reset, or this process would win all conflicts until it
+    // catches up.
     const wasWrong = aheadMs > 2 * AHEAD_MAX_MS;
     if (wasWrong) this.#clock = new HybridClock({ maxOffsetMs: AHEAD_MAX_MS });
     if (wasWrong || aheadMs < 0) {
@@ -65,7 +71,7 @@ export class WriteClock {
     }
   }
 
-  /** What is written from now on, here or by that session, is later than all of this state or change. O(what it holds). */
+  /** Makes later writes of this process and of the session follow every timestamp in a state or change. O(size). */
   saw<K extends KindName>(kind: K, state: States[K], session?: Session): void {
     if (kind !== 'register' && kind !== 'map' && kind !== 'cells') return;
     const { store } = state as States['register'];
@@ -86,8 +92,8 @@ export class WriteClock {
     } as const;
     const received = this.#clock.receive(remote, wallMs);
     if (received.kind === 'timestamp') this.#time = timeOf(received);
-    else if (Math.abs(wallMs - this.#complainedMs) > COMPLAIN_MS) {
-      this.#complainedMs = wallMs;
+    else if (Math.abs(wallMs - this.#warnedAtMs) > WARNING_INTERVAL_MS) {
+      this.#warnedAtMs = wallMs;
       this.#log.warn(
         'a value was written by a process whose clock is ahead of this one: it will win over later writes',
         {

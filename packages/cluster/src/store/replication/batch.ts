@@ -1,7 +1,7 @@
 import { CoreError } from '../../protocol/errors.ts';
 import { RETRY_HINTS } from '../../protocol/retry-hints.ts';
 import type { Change } from '../records/records.ts';
-import { Deferred } from './waiting.ts';
+import { Deferred } from './deferred.ts';
 
 /** What a write waits for before it resolves. */
 export interface WriteConcern {

@@ -1,6 +1,6 @@
 /**
- * Keeps the replicas of the data that needs no leader alike. A change goes to all others at once; what got lost, and what happened while processes could not
- * reach each other, is found by comparing hash trees, whenever a connection comes about and from time to time.
+ * Replicates the fully replicated stores. Each change is sent to all connected peers immediately. Anti-entropy repairs
+ * lost messages and network partitions. It runs on each new connection, and periodically.
  */
 import type { Env } from '@quorate/env';
 import { ByteReader, BytesError, ByteWriter, Instant, randomBelow, reasonOf } from '@quorate/patterns/base';
@@ -25,14 +25,14 @@ import {
 } from './codec.ts';
 import { within } from './within.ts';
 
-/** Of one round of a comparison. */
-const BUCKETS_AT_ONCE = 64;
-/** Some thousand small writes. */
+/** The number of buckets per round of anti-entropy. */
+const BUCKETS_PER_ROUND = 64;
+/** About a thousand small writes. */
 const TURN_BYTES = 256 * 1024;
 /** A peer merges a batch without pausing, at about 20 µs per change. */
 const BATCH_CHANGES_MAX = 2000;
 const TURN_MS = 50;
-const ASK_MS = 5000;
+const REQUEST_TIMEOUT_MS = 5000;
 const RETRY_MS = 50;
 const RETRY_MAX_MS = 5000;
 
@@ -42,60 +42,64 @@ export interface ReplicatorOptions {
   readonly records: Records;
   readonly pauses: Pick<PauseDetector, 'over'>;
   readonly hasDisk?: boolean;
-  /** Resolves when all that the records hold is on the disk; undefined when it is there already, or there is none. */
+  /** Resolves when all records are durable. Returns undefined if they already are or there is no disk. */
   readonly written: () => Promise<void> | undefined;
-  /** Processes that have compared their data share their reasons to keep what has expired. */
+  /** After anti-entropy, peers exchange how long they must retain expired values. */
   readonly horizon?: () => Pick<SyncHorizon, 'lacksPastMs' | 'lackPast'>;
-  /** Between comparisons with somebody drawn by lot. Default 5,000. */
+  /** The mean interval between anti-entropy runs with a random peer. Default 5,000. */
   readonly compareMs?: number | undefined;
 }
 
-/** `on disks`: where this process has one, those without are no copies. */
+/**
+ * Which peers count towards a write quorum. With `on disks`, diskless peers do not count if this process has a disk.
+ */
 export type CopyPlace = 'anywhere' | 'on disks';
 
-/** Since this process started. */
+/** Counts since this process started. */
 export interface ReplicationCounts {
-  /** Each change for each process that it was sent to. */
+  /** Counted once per recipient. */
   changesSent: number;
   changesReceived: number;
   comparisons: number;
-  /** Comparisons by which somebody learned something. */
+  /** Comparisons in which either side received new data. */
   differences: number;
 }
 
-/** Behind an acknowledgement, where earlier builds do not look: this process drains. */
-const GOING = 1;
-/** In its place, unless no changes were sent: they are in memory only. */
+/** The optional second byte of an acknowledgement, which earlier builds ignore: the responder is draining. */
+const DRAINING = 1;
+/** The same byte, if the request had changes: the responder has no disk. */
 const IN_MEMORY = 2;
-/** Each comparison brings again all that was refused. */
-const COMPLAIN_MS = 60_000;
+/** Limits the warnings about rejected changes, which every comparison sends again. */
+const WARNING_INTERVAL_MS = 60_000;
 
 export class Replicator implements Disposable {
   readonly #options: ReplicatorOptions;
   readonly #reachable: Set<NodeId> = new Set();
   readonly #comparing: Map<NodeId, Promise<boolean>> = new Map();
   readonly #heard: Set<NodeId> = new Set();
-  /** In the last comparison with them: they have a store under another type. */
+  /** Peers that rejected data in the last comparison, because they have a store with another type. */
   readonly #refusing: Set<NodeId> = new Set();
-  /** By store, when it was last said that its changes are refused here. */
-  readonly #complaints: Map<string, number> = new Map();
+  /** By store, the time of the last warning about rejected changes. */
+  readonly #warnedAt: Map<string, number> = new Map();
   /** Peers whose last batch timed out. `waitForPeers` skips them, so that one stuck peer does not slow every write. */
   readonly #lagging: Set<NodeId> = new Set();
-  readonly #hearing: Set<() => void> = new Set();
+  readonly #syncListeners: Set<() => void> = new Set();
   readonly #started: Disposable;
   readonly counts: ReplicationCounts = { changesSent: 0, changesReceived: 0, comparisons: 0, differences: 0 };
   #timer: Disposable | undefined;
-  /** Ends the wait of `catchUp`. */
+  /** Ends the backoff in `catchUp`. */
   #wake: (() => void) | undefined;
-  /** What was changed in this turn. */
+  /** When the current batch was started. */
   #batchSince = 0;
   #batch: Batch | undefined;
-  /** What writes wait for that want copies. */
+  /** The pending acknowledgements that writes are waiting for. */
   readonly #awaited: Set<Promise<void>> = new Set();
   #closed = false;
-  /** Under way, or ended well: this process is not to be counted on. */
+  /**
+   * The number of drains that are in progress or have succeeded. If there are any, peers must not rely on this process.
+   */
   drains = 0;
-  /** What this process answers to `dataSizeOf`. */
+  /** Provides the response to a peer's `dataSizeOf`. */
   stock: (() => DataSize) | undefined;
 
   constructor(options: ReplicatorOptions) {
@@ -109,36 +113,38 @@ export class Replicator implements Disposable {
       this.#lagging.delete(peer);
       if (!isReachable) return void this.#reachable.delete(peer);
       this.#reachable.add(peer);
-      // One of the two is enough.
+      // One initiator per pair is enough.
       if (transport.self < peer) void this.#compare(peer);
     });
     this.#compareLater();
   }
 
-  /** The others that there is a connection with. */
+  /** The connected peers. */
   get reachable(): ReadonlySet<NodeId> {
     return this.#reachable;
   }
 
-  /** So much has been changed in this turn, or so long ago, that it should end. */
+  /** Whether the current batch is so large or so old that the writer should yield to the event loop. */
   get isTurnLong(): boolean {
     if (this.#batch === undefined) return false;
     return this.#batch.sizeBytes > TURN_BYTES || this.#options.env.clock.monotonic() - this.#batchSince > TURN_MS;
   }
 
-  /** Those of them whose data has come here since there is one. */
+  /** The connected peers with which anti-entropy has completed since they connected. */
   get heard(): ReadonlySet<NodeId> {
     return this.#heard;
   }
 
   onHeard(listener: () => void): Disposable {
-    this.#hearing.add(listener);
-    return { [Symbol.dispose]: () => void this.#hearing.delete(listener) };
+    this.#syncListeners.add(listener);
+    return { [Symbol.dispose]: () => void this.#syncListeners.delete(listener) };
   }
 
   /**
-   * Sends a change that was made here to all others. Resolves when `copies` processes have it, this one included; undefined when that is so already. Rejects when that cannot be known: the change stays, and spreads
-   * as far as it can. Without `timeoutMs` it waits as long as it takes to carry all that goes with it, or before it.
+   * Sends a local change to all peers. Resolves when the write concern is met, or returns undefined if it already is.
+   * If it rejects, the change is still kept and replicated later.
+   *
+   * The default timeout allows for the size of the batch and of the data queued before it.
    */
   spread(
     change: Change,
@@ -165,12 +171,15 @@ export class Replicator implements Disposable {
     return copied;
   }
 
-  /** Resolves when each write so far has its copies, or has failed. */
+  /** Resolves when every write so far has been acknowledged or has failed. */
   answered(): Promise<unknown> {
     return Promise.allSettled(this.#awaited);
   }
 
-  /** Resolves when this process has all that those have whom it reaches; with false when it ended before it reached anybody. */
+  /**
+   * Retries until this process has the data of all connected peers, and there is at least one. Resolves with false if
+   * it is closed first.
+   */
   async catchUp(): Promise<boolean> {
     const { env } = this.#options;
     for (let waitMs = RETRY_MS; !this.#closed; waitMs = Math.min(2 * waitMs, RETRY_MAX_MS)) {
@@ -186,37 +195,40 @@ export class Replicator implements Disposable {
     return false;
   }
 
-  /** Whether all that those had who can be reached is here now, and they have all that was here. */
+  /** Runs anti-entropy with all connected peers. Resolves with whether every run succeeded. */
   async compareWithAll(): Promise<boolean> {
     return (await Promise.all(this.compareWithEach())).every(Boolean);
   }
 
-  /** The same for each of them. */
+  /** Like {@link compareWithAll}, with one result per peer. */
   compareWithEach(): Promise<boolean>[] {
     this.#send();
-    return [...this.#reachable].map((peer) => this.#compareAnew(peer));
+    return [...this.#reachable].map((peer) => this.#compareAgain(peer));
   }
 
-  /** Undefined when it does not say. */
+  /** Resolves with undefined if the peer does not report its size. */
   dataSizeOf(peer: NodeId): Promise<DataSize | undefined> {
     return this.#ask(peer, SyncRequest.changes, SIZE_REQUEST)
       .then(readDataSize)
       .catch(() => undefined);
   }
 
-  /** Gives all that is here to those who can be reached. How many have it now, on their disks if they have one: of those who stay, and of those who drain too. */
+  /**
+   * Sends all data to the connected peers. Resolves with how many have stored it durably, split into those that stay
+   * and those that are also draining.
+   */
   async giveAll(): Promise<{ readonly staying: number; readonly going: number }> {
     this.#send();
     const nothing = new ByteWriter(8);
     writeChanges([], nothing);
     const payload = nothing.take();
     const given = [...this.#reachable].map(async (peer) => {
-      if (!(await this.#compareAnew(peer)) || this.#refusing.has(peer)) return undefined;
-      // Changes are acknowledged once all before them is written.
+      if (!(await this.#compareAgain(peer)) || this.#refusing.has(peer)) return undefined;
+      // An empty write is acknowledged once everything before it is durable.
       return this.#ask(peer, SyncRequest.changes, payload).catch(() => undefined);
     });
     const answers = (await Promise.all(given)).filter((answer) => answer !== undefined);
-    const going = answers.filter((answer) => answer[1] === GOING).length;
+    const going = answers.filter((answer) => answer[1] === DRAINING).length;
     return { staying: answers.length - going, going };
   }
 
@@ -227,7 +239,7 @@ export class Replicator implements Disposable {
     this.#started[Symbol.dispose]();
   }
 
-  /** All changes of one turn leave in one message to each. */
+  /** Sends the current batch to each peer in one message. */
   #send(): void {
     const batch = this.#batch;
     this.#batch = undefined;
@@ -240,8 +252,8 @@ export class Replicator implements Disposable {
   #sendNow(batch: Batch): void {
     const { transport } = this.#options;
     const { isAwaited } = batch;
-    const counts = ([taken, how]: Uint8Array): boolean =>
-      taken !== MergeResult.refused && !(how === IN_MEMORY && batch.needsDisks);
+    const counts = ([result, how]: Uint8Array): boolean =>
+      result !== MergeResult.refused && !(how === IN_MEMORY && batch.needsDisks);
     const writer = new ByteWriter(1024);
     if (isAwaited) writer.u8(SyncRequest.changes);
     writeChanges(batch.changes, writer);
@@ -269,44 +281,44 @@ export class Replicator implements Disposable {
   #receive(payload: Uint8Array): void {
     this.#guarded('a replicated change was rejected', () => {
       const reader = new ByteReader(payload);
-      this.#take(readChanges(reader));
+      this.#merge(readChanges(reader));
       reader.expectEnd();
     });
   }
 
-  /** One that cannot be taken holds up no other. */
-  #take(changes: readonly Update[]): number {
+  /** Merges each update. A rejected one does not affect the others. */
+  #merge(changes: readonly Update[]): number {
     const { records } = this.#options;
-    let taken: number = MergeResult.known;
+    let result: number = MergeResult.known;
     for (const change of changes) this.counts.changesReceived += isBlock(change) ? change.count : 1;
     for (const change of changes)
       try {
-        if (records.receive(change) && taken === MergeResult.known) taken = MergeResult.new;
+        if (records.receive(change) && result === MergeResult.known) result = MergeResult.new;
       } catch (error) {
         if (!(error instanceof TypeError)) throw error;
-        taken = MergeResult.refused;
-        this.#complain(change, error.message);
+        result = MergeResult.refused;
+        this.#warnRejected(change, error.message);
       }
     const corrections = records.takeCorrections();
-    for (const correction of corrections) void this.spread(correction, { copies: 1 }, ASK_MS);
-    // Before whatever ends the comparison.
+    for (const correction of corrections) void this.spread(correction, { copies: 1 }, REQUEST_TIMEOUT_MS);
+    // Send them before the message that ends the comparison.
     if (corrections.length > 0) this.#send();
-    return taken;
+    return result;
   }
 
-  #complain(update: Update, reason: string): void {
+  #warnRejected(update: Update, reason: string): void {
     const { namespace } = update;
     const { clock, log } = this.#options.env;
-    if (clock.monotonic() - (this.#complaints.get(namespace) ?? Number.NEGATIVE_INFINITY) < COMPLAIN_MS) return;
-    this.#complaints.set(namespace, clock.monotonic());
+    if (clock.monotonic() - (this.#warnedAt.get(namespace) ?? Number.NEGATIVE_INFINITY) < WARNING_INTERVAL_MS) return;
+    this.#warnedAt.set(namespace, clock.monotonic());
     log.warn('a replicated change was rejected', {
       ...(isBlock(update) ? { store: namespace } : { key: update.key }),
       reason,
     });
   }
 
-  /** Lets the process do other things while its tree is brought up to date. Undefined when there is little to do. */
-  #freshened(): Promise<void> | undefined {
+  /** Updates the Merkle tree over several event-loop iterations. Returns undefined if there is little to do. */
+  #refreshing(): Promise<void> | undefined {
     const { env, records } = this.#options;
     const slices = records.slicesOfTree();
     if (slices.next().done === true) return undefined;
@@ -317,10 +329,10 @@ export class Replicator implements Disposable {
   }
 
   #answer(from: NodeId, payload: Uint8Array, reply: (payload: Uint8Array) => void): void {
-    const freshened = payload[0] === SyncRequest.hashes ? this.#freshened() : undefined;
-    if (freshened === undefined) return this.#answerNow(from, payload, reply);
+    const refreshing = payload[0] === SyncRequest.hashes ? this.#refreshing() : undefined;
+    if (refreshing === undefined) return this.#answerNow(from, payload, reply);
     const kept = new Uint8Array(payload);
-    void freshened.then(() => this.#closed || this.#answerNow(from, kept, reply));
+    void refreshing.then(() => this.#closed || this.#answerNow(from, kept, reply));
   }
 
   #answerNow(from: NodeId, payload: Uint8Array, reply: (payload: Uint8Array) => void): void {
@@ -329,30 +341,30 @@ export class Replicator implements Disposable {
       switch (reader.u8()) {
         case SyncRequest.changes: {
           const changes = readChanges(reader);
-          const taken = this.#take(changes);
+          const result = this.#merge(changes);
           const stock = reader.remaining > 0 ? this.stock?.() : undefined;
-          return stock === undefined ? this.#acknowledge(changes, taken, reply) : reply(sizeResponse(stock));
+          return stock === undefined ? this.#acknowledge(changes, result, reply) : reply(sizeResponse(stock));
         }
         case SyncRequest.hashes:
           return reply(answerMerkle(this.#options.records.tree, reader.rest()));
         case SyncRequest.buckets:
-          return reply(serveBuckets(this.#options.records, reader, (updates) => this.#take(updates)));
+          return reply(serveBuckets(this.#options.records, reader, (updates) => this.#merge(updates)));
         case SyncRequest.settled:
-          reply(this.#doubt());
-          this.#shareDoubt(reader);
-          return this.#hear(from);
+          reply(this.#encodeHorizon());
+          this.#adoptHorizon(reader);
+          return this.#markSynced(from);
         default:
-          throw new BytesError('a request that this release does not know', 0);
+          throw new BytesError('unknown request type', 0);
       }
     });
   }
 
-  /** Who asked counts on it that they are kept here. Unanswered when the disk has failed. */
-  #acknowledge(changes: readonly Change[], taken: number, reply: (payload: Uint8Array) => void): void {
+  /** Replies once the changes are durable. If the disk has failed, it never replies. */
+  #acknowledge(changes: readonly Change[], result: number, reply: (payload: Uint8Array) => void): void {
     const written = this.#options.written();
     const isInMemory = this.#options.hasDisk === false && changes.length > 0;
     const answer = (): void =>
-      reply(Uint8Array.of(taken, ...(isInMemory ? [IN_MEMORY] : this.drains > 0 ? [GOING] : [])));
+      reply(Uint8Array.of(result, ...(isInMemory ? [IN_MEMORY] : this.drains > 0 ? [DRAINING] : [])));
     if (written === undefined) answer();
     else written.then(answer).catch(() => {});
   }
@@ -370,13 +382,13 @@ export class Replicator implements Disposable {
     });
   }
 
-  async #compareAnew(peer: NodeId): Promise<boolean> {
-    // One that is under way may have passed what was written since.
+  async #compareAgain(peer: NodeId): Promise<boolean> {
+    // A run in progress may already have passed the buckets of recent writes.
     await this.#comparing.get(peer);
     return this.#compare(peer);
   }
 
-  /** Whether both have the same now, but for what was written meanwhile. */
+  /** Resolves with whether both sides now have the same data, apart from concurrent writes. */
   #compare(peer: NodeId): Promise<boolean> {
     const compared = this.#comparing.get(peer) ?? this.#settle(peer).finally(() => this.#comparing.delete(peer));
     this.#comparing.set(peer, compared);
@@ -390,61 +402,61 @@ export class Replicator implements Disposable {
         hasRefused = true;
       },
       name: `${this.#options.transport.self} ${peer}`,
-      ask: (question: number, payload: Uint8Array) => this.#ask(peer, question, payload),
+      ask: (type: number, payload: Uint8Array) => this.#ask(peer, type, payload),
     };
     try {
-      const freshened = this.#freshened();
-      if (freshened !== undefined) await freshened;
-      const isNew = await settle(this.#options.records, other, (changes) => this.#take(changes), BUCKETS_AT_ONCE);
+      const refreshing = this.#refreshing();
+      if (refreshing !== undefined) await refreshing;
+      const isNew = await settle(this.#options.records, other, (changes) => this.#merge(changes), BUCKETS_PER_ROUND);
       if (hasRefused) this.#refusing.add(peer);
       else this.#refusing.delete(peer);
       this.counts.comparisons += 1;
       if (isNew) this.counts.differences += 1;
-      if (!this.#heard.has(peer)) this.#shareDoubt(new ByteReader(await other.ask(SyncRequest.settled, this.#doubt())));
-      this.#hear(peer);
+      if (!this.#heard.has(peer)) this.#adoptHorizon(new ByteReader(await other.ask(SyncRequest.settled, this.#encodeHorizon())));
+      this.#markSynced(peer);
       return true;
     } catch (error) {
-      this.#options.env.log.debug('data was not compared', { peer, reason: reasonOf(error) });
+      this.#options.env.log.debug('anti-entropy failed', { peer, reason: reasonOf(error) });
       return false;
     }
   }
 
-  #doubt(): Uint8Array {
+  #encodeHorizon(): Uint8Array {
     const writer = new ByteWriter(8);
     writer.uint(Math.floor(this.#options.horizon?.().lacksPastMs ?? 0));
     return writer.take();
   }
 
-  /** An earlier build says nothing. */
-  #shareDoubt(said: ByteReader): void {
-    if (said.remaining > 0) this.#options.horizon?.().lackPast(said.uint());
+  /** Earlier builds send no horizon. */
+  #adoptHorizon(reader: ByteReader): void {
+    if (reader.remaining > 0) this.#options.horizon?.().lackPast(reader.uint());
   }
 
-  #hear(peer: NodeId): void {
+  #markSynced(peer: NodeId): void {
     if (this.#heard.has(peer) || !this.#reachable.has(peer)) return;
     this.#heard.add(peer);
-    for (const listener of [...this.#hearing]) listener();
+    for (const listener of [...this.#syncListeners]) listener();
   }
 
-  #ask(peer: NodeId, question: number, payload: Uint8Array): Promise<Uint8Array> {
+  #ask(peer: NodeId, type: number, payload: Uint8Array): Promise<Uint8Array> {
     const asked = new Uint8Array(1 + payload.length);
-    asked[0] = question;
+    asked[0] = type;
     asked.set(payload, 1);
     return new Promise((resolve, reject) =>
       this.#options.transport.request(
         peer,
         Channels.store,
         asked,
-        ASK_MS + transferTimeMs(asked.length),
+        REQUEST_TIMEOUT_MS + transferTimeMs(asked.length),
         (error, reply) => (reply === undefined ? reject(error) : resolve(reply)),
         true,
       ),
     );
   }
 
-  #guarded(what: string, take: () => void): void {
+  #guarded(what: string, merge: () => void): void {
     try {
-      take();
+      merge();
     } catch (error) {
       if (!(error instanceof BytesError || error instanceof RangeError || error instanceof TypeError)) throw error;
       this.#options.env.log.warn(what, { reason: error.message });

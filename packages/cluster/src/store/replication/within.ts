@@ -1,7 +1,10 @@
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 
-/** Resolves when the work has ended, or after `forMs`. Leaves no timer behind, for which the process would stay. */
+/**
+ * Resolves when the work finishes or after `forMs`, whichever is first. Leaves no timer behind to keep the process
+ * alive.
+ */
 export async function within(env: Pick<Env, 'clock' | 'timers'>, forMs: number, work: Promise<unknown>): Promise<void> {
   let timer: Disposable | undefined;
   const over = new Promise<void>((resolve) => {

@@ -7,7 +7,7 @@ import type { StoreHost } from '../store-host.ts';
 import { type ObservedState, SESSION_AHEAD, type SessionGuard } from './observed-state.ts';
 import type { AwaitedKey } from './waiting-writes.ts';
 
-/** Whether all those writes have come here, to one of these states or to a key that is dropped. */
+/** Whether all the wanted writes have arrived, either in one of the given states or as tombstones. */
 export function hasReceived(
   { records }: DataHost,
   { context: wanted }: ObservedState,
@@ -16,7 +16,10 @@ export function hasReceived(
   return here.reduce((all, { context }) => all.merge(context), records.gone.of(wanted.actors)).includes(wanted);
 }
 
-/** Of data that all processes have: resolves when what is `here` of a key is enough for a session. As a rule the rest is on its way. Undefined when it is enough already. */
+/**
+ * Waits until the local state of a fully replicated key has everything that a session has seen. The missing writes are
+ * usually in flight. Returns undefined if nothing is missing.
+ */
 export function catchUp(
   host: StoreHost,
   { namespace, key, record = key, timeoutMs = TIMEOUT_MS }: AwaitedKey,
@@ -30,7 +33,7 @@ export function catchUp(
   };
   if (isEnough()) return undefined;
   return new Promise((resolve, reject) => {
-    // Nothing comes any more.
+    // A stopped node receives nothing, so fail now.
     host.expectOpen();
     const end = (): void => {
       for (const each of waiting) each[Symbol.dispose]();

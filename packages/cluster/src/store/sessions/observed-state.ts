@@ -1,6 +1,7 @@
 /**
- * How much of a key somebody has seen: its state without the values. That is the writes that have happened, and those of them that still count; so it is a flag, and merges as
- * one. The first alone, a version vector, would not do: a removal is no write, and adds nothing to it.
+ * What a session has observed of a key: its state without the values. That is the writes that have happened and the
+ * subset that is still live, which has the structure of an enable-wins flag. A version vector alone would not do,
+ * because a removal does not advance it.
  */
 import { type CausalType, dotsOf, type EnableWinsFlag, enableWinsFlag } from '@quorate/patterns/crdt';
 import type { Dot } from '@quorate/patterns/time';
@@ -8,7 +9,7 @@ import { isCausal, type KindName, kinds, type States } from '../records/kinds.ts
 
 export type ObservedState = EnableWinsFlag;
 
-/** A text is no store of dots. */
+/** Throws for texts, which have no causal context. */
 export function expectSessionSupport(store: string, kind: KindName): void {
   if (!isCausal(kind))
     throw new TypeError(
@@ -16,7 +17,7 @@ export function expectSessionSupport(store: string, kind: KindName): void {
     );
 }
 
-/** Of a state or a change. O(what it holds). */
+/** Strips the values from a state or change. O(size). */
 export function observedStateOf<K extends KindName>(kind: K, state: States[K]): ObservedState {
   const { store, context } = state as States['set'];
   const dots: (Dot & { readonly value: true })[] = [];
@@ -27,7 +28,9 @@ export function observedStateOf<K extends KindName>(kind: K, state: States[K]): 
   return { store: dotsOf(dots), context };
 }
 
-/** One call of a session about one key: what it must not fall behind, and who hears what it comes to see. */
+/**
+ * Connects one call on one key to its session. The call must see at least `wanted`, and reports what it sees to `saw`.
+ */
 export class SessionGuard {
   readonly wanted: ObservedState;
   readonly saw: (seen: ObservedState) => void;
@@ -37,7 +40,7 @@ export class SessionGuard {
     this.saw = saw;
   }
 
-  /** Whether that has all that is wanted; then it counts as seen. */
+  /** Returns whether a state includes everything that is wanted, and if so records it as seen. */
   accepts(seen: ObservedState): boolean {
     if (enableWinsFlag.merge(seen, this.wanted) !== seen) return false;
     this.saw(seen);

@@ -1,4 +1,4 @@
-/** What one user has written and read, whichever processes served him: Terry and others, "Session Guarantees for Weakly Consistent Replicated Data", PDIS 1994. */
+/** Session guarantees, after Terry et al., "Session Guarantees for Weakly Consistent Replicated Data", PDIS 1994. */
 import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 import { enableWinsFlag, StateReader, StateWriter } from '@quorate/patterns/crdt';
 import { hashKey } from '@quorate/patterns/partitioning';
@@ -6,25 +6,28 @@ import { fromBase64, toBase64 } from '../api/base64.ts';
 import { fingerprintOf } from '../records/entry.ts';
 import { type ObservedState, SessionGuard } from './observed-state.ts';
 
-/** Of the keys that were used last. */
+/** The number of most recently used keys that a session tracks. */
 const KEYS_MAX = 16;
 const TOKEN_VERSION = 1;
-/** Of a digest, which stands for the name of a key: the token shows no names. */
+/** The size of the digest that identifies a key. Tokens do not reveal key names. */
 const NAME_BYTES = 8;
 const NO_BYTES: Uint8Array = new Uint8Array(0);
-/** Its time and its marks stand in the token as one more key, under this name: so a build that knows neither takes it, and hands it on. */
+/**
+ * The timestamp and key hashes are stored as one more key with this name, so that earlier builds accept and preserve
+ * them.
+ */
 const NOTES = '\0'.repeat(NAME_BYTES);
-/** Of hashes: of the name of a key, of its store and of itself. */
+/** The base-32 digits of each hash: of a key's digest, of its store's name, and of the key itself. */
 const HASH_DIGITS = 5;
 const HASHES = 32 ** HASH_DIGITS;
 const TIME_DIGITS = 11;
 
-/** One of the keys that a session follows. */
+/** A key that a session tracks. */
 export interface FollowedKey {
-  /** The lower 25 bits of its `hashKey`. */
+  /** The low 25 bits of the key's `hashKey`. */
   readonly hash: number;
   readonly wanted: ObservedState;
-  /** It held something when the session saw it last. */
+  /** Whether the key had a value when the session last saw it. */
   readonly wasHeld: boolean;
   is(key: string): boolean;
 }
@@ -39,11 +42,11 @@ export interface FollowedKey {
  * response.setHeader('x-session', session.token);
  */
 export class Session {
-  /** The one that was used last is the last. */
+  /** By key digest, least recently used first. */
   readonly #seen: Map<string, ObservedState> = new Map();
-  /** By the hash of a name: those of its store and of its key. */
+  /** Maps the hash of a key digest to the hashes of the store name and the key. */
   readonly #marks: Map<string, string> = new Map();
-  /** What was followed when calls about many keys began, which are still under way. */
+  /** The tracked keys as of the start of each bulk call that is still in flight. */
   readonly #pinned: Set<ReadonlyMap<string, ObservedState>> = new Set();
   #time = 0;
 
@@ -151,7 +154,7 @@ export class Session {
   }
 }
 
-/** For a call about many keys, with a session or without. */
+/** Runs a call on many keys, pinning the tracked keys of its session if it has one. */
 export function withBulkSession<T>(
   options: { readonly session?: unknown } | undefined,
   call: () => Promise<T>,

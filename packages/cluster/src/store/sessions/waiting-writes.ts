@@ -1,25 +1,31 @@
-/** Calls of one process about one key count in their order: so those that come after a write that waits for its session wait too. Not after a read, which is to hold up nobody. */
+/**
+ * Keeps one process's calls on a key in order while a write waits for its session. A waiting read does not delay later
+ * calls.
+ */
 import type { Env } from '@quorate/env';
 import { CoreError } from '../../protocol/errors.ts';
 import { nameOf, type RecordName } from '../records/entry.ts';
 import { within } from '../replication/within.ts';
 
 export interface AwaitedKey extends RecordName {
-  /** Where many keys share one: that of this key. */
+  /** The record that holds the key, if many keys share one. */
   readonly record?: string;
   readonly timeoutMs: number | undefined;
 }
 
 export class WaitingWrites {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
-  /** Of each key: resolves when the last one that waits has been done, or has failed. */
+  /** By key, a promise that resolves when the last waiting call has been applied or has failed. */
   readonly #last: Map<string, Promise<unknown>> = new Map();
 
   constructor(env: Pick<Env, 'clock' | 'timers'>) {
     this.#env = env;
   }
 
-  /** What a call has to wait for, with its session's `behind`; undefined when that is nothing. The call must be done as soon as this resolves. */
+  /**
+   * Returns what a call must wait for, including its own `behind`, or undefined if it can proceed. The caller must
+   * apply the call as soon as this resolves.
+   */
   turn(kind: 'read' | 'write', key: AwaitedKey, behind: Promise<void> | undefined): Promise<unknown> | undefined {
     if (behind === undefined && this.#last.size === 0) return undefined;
     const name = nameOf(key);
@@ -34,15 +40,15 @@ export class WaitingWrites {
 
   async #inTime(earlier: Promise<unknown>, { key, timeoutMs }: AwaitedKey): Promise<void> {
     if (timeoutMs === undefined) return void (await earlier);
-    let isExpired = false;
+    let hasRun = false;
     await within(
       this.#env,
       timeoutMs,
       earlier.then(() => {
-        isExpired = true;
+        hasRun = true;
       }),
     );
-    if (isExpired) return;
+    if (hasRun) return;
     throw new CoreError('unavailable', `"${key}" is held up by an earlier write that waits for its session`, {
       retryable: true,
     });

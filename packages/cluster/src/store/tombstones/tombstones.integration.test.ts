@@ -1,7 +1,7 @@
 import { decodeCrdt, encodeCrdt } from '@quorate/patterns/crdt';
 import { parseSeed, SeededStream } from '@quorate/sim/random';
 import { expect, test } from 'vitest';
-import { viewOf } from '../inspection/show.ts';
+import { viewOf } from '../inspection/state-view.ts';
 import { decoded } from '../records/entry.ts';
 import type { KindName, States } from '../records/kinds.ts';
 import { type Change, Records } from '../records/records.ts';

@@ -1,25 +1,31 @@
-/** Calls of one process about one key count in the order in which they were made, also when nobody waits between them. Those whose order makes no difference go together. */
+/**
+ * Applies one process's calls on a key in the order in which they were made, even if the caller does not await them.
+ * Calls that commute run concurrently.
+ */
 
-/** What a write is about. */
+/** The part of a key that a write affects. */
 export type Scope =
-  /** It takes nothing away: like it, any other may come first. */
+  /** The write removes nothing, so it commutes with others of its kind. */
   | { readonly kind: 'adding' }
-  /** One element or name. */
+  /** One set element or map field. */
   | { readonly kind: 'part'; readonly part: string }
-  /** All of the key. Of two that have the same `likeness`, and wait one behind the other, the later makes the earlier needless. */
+  /**
+   * The whole key. If two such writes with the same `likeness` are queued back to back, the later one replaces the
+   * earlier.
+   */
   | { readonly kind: 'whole'; readonly likeness?: string | undefined };
 
-interface Whole {
+interface WholeWrite {
   readonly likeness: string | undefined;
   readonly done: Promise<unknown>;
-  /** Undefined once it has begun. */
+  /** Undefined once the write has started. */
   work: (() => Promise<unknown>) | undefined;
 }
 
-/** The writes to one key that have not ended. */
-class PartitionRpc {
-  whole: Whole | undefined;
-  /** All that came after it, and the last for each part. */
+/** The unfinished writes to one key. */
+class KeyQueue {
+  whole: WholeWrite | undefined;
+  /** The writes that came after `whole`, and the last write to each part. */
   readonly since: Set<Promise<unknown>> = new Set();
   readonly parts: Map<string, Promise<unknown>> = new Map();
 
@@ -29,77 +35,77 @@ class PartitionRpc {
 }
 
 export class KeyOrder {
-  readonly #lines: Map<string, PartitionRpc> = new Map();
-  readonly #readsOfTurn: Map<string, Promise<unknown>[]> = new Map();
+  readonly #queues: Map<string, KeyQueue> = new Map();
+  readonly #readsOfTick: Map<string, Promise<unknown>[]> = new Map();
 
-  /** Resolves when the writes that were called so far have ended. Undefined when they have. */
+  /** Resolves when all writes so far have finished, or returns undefined if they already have. */
   ended(): Promise<unknown> | undefined {
-    return this.#lines.size === 0 ? undefined : Promise.allSettled([...this.#lines.values()].flatMap(({ all }) => all));
+    return this.#queues.size === 0 ? undefined : Promise.allSettled([...this.#queues.values()].flatMap(({ all }) => all));
   }
 
   /**
-   * Begins when the writes that were called before have ended, well or not. Writes that are called in the same turn wait for it. Later ones do not: the reads and writes of all who
-   * use a hot key would go one by one.
+   * Starts a read when all earlier writes have settled. Only writes that are made in the same tick wait for it. If
+   * later ones did too, all calls on a hot key would run one at a time.
    */
   read<T>(name: string, work: () => Promise<T>): Promise<T> {
-    const rpc = this.#lines.get(name);
-    const done = rpc === undefined ? work() : Promise.allSettled(rpc.all).then(work);
-    if (this.#readsOfTurn.size === 0) void Promise.resolve().then(() => this.#readsOfTurn.clear());
-    const reads = this.#readsOfTurn.get(name) ?? [];
+    const queue = this.#queues.get(name);
+    const done = queue === undefined ? work() : Promise.allSettled(queue.all).then(work);
+    if (this.#readsOfTick.size === 0) void Promise.resolve().then(() => this.#readsOfTick.clear());
+    const reads = this.#readsOfTick.get(name) ?? [];
     reads.push(done);
-    this.#readsOfTurn.set(name, reads);
+    this.#readsOfTick.set(name, reads);
     return done;
   }
 
   write<T>(name: string, scope: Scope, work: () => Promise<T>): Promise<T> {
-    const rpc = this.#lines.get(name) ?? new PartitionRpc();
-    this.#lines.set(name, rpc);
-    const reads = this.#readsOfTurn.get(name);
-    if (reads !== undefined) void this.#whole(name, rpc, undefined, () => Promise.allSettled(reads));
-    this.#readsOfTurn.delete(name);
-    if (scope.kind === 'whole') return this.#whole(name, rpc, scope.likeness, work) as Promise<T>;
+    const queue = this.#queues.get(name) ?? new KeyQueue();
+    this.#queues.set(name, queue);
+    const reads = this.#readsOfTick.get(name);
+    if (reads !== undefined) void this.#whole(name, queue, undefined, () => Promise.allSettled(reads));
+    this.#readsOfTick.delete(name);
+    if (scope.kind === 'whole') return this.#whole(name, queue, scope.likeness, work) as Promise<T>;
     const part = scope.kind === 'part' ? scope.part : undefined;
-    const before = [rpc.whole?.done, part === undefined ? undefined : rpc.parts.get(part)];
+    const before = [queue.whole?.done, part === undefined ? undefined : queue.parts.get(part)];
     const done = Promise.allSettled(before).then(work);
-    rpc.since.add(done);
-    if (part !== undefined) rpc.parts.set(part, done);
-    this.#afterwards(name, rpc, done, () => {
-      rpc.since.delete(done);
-      if (part !== undefined && rpc.parts.get(part) === done) rpc.parts.delete(part);
+    queue.since.add(done);
+    if (part !== undefined) queue.parts.set(part, done);
+    this.#onSettled(name, queue, done, () => {
+      queue.since.delete(done);
+      if (part !== undefined && queue.parts.get(part) === done) queue.parts.delete(part);
     });
     return done;
   }
 
   #whole(
     name: string,
-    rpc: PartitionRpc,
+    queue: KeyQueue,
     likeness: string | undefined,
     work: () => Promise<unknown>,
   ): Promise<unknown> {
-    const last = rpc.whole;
-    if (last?.work !== undefined && rpc.since.size === 0 && likeness !== undefined && last.likeness === likeness) {
+    const last = queue.whole;
+    if (last?.work !== undefined && queue.since.size === 0 && likeness !== undefined && last.likeness === likeness) {
       last.work = work;
       return last.done;
     }
-    const done = Promise.allSettled(rpc.all).then(() => {
+    const done = Promise.allSettled(queue.all).then(() => {
       const begin = whole.work!;
       whole.work = undefined;
       return begin();
     });
-    const whole: Whole = { likeness, done, work };
-    rpc.whole = whole;
-    rpc.since.clear();
-    rpc.parts.clear();
-    this.#afterwards(name, rpc, done, () => {
-      if (rpc.whole === whole) rpc.whole = undefined;
+    const whole: WholeWrite = { likeness, done, work };
+    queue.whole = whole;
+    queue.since.clear();
+    queue.parts.clear();
+    this.#onSettled(name, queue, done, () => {
+      if (queue.whole === whole) queue.whole = undefined;
     });
     return done;
   }
 
-  #afterwards(name: string, rpc: PartitionRpc, done: Promise<unknown>, forget: () => void): void {
+  #onSettled(name: string, queue: KeyQueue, done: Promise<unknown>, forget: () => void): void {
     const end = (): void => {
       forget();
-      if (rpc.whole === undefined && rpc.since.size === 0) this.#lines.delete(name);
+      if (queue.whole === undefined && queue.since.size === 0) this.#queues.delete(name);
     };
     done.then(end, end);
   }

@@ -1,12 +1,10 @@
 /**
- * Keeps the owners of partitions alike, and brings data to where it belongs. Nothing here is done once and for all: it looks at what there is, from time to time and when something has changed,
- * and does what is left to do. So a transfer that was cut off goes on where it was.
+ * Anti-entropy and data movement for partitions. This is a level-triggered loop. It runs periodically and after each
+ * change, and does whatever is left to do, so an interrupted transfer simply resumes.
  *
- *   - Owners compare what they have, by hash trees.
- *   - Who is to become an owner does the same, and then says that it is one.
- *   - Who has data that is not its own gives it to the owners: see `hand-over.ts`.
- *
- * All of it yields to users: see `pace.ts`.
+ * Replicas compare their Merkle trees. A future replica does the same, and then declares the move complete. A node with
+ * data that it does not own passes it to the owners (see `hinted-handoff.ts`). All transfers are throttled by
+ * `transfer-throttle.ts`.
  */
 import type { Env } from '@quorate/env';
 import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
@@ -23,18 +21,18 @@ import { type PartitionRpc, RequestType } from '../rpc/partition-rpc.ts';
 import { HandoffDriver, type RetentionPolicy } from './hinted-handoff.ts';
 import { type Holding, WHOLE } from './holding.ts';
 import { type Holdings, listedOf } from './holdings.ts';
-import type { Pace } from './pace.ts';
+import type { TransferThrottle } from './transfer-throttle.ts';
 
-const ASK_MS = 5000;
+const REQUEST_TIMEOUT_MS = 5000;
 const SOON_MS = 20;
-const AGAIN_MS = 100;
+const POLL_MS = 100;
 const RETRY_MS = 500;
-/** Instead of a level: the news who keeps a partition has not reached both yet. */
+/** Sent in place of a level if the two nodes disagree about the partition's placement. */
 const OTHER_PLACEMENT = 255;
-/** Of a partition; all there are. */
-const BUCKETS_AT_ONCE = 256;
-/** Keys in one message that offers them. */
-const OFFERED_AT_ONCE = 1000;
+/** All the buckets of a partition. */
+const BUCKETS_PER_ROUND = 256;
+/** The number of keys in one message that offers or corrects them. */
+const KEYS_PER_MESSAGE = 1000;
 /** The number of keys that are hashed before yielding to the event loop. */
 const HASHED_PER_SLICE = 1500;
 
@@ -43,12 +41,12 @@ export interface ExchangeOptions {
   readonly ring: Ring;
   readonly rpc: PartitionRpc;
   readonly holdings: Holdings;
-  readonly pace: Pace;
+  readonly pace: TransferThrottle;
   readonly retention: RetentionPolicy;
   readonly compareMs: number;
 }
 
-/** A question went wrong; what is left is done the next time. */
+/** A request failed. The next run continues the work. */
 class Interrupted extends Error {}
 
 export class Exchange implements Disposable {
@@ -58,7 +56,7 @@ export class Exchange implements Disposable {
   #timer: Disposable | undefined;
   #nextAt: Instant = Instant.of(Number.POSITIVE_INFINITY);
   #isClosed = false;
-  /** Since the process started. */
+  /** Counts since the process started. */
   differences = 0;
   keysGiven = 0;
 
@@ -76,16 +74,16 @@ export class Exchange implements Disposable {
     this.#timer?.[Symbol.dispose]();
   }
 
-  /** Looks at everything shortly. */
+  /** Schedules a run shortly. */
   soon(): void {
-    this.#lookIn(SOON_MS);
+    this.#scheduleRun(SOON_MS);
   }
 
   get self(): string {
     return this.#options.rpc.self;
   }
 
-  /** Partitions of which this process has something, and is not to keep it. */
+  /** The number of partitions that this node has data for but does not own. */
   get lent(): number {
     const { ring, holdings } = this.#options;
     return [...holdings].filter(({ place }) => ring.at(place)?.writers.includes(this.self) !== true).length;
@@ -100,18 +98,18 @@ export class Exchange implements Disposable {
     return this.#handOver.hasHints;
   }
 
-  /** Gives to others what only this process may have. */
+  /** Sends the other replicas whatever only this node may have. */
   async flush(): Promise<void> {
     const given: Promise<void>[] = [];
     for (const [peer, shared] of this.#shared()) {
-      // What is under way may have begun before the last write.
+      // A comparison in progress may have started before the last write.
       this.#comparing.delete(peer);
       if (this.#options.rpc.isUp(peer)) given.push(this.#guarded(peer, () => this.#compare(peer, shared)));
     }
     await Promise.all(given);
   }
 
-  /** What this process has of those partitions that an asker names, and whether it is the same. */
+  /** For each partition in the request, reports whether the root hashes are equal and, if so, this replica's level. */
   answerRoots(body: ByteReader): Uint8Array | Promise<Uint8Array> {
     const refreshing = this.#refreshTrees();
     if (refreshing === undefined) return this.#compareRoots(body);
@@ -143,7 +141,7 @@ export class Exchange implements Disposable {
     return writer.take();
   }
 
-  #lookIn(forMs: number): void {
+  #scheduleRun(forMs: number): void {
     const { env } = this.#options;
     const at = Instant.add(env.clock.monotonic(), forMs);
     if (this.#isClosed || at >= this.#nextAt) return;
@@ -151,12 +149,12 @@ export class Exchange implements Disposable {
     this.#nextAt = at;
     this.#timer = env.timers.at(at, () => {
       this.#nextAt = Instant.of(Number.POSITIVE_INFINITY);
-      this.#look();
-      this.#lookIn(this.#options.compareMs * (0.5 + env.random.stream('store/exchange').float()));
+      this.#run();
+      this.#scheduleRun(this.#options.compareMs * (0.5 + env.random.stream('store/exchange').float()));
     });
   }
 
-  #look(): void {
+  #run(): void {
     const { ring, rpc, holdings } = this.#options;
     for (const [peer, shared] of this.#shared())
       if (rpc.isUp(peer)) void this.#guarded(peer, () => this.#compare(peer, shared));
@@ -167,7 +165,7 @@ export class Exchange implements Disposable {
     this.#handOver.look();
   }
 
-  /** What this process is to keep, by those who keep it too. */
+  /** Returns this node's partitions, grouped by their other replicas. */
   #shared(): Map<string, Holding[]> {
     const { ring, rpc, holdings } = this.#options;
     const peers = new Map<string, Holding[]>();
@@ -185,7 +183,7 @@ export class Exchange implements Disposable {
     return peers;
   }
 
-  /** One thing at a time with each. */
+  /** Runs at most one comparison per peer at a time. */
   async #guarded(what: string, act: () => Promise<void>): Promise<void> {
     if (this.#comparing.has(what)) return;
     this.#comparing.add(what);
@@ -196,14 +194,14 @@ export class Exchange implements Disposable {
     }
   }
 
-  /** Whether it came to its end. */
+  /** Resolves with whether the action completed. */
   async #attempt(what: string, act: () => Promise<void>): Promise<boolean> {
     try {
       await act();
       return true;
     } catch (error) {
       if (!(error instanceof Interrupted)) throw error;
-      this.#lookIn(RETRY_MS);
+      this.#scheduleRun(RETRY_MS);
       this.#options.env.log.debug('partitions were not compared', { with: what, reason: error.message });
       return false;
     }
@@ -224,13 +222,13 @@ export class Exchange implements Disposable {
       writer.raw(records.tree.hash(0, 0));
       return mark;
     });
-    const levels = await rpc.request(peer, writer.take(), ASK_MS);
+    const levels = await rpc.request(peer, writer.take(), REQUEST_TIMEOUT_MS);
     if (!(levels instanceof Uint8Array)) throw new Interrupted(levels.kind === 'failed' ? levels.why : levels.kind);
     for (const [at, holding] of shared.entries()) {
       const placement = ring.at(holding.place)!;
       if (placement.mark !== marks[at] || !placement.writers.includes(rpc.self)) continue;
       const level = levels[at] ?? 0;
-      if (level === OTHER_PLACEMENT) this.#lookIn(AGAIN_MS);
+      if (level === OTHER_PLACEMENT) this.#scheduleRun(POLL_MS);
       else if (level > 0) this.#met(holding, peer, level - 1, placement);
       else await this.#settle(holding, peer);
     }
@@ -241,7 +239,8 @@ export class Exchange implements Disposable {
     const { ring, holdings, rpc } = this.#options;
     const placement = ring.at(holding.place)!;
     await this.#settleOnce(holding, peer);
-    // Here it counts to have all that the other one had: and a key that it has dropped meanwhile may have left its marks in a bucket that was passed.
+    // This replica must end up with everything that the peer had. If the peer dropped a key during the first pass, its
+    // tombstone may be in a bucket that was already compared.
     if (placement.isMoving || holding.level < WHOLE) await this.#settleOnce(holding, peer);
     const [level] = await this.#ask(peer, RequestType.level, holding.place, new Uint8Array(0));
     if ((await holdings.written()) === false) throw new Interrupted('the disk has failed');
@@ -249,15 +248,15 @@ export class Exchange implements Disposable {
       this.#met(holding, peer, level!, placement);
   }
 
-  /** What the other one still has, and is gone here, it is told. */
+  /** Runs one pass of anti-entropy, then sends the peer the deletions that it lacks. */
   async #settleOnce(holding: Holding, peer: string): Promise<void> {
     const corrections: Change[] = [];
     const other = { ask: (asked: number, body: Uint8Array) => this.#ask(peer, asked, holding.place, body) };
     const take = (changes: readonly Update[]): number => this.#options.holdings.take(holding, changes, corrections);
-    await settle(holding.records, other, take, BUCKETS_AT_ONCE);
-    for (let at = 0; at < corrections.length; at += OFFERED_AT_ONCE) {
+    await settle(holding.records, other, take, BUCKETS_PER_ROUND);
+    for (let at = 0; at < corrections.length; at += KEYS_PER_MESSAGE) {
       const writer = new ByteWriter(1024);
-      writeChanges(corrections.slice(at, at + OFFERED_AT_ONCE), writer);
+      writeChanges(corrections.slice(at, at + KEYS_PER_MESSAGE), writer);
       await other.ask(RequestType.changes, writer.take());
     }
   }
@@ -267,26 +266,27 @@ export class Exchange implements Disposable {
     this.#review(holding, placement);
   }
 
-  /** Ends a move when all is where it is to be. */
+  /** Completes a move once all its data has arrived. */
   #review(holding: Holding, placement: Placement): void {
     const { ring, rpc } = this.#options;
     const { owners, next, isMoving } = placement;
     if (!isMoving) return;
     const [added] = next.filter((member) => !owners.includes(member));
-    // Who comes says so itself. When one only goes, somebody has to see to it that the others have all: the second time that it has heard them, they have heard it.
+    // A new replica completes the move itself. If a replica only leaves, the first remaining one does. It syncs with
+    // each of the others twice, so that they also have each other's data.
     if ((added ?? next[0]) !== rpc.self) return;
     const times = added === undefined ? 2 : 1;
     const isHeard = (member: string): boolean => member === rpc.self || holding.timesMet(member, placement) >= times;
     if (placement.writers.every(isHeard)) ring.change(holding.place, { owners: next, next });
-    else this.#lookIn(AGAIN_MS);
+    else this.#scheduleRun(POLL_MS);
   }
 
   async #give(holding: Holding, owner: string): Promise<void> {
     const { place, records } = holding;
-    const entries = allOf(records);
-    for (let at = 0; at < entries.length; at += OFFERED_AT_ONCE) {
+    const entries = allEntries(records);
+    for (let at = 0; at < entries.length; at += KEYS_PER_MESSAGE) {
       const writer = new ByteWriter(1024);
-      const offered = entries.slice(at, at + OFFERED_AT_ONCE);
+      const offered = entries.slice(at, at + KEYS_PER_MESSAGE);
       writeBuckets(
         [],
         offered.map(({ namespace, key, fingerprint }) => ({ namespace, key, fingerprint: fingerprint! })),
@@ -304,15 +304,15 @@ export class Exchange implements Disposable {
 
   async #ask(member: string, asked: number, place: Place, body: Uint8Array): Promise<Uint8Array> {
     const { rpc, pace } = this.#options;
-    const timeoutMs = ASK_MS + transferTimeMs(body.length);
+    const timeoutMs = REQUEST_TIMEOUT_MS + transferTimeMs(body.length);
     const answer = await pace.ask(member, body.length, () => rpc.ask(member, asked, place, body, timeoutMs, true));
     if (answer.kind === 'done') return answer.body;
     throw new Interrupted(answer.kind === 'moved' ? 'the partition is moving' : answer.why);
   }
 }
 
-/** With their fingerprints. */
-function allOf(records: Records): Entry[] {
+/** Returns all entries, with current fingerprints. */
+function allEntries(records: Records): Entry[] {
   void records.tree;
   const entries: Entry[] = [];
   for (let bucket = 0; bucket < records.buckets; bucket++)

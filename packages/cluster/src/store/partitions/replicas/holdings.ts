@@ -16,7 +16,7 @@ import type { StoreTypes } from '../placement/store-types.ts';
 import { type PartitionRequest, type PartitionResponse, RequestType } from '../rpc/partition-rpc.ts';
 import type { Refusal } from '../rpc/refusals.ts';
 import { Holding } from './holding.ts';
-import type { Pace } from './pace.ts';
+import type { TransferThrottle } from './transfer-throttle.ts';
 
 export interface HoldingsOptions {
   readonly ring: Ring;
@@ -26,7 +26,7 @@ export interface HoldingsOptions {
   readonly shares: Shares;
   readonly changeLog: ChangeLog;
   readonly types: StoreTypes;
-  readonly pace: Pick<Pace, 'served'>;
+  readonly pace: Pick<TransferThrottle, 'served'>;
   readonly warn: (what: string, details: Readonly<Record<string, string>>) => void;
 }
 

@@ -1,4 +1,4 @@
-/** One promise for all who wait for the same. */
+/** A promise with its resolvers, shared by all callers that wait for the same event. */
 export class Deferred {
   readonly done: Promise<void>;
   resolve: () => void = () => {};

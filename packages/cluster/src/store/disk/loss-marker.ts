@@ -1,10 +1,10 @@
-/** A file that says that something was lost here, until another process has made it whole. */
+/** A marker file that records that this directory is incomplete, until the data has been restored from a peer. */
 import type { Disk } from '@quorate/env';
 
 const LOSS_FILE = 'forgotten';
 
-/** What was said first stays. */
-export async function noteLoss(disk: Disk, path: string, why: string): Promise<void> {
+/** Creates the marker. An existing one keeps its reason. */
+export async function writeLossMarker(disk: Disk, path: string, why: string): Promise<void> {
   const name = `${path}/${LOSS_FILE}`;
   if (await disk.exists(name)) return;
   const file = await disk.open(name, 'create');
@@ -27,7 +27,7 @@ export async function readLoss(disk: Disk, path: string): Promise<string | undef
   }
 }
 
-export async function settleLoss(disk: Disk, path: string): Promise<void> {
+export async function removeLossMarker(disk: Disk, path: string): Promise<void> {
   await disk.remove(`${path}/${LOSS_FILE}`);
   await disk.syncDirectory(path);
 }

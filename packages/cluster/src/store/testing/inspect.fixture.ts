@@ -1,7 +1,7 @@
 /** An operator beside simulated processes. */
-import type { SimApps } from '../testing/apps.fixture.ts';
-import { DataClient } from './data-client.ts';
-import type { InspectionRequest, InspectionResponses } from './questions.ts';
+import type { SimApps } from './apps.fixture.ts';
+import { DataClient } from '../inspection/data-client.ts';
+import type { InspectionRequest, InspectionResponses } from '../inspection/protocol.ts';
 
 /** What process `a` says. */
 export async function asked<Q extends InspectionRequest>(

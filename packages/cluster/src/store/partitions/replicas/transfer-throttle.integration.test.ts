@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import type { DataNode } from '../../data-node.ts';
 import { pause } from '../../replication/within.ts';
 import { SimApps } from '../../testing/apps.fixture.ts';
-import { Pace } from './pace.ts';
+import { TransferThrottle } from './transfer-throttle.ts';
 
 const MIB = 1 << 20;
 const files = (node: DataNode) => node.store<'register', string>('files', { replicas: 2, answers: 1 });
@@ -54,7 +54,7 @@ test('with users a process that answers slowly gets less, down to a mebibyte a s
   const { world } = new SimApps('');
   const tookMs: number[] = [];
   world.node('a').start(async (env) => {
-    const pace = new Pace(env);
+    const pace = new TransferThrottle(env);
     const slowly = () => pause(env, 150).then(() => ({ kind: 'done', body: new Uint8Array(0) }) as const);
     for (let i = 0; i < 7; i++) {
       if (i === 6) pace.hurry();

@@ -1,6 +1,7 @@
 /**
- * Transfers yield to users. While this process serves reads and writes, what it exchanges with each other one goes at a rate that is halved when an answer takes long, and grows while
- * none does. While it serves nobody nothing waits: slow answers then only say that the transfer itself is using the machines.
+ * Throttles background transfers in favour of reads and writes. While this node serves any, the rate to each peer is
+ * halved after a slow response and grows otherwise. An idle node does not throttle, because slow responses then only
+ * reflect the transfer itself.
  */
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
@@ -15,14 +16,14 @@ const RATES = {
   maxBytesPerSecond: 32 * MIB,
   slowMs: 100,
 } as const;
-/** So long after the last read or write there are users. */
+/** The node counts as busy for this long after a read or write. */
 const BUSY_MS = 1000;
-/** Less is not worth a timer, and is made up for by the next. */
+/** Shorter waits are not worth a timer. The next wait makes up for them. */
 const WAIT_MIN_MS = 5;
 
-export class Pace {
+export class TransferThrottle {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
-  /** By the other process; forgotten when there are no users. */
+  /** By peer. Cleared when the node is idle. */
   readonly #rates: Map<string, HandoffThrottle> = new Map();
   #busyUntil: Instant = Instant.of(Number.NEGATIVE_INFINITY);
   #isHurried = false;
@@ -31,17 +32,17 @@ export class Pace {
     this.#env = env;
   }
 
-  /** A user's read or write is served here. */
+  /** Records that a read or write was served. */
   served(): void {
     this.#busyUntil = Instant.add(this.#env.clock.monotonic(), BUSY_MS);
   }
 
-  /** From now on nothing waits: this process stops, and what it has not given away by then may be lost. */
+  /** Stops throttling, because the process is stopping and data that it has not handed over may be lost. */
   hurry(): void {
     this.#isHurried = true;
   }
 
-  /** Asks when it is the turn of so many bytes. Those of the answer count, too. */
+  /** Sends a request when the rate allows. The response's bytes count too. */
   async ask(member: string, sizeBytes: number, ask: () => Promise<PartitionResponse>): Promise<PartitionResponse> {
     const { clock } = this.#env;
     const now = clock.monotonic();

@@ -1,4 +1,4 @@
-/** What a process holds, as operators know it: by the stores and keys of their application. */
+/** Presents a process's records as the stores and keys that the application knows. */
 
 import { forEachKey, type Sliced } from '../api/slices.ts';
 import { countOf, keysOf, recordOf, valueOf } from '../expiry/expiring-record.ts';
@@ -6,12 +6,12 @@ import { recordOf as recordEverywhereOf } from '../expiry/replicated-expiring-va
 import type { States } from '../records/kinds.ts';
 import type { Namespace } from '../records/namespace.ts';
 import type { Records } from '../records/records.ts';
-import type { SeenKey, SeenStore } from './questions.ts';
-import { viewOf } from './show.ts';
+import type { SeenKey, SeenStore } from './protocol.ts';
+import { viewOf } from './state-view.ts';
 
 const VALUE_BYTES_MAX = 4 * 1024 * 1024;
 
-/** Many of its keys share a record. Cells of our own, under names like those of the other inner stores, are a gateway's. */
+/** In an expiring store, many keys share a record. Internal namespaces of type `cells` belong to gateways. */
 const isExpiring = ({ name, kind }: Namespace): boolean => kind === 'cells' && !name.startsWith('quorate/');
 
 export function namespacesOf({ namespaces }: Records): Namespace[] {
@@ -26,7 +26,7 @@ export function* seenStore(namespace: Namespace, nowMs: number): Sliced<SeenStor
   return { name, type: 'expiring', keys, removed: 0 };
 }
 
-/** How many keys take up room, without a look at each: those whose time is over count until they are removed. */
+/** Counts the keys that take up space, without examining each. Expired keys count until they are removed. */
 export function heldIn(namespace: Namespace): number {
   if (!isExpiring(namespace)) return namespace.held;
   return [...namespace].reduce((sum, { state }) => sum + countOf(state as States['cells']), 0);
@@ -39,7 +39,7 @@ export function* keysIn(namespace: Namespace, nowMs: number): Generator<string[]
     yield keysOf(state as States['cells'], nowMs).flatMap(([key, isHeld]) => (isHeld ? [key] : []));
 }
 
-/** Undefined when nothing is known of it there. */
+/** Returns undefined if the key is unknown in these records. */
 export function seenKey(records: Records, namespace: Namespace, key: string, nowMs: number): SeenKey | undefined {
   const find = (key: string) => records.find({ namespace: namespace.name, key });
   if (!isExpiring(namespace)) {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { SimApps } from '../testing/apps.fixture.ts';
-import { asked } from './asked.fixture.ts';
+import { asked } from '../testing/inspect.fixture.ts';
 
 /** So many reads a second of each key, for ten seconds. */
 async function reading(apps: SimApps, rates: Readonly<Record<string, number>>): Promise<void> {

@@ -1,26 +1,32 @@
-/** Which keys this process reads and writes most. Where there is much to do only some operations are looked at, each of which stands for those before it. */
+/**
+ * Tracks the keys that this process reads and writes most. Under load it samples, and each sample is weighted by the
+ * operations skipped before it.
+ */
 import type { Env } from '@quorate/env';
 import { Instant, randomBelow, textKey } from '@quorate/patterns/base';
 import { HotPartitions, partitionOf } from '@quorate/patterns/partitioning';
 import { PARTITIONS } from '../partitions/placement/ring.ts';
-import type { SeenHeat, SeenHotKey } from './questions.ts';
+import type { SeenHeat, SeenHotKey } from './protocol.ts';
 
-/** What is shown is the mean of the last one to two of these. */
+/** Reported rates are averages over the last one to two windows. */
 const WINDOW_MS = 10_000;
-/** Of each second the first thousand operations are all looked at, and of the others fewer and fewer: some thousands of a million. */
+/**
+ * The first thousand operations of each second are all sampled, and later ones ever more rarely. A million operations
+ * give a few thousand samples.
+ */
 const SECOND_MS = 1000;
-const LOOKS = 1000;
+const FULL_SAMPLES = 1000;
 const GROWTH = 0.25;
-/** Of a longer key so much is counted: there are a thousand of them in memory. */
+/** Longer keys are truncated, because about a thousand are kept in memory. */
 const KEY_LENGTH_MAX = 1000;
 
-export class Heat {
+export class HotKeys {
   readonly #env: Pick<Env, 'clock'>;
   readonly #float: () => number;
   readonly #keys: HotPartitions;
-  #passed = 0;
+  #skipped = 0;
   #left = 1;
-  #looks = 0;
+  #samples = 0;
   #second: Instant;
 
   constructor(env: Pick<Env, 'clock' | 'random'>) {
@@ -37,14 +43,14 @@ export class Heat {
     this.#keys = new HotPartitions(options, this.#second);
   }
 
-  /** Costs next to nothing: reads from memory come by here. */
+  /** Must be very cheap, because every in-memory read calls it. */
   note(kind: 'read' | 'write', store: string, key: string): void {
-    this.#passed += 1;
+    this.#skipped += 1;
     this.#left -= 1;
-    if (this.#left <= 0) this.#look(kind, store, key);
+    if (this.#left <= 0) this.#sample(kind, store, key);
   }
 
-  /** The most used keys, the first ones first. */
+  /** Returns the most used keys, in descending order. */
   seen(length: number): SeenHeat {
     const now = this.#env.clock.monotonic();
     const hot = new Set(this.#keys.advise(now).flatMap((advice) => ('key' in advice ? [advice.key] : [])));
@@ -55,16 +61,16 @@ export class Heat {
     };
   }
 
-  #look(kind: 'read' | 'write', store: string, key: string): void {
+  #sample(kind: 'read' | 'write', store: string, key: string): void {
     const now = this.#env.clock.monotonic();
-    this.#keys.record(kind, `${store.length}:${store}${textKey(key).slice(0, KEY_LENGTH_MAX)}`, now, this.#passed);
-    this.#passed = 0;
+    this.#keys.record(kind, `${store.length}:${store}${textKey(key).slice(0, KEY_LENGTH_MAX)}`, now, this.#skipped);
+    this.#skipped = 0;
     if (now >= Instant.add(this.#second, SECOND_MS)) {
       this.#second = now;
-      this.#looks = 0;
+      this.#samples = 0;
     }
-    this.#looks += 1;
-    this.#left = 1 + randomBelow(this.#float, 1 + Math.floor(GROWTH * Math.max(0, this.#looks - LOOKS)));
+    this.#samples += 1;
+    this.#left = 1 + randomBelow(this.#float, 1 + Math.floor(GROWTH * Math.max(0, this.#samples - FULL_SAMPLES)));
   }
 }
 

@@ -1,4 +1,4 @@
-/** States as people read them. */
+/** Converts CRDT states to JSON for display. */
 import { latestFirst, pnCounter, text } from '@quorate/patterns/crdt';
 import {
   cellsType,

@@ -1,4 +1,4 @@
-/** What operators ask a process that shares data, and what it says: JSON, over a connection of its own to the data port. */
+/** The inspection protocol: JSON requests and responses over a client connection to the data port. */
 import type { MemberState } from '@quorate/patterns/detection';
 import type { AcceptedLoss } from '../partitions/lifecycle/data-loss.ts';
 import type { PartitionFigures } from '../partitions/partitions.ts';
@@ -6,11 +6,11 @@ import type { KindName } from '../records/kinds.ts';
 
 /** An operator's request to a process of the shared store. */
 export type InspectionRequest =
-  /** Who is there. */
+  /** Lists the known members. */
   | { readonly ask: 'members' }
-  /** What there is. */
+  /** Lists the stores. */
   | { readonly ask: 'stores' }
-  /** Keys that hold something, in order; `limit` at most, those behind `after`. */
+  /** Lists the keys that have a value, in order: at most `limit` of them, starting after `after`. */
   | {
       readonly ask: 'keys';
       readonly store: string;
@@ -18,63 +18,69 @@ export type InspectionRequest =
       readonly after?: string | undefined;
       readonly limit?: number | undefined;
     }
-  /** What one key holds. */
+  /** Reads one key. */
   | { readonly ask: 'key'; readonly store: string; readonly key: string }
-  /** Who keeps the keys of stores that not all processes have. */
+  /** Returns the partition assignments of the stores with `replicas`. */
   | { readonly ask: 'ring' }
-  /** Give the partitions that this process keeps to others, and say how many are left: to be asked again until it is done. */
+  /** Starts handing this process's partitions to others, and reports how many are left. Repeat it until it is done. */
   | { readonly ask: 'drain' }
   /** Gives up the data that is unavailable. With `isDryRun`, it only reports what that is. */
   | { readonly ask: 'acceptLoss'; readonly isDryRun?: boolean | undefined }
-  /** Look for others at these data ports too, and share data with them from then on. */
+  /** Adds these data ports as seeds, and shares data with the processes found there. */
   | { readonly ask: 'join'; readonly seeds: readonly string[] }
-  /** Which keys this process uses most; `limit` at most. */
+  /** Lists the keys that this process uses most, up to `limit`. */
   | { readonly ask: 'hot'; readonly limit?: number | undefined }
-  /** Which keys hold several values, because they were set at once: some of them. */
+  /** Lists some of the keys that have concurrent values. */
   | { readonly ask: 'siblings' }
-  /** Numbers to watch. */
+  /** Returns the metrics. */
   | { readonly ask: 'figures' };
 
 export interface SeenMember {
-  /** `host:port` of its data port. */
+  /** The `host:port` of the member's data port. */
   readonly address: string;
   readonly state: MemberState['rank'];
-  /** Wall clock at which the process that answers learned that it is in this state. */
+  /** The wall-clock time at which the responding process learned of this state. */
   readonly sinceMs: number;
-  /** By its own clock. */
+  /** The member's start time, by its own clock. */
   readonly startedMs: number;
-  /** Data goes to and fro. Of the process itself: true. */
+  /** Whether there is a connection. True for the responding process itself. */
   readonly isConnected: boolean;
-  /** All that it had when that began has come here. Of the process itself: true. An earlier release does not say. */
+  /**
+   * Whether the member's data has been received since it connected. True for the responding process itself. Absent in
+   * earlier releases.
+   */
   readonly isHeard?: boolean;
-  /** φ: how surprising it is that it has not answered what it was asked about partitions. From 8 on calls go round it. An earlier release does not say. */
+  /**
+   * The φ suspicion level of the member's silence on partition requests. From 8 on, calls avoid it. Absent in earlier
+   * releases.
+   */
   readonly suspicion?: number;
-  /** The process that answers. */
+  /** Whether this is the responding process. */
   readonly isSelf: boolean;
 }
 
 export interface SeenStore {
   readonly name: string;
   readonly type: KindName | 'expiring';
-  /** Keys that hold something. Of a store with `replicas`: those that this process keeps. */
+  /** The number of keys that have a value. With `replicas`, only those stored in this process. */
   readonly keys: number;
-  /** Keys of which only the removal is known. */
+  /** The number of keys that only record a removal. */
   readonly removed: number;
-  /** It says `replicas`, and this process has a part of it. */
+  /** Set if the store has `replicas`, so that this process has only part of it. */
   readonly isPart?: true;
 }
 
 export interface SeenKeys {
   readonly keys: readonly string[];
-  /** There are more behind the last one. */
+  /** Whether more keys follow. */
   readonly hasMore: boolean;
 }
 
 export interface SeenKey {
   readonly type: KindName | 'expiring';
-  /** As JSON. Of a register all that were set by processes that did not know of each other's, the latest first. */
+  /** The value as JSON. For a register, all concurrent values, latest first. */
   readonly value: unknown;
-  /** In memory and on the wire, with what is known of removals. */
+  /** The encoded size, including metadata. */
   readonly bytes: number;
 }
 
@@ -83,9 +89,9 @@ export interface SeenPartition {
   readonly partition: number;
   readonly epoch: number;
   readonly owners: readonly string[];
-  /** Who keeps it once it has moved: the same, when it stays. */
+  /** The replicas after the current move. Equal to `owners` if the partition is not moving. */
   readonly next: readonly string[];
-  /** A consistent core has agreed to it. Earlier releases do not say. */
+  /** Whether a Raft cluster has committed this assignment. Absent in earlier releases. */
   readonly isCommitted?: boolean;
 }
 
@@ -97,24 +103,24 @@ export interface SeenRing {
 export interface SeenSiblings {
   readonly store: string;
   readonly key: string;
-  /** The latest first, as JSON: the beginnings of some. */
+  /** The beginnings of the JSON of some of the values, latest first. */
   readonly values: readonly string[];
 }
 
 export interface SeenDraining {
-  /** The process that gives them away. */
+  /** The address of the draining process. */
   readonly address: string;
-  /** Partitions that it still keeps, or holds for others. */
+  /** The number of partitions that it still owns or holds hints for. */
   readonly left: number;
-  /** Others have all that it has, of all stores. An earlier release does not say. */
+  /** Whether other processes have all its data, of all stores. Absent in earlier releases. */
   readonly isDone?: boolean;
 }
 
-/** What one process does, as the mean of the last ten to twenty seconds. */
+/** One process's activity, averaged over the last 10 to 20 seconds. */
 export interface SeenHeat {
-  /** Reads and writes of all keys. */
+  /** Reads and writes per second, over all keys. */
   readonly perSecond: number;
-  /** The most used first. */
+  /** The most used keys, in descending order. */
   readonly keys: readonly SeenHotKey[];
 }
 
@@ -123,12 +129,11 @@ export interface SeenHotKey {
   readonly key: string;
   readonly readsPerSecond: number;
   readonly writesPerSecond: number;
-  /** So much more than others that whoever keeps it has more to do than the rest. */
+  /** Whether the key is used so heavily that its replicas carry more load than the others. */
   readonly isHot: boolean;
 }
 
-/** Since the process started, unless it says otherwise. */
-/** The metrics of one process of the shared store. */
+/** The metrics of one process of the shared store. Counts are since the process started. */
 export interface DataMetrics extends PartitionFigures {
   /** Live processes, including this one. */
   readonly members: number;
