@@ -118,7 +118,9 @@ export class DurableContent {
     this.#loss = found === undefined ? log.damage : (found.damage ?? gapBefore(found, mark));
     // A damaged log may lack the latest write of a key, so what is left of it must not overwrite the snapshot.
     const isComplete = this.#loss === undefined;
-    await this.#readAll(partsInLog(found, isComplete ? reader?.mark.index : undefined), isComplete);
+    const entries = [...partsInLog(found, isComplete ? reader?.mark.index : undefined)];
+    await this.#readAll(entries, isComplete);
+    this.#bytesAtSnapshot = -entries.reduce((sum, { length }) => sum + length, 0);
     // Continue after the lost entries. A log that ends before its own commit index would be reported as damaged at
     // every start.
     const reached = Math.max(lastIndex, mark?.index ?? 0, this.#loss === undefined ? 0 : (found?.commit ?? 0));

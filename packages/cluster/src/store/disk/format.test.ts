@@ -6,6 +6,7 @@ import { testEnv } from '../../storage/storage.fixture.ts';
 import { viewOf } from '../inspection/state-view.ts';
 import { fingerprintOf } from '../records/entry.ts';
 import { SimApps } from '../testing/apps.fixture.ts';
+import { Replica } from '../testing/replica.fixture.ts';
 import { StoreDisk } from './store-disk.ts';
 
 /** Puts the files of a sample, deflated and in base64, into `/data/1`. */
@@ -137,3 +138,14 @@ test.each(['empty', 'gone'])(
     await expect(digestFor('other')).rejects.toThrow('holds data of another application');
   },
 );
+
+test('the log is compacted even if no single run writes enough to trigger it', async () => {
+  const env = testEnv();
+  const source = new Replica('a');
+  for (let run = 0; run < 6; run++) {
+    await using disk = await StoreDisk.open(env, { cluster: 'test', directories: ['/data/1'], logBytes: 4096 });
+    disk.records.receive(source.edit('register', 'page', 'set', String(run).repeat(1000)));
+    await disk.written();
+  }
+  expect(await env.disk.list('/data/1/snapshots/group-1')).toHaveLength(1);
+});
