@@ -2,7 +2,7 @@ import { createNodeEnv } from '@quorate/env/node';
 import { expect, test } from 'vitest';
 import { DataNode } from '../data-node.ts';
 
-test('a loop of awaited writes lets the process do other things', async () => {
+test('a loop of awaited writes yields to the event loop', async () => {
   using env = createNodeEnv({ log: { level: 'error' } });
   await using node = await DataNode.start(env, { cluster: 'test', listen: { host: '127.0.0.1', port: 0 }, seeds: [] });
   const store = node.store('s');
@@ -14,7 +14,7 @@ test('a loop of awaited writes lets the process do other things', async () => {
   expect(hasTurned).toBe(true);
 });
 
-test('so does one of few, with work between them', async () => {
+test('a loop of few writes with slow work between them yields too', async () => {
   using env = createNodeEnv({ log: { level: 'error' } });
   await using node = await DataNode.start(env, { cluster: 'test', listen: { host: '127.0.0.1', port: 0 }, seeds: [] });
   let hasTurned = false;

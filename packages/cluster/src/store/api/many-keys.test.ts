@@ -6,33 +6,30 @@ import { SLICE_KEYS } from './slices.ts';
 
 const KEYS = Array.from({ length: 600 }, (_, at) => `key ${at}`);
 
-test.each(['register', 'expiring'] as const)(
-  'the process does other things during calls about many keys: %s',
-  async (type) => {
-    const apps = new SimApps('a');
-    await apps.untilAllMet();
-    const store = apps.node('a').store('many', { type });
-    const read = async (): Promise<void> => {
-      for await (const [, value] of store.scan()) expect(value).toBe(1);
-    };
-    for (const call of [
-      () => store.setMany(KEYS.map((key) => [key, 1])),
-      () => store.getMany(KEYS),
-      read,
-      () => store.deleteMany(KEYS),
-    ]) {
-      const called = apps.world.node('a').call(async ({ tasks }) => {
-        let hasTurned = false;
-        tasks.defer(() => {
-          hasTurned = true;
-        });
-        await call();
-        return hasTurned;
+test.each(['register', 'expiring'] as const)('bulk calls yield to the event loop: %s', async (type) => {
+  const apps = new SimApps('a');
+  await apps.untilAllMet();
+  const store = apps.node('a').store('many', { type });
+  const read = async (): Promise<void> => {
+    for await (const [, value] of store.scan()) expect(value).toBe(1);
+  };
+  for (const call of [
+    () => store.setMany(KEYS.map((key) => [key, 1])),
+    () => store.getMany(KEYS),
+    read,
+    () => store.deleteMany(KEYS),
+  ]) {
+    const called = apps.world.node('a').call(async ({ tasks }) => {
+      let hasTurned = false;
+      tasks.defer(() => {
+        hasTurned = true;
       });
-      expect(await apps.world.settle(called)).toBe(true);
-    }
-  },
-);
+      await call();
+      return hasTurned;
+    });
+    expect(await apps.world.settle(called)).toBe(true);
+  }
+});
 
 test('a large expiring store is listed over several event-loop iterations', async () => {
   const apps = new SimApps('ab');
@@ -76,7 +73,7 @@ test('a large store is listed and sorted in slices, with or without a session', 
   }
 });
 
-test('a tree that was brought up to date in slices is the same, whatever is written in between', () => {
+test('updating the Merkle tree in slices gives the same hash, despite writes between the slices', () => {
   const [sliced, whole] = [new Records(), new Records()];
   const write = (key: string, atMs: number): void => {
     const state = registerType.set(

@@ -68,10 +68,12 @@ export abstract class Store<K extends KindName> {
     expectCallOptions(this.name, options, CALLS.list);
     if (options?.session !== undefined) expectSessionSupport(this.name, kind);
     if (this.#partitioned !== undefined) this.#host.expectOpen();
-    const loading = this.#partitioned === undefined ? this.#host.whenReadable(this.name, options?.timeoutMs) : undefined;
+    const loading =
+      this.#partitioned === undefined ? this.#host.whenReadable(this.name, options?.timeoutMs) : undefined;
     if (loading !== undefined) await loading;
     const list: ListKeys =
-      this.#partitioned?.listing(options) ?? ((followed) => runSliced(this.#listLocal(followed), () => this.nextTurn()));
+      this.#partitioned?.listing(options) ??
+      ((followed) => runSliced(this.#listLocal(followed), () => this.nextTurn()));
     const holds = async (key: string): Promise<boolean> =>
       !kinds[kind].isNothing((await this.look(key, options)) as never);
     return keysOf(this.#host, { store: this.name, list, holds }, prefix, options);
@@ -223,7 +225,9 @@ export abstract class Store<K extends KindName> {
     const writing = waitForDisk ? this.#host.written() : undefined;
     const written =
       writing && withDiskTimeout(this.#host, writing, timeoutMs ?? DISK_TIMEOUT_MS + transferTimeMs(bytes.length));
-    await (replicated && written ? this.#combined(replicated, written) : (replicated ?? written ?? this.#yieldIfBusy()));
+    await (replicated && written
+      ? this.#combined(replicated, written)
+      : (replicated ?? written ?? this.#yieldIfBusy()));
   }
 
   /** Yields now and then, because a loop of writes that wait for nothing would starve network I/O. */

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { SimApps } from '../testing/apps.fixture.ts';
 
-test('who has a store under another type takes over from nobody, and says so once', async () => {
+test('a process that has a store with another type is not a drain target, and warns once', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();
   using warn = await apps.world.settle(apps.world.node('b').call(async ({ log }) => vi.spyOn(log, 'warn')));

@@ -4,7 +4,7 @@ import { changedPart } from '@quorate/patterns/crdt';
 import { expect, test } from 'vitest';
 import { SimApps } from '../testing/apps.fixture.ts';
 
-test('a join whose data is too deep changes nothing', async () => {
+test('a presence join with too deeply nested data changes nothing', async () => {
   const apps = new SimApps('a');
   await apps.untilAllMet();
   const join = (data: string) => apps.within('a', (node) => node.presence('room').join('ann', JSON.parse(data)));
@@ -14,7 +14,7 @@ test('a join whose data is too deep changes nothing', async () => {
   expect(await apps.within('b', (node) => node.presence('room').list())).toEqual([{ id: 'ann', data: 1 }]);
 });
 
-test('what a new version of a text inserts does not keep that version', () => {
+test('the part inserted by a text update does not keep the whole new text in memory', () => {
   setFlagsFromString('--expose-gc');
   const heap = (): number => {
     runInNewContext('gc')();

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { SimApps } from '../testing/apps.fixture.ts';
 
-test.each([{}, { replicas: 1 }])('with %j errors name what was given, and say what it must be', async (options) => {
+test.each([{}, { replicas: 1 }])('with %j, errors name the invalid value and what is expected', async (options) => {
   const apps = new SimApps('a');
   await apps.untilAllMet();
   await apps.within('a', async (node) => {
@@ -29,7 +29,7 @@ test.each([{}, { replicas: 1 }])('with %j errors name what was given, and say wh
   });
 });
 
-test('who asks for more copies than there are processes is told how many there are', async () => {
+test('a write that needs more copies than there are processes reports how many are connected', async () => {
   const apps = new SimApps('abcd');
   await apps.untilAllMet();
   await expect(apps.within('a', (node) => node.store('names').set('ann', 1, { copies: 9 }))).rejects.toMatchObject({

@@ -12,18 +12,18 @@ type Handler = Parameters<PeerTransport['receive']>[1];
 const LARGE = 10_000;
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
 
-/** Processes 1, 2, … on connections that keep their order and take 1 to 5 ms. */
+/** Processes 1, 2, … on ordered connections with a latency of 1 to 5 ms. */
 class Group {
   readonly world = new World({ seed: 1n });
   readonly all: Broadcast[] = [];
-  /** By process, and publisher. */
+  /** The received messages, by process and publisher. */
   readonly heard: number[][][] = [];
   readonly sentBytes: number[] = [];
-  /** Nothing leaves them. */
+  /** Processes whose outgoing messages are dropped. */
   readonly mute: Set<number> = new Set();
-  /** That wait for each connection. */
+  /** The backlog that each connection reports. */
   queuedBytes = 0;
-  /** They are of a release without trees. */
+  /** Processes of a release without trees. */
   readonly #old: readonly number[];
   readonly #handlers: Map<number, Handler>[] = [];
   readonly #listeners: Parameters<PeerTransport['onReachable']>[0][] = [];
@@ -81,7 +81,7 @@ class Group {
   }
 }
 
-test('among thirty, a publisher of large messages sends less than a third of what goes to each', async () => {
+test('with 30 processes, a publisher of large messages sends less than a third of what direct delivery would', async () => {
   const group = new Group(30);
   await group.publish([0], 50, () => LARGE);
   await group.world.run({ forMs: 200 });
@@ -90,14 +90,14 @@ test('among thirty, a publisher of large messages sends less than a third of wha
   expect(group.all[0]!.behindBytes).toBe(0);
 });
 
-test('large and small ones of several publishers arrive once and in order, also at a release without trees', async () => {
+test('large and small messages of several publishers arrive once and in order, also in a release without trees', async () => {
   const group = new Group(16, [7]);
   await group.publish([0, 1, 2], 40, (nth) => (nth % 3 === 0 ? LARGE : 10));
   await group.world.run({ forMs: 200 });
   for (const publisher of [0, 1, 2]) group.expectAll(publisher, 40);
 });
 
-test('when nobody passes them on, the publisher knows that others are behind, and sends them itself', async () => {
+test('if no peer forwards messages, the publisher sees the backlog and resends them directly', async () => {
   const group = new Group(16);
   await group.world.run({ forMs: 20 });
   for (const at of upTo(16).slice(1)) group.mute.add(at);
@@ -107,7 +107,7 @@ test('when nobody passes them on, the publisher knows that others are behind, an
   group.expectAll(0, 10);
 });
 
-test('it does not take for sent what a full connection would drop', async () => {
+test('a message that a full connection would drop does not count as sent', async () => {
   const group = new Group(16);
   await group.world.run({ forMs: 20 });
   for (const at of upTo(16).slice(1)) group.mute.add(at);
@@ -119,7 +119,7 @@ test('it does not take for sent what a full connection would drop', async () => 
   group.expectAll(0, 3);
 });
 
-test('a message of megabytes goes to each directly, and once', async () => {
+test('a message of several megabytes is sent directly, once to each peer', async () => {
   const group = new Group(14);
   await group.publish([0], 2, (nth) => (nth === 0 ? 5_000_000 : 10));
   await group.world.run({ forMs: 10 });
@@ -128,7 +128,7 @@ test('a message of megabytes goes to each directly, and once', async () => {
   expect(group.sentBytes[0]).toBeGreaterThan(13 * 5_000_000);
 });
 
-test('one of 70 MB that overtakes another waits for it', () => {
+test('a 70 MB message that overtakes another is buffered until that arrives', () => {
   const heard: number[] = [];
   const buffer = new ReorderBuffer(({ length }) => heard.push(length));
   buffer.take(2, 1, new Uint8Array(70_000_000));
@@ -136,7 +136,7 @@ test('one of 70 MB that overtakes another waits for it', () => {
   expect(heard).toEqual([1, 70_000_000]);
 });
 
-test('a publisher that stops leaves nothing to others', async () => {
+test('a publisher that stops sends its unacknowledged messages directly', async () => {
   const group = new Group(16);
   await group.world.run({ forMs: 20 });
   for (const at of upTo(16).slice(1)) group.mute.add(at);
@@ -146,7 +146,7 @@ test('a publisher that stops leaves nothing to others', async () => {
   group.expectAll(0, 3);
 });
 
-test('a listener whose connection with the publisher is cut hears by way of another, and in order when it is back', async () => {
+test('a subscriber that is partitioned from the publisher receives through another peer, in order', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
   const heard: unknown[] = [];

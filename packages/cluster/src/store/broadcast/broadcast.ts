@@ -11,10 +11,10 @@ import { ByteReader, BytesError, ByteWriter, Instant } from '@quorate/patterns/b
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { BULK_QUEUED_BYTES_MAX, Channels, type PeerTransport } from '../../transport/index.ts';
 import { expectSizeWithinLimit } from '../api/store-options.ts';
-import { ReorderBuffer } from './reorder-buffer.ts';
+import { type BroadcastMessage, broadcastMessageIn, encodeParts } from './messages.ts';
 import { Neighbours } from './neighbours.ts';
 import { Outbox } from './outbox.ts';
-import { encodeParts, type BroadcastMessage, broadcastMessageIn } from './messages.ts';
+import { ReorderBuffer } from './reorder-buffer.ts';
 import { Trees } from './trees.ts';
 
 /**
@@ -216,7 +216,12 @@ export class Broadcast implements Disposable {
       this.#publishers.delete(oldest.run);
       this.#trees.drop(oldest.run);
     }
-    const publisher = { run, buffer: new ReorderBuffer(this.#options.deliver), peer: undefined, unacknowledgedBytes: 0 };
+    const publisher = {
+      run,
+      buffer: new ReorderBuffer(this.#options.deliver),
+      peer: undefined,
+      unacknowledgedBytes: 0,
+    };
     this.#publishers.set(run, publisher);
     return publisher;
   }

@@ -4,26 +4,29 @@ import { transcode } from './channel-encoding.ts';
 
 const utf8 = (text: string): string => String.fromCharCode(...new TextEncoder().encode(text));
 
-test.each(['a', 'b'])('what a publishes as text, %s hears in bytes as UTF-8, and the other way round', async (name) => {
-  const apps = new SimApps('ab');
-  await apps.untilAllMet();
-  const [texts, bytes, channels]: [unknown[], unknown[], string[]] = [[], [], []];
-  apps.node(name).listen('café', (message) => texts.push(message));
-  apps.node(name).listen(utf8('café'), (message) => bytes.push(message), 'bytes');
-  apps.node(name).listenToAll((_message, channel) => channels.push(channel), 'bytes');
-  await apps.within('a', async (node) => {
-    await node.channel('café').publish('thé');
-    await node.channel('café').publish({ thé: 3 });
-    node.publish(utf8('café'), utf8('茶'), 'bytes');
-    node.publish(utf8('café'), '\xff', 'bytes');
-  });
-  await apps.world.run({ forMs: 100 });
-  expect(texts).toEqual(['thé', { thé: 3 }, '茶', '\ufffd']);
-  expect(bytes).toEqual([utf8('thé'), utf8('{"thé":3}'), utf8('茶'), '\xff']);
-  expect(channels).toEqual(Array(4).fill(utf8('café')));
-});
+test.each(['a', 'b'])(
+  'text that a publishes reaches a byte subscriber in %s as UTF-8, and vice versa',
+  async (name) => {
+    const apps = new SimApps('ab');
+    await apps.untilAllMet();
+    const [texts, bytes, channels]: [unknown[], unknown[], string[]] = [[], [], []];
+    apps.node(name).listen('café', (message) => texts.push(message));
+    apps.node(name).listen(utf8('café'), (message) => bytes.push(message), 'bytes');
+    apps.node(name).listenToAll((_message, channel) => channels.push(channel), 'bytes');
+    await apps.within('a', async (node) => {
+      await node.channel('café').publish('thé');
+      await node.channel('café').publish({ thé: 3 });
+      node.publish(utf8('café'), utf8('茶'), 'bytes');
+      node.publish(utf8('café'), '\xff', 'bytes');
+    });
+    await apps.world.run({ forMs: 100 });
+    expect(texts).toEqual(['thé', { thé: 3 }, '茶', '\ufffd']);
+    expect(bytes).toEqual([utf8('thé'), utf8('{"thé":3}'), utf8('茶'), '\xff']);
+    expect(channels).toEqual(Array(4).fill(utf8('café')));
+  },
+);
 
-test('what an earlier build has published stays as it is, unless bytes cannot hold it', () => {
+test('a message from an earlier build is unchanged, unless it has characters that do not fit into a byte', () => {
   expect(transcode('thé', undefined, 'text')).toBe('thé');
   expect(transcode(utf8('thé'), undefined, 'bytes')).toBe(utf8('thé'));
   expect(transcode('茶', undefined, 'bytes')).toBe(utf8('茶'));

@@ -44,7 +44,8 @@ export class Trees {
   /** Whether a later tick has work to do. */
   get isBusy(): boolean {
     return (
-      this.#first < this.#retained.length || [...this.#trees.values()].some(({ kernel }) => kernel.deadline !== undefined)
+      this.#first < this.#retained.length ||
+      [...this.#trees.values()].some(({ kernel }) => kernel.deadline !== undefined)
     );
   }
 

@@ -9,7 +9,7 @@ import { SimApps } from '../testing/apps.fixture.ts';
 import { Replica } from '../testing/replica.fixture.ts';
 import { StoreDisk } from './store-disk.ts';
 
-/** Puts the files of a sample, deflated and in base64, into `/data/1`. */
+/** Writes the files of a sample, which are deflated and in base64, to `/data/1`. */
 async function filled(sample: string): Promise<SimDisk> {
   const disk = new SimDisk();
   const files: Record<string, string> = JSON.parse(readFileSync(new URL(sample, import.meta.url), 'utf8'));
@@ -23,7 +23,7 @@ async function filled(sample: string): Promise<SimDisk> {
   return disk;
 }
 
-/** A process that goes on with a sample. */
+/** Starts a process on a sample. */
 async function startedFrom(sample: string): Promise<SimApps> {
   const apps = new SimApps('a', 1n, { onDisk: true });
   await apps.untilAllMet();
@@ -36,7 +36,7 @@ async function startedFrom(sample: string): Promise<SimApps> {
   return apps;
 }
 
-test('what release 0.1 has written can be read: a snapshot, and a log with all types of values', async () => {
+test('format 1 can be read: a snapshot, and a log with all types of values', async () => {
   const apps = await startedFrom('testdata/format_1.json');
   const found = await apps.within('a', async (node) => {
     const carts = node.store('carts', { type: 'set' });
@@ -57,7 +57,7 @@ test('what release 0.1 has written can be read: a snapshot, and a log with all t
   });
 });
 
-test('what release 0.1 has written of partitions can be read', async () => {
+test('format 1 can be read: partitions', async () => {
   const apps = await startedFrom('testdata/shares_1.json');
   const found = await apps.within('a', async (node) => {
     const options = { replicas: 1 } as const;
@@ -87,8 +87,8 @@ test('format 2 can be read: packed blocks and changes, in a snapshot and in the 
   }
 });
 
-test('values on a disk have times of 256 steps a millisecond: they win against earlier writes, and lose against later ones', async () => {
-  // Both keys of the sample were set in the 30th second of a simulated world.
+test('stored timestamps have 256 steps per millisecond, so they win against earlier writes and lose against later ones', async () => {
+  // Both keys of the sample were set 30 seconds into a simulation.
   const apps = await startedFrom('testdata/times_1.json');
   const cut = apps.world.net.partition(['a'], [apps.world.node('b').name]);
   await apps.add('b');
@@ -113,7 +113,7 @@ test('data of another application is refused', async () => {
   );
 });
 
-test('a process takes the first place that no other holds', async () => {
+test('a process uses the first directory that is not locked', async () => {
   const env = testEnv();
   const options = { cluster: 'test', directories: ['/data/1', '/data/2'] };
   await using _first = await StoreDisk.open(env, options);
@@ -123,7 +123,7 @@ test('a process takes the first place that no other holds', async () => {
 });
 
 test.each(['empty', 'gone'])(
-  'a place whose quorate.json is %s goes on with its data, for its own application',
+  'a directory whose quorate.json is %s keeps its data, and opens only for its own application',
   async (how) => {
     const env = testEnv(await filled('testdata/format_1.json'));
     const digestFor = async (cluster: string): Promise<Uint8Array> => {

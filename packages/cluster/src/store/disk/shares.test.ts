@@ -1,4 +1,4 @@
-/** What processes keep of stores with `replicas`, on their disks. */
+/** Persistence of stores with `replicas`. */
 import type { SimNode } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
 import type { DataNode } from '../data-node.ts';
@@ -7,7 +7,7 @@ import { SimApps } from '../testing/apps.fixture.ts';
 type Copy = ReturnType<SimNode['disk']['copy']>;
 
 const KEYS = Array.from({ length: 20 }, (_, i) => `key ${i}`);
-/** So many that one at least takes something of a partition. */
+/** Enough bit flips that at least one damages a partition. */
 const FLIPS = Array.from({ length: 50 });
 const DATA = /\.(wal|snapshot)$/;
 const names = (node: DataNode) => node.store<'register', string>('names', { replicas: 3 });
@@ -40,7 +40,7 @@ async function start(apps: SimApps, processes: Iterable<string> = apps.names): P
   await apps.world.run({ until: () => [...processes].every((name) => apps.running.has(name)), forMs: 20_000 });
 }
 
-test('what was acknowledged is there after all have lost power at once', async () => {
+test('acknowledged writes survive a simultaneous power loss of all processes', async () => {
   const apps = await started('abcde');
   await set(apps, 'a', 'before');
   await cutPower(apps);
@@ -50,7 +50,7 @@ test('what was acknowledged is there after all have lost power at once', async (
   expect(await read(apps, 'd')).toEqual(KEYS.map(() => 'after'));
 });
 
-test('with three copies, two of three go on after all have lost power', async () => {
+test('with three replicas, two are enough to continue after a power loss of all', async () => {
   const apps = await started('abc');
   await apps.world.run({ forMs: 3000 });
   await set(apps, 'a', 'before');
@@ -59,13 +59,13 @@ test('with three copies, two of three go on after all have lost power', async ()
   expect(await read(apps, 'b')).toEqual(KEYS.map(() => 'before'));
 });
 
-/** Whether the process of that name counts for reads that hear two of three. */
+/** Whether the process's replicas count towards a read quorum of two. */
 const isWhole = (apps: SimApps, process: string): boolean => {
   const { held } = apps.node(process).ring;
   return held.length > 0 && held.every((each) => each.isWhole);
 };
 
-/** `a` has written, and starts again with what `befall` has left of its disk, while `b` cannot be reached. */
+/** `a` writes, and restarts with what `befall` has left of its disk while `b` is unreachable. */
 async function returned(befall: (node: SimNode, copy: Copy) => void): Promise<{ apps: SimApps; heal: () => void }> {
   const apps = await started('abc', { logBytes: 8192 });
   await set(apps, 'a', 'before');
@@ -83,7 +83,7 @@ async function returned(befall: (node: SimNode, copy: Copy) => void): Promise<{ 
   return { apps, heal: () => cut[Symbol.dispose]() };
 }
 
-test('a process that comes back with its disk counts at once', async () => {
+test('a process that restarts with its disk counts towards quorums immediately', async () => {
   const { apps } = await returned(() => {});
   expect(isWhole(apps, 'a')).toBe(true);
   expect(await read(apps, 'a')).toEqual(KEYS.map(() => 'after'));
@@ -93,19 +93,22 @@ test.each<[string, (node: SimNode, copy: Copy) => void]>([
   ['an empty disk', (node) => node.wipeDisk()],
   ['an old copy of its disk', (node, copy) => node.putBackDisk(copy)],
   ['a damaged disk', ({ disk }) => FLIPS.forEach(() => void disk.flipRandomBit((path) => DATA.test(path)))],
-])('with %s it counts once it has heard the others, and then has all', async (_what, befall) => {
-  const { apps, heal } = await returned(befall);
-  expect(isWhole(apps, 'a')).toBe(false);
-  heal();
-  await apps.world.run({ forMs: 20_000 });
-  expect(isWhole(apps, 'a')).toBe(true);
-  const [a, b] = ['a', 'b'].map((name) =>
-    apps
-      .node(name)
-      .ring.held.map(({ digest }) => digest)
-      .sort(),
-  );
-  expect(a).toEqual(b);
-  await cutPower(apps, 'b');
-  expect(await read(apps, 'a')).toEqual(KEYS.map(() => 'after'));
-});
+])(
+  'with %s, a process counts only after it has synced with the others, and then has all data',
+  async (_what, befall) => {
+    const { apps, heal } = await returned(befall);
+    expect(isWhole(apps, 'a')).toBe(false);
+    heal();
+    await apps.world.run({ forMs: 20_000 });
+    expect(isWhole(apps, 'a')).toBe(true);
+    const [a, b] = ['a', 'b'].map((name) =>
+      apps
+        .node(name)
+        .ring.held.map(({ digest }) => digest)
+        .sort(),
+    );
+    expect(a).toEqual(b);
+    await cutPower(apps, 'b');
+    expect(await read(apps, 'a')).toEqual(KEYS.map(() => 'after'));
+  },
+);

@@ -22,7 +22,7 @@ async function start(apps: SimApps, names: Iterable<string> = apps.names): Promi
   await apps.world.run({ until: () => [...names].every((name) => apps.running.has(name)), forMs: 20_000 });
 }
 
-test('what was acknowledged is there after a power cut', async () => {
+test('acknowledged writes survive a power loss', async () => {
   const apps = new SimApps('a', 1n, { onDisk: true });
   await apps.untilAllMet();
   await add(apps, 'a', 'tea');
@@ -31,7 +31,7 @@ test('what was acknowledged is there after a power cut', async () => {
   expect(await cart(apps, 'a')).toEqual(['tea']);
 });
 
-test('what another process sent is on this disk before it counts as a copy', async () => {
+test("a replicated write is on the peer's disk before it counts as a copy", async () => {
   const apps = new SimApps('ab', 1n, { onDisk: true });
   await apps.untilAllMet();
   await add(apps, 'a', 'tea', 2);
@@ -40,7 +40,7 @@ test('what another process sent is on this disk before it counts as a copy', asy
   expect(await cart(apps, 'b')).toEqual(['tea']);
 });
 
-test('what was removed stays so after all have stopped', async () => {
+test('a removal survives a restart of all processes', async () => {
   const apps = new SimApps('ab', 1n, { onDisk: true });
   await apps.untilAllMet();
   await add(apps, 'a', 'tea', 2);
@@ -52,7 +52,7 @@ test('what was removed stays so after all have stopped', async () => {
   expect(await cart(apps, 'b')).toEqual([]);
 });
 
-test('the log is cut, and nothing goes with it', async () => {
+test('compacting the log loses nothing', async () => {
   const apps = new SimApps('a', 1n, { onDisk: true, logBytes: 8192 });
   await apps.untilAllMet();
   const counts = (): Promise<number> =>
@@ -63,7 +63,7 @@ test('the log is cut, and nothing goes with it', async () => {
       await node.store('names').set(`key ${i % 100}`, i);
     }
   });
-  // While a snapshot is written, the one before is still there.
+  // The previous snapshot exists until the new one is complete.
   await apps.world.run({ forMs: 1000 });
   expect(apps.world.node('a').disk.usedBytes).toBeLessThan(100_000);
   await cutPower(apps);
@@ -76,7 +76,7 @@ test('the log is cut, and nothing goes with it', async () => {
 test.each([
   ['log', LOG],
   ['snapshot', SNAPSHOT],
-])('what a flipped bit of the %s has taken comes from another process, before the first answer', async (_of, files) => {
+])('data lost to a flipped bit in the %s is restored from a peer before the first read', async (_of, files) => {
   const apps = new SimApps('ab', 1n, { onDisk: true, logBytes: 8192 });
   await apps.untilAllMet();
   await apps.within('a', async (node) => {
@@ -91,7 +91,7 @@ test.each([
   expect(await cart(apps, 'a')).toHaveLength(300);
 });
 
-test('what a damaged disk has lost is waited for as long as it is coming', async () => {
+test('a process with a damaged disk waits for its lost data for as long as data keeps arriving', async () => {
   const apps = new SimApps('ab', 1n, { onDisk: true });
   await apps.untilAllMet();
   const entries = Array.from({ length: 1500 }, (_, at) => [`key ${at}`, 'x'.repeat(4000)] as const);
@@ -106,7 +106,7 @@ test('what a damaged disk has lost is waited for as long as it is coming', async
   expect(apps.node('a').figures.keys).toBeGreaterThan(entries.length);
 });
 
-test('a new disk that was being filled is not whole at the next start, and is once it has all', async () => {
+test('a new disk stays marked as incomplete across restarts until it has all data', async () => {
   const apps = new SimApps('a', 1n, { onDisk: true });
   await apps.untilAllMet();
   const entries = Array.from({ length: 1500 }, (_, at) => [`key ${at}`, 'x'.repeat(4000)] as const);
@@ -124,7 +124,7 @@ test('a new disk that was being filled is not whole at the next start, and is on
   expect([apps.disks.get('b')!.forgotten, apps.node('b').figures.keys]).toEqual([undefined, entries.length]);
 });
 
-test.each([2n, 3n, 5n])('a disk that was mended is whole at the next start: seed %s', async (seed) => {
+test.each([2n, 3n, 5n])('a repaired disk is complete at the next start: seed %s', async (seed) => {
   const apps = new SimApps('ab', seed, { onDisk: true });
   await apps.untilAllMet();
   for (let i = 0; i < 100; i++) await add(apps, 'a', `item ${i}`.padEnd(2000), 2);
@@ -135,12 +135,12 @@ test.each([2n, 3n, 5n])('a disk that was mended is whole at the next start: seed
   await cutPower(apps);
   const since = apps.world.nowMs;
   await start(apps, 'a');
-  // Who has lost something waits ten seconds for another.
+  // A process with an incomplete disk would wait ten seconds for a peer.
   expect(apps.world.nowMs - since).toBeLessThan(5000);
   expect(await cart(apps, 'a')).toHaveLength(100);
 });
 
-test('a process on an empty disk has what others have before its first answer', async () => {
+test("a process with an empty disk has its peers' data before the first read", async () => {
   const apps = new SimApps('abc', 1n, { onDisk: true });
   await apps.untilAllMet();
   await add(apps, 'a', 'tea', 3);
@@ -150,7 +150,7 @@ test('a process on an empty disk has what others have before its first answer', 
   expect(await cart(apps, 'c')).toEqual(['tea']);
 });
 
-test('a write fails when the disk is full, and what was acknowledged before stays', async () => {
+test('a write fails when the disk is full, and earlier acknowledged writes are kept', async () => {
   const apps = new SimApps('a', 1n, { onDisk: true });
   await apps.untilAllMet();
   await add(apps, 'a', 'tea');

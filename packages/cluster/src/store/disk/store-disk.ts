@@ -13,7 +13,7 @@ import { writeUpdates } from '../replication/codec.ts';
 import { adoption } from './adoption.ts';
 import type { Write } from './content.ts';
 import { DurableContent } from './durable-content.ts';
-import { writeLossMarker, readLoss, removeLossMarker } from './loss-marker.ts';
+import { readLoss, removeLossMarker, writeLossMarker } from './loss-marker.ts';
 import {
   closeStorage,
   type DiskEnv,

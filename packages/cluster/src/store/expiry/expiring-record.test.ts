@@ -2,14 +2,14 @@ import { expect, test } from 'vitest';
 import { cellsType } from '../records/kinds.ts';
 import { correctionOf, excerptOf, put, putOff, valueOf } from './expiring-record.ts';
 
-test('an answer that comes after a read has ended does not lose what it has more by being mended', () => {
+test('read repair does not delete newer writes of a replica that responded after the read finished', () => {
   const older = cellsType.merge(cellsType.empty, put(cellsType.empty, 'a', 1, 'ann', 'older', 0));
   const newer = cellsType.merge(older, put(older, 'b', 2, 'ann', 'newer', 0));
   const [read, late] = [excerptOf(older, ['ann']), excerptOf(newer, ['ann'])];
   expect(valueOf(cellsType.merge(newer, correctionOf(read, [read, late])), 'ann', 0)).toBe('newer');
 });
 
-test('a touch cuts short the time of a value only when it has seen that value', () => {
+test('a touch shortens the lifetime only of a value that it has seen', () => {
   const { merge, empty } = cellsType;
   const old = merge(empty, put(empty, 'a', 1, 'k', 'old', 100));
   const saved = merge(old, put(old, 'a', 2, 'k', 'new', 1000));

@@ -4,7 +4,7 @@ import { SimApps } from '../testing/apps.fixture.ts';
 
 const sessions = (node: DataNode) => node.store('sessions', { type: 'expiring' });
 
-test('a value is there for all until its time is over, and then for none', async () => {
+test('a value is visible in all processes until it expires, and then in none', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
   await apps.within('a', (node) => sessions(node).set('ann', { cart: ['tea'] }, { ttlMs: 1000 }));
@@ -18,16 +18,16 @@ test('a value is there for all until its time is over, and then for none', async
   }
 });
 
-test('the figure of keys counts each of them, and not the records that they share', async () => {
+test('the keys metric counts keys, not the records that they share', async () => {
   const apps = new SimApps('a');
   await apps.untilAllMet();
   await apps.within('a', (node) => sessions(node).setMany(Array.from({ length: 3000 }, (_, at) => [`user ${at}`, 1])));
   expect(apps.node('a').figures.keys).toBe(3000);
-  // Also where there is nobody to compare with.
+  // The size is up to date even without a peer to compare with.
   expect(apps.node('a').figures.bytes).toBeGreaterThan(3000 * 'user 1'.length);
 });
 
-test('who puts off the end of a value neither undoes what others set meanwhile nor brings back what they delete', async () => {
+test('a touch neither undoes a concurrent set nor revives a concurrently deleted value', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();
   for (const key of ['ann', 'ben']) await apps.within('a', (node) => sessions(node).set(key, 1, { ttlMs: 100_000 }));
@@ -48,7 +48,7 @@ test('who puts off the end of a value neither undoes what others set meanwhile n
 });
 
 test.each(['cut off', 'paused', 'asleep'])(
-  'a process that was %s ends nothing that was put off meanwhile',
+  'a process that was %s does not remove values that were touched meanwhile',
   async (how) => {
     const apps = new SimApps('ab');
     await apps.untilAllMet();
@@ -72,24 +72,27 @@ test.each(['cut off', 'paused', 'asleep'])(
   },
 );
 
-test.each(['b', 'bc'])('nor do those that start with an old disk before the others: %s', async (first) => {
-  const apps = new SimApps(`a${first}`, 1n, { onDisk: true });
-  await apps.untilAllMet();
-  await apps.within('a', (node) => sessions(node).set('ann', 1, { ttlMs: 8000, copies: 2 }));
-  for (const name of first) apps.world.node(name).kill();
-  await apps.within('a', (node) => sessions(node).touch('ann', { ttlMs: 7_200_000 }));
-  const cut = apps.world.net.partition(['a'], [...first]);
-  await apps.world.run({ forMs: 20 * 60_000 });
-  for (const name of first) apps.world.node(name).restart();
-  await apps.world.run({ forMs: 5000 });
-  expect(await apps.within('b', (node) => sessions(node).get('ann'))).toBeUndefined();
-  await apps.world.run({ forMs: 120_000 });
-  cut[Symbol.dispose]();
-  await apps.world.run({ forMs: 120_000 });
-  expect(await apps.within('b', (node) => sessions(node).get('ann'))).toBe(1);
-});
+test.each(['b', 'bc'])(
+  'processes that start first with outdated disks do not remove touched values: %s',
+  async (first) => {
+    const apps = new SimApps(`a${first}`, 1n, { onDisk: true });
+    await apps.untilAllMet();
+    await apps.within('a', (node) => sessions(node).set('ann', 1, { ttlMs: 8000, copies: 2 }));
+    for (const name of first) apps.world.node(name).kill();
+    await apps.within('a', (node) => sessions(node).touch('ann', { ttlMs: 7_200_000 }));
+    const cut = apps.world.net.partition(['a'], [...first]);
+    await apps.world.run({ forMs: 20 * 60_000 });
+    for (const name of first) apps.world.node(name).restart();
+    await apps.world.run({ forMs: 5000 });
+    expect(await apps.within('b', (node) => sessions(node).get('ann'))).toBeUndefined();
+    await apps.world.run({ forMs: 120_000 });
+    cut[Symbol.dispose]();
+    await apps.world.run({ forMs: 120_000 });
+    expect(await apps.within('b', (node) => sessions(node).get('ann'))).toBe(1);
+  },
+);
 
-test('nor does a new one that has got their data', async () => {
+test('a new process that received outdated data does not remove touched values', async () => {
   const apps = new SimApps('ab', 1n, { onDisk: true });
   await apps.untilAllMet();
   await apps.within('a', (node) => sessions(node).set('ann', 1, { ttlMs: 8000, copies: 2 }));
@@ -105,7 +108,7 @@ test('nor does a new one that has got their data', async () => {
   expect(await apps.within('c', (node) => sessions(node).get('ann'))).toBe(1);
 });
 
-test('a program that always runs alone, and never for long, removes what has ended a week ago', async () => {
+test('a program that only runs alone and briefly removes values that expired a week ago', async () => {
   const apps = new SimApps('a', 1n, { onDisk: true });
   await apps.untilAllMet();
   await apps.within('a', (node) => sessions(node).set('ann', 1, { ttlMs: 60_000 }));
@@ -119,7 +122,7 @@ test('a program that always runs alone, and never for long, removes what has end
   expect(apps.node('a').figures.keys).toBe(0);
 });
 
-test('a process that has died keeps what has ended in memory for a while only', async () => {
+test('a dead peer delays the removal of expired values only for a limited time', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();
   await apps.within('a', (node) => sessions(node).set('ann', 1, { ttlMs: 8000 }));
@@ -128,7 +131,7 @@ test('a process that has died keeps what has ended in memory for a while only', 
   expect(apps.node('a').cells('sessions').names).toEqual([]);
 });
 
-test('what has ended gives its memory back in every process', async () => {
+test('expired values are removed from memory in every process', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();
   const text = 'x'.repeat(100_000);
@@ -140,7 +143,7 @@ test('what has ended gives its memory back in every process', async () => {
   expect(apps.names.map((name) => held(apps.node(name)))).toEqual([0, 0]);
 });
 
-test('a time to live that is none is refused', async () => {
+test('an invalid ttlMs is rejected', async () => {
   const apps = new SimApps('a');
   await apps.untilAllMet();
   for (const ttlMs of [0, -1, Number.NaN, Number.POSITIVE_INFINITY])
@@ -151,7 +154,7 @@ test('a time to live that is none is refused', async () => {
 
 const spread = (node: DataNode) => node.store('tickets', { type: 'expiring', replicas: 2 });
 
-test('with replicas values end as well, can be put off and taken away, and are listed', async () => {
+test('with replicas, values expire and can be touched, deleted and listed', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
   for (const name of apps.names) await apps.within(name, async (node) => void spread(node));
@@ -173,7 +176,7 @@ test('with replicas values end as well, can be put off and taken away, and are l
   }
 });
 
-test('with replicas, too, what has ended gives its memory back, and what was put off by then stays', async () => {
+test('with replicas, expired values are removed from memory and touched ones are kept', async () => {
   const apps = new SimApps('abc', 1n, { onDisk: true });
   await apps.untilAllMet();
   for (const name of apps.names) await apps.within(name, async (node) => void spread(node));

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { SimApps } from '../testing/apps.fixture.ts';
 import { asked } from '../testing/inspect.fixture.ts';
 
-/** So many reads a second of each key, for ten seconds. */
+/** Reads each key at the given rate per second, for ten seconds. */
 async function reading(apps: SimApps, rates: Readonly<Record<string, number>>): Promise<void> {
   for (let tenth = 0; tenth < 100; tenth++) {
     await apps.within('a', async (node) => {
@@ -13,7 +13,7 @@ async function reading(apps: SimApps, rates: Readonly<Record<string, number>>): 
   }
 }
 
-test('the most used keys are told with their rates, and those that are hot as such', async () => {
+test('the most used keys are reported with their rates, and hot ones are flagged', async () => {
   const apps = new SimApps('a');
   await apps.untilAllMet();
   await reading(apps, { ann: 5000, ben: 500, bob: 50 });
@@ -29,7 +29,7 @@ test('the most used keys are told with their rates, and those that are hot as su
   expect(await asked(apps, { ask: 'hot' })).toEqual({ perSecond: 0, keys: [] });
 });
 
-test('keys of all types of stores are counted by their own names, each operation once', async () => {
+test('each operation is counted once under its key, for all store types', async () => {
   const apps = new SimApps('a');
   await apps.untilAllMet();
   await apps.within('a', async (node) => {

@@ -4,7 +4,7 @@ import { SimApps } from '../testing/apps.fixture.ts';
 import { asked } from '../testing/inspect.fixture.ts';
 import type { InspectionResponses } from './protocol.ts';
 
-test('an operator sees who is there, who is suspected, and who has gone', async () => {
+test('members are reported as alive, suspected or left', async () => {
   const apps = new SimApps('abcd');
   await apps.untilAllMet();
   void apps.world.node('b').stop();
@@ -22,7 +22,7 @@ test('an operator sees who is there, who is suspected, and who has gone', async 
   expect(sinceMs).toBe(startedMs);
 });
 
-test('an operator sees stores, keys, and values that were set by processes that did not know of each other', async () => {
+test('stores, keys and concurrent values can be inspected', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();
   const cut = apps.world.net.partition(['a'], ['b']);
@@ -48,7 +48,7 @@ test('an operator sees stores, keys, and values that were set by processes that 
   expect((await asked(apps, { ask: 'figures' })).bytes).toBeGreaterThan(100);
 });
 
-test('what there is not, and what is no question, is said', async () => {
+test('unknown stores, keys and requests give an error', async () => {
   const apps = new SimApps('a');
   await apps.untilAllMet();
   await expect(asked(apps, { ask: 'keys', store: 'none' })).rejects.toThrow(/no store "none": quorate store list/);
@@ -56,7 +56,7 @@ test('what there is not, and what is no question, is said', async () => {
   await expect(asked(apps, null as never)).rejects.toThrow(/does not know the request/);
 });
 
-test('a process that is drained says how much it still keeps, and in the end nothing', async () => {
+test('a drain reports the remaining partitions until there are none', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
   for (const name of apps.names) await apps.within(name, async (node) => void node.store('orders', { replicas: 2 }));
@@ -66,7 +66,7 @@ test('a process that is drained says how much it still keeps, and in the end not
   expect(await asked(apps, { ask: 'drain' })).toEqual({ address: 'a:7500', left: kept, isDone: false });
   expect(kept).toBeGreaterThan(0);
   await untilDrained(apps);
-  // Who asks once more gets a drain of its own: there may be more to give by now.
+  // A further request starts a new drain, because there may be new data.
   expect(await asked(apps, { ask: 'drain' })).toEqual({ address: 'a:7500', left: 0, isDone: false });
 });
 
@@ -74,7 +74,7 @@ async function untilDrained(apps: SimApps): Promise<void> {
   while ((await asked(apps, { ask: 'drain' })).isDone !== true) await apps.world.run({ forMs: 500 });
 }
 
-test('who waits for a drain that too few stay for is told', async () => {
+test('a drain fails if too few processes would remain', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
   for (const name of apps.names) await apps.within(name, async (node) => void node.store('orders', { replicas: 3 }));
@@ -84,7 +84,7 @@ test('who waits for a drain that too few stay for is told', async () => {
   await expect(untilDrained(apps)).rejects.toThrow('a:7500 stays: it takes 2 remaining processes');
 });
 
-test('a process that keeps no partition is not drained while it holds what owners that are away lack', async () => {
+test('a drain is not done while the process holds hints for unreachable owners', async () => {
   const apps = new SimApps('abcde', 1n, { onDisk: true });
   await apps.untilAllMet();
   const orders = (node: DataNode) => node.store('orders', { replicas: 3, sloppy: true });
@@ -98,7 +98,7 @@ test('a process that keeps no partition is not drained while it holds what owner
   expect(await asked(apps, { ask: 'drain' })).toMatchObject({ left: 1, isDone: false });
 });
 
-test('processes that did not know of each other share data once one is told where another is', async () => {
+test('separate groups share data after a join request', async () => {
   const apps = new SimApps('ab', 1n, { seeds: [] });
   await apps.world.run({ until: () => apps.running.size === 2, forMs: 1000 });
   for (const name of ['a', 'b'])

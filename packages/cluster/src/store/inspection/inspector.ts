@@ -12,7 +12,6 @@ import type { Namespace } from '../records/namespace.ts';
 import type { Records } from '../records/records.ts';
 import type { Replicator } from '../replication/replicator.ts';
 import type { HotKeys } from './hot-keys.ts';
-import { heldIn, keysIn, namespacesOf, seenKey, seenStore } from './store-view.ts';
 import { KeyPages } from './key-pages.ts';
 import type {
   DataMetrics,
@@ -24,6 +23,7 @@ import type {
   SeenStore,
 } from './protocol.ts';
 import { Siblings } from './siblings.ts';
+import { heldIn, keysIn, namespacesOf, seenKey, seenStore } from './store-view.ts';
 
 const HOT_KEYS = 100;
 const QUEUED_REQUESTS_MAX = 1000;

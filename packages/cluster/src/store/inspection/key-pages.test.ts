@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { runToEnd, SLICE_KEYS } from '../api/slices.ts';
 import { KeyPages } from './key-pages.ts';
 
-test('keys are listed once for all pages, and anew for any other question', () => {
+test('keys are listed once for consecutive pages, and again for any other request', () => {
   const [pages, list] = [
     new KeyPages(),
     vi.fn(() => [

@@ -5,7 +5,7 @@ import { SimApps } from '../testing/apps.fixture.ts';
 const sum = (apps: SimApps, figure: 'partitionsLent' | 'keysGiven' | 'partitionDifferences'): number =>
   apps.names.reduce((all, name) => all + apps.node(name).figures[figure], 0);
 
-test('what others stand in for, and what comes back from them, is counted', async () => {
+test('hints and their handoff are counted', async () => {
   const apps = new SimApps('abcd');
   await apps.untilAllMet();
   const carts = (node: DataNode) => node.store('carts', { type: 'set', replicas: 3, sloppy: true });
@@ -28,7 +28,7 @@ test('what others stand in for, and what comes back from them, is counted', asyn
   expect(apps.node('a').figures).toMatchObject({ partitionsMoving: 0, partitionsShort: 0 });
 });
 
-test('a keeper that is back with nothing is a copy only when it has caught up', async () => {
+test('a storage node that restarts empty counts as a replica only after it has caught up', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
   const files = (node: DataNode) => node.store('files', { replicas: 3 });
@@ -46,7 +46,7 @@ test('a keeper that is back with nothing is a copy only when it has caught up', 
   expect(apps.names.map((name) => apps.node(name).figures.partitionsShort)).toEqual([0, 0, 0]);
 });
 
-test('a keeper whose disk has failed does not count itself as a copy, and says that it cannot drain', async () => {
+test('a storage node with a failed disk does not count itself as a replica, and cannot drain', async () => {
   const apps = new SimApps('abc', 1n, { onDisk: true });
   await apps.untilAllMet();
   const files = (node: DataNode) => node.store('files', { replicas: 3 });
@@ -61,7 +61,7 @@ test('a keeper whose disk has failed does not count itself as a copy, and says t
   expect(await apps.within('c', (node) => node.drain().catch(String))).toMatch('its disk has failed');
 });
 
-test('copies that a read mends are counted, and values that were set at once', async () => {
+test('read repairs and siblings are counted', async () => {
   const apps = new SimApps('abc', 1n, { compareMs: 100_000 });
   await apps.untilAllMet();
   const names = (node: DataNode) => node.store('names', { replicas: 3 });
@@ -71,7 +71,7 @@ test('copies that a read mends are counted, and values that were set at once', a
   for (const name of ['a', 'c']) await apps.within(name, (node) => node.store('titles').set('ann', `by ${name}`));
   cut[Symbol.dispose]();
   await apps.world.run({ forMs: 10_000 });
-  // Too short for a connection to end, upon which copies would be compared.
+  // Too short to close the connection, which would trigger anti-entropy.
   const brief = apps.world.net.partition(['a'], ['c']);
   await apps.within('a', (node) => names(node).set('ann', 'Ann'));
   expect(await apps.within('c', (node) => names(node).get('ann'))).toBe('Ann');

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { SimApps } from '../testing/apps.fixture.ts';
 
-test('of a store with replicas an operator sees what the process has that is asked', async () => {
+test('inspecting a store with replicas shows the part that the process has', async () => {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
   for (const name of apps.names) await apps.within(name, async (node) => void node.store('orders', { replicas: 2 }));
@@ -17,7 +17,7 @@ test('of a store with replicas an operator sees what the process has that is ask
   expect(seen).toMatchObject({ type: 'register', keys: kept[0]!.length });
 });
 
-test('a process that has opened such a store and has none of its keys calls it a part too, so that the keepers are asked', async () => {
+test('a partitioned store without local keys is also reported as partial, so that clients ask the storage nodes', async () => {
   const apps = new SimApps('a');
   await apps.untilAllMet();
   await apps.within('a', async (node) => void node.store('orders', { replicas: 2 }));

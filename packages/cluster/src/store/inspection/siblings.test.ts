@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { SimApps } from '../testing/apps.fixture.ts';
 
-test('an operator sees which keys hold several values, because they were set at once', async () => {
+test('keys with concurrent values are reported', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();
   const cut = apps.world.net.partition(['a'], ['b']);
@@ -18,7 +18,7 @@ test('an operator sees which keys hold several values, because they were set at 
   expect(a.ask({ ask: 'siblings' })).toEqual([]);
 });
 
-test('many keys are looked at little by little, and what was found stays until all have been looked at again', async () => {
+test('a large store is scanned over several calls, and the last result is kept until the next scan completes', async () => {
   const apps = new SimApps('a');
   await apps.untilAllMet();
   await apps.within('a', (node) =>

@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { SimApps } from '../testing/apps.fixture.ts';
 import { Roster } from './roster.ts';
 
-test('a crowd costs a loop nothing when another process comes, and is gone when its own has stopped', async () => {
+test('a large room causes no work for subscribers when a process joins, and empties when its own process stops', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();
   let present = 0;

@@ -10,7 +10,7 @@ import { MapStore } from '../api/stores.ts';
 import { mapType, registerType, type States } from '../records/kinds.ts';
 import { PRESENCE } from '../records/records.ts';
 import type { StoreHost } from '../store-host.ts';
-import { type StoredEntry, type PresenceChange, type PresenceEntry, Roster } from './roster.ts';
+import { type PresenceChange, type PresenceEntry, Roster, type StoredEntry } from './roster.ts';
 
 /** The entries of a process that has been gone for this long are removed. If it comes back, it writes them again. */
 const ABANDONED_MS = 600_000;
@@ -157,11 +157,7 @@ export class Presences {
     const report = (): void => {
       const some = pending.splice(0);
       const isAny = some.includes(undefined);
-      this.#update(
-        room,
-        roster,
-        isAny ? [...roster.names, ...this.#rooms.names(room)] : (some.flat() as string[]),
-      );
+      this.#update(room, roster, isAny ? [...roster.names, ...this.#rooms.names(room)] : (some.flat() as string[]));
       const change = roster.takeChange();
       if (change.joined.length + change.left.length + change.changed.length > 0) feed.push(change);
     };

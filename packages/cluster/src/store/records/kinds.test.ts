@@ -11,18 +11,15 @@ function removedOneByOne(state: States['cells']): States['cells'] {
   return edit.delta;
 }
 
-test.each([removedOneByOne, kinds.cells.clear])(
-  'to take all out of a large key costs little more than there is',
-  (clear) => {
-    const filling = new CellEdit(cellsType.empty, 'a', 1);
-    for (const name of NAMES) filling.set(name, new Uint8Array(1));
-    const { merge } = DotContext.prototype;
-    let runs = 0;
-    using _ = vi.spyOn(DotContext.prototype, 'merge').mockImplementation(function (this: DotContext, other) {
-      runs += this.runCount + other.runCount;
-      return merge.call(this, other);
-    });
-    expect(cellsType.keys(cellsType.merge(filling.merged, clear(filling.merged)))).toEqual([]);
-    expect(runs).toBeLessThan(20 * NAMES.length);
-  },
-);
+test.each([removedOneByOne, kinds.cells.clear])('clearing a large key takes about linear time', (clear) => {
+  const filling = new CellEdit(cellsType.empty, 'a', 1);
+  for (const name of NAMES) filling.set(name, new Uint8Array(1));
+  const { merge } = DotContext.prototype;
+  let runs = 0;
+  using _ = vi.spyOn(DotContext.prototype, 'merge').mockImplementation(function (this: DotContext, other) {
+    runs += this.runCount + other.runCount;
+    return merge.call(this, other);
+  });
+  expect(cellsType.keys(cellsType.merge(filling.merged, clear(filling.merged)))).toEqual([]);
+  expect(runs).toBeLessThan(20 * NAMES.length);
+});

@@ -15,7 +15,7 @@ const clear = (records: Records, key: string): Change => {
   return { namespace: 'names', kind: 'register', key, state: encodeState({ kind: 'register', state }) };
 };
 
-test('a write that a removal has seen does not bring the key back, however late it comes', () => {
+test('a late copy of a removed write does not bring the key back', () => {
   const records = new Records();
   const written = set(records, 'ann', 'a');
   records.receive(written);
@@ -27,7 +27,7 @@ test('a write that a removal has seen does not bring the key back, however late 
   expect(registerType.value(records.state(names, 'ann'))).toEqual([]);
 });
 
-test('a key that was deleted can be used again, by the same writer', () => {
+test('a deleted key can be written again by the same actor', () => {
   const [here, there] = [new Records(), new Records()];
   for (const step of [set, clear, set]) {
     const change = step(here, 'ann', 'a');
@@ -39,7 +39,7 @@ test('a key that was deleted can be used again, by the same writer', () => {
   expect(here.tree.hash(0, 0)).toEqual(there.tree.hash(0, 0));
 });
 
-test('what is packed differs in nothing from what stays open, whenever it is packed', () => {
+test('packed keys behave like decoded ones, whenever they are packed', () => {
   const random = new SeededStream(parseSeed(7n), 'changes');
   const kind = { register: registerType, counter: counterType, set: setType };
   const [often, seldom] = [new Records({ cachedMax: 2 }), new Records()];
@@ -70,7 +70,7 @@ test('what is packed differs in nothing from what stays open, whenever it is pac
   expect(all(often).sort(byName)).toEqual(all(seldom).sort(byName));
 });
 
-test('who skips unused buckets misses no key, and stops at few others', () => {
+test('skipping unused buckets misses no key, and visits few empty buckets', () => {
   const records = new Records({ levels: 3 });
   expect(records.usedFrom(0)).toBe(records.buckets);
   for (const key of KEYS) records.receive({ ...set(records, 'any', 'a'), key });
@@ -83,7 +83,7 @@ test('who skips unused buckets misses no key, and stops at few others', () => {
 
 const byName = (a: Change, b: Change): number => (a.namespace + a.key < b.namespace + b.key ? -1 : 1);
 
-test('trees differ when one has a key and the other its neighbour, with the same in both', () => {
+test('trees differ if different keys in one bucket have the same state', () => {
   const one = (key: string): Records => {
     const records = new Records({ levels: 1 });
     records.receive({ ...set(records, 'any', 'a'), key });
@@ -94,7 +94,7 @@ test('trees differ when one has a key and the other its neighbour, with the same
   expect(new Set(roots).size).toBe(17);
 });
 
-test('few keys are open, and all are there: but for those that are large or have several values', () => {
+test('only a few keys stay decoded, plus those that are large or have siblings', () => {
   const records = new Records({ cachedMax: 4 });
   const names = records.namespace('names', 'register');
   const keys = Array.from({ length: 50 }, (_, i) => `key ${i}`);
@@ -113,7 +113,7 @@ test('few keys are open, and all are there: but for those that are large or have
   expect([names.held, names.size, records.withSiblings]).toEqual([52, 52, 0]);
 });
 
-test('keys that are used once each push out none that is used often', () => {
+test('keys that are used once do not evict frequently used ones', () => {
   const records = new Records({ cachedMax: 8 });
   const names = records.namespace('names', 'register');
   const keys = Array.from({ length: 100 }, (_, i) => `key ${i}`);
@@ -125,7 +125,7 @@ test('keys that are used once each push out none that is used often', () => {
   expect([...names.cached.keys()]).toEqual(open);
 });
 
-test('pages have each key that stays once, and are the same whichever keys are packed', () => {
+test('pages contain each key once, regardless of which keys are packed', () => {
   const pages = (records: Records): (readonly string[])[] => {
     const names = records.namespace('names', 'register');
     for (let i = 0; i < 200; i++) records.receive(set(records, `key ${i}`, 'a'));
@@ -145,7 +145,7 @@ test('pages have each key that stays once, and are the same whichever keys are p
   expect(found.flat().filter(staying)).toHaveLength(200 - found.length);
 });
 
-test('a change counts although its key was packed while it was made', () => {
+test('a change is applied even if its key was evicted while it was being made', () => {
   const records = new Records({ cachedMax: 1 });
   const names = records.namespace('names', 'register');
   records.receive(set(records, 'ann', 'a'));

@@ -5,7 +5,7 @@ import { Session } from '../sessions/session.ts';
 import { SimApps } from '../testing/apps.fixture.ts';
 import { WriteClock } from './write-clock.ts';
 
-/** `a`, whose clock is ahead, sets a key that `b` does not hear of, and then `b` does. Which of the two counts in the end. */
+/** `a`, whose clock is ahead, sets a key. `b` then sets it without having seen that write. Returns the winner. */
 async function winner(aheadMs: number, type: 'register' | 'expiring', learns: 'nothing' | 'by token' | 'by reading') {
   const apps = new SimApps('abc');
   await apps.untilAllMet();
@@ -30,7 +30,7 @@ async function winner(aheadMs: number, type: 'register' | 'expiring', learns: 'n
 }
 
 test.each(['register', 'expiring'] as const)(
-  '%s: who has seen a later write of another key wins, whatever the clocks',
+  '%s: a process that has seen a later write to another key wins, regardless of clock skew',
   async (type) => {
     expect(await winner(5000, type, 'nothing')).toBe('of a');
     expect(await winner(5000, type, 'by reading')).toBe('of b');
@@ -44,7 +44,7 @@ function clockAt(wall: { ms: number }): { times: WriteClock; warnings: string[] 
   return { times: new WriteClock(env as unknown as Env, 'self'), warnings };
 }
 
-test('a clock that is more than ten seconds ahead drags nobody along, and is complained of once', () => {
+test('a timestamp more than ten seconds ahead is not followed, and causes one warning', () => {
   const [right, wrong] = [clockAt({ ms: 1000 }), clockAt({ ms: 11_001 })];
   const [before, session] = [right.times.ofWrite(), new Session()];
   wrong.times.ofWrite(session);
@@ -52,7 +52,7 @@ test('a clock that is more than ten seconds ahead drags nobody along, and is com
   expect(right.warnings).toHaveLength(1);
 });
 
-test('time does not go back with the wall clock, unless that was far off', () => {
+test('timestamps do not go back with the wall clock, unless it was far ahead', () => {
   const wall = { ms: 100_000 };
   const { times } = clockAt(wall);
   const first = times.ofWrite();
@@ -62,7 +62,7 @@ test('time does not go back with the wall clock, unless that was far off', () =>
   expect(times.ofWrite()).toBe(clockAt(wall).times.ofWrite());
 });
 
-test('processes that answer each other a hundred times a millisecond do not run ahead', () => {
+test('processes that exchange a hundred writes per millisecond do not run ahead of the wall clock', () => {
   const wall = { ms: 1000 };
   const [both, session] = [[clockAt(wall), clockAt(wall)], new Session()];
   let last = 0;

@@ -4,7 +4,7 @@ import { Replica } from '../testing/replica.fixture.ts';
 
 const keys = (count: number, name: string): string[] => Array.from({ length: count }, (_, i) => `${name} ${i}`);
 
-test('one comparison brings all that the other one had, also while many keys change all the time', async () => {
+test('one pass transfers everything that the peer had, even while many keys keep changing', async () => {
   const [here, there] = [new Replica('a', { levels: 2 }), new Replica('b', { levels: 2 })];
   for (const key of keys(500, 'old')) there.edit('register', key, 'set', 1);
   await here.compareWith(there, () => {
@@ -13,7 +13,7 @@ test('one comparison brings all that the other one had, also while many keys cha
   expect(here.records.namespace('register', 'register').held).toBe(500);
 });
 
-test('a comparison ends, with everything, although more than fits into a message changes all the time', async () => {
+test('a pass completes even if more data than fits into a message keeps changing', async () => {
   const [here, there] = [new Replica('a', { levels: 1 }), new Replica('b', { levels: 1 })];
   for (const key of keys(50, 'old')) there.edit('set', key, 'add', 'tea');
   await here.compareWith(there, () => {
@@ -22,7 +22,7 @@ test('a comparison ends, with everything, although more than fits into a message
   expect(here.records.namespace('set', 'set').held).toBe(50);
 });
 
-test('one that has nothing gets each key about once, although it compares with three at the same time', async () => {
+test('an empty replica that syncs with three peers concurrently receives each key about once', async () => {
   const [fresh, ...others] = ['a', 'b', 'c', 'd'].map((run) => new Replica(run, { levels: 2 }));
   const changes = keys(1000, 'old').map((key) => others[0]!.edit('register', key, 'set', 1));
   for (const other of others) other.take(changes);
@@ -31,7 +31,7 @@ test('one that has nothing gets each key about once, although it compares with t
   expect(fresh!.received).toBeLessThan(1500);
 });
 
-test('of much data, keys that differ only while their change is on its way are hardly fetched, and one that was lost is', async () => {
+test('in a large store, keys whose changes are in flight are rarely fetched, and a lost change is', async () => {
   const [here, there] = [new Replica('a', { levels: 2 }), new Replica('b', { levels: 2 })];
   const all = keys(1000, 'key');
   here.take(all.map((key) => there.edit('register', key, 'set', 'x'.repeat(600))));

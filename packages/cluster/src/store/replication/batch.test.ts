@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { SimApps } from '../testing/apps.fixture.ts';
 
-test('for the keys of a gateway, a process without a disk is no second copy', async () => {
+test("for a gateway's keys, a diskless process does not count as a copy", async () => {
   const options = { onDisk: true };
   const apps = new SimApps('ab', 1n, options);
   options.onDisk = false;
@@ -15,7 +15,7 @@ test('for the keys of a gateway, a process without a disk is no second copy', as
   await apps.within('a', (node) => node.store('carts', { type: 'expiring', copies: 2 }).set('ann', 1));
 });
 
-test('a deletion that too few have fails again when it is said again', async () => {
+test('retrying a delete that missed its quorum fails again', async () => {
   const apps = new SimApps('a');
   await apps.untilAllMet();
   await apps.within('a', async (node) => {

@@ -3,7 +3,7 @@ import { SimApps } from '../testing/apps.fixture.ts';
 
 const MIB = 2 ** 20;
 
-test('what is too large to travel is refused to who sends it, and what follows arrives', async () => {
+test('an oversized write or message is rejected, and later ones arrive', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();
   const heard: unknown[] = [];
@@ -30,7 +30,7 @@ test('what is too large to travel is refused to who sends it, and what follows a
   expect(heard).toEqual(['next']);
 });
 
-test('a publisher that cannot wait is refused what a full connection would drop', async () => {
+test('a synchronous publish is rejected if a full connection would drop it', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();
   let heard = 0;
@@ -46,7 +46,7 @@ test('a publisher that cannot wait is refused what a full connection would drop'
   expect([sent, heard]).toEqual([3, 3]);
 });
 
-test('writes that travel together are given the time that all of them take', async () => {
+test('the timeout of a batch allows for the size of all its writes', async () => {
   const apps = new SimApps('ab');
   await apps.untilAllMet();
   apps.world.net.degrade({ bytesPerMs: 1000 });
@@ -56,7 +56,7 @@ test('writes that travel together are given the time that all of them take', asy
 });
 
 test.each([{}, { replicas: 3 }])(
-  'a value that takes 20 s reaches a process that comes later, in one go: %j',
+  'a value that takes 20 s to transfer reaches a new process in one attempt: %j',
   async (options) => {
     const apps = new SimApps('ab');
     await apps.untilAllMet();

@@ -412,7 +412,8 @@ export class Replicator implements Disposable {
       else this.#refusing.delete(peer);
       this.counts.comparisons += 1;
       if (isNew) this.counts.differences += 1;
-      if (!this.#heard.has(peer)) this.#adoptHorizon(new ByteReader(await other.ask(SyncRequest.settled, this.#encodeHorizon())));
+      if (!this.#heard.has(peer))
+        this.#adoptHorizon(new ByteReader(await other.ask(SyncRequest.settled, this.#encodeHorizon())));
       this.#markSynced(peer);
       return true;
     } catch (error) {

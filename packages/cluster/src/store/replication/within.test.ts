@@ -2,7 +2,7 @@ import { Instant } from '@quorate/patterns/base';
 import { expect, test } from 'vitest';
 import { within } from './within.ts';
 
-test('work that ends in time leaves no timer behind, and what takes too long is not waited for', async () => {
+test('within leaves no timer behind, and does not wait for slow work', async () => {
   const armed = new Set<() => void>();
   const env = {
     clock: { monotonic: () => Instant.of(0), wall: () => 0 as never },

@@ -18,7 +18,7 @@ describe.each(KINDS)('with %j', (options) => {
   const carts = (node: DataNode) => node.store('carts', { ...options, type: 'set' });
   const logins = (node: DataNode) => node.store('logins', { ...options, type: 'expiring' });
 
-  test('who was served beyond a cut is refused on this side until it is over, and never shown the past', async () => {
+  test('a session from across a network partition is rejected until it heals, and never sees older data', async () => {
     const apps = await gathered(options);
     await apps.within('a', (node) => Promise.all([carts(node).add('ann', 'tea'), logins(node).set('ann', true)]));
     await apps.world.run({ forMs: 100 });
@@ -46,7 +46,7 @@ describe.each(KINDS)('with %j', (options) => {
     expect(await inB(login, session.token)).toBeUndefined();
   });
 
-  test('which keys there are follows a session: one that it has made, and one that it has deleted', async () => {
+  test("keys() reflects the session's creations and deletions", async () => {
     const apps = await gathered(options);
     for (const store of [carts, logins]) {
       const put = (node: DataNode, key: string, session?: Session) =>
@@ -72,7 +72,7 @@ describe.each(KINDS)('with %j', (options) => {
     }
   });
 
-  test('changes of values that end by themselves are heard', async () => {
+  test('changes of an expiring store are reported', async () => {
     const apps = await gathered(options);
     const heard: string[] = [];
     apps.begin('b', async (node) => {
@@ -89,7 +89,7 @@ describe.each(KINDS)('with %j', (options) => {
     expect(await after((store) => store.delete('ann'))).toEqual(['ann']);
   });
 
-  test('calls of a session that wait keep their order, and a count that it has deleted stays so', async () => {
+  test('waiting calls of a session keep their order, and a counter that it deleted stays deleted', async () => {
     const apps = await gathered(options);
     const counts = (node: DataNode) => node.store('counts', { ...options, type: 'counter' });
     await apps.within('b', (node) => Promise.all([counts(node).add('k', 1000), carts(node).add('k', 'old')]));
@@ -110,7 +110,7 @@ describe.each(KINDS)('with %j', (options) => {
     expect(found).toEqual([1, ['milk']]);
   });
 
-  test('what a session sets replaces what it has set elsewhere a moment before', async () => {
+  test('a set replaces the value that the session has just set in another process', async () => {
     const apps = await gathered(options);
     let token = '';
     for (const name of 'abcabc')
@@ -124,7 +124,7 @@ describe.each(KINDS)('with %j', (options) => {
   });
 });
 
-test('a token fits into a cookie, however many keys were used, and shows neither keys nor values', async () => {
+test('a token fits into a cookie regardless of the number of keys, and reveals neither keys nor values', async () => {
   const apps = await gathered({});
   const session = new Session();
   for (let i = 0; i < 200; i++)
@@ -134,11 +134,11 @@ test('a token fits into a cookie, however many keys were used, and shows neither
   expect(new Session(session.token).token).toBe(session.token);
 });
 
-test.each(['?', 'AA', 'AQ1', 'AQAAAAAAAAAAAw', 7 as unknown as string])('%j is no token', (token) => {
+test.each(['?', 'AA', 'AQ1', 'AQAAAAAAAAAAAw', 7 as unknown as string])('%j is not a valid token', (token) => {
   expect(() => new Session(token)).toThrow('this is not a valid session token: start a new session');
 });
 
-test('options that are misspelt or make no sense are refused by name', async () => {
+test('unknown or invalid options are rejected by name', async () => {
   const node = (await gathered({})).node('a');
   expect(() => node.store('a', { replica: 3 } as never)).toThrow('unknown "replica" (did you mean "replicas"?)');
   await expect(node.store('a').set('k', 1, { ttlMs: 5 } as never)).rejects.toThrow('unknown "ttlMs"');
@@ -152,7 +152,7 @@ describe.each(['register', 'expiring'] as const)('a write to a %s store that has
   const names = (node: DataNode) => node.store('names', { type, waitForPeers: false });
   const others = Array.from({ length: 20 }, (_, at) => `other ${at}`);
 
-  /** What `code` gives in another process, with the session of that write. */
+  /** Runs `code` in another process, with the session of that write. */
   async function behind<T>(code: (store: ReturnType<typeof names>, session: Session) => Promise<T>): Promise<T> {
     const apps = new SimApps('ab');
     await apps.untilAllMet();
@@ -164,7 +164,7 @@ describe.each(['register', 'expiring'] as const)('a write to a %s store that has
     return apps.within('b', (node) => code(names(node), node.session(session.token)));
   }
 
-  test('lets no call overtake a write that waits for it', async () => {
+  test('no call overtakes a write that waits for it', async () => {
     const found = await behind(async (store, session) => {
       const calls = [store.set('ann', 'first', { session }), store.get('ann'), store.set('ann', 'second')];
       return [(await Promise.all(calls))[1], await store.get('ann')];
@@ -172,7 +172,7 @@ describe.each(['register', 'expiring'] as const)('a write to a %s store that has
     expect(found).toEqual(['first', 'second']);
   });
 
-  test('stores the value as it was at the call that waits for it', async () => {
+  test('a write that waits for it stores the value as it was at the call', async () => {
     const found = await behind(async (store, session) => {
       const cart = ['tea'];
       const written = store.set('ann', cart, { session });
@@ -182,19 +182,19 @@ describe.each(['register', 'expiring'] as const)('a write to a %s store that has
     expect(found).toEqual(['tea']);
   });
 
-  test('holds up no call for longer than its own timeoutMs', async () => {
+  test('no call is delayed beyond its own timeoutMs', async () => {
     const calls = await behind((store, session) =>
       Promise.allSettled([store.set('ann', 1, { session }), store.set('ann', 2, { timeoutMs: 1 })]),
     );
     expect(calls).toMatchObject([{ status: 'fulfilled' }, { reason: { code: 'unavailable', outcome: 'not-applied' } }]);
   });
 
-  test('holds up nobody by a read that waits for it', async () => {
+  test('a read that waits for it does not delay other calls', async () => {
     const found = await behind((store, session) => Promise.all([store.get('ann', { session }), store.get('ann')]));
     expect(found).toEqual(['new', 'old']);
   });
 
-  test('is seen behind more keys than a session follows', async () => {
+  test('a bulk read sees it, even after more keys than a session tracks', async () => {
     expect((await behind((store, session) => store.getMany([...others, 'ann'], { session }))).at(-1)).toBe('new');
   });
 });

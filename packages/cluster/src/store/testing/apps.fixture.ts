@@ -14,7 +14,7 @@ export class SimApps {
   readonly world: World;
   readonly names: string[];
   readonly running: Map<string, DataNode> = new Map();
-  /** Of those that have one. */
+  /** The disks of the processes that have one. */
   readonly disks: Map<string, StoreDisk> = new Map();
   readonly #options: SimAppsOptions;
 
@@ -25,7 +25,7 @@ export class SimApps {
     for (const name of this.names) this.#start(name);
   }
 
-  /** One more, which knows of all before it. Resolves when it has started. */
+  /** Adds a process with all earlier ones as seeds. Resolves when it has started. */
   async add(name: string): Promise<void> {
     this.names.push(name);
     this.#start(name);
@@ -52,12 +52,12 @@ export class SimApps {
     return this.running.get(name)!;
   }
 
-  /** Runs code of the process of that name to its end. */
+  /** Runs code in the named process until it finishes. */
   within<T>(name: string, code: (node: DataNode) => Promise<T>): Promise<T> {
     return this.world.settle(this.world.node(name).call(() => code(this.node(name))));
   }
 
-  /** Starts code of the process of that name, which goes on while the world runs. */
+  /** Starts code in the named process, which continues while the world runs. */
   begin(name: string, code: (node: DataNode) => Promise<unknown>): void {
     void this.world.node(name).call(() => code(this.node(name)));
   }

@@ -1,9 +1,10 @@
-/** An operator beside simulated processes. */
-import type { SimApps } from './apps.fixture.ts';
+/** An inspection client for simulated processes. */
+
 import { DataClient } from '../inspection/data-client.ts';
 import type { InspectionRequest, InspectionResponses } from '../inspection/protocol.ts';
+import type { SimApps } from './apps.fixture.ts';
 
-/** What process `a` says. */
+/** Sends an inspection request to process `a`. */
 export async function asked<Q extends InspectionRequest>(
   apps: SimApps,
   question: Q,

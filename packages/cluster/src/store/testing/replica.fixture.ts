@@ -1,4 +1,4 @@
-/** Records that compare with others at once, without a network. */
+/** A replica that runs anti-entropy through direct calls, without a network. */
 import { ByteReader } from '@quorate/patterns/base';
 import { answerMerkle } from '@quorate/patterns/integrity';
 import { deltaOf } from '../api/edits.ts';
@@ -12,7 +12,7 @@ import { ActorIds } from '../tombstones/tombstones.ts';
 export class Replica {
   readonly run: string;
   readonly records: Records;
-  /** Changes that have come, new or not. */
+  /** The number of changes received, including duplicates. */
   received = 0;
   /** How many of those arrived in packed blocks. */
   receivedPacked = 0;
@@ -30,12 +30,12 @@ export class Replica {
     return this.records.tree.hash(0, 0).join();
   }
 
-  /** As a snapshot has it. */
+  /** The complete state of every key. */
   get all(): Change[] {
     return [...this.records.namespaces].flatMap((namespace) => [...namespace].map(changeOf));
   }
 
-  /** In the store that is called like its kind. */
+  /** Applies an operation to the store that is named after its kind. */
   edit(kind: KindName, key: string, name: string, ...args: (string | number)[]): Change {
     const namespace = this.records.namespace(kind, kind);
     const before = this.records.state(namespace, key);

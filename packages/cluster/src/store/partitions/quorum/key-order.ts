@@ -40,7 +40,9 @@ export class KeyOrder {
 
   /** Resolves when all writes so far have finished, or returns undefined if they already have. */
   ended(): Promise<unknown> | undefined {
-    return this.#queues.size === 0 ? undefined : Promise.allSettled([...this.#queues.values()].flatMap(({ all }) => all));
+    return this.#queues.size === 0
+      ? undefined
+      : Promise.allSettled([...this.#queues.values()].flatMap(({ all }) => all));
   }
 
   /**
@@ -76,12 +78,7 @@ export class KeyOrder {
     return done;
   }
 
-  #whole(
-    name: string,
-    queue: KeyQueue,
-    likeness: string | undefined,
-    work: () => Promise<unknown>,
-  ): Promise<unknown> {
+  #whole(name: string, queue: KeyQueue, likeness: string | undefined, work: () => Promise<unknown>): Promise<unknown> {
     const last = queue.whole;
     if (last?.work !== undefined && queue.since.size === 0 && likeness !== undefined && last.likeness === likeness) {
       last.work = work;

@@ -7,7 +7,7 @@ import { TransferThrottle } from './transfer-throttle.ts';
 const MIB = 1 << 20;
 const files = (node: DataNode) => node.store<'register', string>('files', { replicas: 2, answers: 1 });
 
-/** How long it takes until a second process has 6 MiB from the first, and the longest read meanwhile. */
+/** Measures the time to transfer 6 MiB to a second process, and the slowest read during it. */
 async function transfer(users: 'reading' | 'none'): Promise<{ tookMs: number; slowestMs: number; reads: number }> {
   const apps = new SimApps('ab');
   const { world } = apps;
@@ -42,7 +42,7 @@ async function transfer(users: 'reading' | 'none'): Promise<{ tookMs: number; sl
   return { ...seen, tookMs: world.nowMs - beganMs! };
 }
 
-test('a transfer takes all that the network gives while nobody is served, and leaves room for users who are', async () => {
+test('a transfer uses the full bandwidth when idle, and leaves room for reads under load', async () => {
   const [idle, busy] = [await transfer('none'), await transfer('reading')];
   expect(idle.tookMs).toBeLessThan(500);
   expect(busy.tookMs).toBeGreaterThan(idle.tookMs * 1.3);
@@ -50,7 +50,7 @@ test('a transfer takes all that the network gives while nobody is served, and le
   expect(busy.slowestMs).toBeLessThan(50);
 });
 
-test('with users a process that answers slowly gets less, down to a mebibyte a second, unless this one stops', async () => {
+test('under load, the rate to a slow peer drops to 1 MiB per second, unless this process is stopping', async () => {
   const { world } = new SimApps('');
   const tookMs: number[] = [];
   world.node('a').start(async (env) => {
