@@ -141,7 +141,7 @@ test('commands that need consistency are rejected for other keys, and the error 
     [],
   ]);
   expect(await answers(client, 'MULTI', 'SET a 1', 'SET consistent:a 1', 'EXEC', 'EXISTS a')).toEqual([
-    ...['OK', 'QUEUED', 'QUEUED', expect.stringMatching(/^EXECABORT a transaction is about keys/), 0],
+    ...['OK', 'QUEUED', 'QUEUED', expect.stringMatching(/^EXECABORT a transaction cannot use or watch both keys/), 0],
   ]);
   expect(await client.config('GET', 'consistent*')).toEqual(['consistent-prefixes', 'consistent:']);
   expect(await client.info('cluster')).toContain('consistent_prefixes:consistent:');

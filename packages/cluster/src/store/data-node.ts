@@ -8,6 +8,7 @@ import { CoreError } from '../protocol/errors.ts';
 import { idOf } from '../protocol/id-of.ts';
 import { NodeTransport, type TransportOptions } from '../transport/index.ts';
 import { CellStore } from './api/cell-store.ts';
+import { createGatewayLink, type GatewayLink } from './api/gateway-link.ts';
 import { expectCount } from './api/partitioned-access.ts';
 import { expectStoreOptions, type StoreOptions } from './api/store-options.ts';
 import { CounterStore, MapStore, RegisterStore, SetStore } from './api/stores.ts';
@@ -72,6 +73,8 @@ const STORES = {
  * await node.store('carts').set('ann', ['apples']);
  */
 export class DataNode implements AsyncDisposable {
+  /** Requests between protocol gateways in different processes. */
+  readonly gatewayLink: GatewayLink;
   readonly #transport: NodeTransport;
   readonly #members: Members;
   readonly #host: Host;
@@ -94,6 +97,7 @@ export class DataNode implements AsyncDisposable {
     this.#clusterId = clusterId;
     this.#disk = config.disk;
     this.#host = new Host(env, transport, members, (member) => this.#idOf(member), config);
+    this.gatewayLink = createGatewayLink(env, transport, this.#host, (member) => this.#idOf(member));
     this.#presences = new Presences(this.#host, members);
     this.#publications = new PubSub(this.#host, { env, transport, others: () => members.others.size });
     const { replicator } = this.#host;

@@ -1,4 +1,5 @@
 export { type CellChange, type CellEdit, type CellShare, type CellStore, Cells } from './api/cell-store.ts';
+export type { GatewayLink } from './api/gateway-link.ts';
 export type { Store, StoreChange } from './api/store.ts';
 export type { ListOptions, ReadOptions, StoreOptions, WriteOptions } from './api/store-options.ts';
 export type {

@@ -18,4 +18,6 @@ export const Channels = {
   trees: 8,
   /** Announcements of core nodes, and requests to the core about partition owners. */
   placements: 9,
+  /** Requests between protocol gateways. */
+  gateways: 12,
 } as const;

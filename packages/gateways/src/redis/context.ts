@@ -1,7 +1,9 @@
 /** The state that all clients of one gateway share. */
+
 import type { Audit } from '@quorate/cluster/core';
 import type { DataNode } from '@quorate/cluster/store';
 import type { Env } from '@quorate/env';
+import { PopOwnership } from './cluster/pop-ownership.ts';
 import type { Topology } from './cluster/topology.ts';
 import { BlockedClients } from './connection/blocked-clients.ts';
 import type { ConsistentKeys } from './consistent/consistent-keys.ts';
@@ -27,6 +29,22 @@ function quoted(binary: string): string {
   return `"${binary.replace(/[^ -~]|["\\]/g, escaped)}"`;
 }
 
+/** Escaping is slow, so `MONITOR` shows only this much of a command. */
+const MONITORED_BYTES_MAX = 256 * 1024;
+/** What quoting an argument costs, expressed in bytes. */
+const MONITORED_ARGUMENT_BYTES = 16;
+
+function monitored(args: readonly Uint8Array[]): string[] {
+  const words: string[] = [];
+  let remaining = MONITORED_BYTES_MAX;
+  for (const arg of args) {
+    words.push(toBinary(arg.subarray(0, remaining)));
+    remaining -= arg.length + MONITORED_ARGUMENT_BYTES;
+    if (remaining <= 0) return [...words, '...'];
+  }
+  return words;
+}
+
 /** The view of a connection that other clients' commands have. */
 export interface Client {
   readonly id: number;
@@ -39,7 +57,6 @@ export interface Client {
   readonly lastCommandAtMs: number;
   readonly lastCommand: string;
   readonly counts: { readonly channel: number; readonly pattern: number };
-  readonly queued: number;
   /** The number of commands that have run but whose replies are not sent yet. */
   readonly pendingReplies: number;
   /** The size of queued and partly received commands. */
@@ -61,13 +78,14 @@ interface GatewayContextOptions {
 }
 
 /** Limits the queued and partly received commands of all clients together. */
-const HELD_BYTES_MAX = 256 * 1024 * 1024;
+const INPUT_BYTES_MAX = 256 * 1024 * 1024;
 
 export class GatewayContext implements Disposable {
   readonly keyspace: Keyspace;
   /** Undefined if no keys are stored in the core. */
   readonly consistent: ConsistentKeys | undefined;
   readonly channels: Channels;
+  readonly ownership: PopOwnership;
   readonly blocked: BlockedClients;
   readonly expiry: Expiry;
   readonly clients: Map<number, Client> = new Map();
@@ -102,7 +120,8 @@ export class GatewayContext implements Disposable {
     this.audit = audit;
     this.random = () => random.float();
     this.channels = new Channels(node);
-    this.blocked = new BlockedClients(env, keyspace);
+    this.ownership = new PopOwnership(env, node, copies);
+    this.blocked = new BlockedClients(env, keyspace, this.ownership);
     this.expiry = new Expiry(env, keyspace, () => node.heardUntilMs());
     this.startedMs = env.clock.wall();
   }
@@ -113,7 +132,7 @@ export class GatewayContext implements Disposable {
 
   /** The remaining budget for incoming commands. */
   get freeBytes(): number {
-    return Math.max(0, HELD_BYTES_MAX - this.inputBytes);
+    return Math.max(0, INPUT_BYTES_MAX - this.inputBytes);
   }
 
   /** Sends a command to the monitors. Commands that can contain a password are skipped. */
@@ -124,7 +143,7 @@ export class GatewayContext implements Disposable {
     { allowsAnonymous }: { readonly allowsAnonymous?: boolean },
   ): void {
     if (allowsAnonymous === true) return;
-    const words = [name, ...args.map(toBinary)].map(quoted).join(' ');
+    const words = [name, ...monitored(args)].map(quoted).join(' ');
     const line = new Status(`${(this.nowMs / 1000).toFixed(6)} [0 ${client.address}] ${words}`);
     for (const monitor of [...this.monitors]) if (monitor !== client) monitor.sendMonitorLine(line);
   }

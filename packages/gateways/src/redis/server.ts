@@ -10,7 +10,6 @@ import {
   type Env,
   FIRST_CLIENTS,
 } from '@quorate/env';
-import { Instant } from '@quorate/patterns/base';
 import { rateLimitedWarning } from '../http/rate-limited-warning.ts';
 import { Login } from './auth/login.ts';
 import { Topology } from './cluster/topology.ts';
@@ -19,7 +18,9 @@ import { Session } from './connection/session.ts';
 import { ConsistentKeys } from './consistent/consistent-keys.ts';
 import { GatewayContext } from './context.ts';
 import { Keyspace, textToBinary } from './data/keyspace.ts';
-import { ErrorReply, encodeReply } from './resp/reply.ts';
+import { encodeReply } from './resp/encoder.ts';
+import { ErrorReply } from './resp/reply.ts';
+import { waitWhile } from './timing.ts';
 
 /** Options of {@link startRedisGateway}. */
 export interface RedisGatewayOptions extends Address {
@@ -46,7 +47,6 @@ export interface RedisGateway {
 const STORE = 'quorate/redis';
 /** The time that a write can wait for its replicas. */
 const DRAIN_MS = 2000;
-const POLL_MS = 10;
 
 /** Serves the Redis protocol (RESP2 and RESP3) for the data of `node`. Rejects if the port cannot be bound. */
 export async function startRedisGateway(env: Env, node: DataNode, options: RedisGatewayOptions): Promise<RedisGateway> {
@@ -62,8 +62,9 @@ export async function startRedisGateway(env: Env, node: DataNode, options: Redis
     core && prefixes.length > 0 ? new ConsistentKeys(env, core, prefixes.map(textToBinary)) : undefined;
   const context = new GatewayContext({ env, node, keyspace, copies, connectionsMax, audit, consistent });
   await context.expiry.reviewed;
+  context.ownership.roster.setPresent(await Topology.members(node));
   const warn = rateLimitedWarning(env.log);
-  const listener = await env.net.listen({ host, port }, (connection) => {
+  const accept = (connection: Connection): ConnectionHandler => {
     const { host: from } = connection.remote;
     const denial = connection.caller?.objection;
     if (denial !== undefined) return rejectConnection(connection, `NOAUTH ${denial}`);
@@ -84,42 +85,46 @@ export async function startRedisGateway(env: Env, node: DataNode, options: Redis
     const session = new Session(ahead, context, {
       id,
       login: new Login(options.users, from, connection.caller?.commonName, audit),
-      ended: () => {
+      onClosed: () => {
         if (context.clients.delete(id)) limiter.leave(from);
       },
     });
-    context.clients.set(id, session);
+    context.clients.set(id, session.client);
     ahead.handler = session;
     return ahead;
+  };
+  const listener = await env.net.listen({ host, port }, accept).catch(async (error: unknown) => {
+    for (const part of [context, keyspace]) part[Symbol.dispose]();
+    await context.ownership.close();
+    throw error;
   });
   context.port = listener.address.port;
   const reachable = { host: hostOf(node.address), port: context.port };
-  context.topology = await Topology.join(node, reachable, context.random);
+  context.topology = await Topology.join(node, reachable, context.random, context.ownership.roster);
   return {
     address: listener.address,
     close: async () => {
       const closed = listener.close();
       for (const client of [...context.clients.values()]) client.disconnect();
-      await waitForReplies(env, context);
+      // An item is lost if the reply of its pop is never sent.
+      await waitWhile(
+        env,
+        () => [...context.clients.values()].some(({ pendingReplies }) => pendingReplies > 0),
+        DRAIN_MS,
+      );
       for (const part of [context, keyspace]) part[Symbol.dispose]();
       await context.topology?.leave().catch(() => {});
+      await context.ownership.close();
       await closed;
     },
   };
-}
-
-/** Waits for pending replies, because an item is lost if the reply of its pop is never sent. */
-async function waitForReplies({ clock, timers }: Env, { clients }: GatewayContext): Promise<void> {
-  const until = clock.monotonic() + DRAIN_MS;
-  while ([...clients.values()].some(({ pendingReplies }) => pendingReplies > 0) && clock.monotonic() < until)
-    await new Promise<void>((resolve) => timers.at(Instant.add(clock.monotonic(), POLL_MS), resolve));
 }
 
 const hostOf = (address: string): string => address.slice(0, address.lastIndexOf(':')).replace(/^\[(.*)\]$/, '$1');
 
 /** Sends an error that Redis clients recognise, and closes the connection. */
 function rejectConnection(connection: Connection, message: string): ConnectionHandler {
-  connection.write(encodeReply(new ErrorReply(message), 2));
+  for (const chunk of encodeReply(new ErrorReply(message), 2)) connection.write(chunk);
   connection.close();
   return { data() {}, closed() {} };
 }

@@ -17,7 +17,7 @@ const ELEMENTS_AT_ONCE = 1000;
  */
 const PART_BYTES = 32 * 1024 * 1024;
 /** Maximum number of elements per transaction, because a transaction blocks the node. */
-const TRANSACTION_ELEMENTS = 10_000;
+const TRANSACTION_ELEMENTS = 2000;
 const ARGUMENT_BYTES = 100;
 /**
  * Limits for ordinary keys. An element must fit in one command with its key. The TTL (about 140,000 years) keeps the

@@ -7,6 +7,8 @@ import type { Login } from './login.ts';
 import { requiredPermissions } from './permissions.ts';
 
 const KEYS_MAX = 100;
+/** Enough to contain the recorded keys. */
+const ARGUMENTS_MAX = 1000;
 /** The `rangeEnd` of a range that extends to the last key. */
 const UNBOUNDED_END: Uint8Array = Uint8Array.of(0);
 
@@ -44,10 +46,12 @@ export class AuditTrail {
   }
 
   #record(command: string, args: readonly Uint8Array[], error: unknown): void {
-    const keys = (requiredPermissions(command, args) ?? []).slice(0, KEYS_MAX).map(({ name, isPrefix }) => {
-      const key = bytesFromBinary(name);
-      return isPrefix ? auditedKey(key, name === '' ? UNBOUNDED_END : prefixEnd(key)) : auditedKey(key);
-    });
+    const keys = (requiredPermissions(command, args.slice(0, ARGUMENTS_MAX)) ?? [])
+      .slice(0, KEYS_MAX)
+      .map(({ name, isPrefix }) => {
+        const key = bytesFromBinary(name);
+        return isPrefix ? auditedKey(key, name === '' ? UNBOUNDED_END : prefixEnd(key)) : auditedKey(key);
+      });
     const entry: AuditEntry = {
       ...{ protocol: 'redis', address: this.#address, user: this.#login.user, command: command.toLowerCase() },
       keys: keys.length > 0 ? keys : undefined,
@@ -60,6 +64,7 @@ export class AuditTrail {
 /** `PUBLISH` needs write permission but changes no data. */
 function isWrite(command: string, args: readonly Uint8Array[]): boolean {
   return (
-    command !== 'PUBLISH' && (requiredPermissions(command, args)?.some(({ access }) => access === 'write') ?? false)
+    command !== 'PUBLISH' &&
+    (requiredPermissions(command, args.slice(0, ARGUMENTS_MAX))?.some(({ access }) => access === 'write') ?? false)
   );
 }

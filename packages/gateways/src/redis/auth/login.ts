@@ -2,6 +2,7 @@ import { prefixEnd } from '@quorate/cluster/client';
 import type { Audit, Caller, Core, CoreUsers } from '@quorate/cluster/core';
 import { CoreError } from '@quorate/cluster/core';
 import { bytesFromBinary, reasonOf } from '@quorate/patterns/base';
+import { extractKeys, keySpecOf } from '../commands/key-specs.ts';
 import { ErrorReply, errorText, toErrorReply } from '../resp/reply.ts';
 import { type Permission, requiredPermissions } from './permissions.ts';
 
@@ -10,6 +11,9 @@ const PREFIX = 'redis/';
 
 /** Redis clients recognise the `LOADING` code and retry. */
 const LOADING = 'LOADING this node has just started and needs a majority of the members to load its users';
+
+/** All permissions of a command are checked before it starts, so this work cannot be sliced. */
+const CHECKED_KEYS_MAX = 10_000;
 
 const NOAUTH = 'NOAUTH Authentication required.';
 
@@ -68,6 +72,11 @@ export class Login {
   checkCommand(command: string, args: readonly Uint8Array[]): ErrorReply | undefined {
     if (this.isLoading) return this.denial;
     if (this.#users?.enabled !== true) return undefined;
+    const spec = args.length > CHECKED_KEYS_MAX ? keySpecOf(command) : undefined;
+    if ((spec === undefined ? args : extractKeys(spec, args)).length > CHECKED_KEYS_MAX)
+      return (
+        this.denial ?? new ErrorReply(`ERR with authentication, a command can name at most ${CHECKED_KEYS_MAX} keys`)
+      );
     const permissions = requiredPermissions(command, args);
     if (permissions !== undefined && permissions.length > 0) return this.denial ?? this.checkPermissions(permissions);
     const denial = this.#scopedUsers?.objectionToAdministration?.();

@@ -20,11 +20,13 @@ const KEYLESS_COMMANDS: ReadonlySet<string> = new Set([
 ]);
 /** The `CLIENT` subcommands that affect or reveal other clients. */
 const ADMIN_SUBCOMMANDS = /^(LIST|KILL)$/i;
+/** The commands whose permissions depend on arguments other than keys. */
+const NAMES_ARGUMENTS: ReadonlySet<string> = new Set(['CLIENT', 'KEYS', 'SCAN', 'PUBLISH', 'SUBSCRIBE', 'PSUBSCRIBE']);
 const ALL: Permission = { access: 'read', name: '', isPrefix: true };
 
 /** Returns undefined if only `root` may run the command. */
 export function requiredPermissions(command: string, args: readonly Uint8Array[]): readonly Permission[] | undefined {
-  const names = args.map(toBinary);
+  const names = NAMES_ARGUMENTS.has(command) ? args.slice(0, command === 'PUBLISH' ? 1 : undefined).map(toBinary) : [];
   switch (command) {
     case 'CLIENT':
       return ADMIN_SUBCOMMANDS.test(names[0] ?? '') ? undefined : [];

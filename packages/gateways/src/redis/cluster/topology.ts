@@ -1,6 +1,8 @@
 /** The addresses of all Redis gateways, for cluster clients. Each gateway is registered in a presence room. */
+
 import type { DataNode, Presence } from '@quorate/cluster/store';
 import type { Address } from '@quorate/env';
+import type { GatewayRoster } from './gateway-roster.ts';
 
 const ROOM = 'quorate/redis';
 export const SLOTS = 16_384;
@@ -16,32 +18,53 @@ export interface GatewayNode extends Address {
   readonly last: number;
 }
 
+/** A gateway's entry in the room. */
+interface Entry extends Address {
+  /** The address of its data node. Release 0.1 omits it, and does not take part in pop ownership. */
+  readonly member?: string;
+}
+
 export class Topology {
   readonly id: string;
   readonly #self: Address;
-  readonly #room: Presence<Address>;
+  readonly #room: Presence<Entry>;
+  readonly #changes: AsyncIterableIterator<unknown>;
 
-  private constructor(room: Presence<Address>, id: string, self: Address) {
+  private constructor(room: Presence<Entry>, id: string, self: Address) {
     this.#room = room;
     this.id = id;
     this.#self = self;
+    this.#changes = room[Symbol.asyncIterator]();
   }
 
-  static async join(node: DataNode, self: Address, random: () => number): Promise<Topology> {
+  /** Returns the data addresses of the live gateways. */
+  static async members(node: DataNode): Promise<Set<string>> {
+    return new Set((await node.presence<Entry>(ROOM).list()).flatMap(({ data }) => data?.member ?? []));
+  }
+
+  /** Registers this gateway, and keeps `roster` informed of the others. */
+  static async join(node: DataNode, self: Address, random: () => number, roster: GatewayRoster): Promise<Topology> {
     const id = Array.from({ length: 40 }, () => Math.floor(random() * 16).toString(16)).join('');
-    const room = node.presence<Address>(ROOM);
-    await room.join(id, self);
-    return new Topology(room, id, self);
+    const room = node.presence<Entry>(ROOM);
+    await room.join(id, { ...self, member: node.address });
+    const topology = new Topology(room, id, self);
+    const follow = async (): Promise<void> => {
+      for await (const _ of topology.#changes) roster.setPresent(await Topology.members(node));
+    };
+    // The feed fails only if the node stops before the gateway.
+    follow().catch(() => {});
+    return topology;
   }
 
-  leave(): Promise<void> {
-    return this.#room.leave(this.id);
+  async leave(): Promise<void> {
+    await this.#changes.return?.();
+    await this.#room.leave(this.id);
   }
 
   /** Returns the gateways in slot order. The list is never empty. */
   async list(): Promise<readonly GatewayNode[]> {
-    const there = (await this.#room.list()).map(({ id, data }) => ({ ...data!, id }));
-    const all = there.length > 0 ? there : [{ ...this.#self, id: this.id }];
+    const live = (await this.#room.list()).map(({ id, data }) => ({ ...data!, id }));
+    const all = live.length > 0 ? live : [{ ...this.#self, id: this.id }];
     const bound = (at: number): number => Math.floor((at * SLOTS) / all.length);
     return all.map(({ id, host, port }, at) => ({ id, host, port, first: bound(at), last: bound(at + 1) - 1 }));
   }

@@ -6,6 +6,7 @@ import type { Client, GatewayContext } from '../context.ts';
 import type { Keyspace } from '../data/keyspace.ts';
 import type { Subscriptions } from '../pubsub/subscriptions.ts';
 import { ErrorReply, type Reply } from '../resp/reply.ts';
+import type { CostContext } from '../work/cost.ts';
 
 /** What a command can access: its client's state, and the state shared by all clients. */
 export interface CommandContext extends Client {
@@ -20,7 +21,9 @@ export interface CommandContext extends Client {
   /** The number of replies to suppress (`CLIENT REPLY`). */
   repliesToSkip: number;
   /** Retries `attempt` whenever one of the keys changes. Only for commands that set `blocksConnection`. */
-  waitFor(keys: readonly string[], attempt: Attempt, timeoutMs: number, otherwise: Reply): Promise<Reply>;
+  waitFor(keys: readonly string[], attempt: Attempt, timeoutMs: number, timeoutReply: Reply): Promise<Reply>;
+  /** Delays the client's later commands until `done` settles. `onClose` is their fate if the socket closes first. */
+  holdUntil(done: Promise<unknown>, onClose: 'continue' | 'drop'): void;
 }
 
 export interface Command {
@@ -36,6 +39,10 @@ export interface Command {
   readonly allowsAnonymous?: boolean;
   /** Whether the client's later commands wait until this one has finished. */
   readonly blocksConnection?: boolean;
+  /** Whether the command slices its own work, so that its cost is limited only inside a transaction. */
+  readonly isSliced?: boolean;
+  /** The work beyond accessing the keys, in the units of `work/cost.ts`. */
+  cost?(args: readonly Uint8Array[], context: CostContext): number;
   /** Returns undefined if the command has sent its own replies. */
   run(args: readonly Uint8Array[], context: CommandContext): Reply | undefined | Promise<Reply | undefined>;
 }

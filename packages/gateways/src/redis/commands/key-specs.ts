@@ -67,7 +67,8 @@ export function extractKeys(
   args: readonly Uint8Array[],
 ): readonly Uint8Array[] {
   const end = last < 0 ? args.length + last + 1 : last;
-  const found = first === 0 ? [] : args.slice(first - 1, end).filter((_, at) => at % step === 0);
+  const range = first === 0 ? [] : args.slice(first - 1, end);
+  const found = step === 1 ? range : range.filter((_, at) => at % step === 0);
   if (counted === undefined) return found;
   const count = Number(toBinary((args[counted - 1] ?? EMPTY).subarray(0, 9)));
   return [...found, ...args.slice(counted, counted + Math.max(0, count))];

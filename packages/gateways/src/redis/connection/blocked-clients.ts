@@ -1,8 +1,12 @@
 /** Clients that are blocked until a list or sorted set has an element. They are served in arrival order. */
+
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
+import { OWNERSHIP_BACKOFF_MS, type PopOwnership } from '../cluster/pop-ownership.ts';
 import type { Keyspace } from '../data/keyspace.ts';
 import { ErrorReply, type Reply } from '../resp/reply.ts';
+import { nextTurn, sleep } from '../timing.ts';
+import { WRITES_PER_SLICE } from '../work/slicing.ts';
 
 /** Pops from one of the command's keys, or from one of `among`. Returns undefined if there is nothing to pop. */
 export type Attempt = (among?: readonly string[]) => Promise<Reply> | undefined;
@@ -16,11 +20,15 @@ interface BlockedClient {
 export class BlockedClients implements Disposable {
   readonly #env: Pick<Env, 'clock' | 'timers' | 'tasks'>;
   readonly #keyspace: Keyspace;
+  readonly #ownership: PopOwnership;
   readonly #byKey: Map<string, Set<BlockedClient>> = new Map();
   readonly #subscription: Disposable;
-  #readyKeys: Set<string> = new Set();
+  readonly #readyKeys: Set<string> = new Set();
+  /** Whether serving has been put off until ownership is acquired, or until the next turn. */
+  #isSuspended = false;
 
-  constructor(env: Pick<Env, 'clock' | 'timers' | 'tasks'>, keyspace: Keyspace) {
+  constructor(env: Pick<Env, 'clock' | 'timers' | 'tasks'>, keyspace: Keyspace, ownership: PopOwnership) {
+    this.#ownership = ownership;
     this.#env = env;
     this.#keyspace = keyspace;
     this.#subscription = keyspace.onChange((key) => this.markReady(key));
@@ -75,20 +83,38 @@ export class BlockedClients implements Disposable {
 
   /** Call this after each command, so that the next command of a pipeline cannot overtake a blocked client. */
   serve(): void {
-    if (this.#readyKeys.size > 0) this.#keyspace.atOneTime(() => this.#serveAll());
+    if (this.#readyKeys.size > 0 && !this.#isSuspended) this.#keyspace.atOneTime(() => this.#serveAll());
   }
 
   #serveAll(): void {
-    // A served `BLMOVE` can make another key ready.
-    while (this.#readyKeys.size > 0) {
-      const keys = this.#readyKeys;
-      this.#readyKeys = new Set();
-      for (const key of keys)
-        for (const client of [...(this.#byKey.get(key) ?? [])]) {
-          const result = tryServe(client, key);
-          if (result !== undefined) client.end(result);
-        }
+    let served = 0;
+    // A served `BLMOVE` can add a key to the set, and this loop then visits it.
+    for (const key of this.#readyKeys) {
+      this.#readyKeys.delete(key);
+      for (const client of this.#byKey.get(key) ?? []) {
+        if (!this.#keyspace.has(key)) break;
+        if (!this.#ownership.isHeld) return this.#suspend(key, this.#acquireOwnership());
+        if (served === WRITES_PER_SLICE) return this.#suspend(key, nextTurn(this.#env));
+        const result = tryServe(client, key);
+        if (result === undefined) continue;
+        client.end(result);
+        served += 1;
+      }
     }
+  }
+
+  /** Without a majority, clients stay blocked until it is back or their timeout passes. */
+  #acquireOwnership(): Promise<void> {
+    return this.#ownership.isUnavailable ? sleep(this.#env, OWNERSHIP_BACKOFF_MS) : this.#ownership.acquire();
+  }
+
+  #suspend(key: string, until: Promise<void>): void {
+    this.#readyKeys.add(key);
+    this.#isSuspended = true;
+    void until.then(() => {
+      this.#isSuspended = false;
+      this.serve();
+    });
   }
 
   #remove(client: BlockedClient): void {

@@ -20,10 +20,10 @@ afterAll(async () => {
 });
 
 test('FLUSHDB keeps later writes of the same pipeline or transaction', async () => {
-  const fill = `MSET ${Array.from({ length: 2500 }, (_, i) => `k${i} v`).join(' ')}`;
+  const fill = `MSET ${Array.from({ length: 1200 }, (_, i) => `k${i} v`).join(' ')}`;
   for (const commands of [[fill], ['FLUSHDB', fill], ['MULTI', 'FLUSHDB', fill, 'EXEC']]) {
     await client.send(...commands);
-    expect(await client.send('DBSIZE')).toBe(':2500\r\n');
+    expect(await client.send('DBSIZE')).toBe(':1200\r\n');
   }
 });
 

@@ -1,160 +1,177 @@
 import { RETRY_HINTS } from '@quorate/cluster/core';
-import type { Login } from '../auth/login.ts';
+import type { Command, CommandContext } from '../commands/command.ts';
 import { keySpecOf } from '../commands/key-specs.ts';
 import type { ConsistentKeys, CoreAccess } from '../consistent/consistent-keys.ts';
 import type { Keyspace } from '../data/keyspace.ts';
 import { ErrorReply, NULL_ARRAY, type Reply, Status, toErrorReply } from '../resp/reply.ts';
+import { COST_MAX, checkTransactionCost } from '../work/cost.ts';
+import { SMALL_COMMAND_BYTES_MAX } from './limits.ts';
 
-type Result = Reply | undefined | Promise<Reply | undefined>;
-/** A command that is ready to run. */
+/** What a command returns. Undefined means that it has sent its own replies. */
+export type Result = Reply | undefined | Promise<Reply | undefined>;
+/** A command bound to its arguments. */
 export type Run = () => Result;
 
 /** A command that waits for `EXEC`. */
 export interface QueuedCommand {
-  readonly command: string;
+  readonly name: string;
   readonly args: readonly Uint8Array[];
-  /** What it is about in the core, if it is. */
-  readonly work: CoreAccess | undefined;
-  /** `keyspace`: other keys than the usual ones. */
+  readonly command: Command;
+  /** Set if the command accesses consistent keys. */
+  readonly access: CoreAccess | undefined;
+  /** Runs the command on `keyspace`, or on the ordinary keys. */
   run(keyspace?: Keyspace): Result;
-  /** Runs what answers for it, and tells those who write down what is done. */
+  /** Calls `run`, and records its outcome in the audit log as that of this command. */
   audited(run: Run): Result;
-  /** Why it may not be run now: permissions may have changed since it was said. */
+  /** Repeats the checks, because permissions may have changed since the command was queued. */
   denial(): ErrorReply | undefined;
 }
 
 const QUEUED = new Status('QUEUED');
-/** Of all its arguments, each with what it takes besides. */
 const BYTES_MAX = 64 * 1024 * 1024;
-/** So much everybody may have, however much others hold. */
-const SMALL_BYTES = 64 * 1024;
+/** The approximate memory overhead of a queued argument. */
 const ARGUMENT_BYTES = 100;
 
-/** What a client has gathered since `MULTI`. It runs in one go: nothing of other clients of this node comes between, and other nodes get all of it at once. */
+type State =
+  | { readonly kind: 'none' }
+  | { readonly kind: 'open'; readonly queue: QueuedCommand[]; bytes: number }
+  /** A command was rejected. Later ones are still answered with `QUEUED`, but `EXEC` will fail. */
+  | { readonly kind: 'failed' }
+  | { readonly kind: 'running' };
+
+/**
+ * One client's `MULTI` block. `EXEC` runs it without interruption by other clients of this node, and other nodes receive
+ * its writes together.
+ */
 export class Transaction {
-  #queue: QueuedCommand[] | undefined;
-  #hasFailed = false;
-  #bytes = 0;
-  /** Keys of the core that must be as they were, each with the revision of its last change. */
+  /** The watched consistent keys, each with its modification revision. */
   readonly watched: Map<string, number> = new Map();
-  /** Its commands are being run: none of them may wait for anything. */
-  isRunning = false;
+  #state: State = { kind: 'none' };
 
   get isOpen(): boolean {
-    return this.#queue !== undefined;
+    return this.#state.kind === 'open' || this.#state.kind === 'failed';
   }
 
-  /** The core has a part in it. */
+  /** Whether `EXEC` is running the commands, which must then neither block nor yield. */
+  get isRunning(): boolean {
+    return this.#state.kind === 'running';
+  }
+
+  get commands(): readonly QueuedCommand[] {
+    return this.#state.kind === 'open' ? this.#state.queue : [];
+  }
+
+  /** The memory held by the queued commands. */
+  get bytes(): number {
+    return this.#state.kind === 'open' ? this.#state.bytes : 0;
+  }
+
+  /** Whether it accesses or watches consistent keys. */
   get usesCore(): boolean {
-    return this.watched.size > 0 || this.#queue?.some(({ work }) => work !== undefined) === true;
+    return this.watched.size > 0 || this.commands.some(({ access }) => access !== undefined);
   }
 
   begin(): void {
     if (this.isOpen) throw new ErrorReply('ERR MULTI calls can not be nested');
-    this.#queue = [];
-    this.#bytes = 0;
-    this.#hasFailed = false;
+    this.#state = { kind: 'open', queue: [], bytes: 0 };
   }
 
-  /** What it makes the node keep. */
-  get bytes(): number {
-    return this.isOpen ? this.#bytes : 0;
-  }
-
-  /** `freeBytes`: what there is room for besides all that clients hold. */
+  /** Queues a command. `freeBytes` is the gateway's remaining budget for incoming commands. */
   add(queued: QueuedCommand, freeBytes: number): Reply {
-    this.#bytes += queued.args.reduce((sum, { length }) => sum + length + ARGUMENT_BYTES, ARGUMENT_BYTES);
-    if (this.#bytes > Math.min(BYTES_MAX, SMALL_BYTES + freeBytes)) {
-      const why =
-        this.#bytes > BYTES_MAX
-          ? 'a transaction may have 64 MB here: make several of it'
-          : `clients have sent so much that is not done yet that there is no room: ${RETRY_HINTS['temporarily-unavailable']} later`;
-      this.#queue = [];
-      this.#bytes = 0;
-      this.markFailed();
-      throw new ErrorReply(`ERR ${why}`);
-    }
-    this.#queue!.push(queued);
+    const state = this.#state;
+    if (state.kind !== 'open') return QUEUED;
+    state.queue.push(queued);
+    state.bytes += queued.args.reduce((sum, { length }) => sum + length + ARGUMENT_BYTES, ARGUMENT_BYTES);
+    if (state.queue.length > COST_MAX) throw this.#reject(`the transaction exceeds ${COST_MAX} commands: split it`);
+    if (state.bytes > BYTES_MAX) throw this.#reject('the transaction exceeds 64 MB: split it');
+    if (state.bytes > SMALL_COMMAND_BYTES_MAX + freeBytes)
+      throw this.#reject(`the node has no room for this transaction: ${RETRY_HINTS['temporarily-unavailable']} later`);
     return QUEUED;
   }
 
-  /** One of its commands cannot be run: none will be. */
+  /** Makes the open transaction fail at `EXEC`. Does nothing outside a transaction. */
   markFailed(): void {
-    this.#hasFailed = true;
+    if (this.isOpen) this.#state = { kind: 'failed' };
   }
 
-  discard(what: string): readonly QueuedCommand[] {
-    const queue = this.#queue;
-    if (queue === undefined) throw new ErrorReply(`ERR ${what} without MULTI`);
+  /** Ends the transaction. Throws if there is none, naming `command`. */
+  discard(command: string): void {
+    if (!this.isOpen) throw new ErrorReply(`ERR ${command} without MULTI`);
     this.end();
-    return queue;
   }
 
-  /** Forgets what was gathered, and what was watched. */
+  /** Forgets the queued commands and the watched keys. */
   end(): void {
-    this.#queue = undefined;
+    this.#state = { kind: 'none' };
     this.watched.clear();
   }
 
-  /** The answer to each. */
-  async execute(consistent: ConsistentKeys | undefined, login: Login): Promise<Reply> {
-    const { usesCore } = this;
+  /** Runs the queued commands, and resolves with their replies. */
+  async execute(context: CommandContext): Promise<Reply> {
+    const { usesCore, commands: queue } = this;
+    const { consistent } = context.gateway;
+    const hasFailed = this.#state.kind === 'failed';
     const watched = new Map(this.watched);
-    const queue = this.discard('EXEC');
-    if (this.#hasFailed) throw new ErrorReply('EXECABORT Transaction discarded because of previous errors.');
+    this.discard('EXEC');
+    if (hasFailed) throw new ErrorReply('EXECABORT Transaction discarded because of previous errors.');
+    checkTransactionCost(queue, context.keyspace);
     for (const each of queue) {
       const denial = each.denial();
       if (denial !== undefined) throw denial;
     }
     if (usesCore && consistent !== undefined) {
-      if (queue.some(({ work, command }) => work === undefined && keySpecOf(command) !== undefined))
+      if (queue.some(({ access, name }) => access === undefined && keySpecOf(name) !== undefined))
         throw new ErrorReply(
-          `EXECABORT a transaction is about ${consistent.description} or about others, with what it watches, not both`,
+          `EXECABORT a transaction cannot use or watch both ${consistent.description} and other keys`,
         );
-      return executeInCore(queue, watched, consistent, login);
+      return executeInCore(queue, watched, consistent, context);
     }
-    this.isRunning = true;
+    this.#state = { kind: 'running' };
     const replies = queue.map((each) => replyOf(() => each.audited(() => each.run())));
-    this.isRunning = false;
+    this.#state = { kind: 'none' };
     return Promise.all(replies);
+  }
+
+  #reject(message: string): ErrorReply {
+    this.markFailed();
+    return new ErrorReply(`ERR ${message}`);
   }
 }
 
-/** What is about keys of the core is done there at once; then the rest, which nobody can take back. */
+/** Commits the commands on consistent keys atomically. The others cannot be undone, so they run afterwards. */
 async function executeInCore(
   queue: readonly QueuedCommand[],
   watched: ReadonlyMap<string, number>,
   consistent: ConsistentKeys,
-  login: Login,
+  { login }: CommandContext,
 ): Promise<Reply> {
-  const inCore = queue.filter(({ work }) => work !== undefined);
-  const all = combinedAccess(inCore, watched);
+  const inCore = queue.filter(({ access }) => access !== undefined);
   const replies = await consistent
-    .run(all, login, async (view) => {
-      const found: Reply[] = [];
-      for (const each of inCore) found.push(await replyOf(() => view.withRollback(() => each.run(view.keyspace))));
-      return found;
+    .run(combinedAccess(inCore, watched), login, async (view) => {
+      const results: Reply[] = [];
+      for (const each of inCore) results.push(await replyOf(() => view.withRollback(() => each.run(view.keyspace))));
+      return results;
     })
     .catch(async (error: unknown) => {
       await Promise.all(inCore.map((each) => replyOf(() => each.audited(() => Promise.reject(error)))));
       throw error;
     });
   if (replies === NULL_ARRAY) return NULL_ARRAY;
-  const left = [...(replies as readonly Reply[])];
+  const remaining = [...(replies as readonly Reply[])];
   const runs = queue.map((each): Run => {
-    if (each.work === undefined) return () => each.run();
-    const answer = left.shift()!;
-    return () => answer;
+    if (each.access === undefined) return () => each.run();
+    const reply = remaining.shift()!;
+    return () => reply;
   });
   return Promise.all(queue.map((each, at) => replyOf(() => each.audited(runs[at]!))));
 }
 
 function combinedAccess(queue: readonly QueuedCommand[], watched: ReadonlyMap<string, number>): CoreAccess {
-  const works = queue.flatMap(({ work }) => work ?? []);
+  const accesses = queue.flatMap(({ access }) => access ?? []);
   return {
-    keys: [...new Set([...watched.keys(), ...works.flatMap(({ keys }) => keys)])],
-    reads: works.every(({ reads }) => reads),
-    needsTtl: works.some(({ needsTtl }) => needsTtl),
+    keys: [...new Set([...watched.keys(), ...accesses.flatMap(({ keys }) => keys)])],
+    reads: accesses.every(({ reads }) => reads),
+    needsTtl: accesses.some(({ needsTtl }) => needsTtl),
     watched,
   };
 }

@@ -42,7 +42,6 @@ export class TransactionView {
     this.#before = new Map([...snapshots].map(([key, each]) => [key, cellsOf(each, nowMs)]));
     this.#cells = new Map(this.#before);
     const store: KeyCells = {
-      names: [...snapshots.keys()],
       namesInBatches: () => [[...snapshots.keys()]],
       size: snapshots.size,
       page: () => ({ keys: [...snapshots.keys()], next: 0 }),

@@ -3,18 +3,22 @@ import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 import type { Page } from '@quorate/patterns/crdt';
 import { ConflictRepair } from '../repair/conflict-repair.ts';
 import { estimateReplyBytes } from '../resp/reply.ts';
+import { type Steps, WRITES_PER_SLICE } from '../work/slicing.ts';
 import { OrderCache } from './order-cache.ts';
+import { EXPIRY, LARGE_CELLS, TYPE, typeTagOf } from './type-tags.ts';
 import { Value } from './value.ts';
 import { ValueEdit } from './value-edit.ts';
 
 const SCAN_BATCH = 1000;
+/** Up to this length, a loop is faster than a call into `Buffer`. */
+const SHORT_BYTES = 64;
 
 type KeyListener = (key: string, value: Value) => void;
 
 /** The part of a `CellStore` that a keyspace uses. */
 export type KeyCells = Pick<
   CellStore,
-  'names' | 'namesInBatches' | 'size' | 'page' | 'read' | 'get' | 'edit' | 'onChange' | 'atOneTime' | 'isOwn'
+  'namesInBatches' | 'size' | 'page' | 'read' | 'get' | 'edit' | 'onChange' | 'atOneTime' | 'isOwn'
 >;
 
 interface KeyspaceOptions {
@@ -43,6 +47,10 @@ export class Keyspace implements Disposable {
   readonly #subscription: Disposable;
   /** Stored keys that clients cannot see, because they have expired or hold only metadata. */
   readonly #hidden: Set<string> = new Set();
+  /** Keys with more than `LARGE_CELLS` cells. */
+  readonly #large: Set<string> = new Set();
+  /** Large keys whose last purge changed nothing, because the store rejects writes. */
+  readonly #unpurgeable: Set<string> = new Set();
 
   constructor(
     store: KeyCells,
@@ -66,6 +74,9 @@ export class Keyspace implements Disposable {
       const value = this.#valueOf(key, cells);
       if (value.type === 'none' && cells.size > 0) this.#hidden.add(key);
       else this.#hidden.delete(key);
+      if (cells.size > LARGE_CELLS) this.#large.add(key);
+      else this.#large.delete(key);
+      this.#unpurgeable.delete(key);
       this.#repair.follow(key, change, cells, value);
       for (const listener of this.#listeners) listener(key, value);
     });
@@ -121,11 +132,15 @@ export class Keyspace implements Disposable {
    * Runs `command` at one instant. No key expires during it, and all its writes win or lose together against a
    * concurrent command on another node.
    */
-  atOneTime(command: () => void): void {
+  atOneTime<T>(command: () => T): T {
     const outer = this.#frozenNowMs;
     this.#frozenNowMs = this.nowMs;
     try {
-      this.#store.atOneTime(command);
+      let result: T | undefined;
+      this.#store.atOneTime(() => {
+        result = command();
+      });
+      return result as T;
     } finally {
       this.#frozenNowMs = outer;
     }
@@ -146,6 +161,7 @@ export class Keyspace implements Disposable {
         const cells = this.#store.read(key);
         const value = this.#valueOf(key, cells);
         if (value.type === 'none' && cells.size > 0) this.#hidden.add(key);
+        if (cells.size > LARGE_CELLS) this.#large.add(key);
         listener(key, value);
       }
       work += keys.length + 1;
@@ -165,19 +181,77 @@ export class Keyspace implements Disposable {
     return this.#store.size - this.#hidden.size;
   }
 
-  /** Returns the matching keys in no particular order. */
-  keysMatching(matches: (key: string) => boolean): string[] {
-    return this.#store.names.filter((key) => matches(key) && this.has(key));
+  /** Yields all stored keys, including those that clients cannot see. Keys may change between pages. */
+  *storedPages(count: number): Generator<readonly string[]> {
+    let position = 0;
+    do {
+      const { keys, next } = this.#store.page(position, count);
+      yield keys;
+      position = next;
+    } while (position !== 0);
   }
 
-  /** All stored keys, including those that clients cannot see. */
-  get stored(): string[] {
-    return this.#store.names;
+  /** The number of cells in a key, which is at least its number of elements. */
+  cellCount(key: string): number {
+    return this.#store.read(key).size;
+  }
+
+  get hasLargeValues(): boolean {
+    return this.#large.size > 0;
+  }
+
+  /** The number of cells in all large keys together. */
+  get largeCellCount(): number {
+    return [...this.#large].reduce((sum, key) => sum + this.cellCount(key), 0);
+  }
+
+  /** Whether the key is too large to be sorted or cleared in one slice. */
+  isLarge(key: string): boolean {
+    return this.#large.has(key);
+  }
+
+  /** Whether the order of a key is available without sorting. */
+  hasOrder(key: string): boolean {
+    const cells = this.#store.read(key);
+    return typeTagOf(cells) === 's' || this.#orderCache.has(key, cells);
+  }
+
+  /** Sorts a large collection in slices. */
+  buildOrder(key: string): Steps<void> {
+    return this.#orderCache.build(key, () => this.#store.read(key));
+  }
+
+  canPurge(key: string): boolean {
+    return !this.#unpurgeable.has(key);
+  }
+
+  /** Deletes a large expired key in slices. It stops if the key becomes visible again. */
+  *purge(key: string): Steps<void> {
+    while (this.isStored(key) && !this.has(key)) {
+      const before = this.#store.read(key);
+      const written = this.purgeSlice(key);
+      if (this.#store.read(key).is(before)) return void this.#unpurgeable.add(key);
+      yield written;
+    }
+  }
+
+  /**
+   * Deletes an expired key, or one slice of it if it is large. The expiry goes last, so the rest stays hidden. Never
+   * rejects, because unreachable nodes receive the change later.
+   */
+  purgeSlice(key: string): Promise<void> {
+    const removeSlice = (edit: CellEdit): void => {
+      for (const name of edit.cells.page(0, WRITES_PER_SLICE).keys)
+        if (name !== EXPIRY && name !== TYPE) edit.remove(name);
+    };
+    // Every edit starts by clearing an expired value.
+    const isPartial = this.isLarge(key) && !this.has(key);
+    return (isPartial ? this.#store.edit(key, removeSlice, { copies: 1 }) : this.edit(key, () => {})).catch(() => {});
   }
 
   /** Returns a page of visible keys. See `CellStore.page`. */
-  page(place: number, count: number): Page<string> {
-    const { keys, next } = this.#store.page(place, count);
+  page(position: number, count: number): Page<string> {
+    const { keys, next } = this.#store.page(position, count);
     return { keys: keys.filter((key) => this.has(key)), next };
   }
 
@@ -194,7 +268,11 @@ export class Keyspace implements Disposable {
   }
 }
 
-export const toBinary = (bytes: Uint8Array): string => binaryFromBytes(bytes, 0, bytes.length);
+/** Converts bytes to a string with one character per byte, the form in which keys and names are stored. */
+export const toBinary = (bytes: Uint8Array): string =>
+  bytes.length <= SHORT_BYTES
+    ? binaryFromBytes(bytes, 0, bytes.length)
+    : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1');
 
 /** Encodes text, such as a user name, as UTF-8 with one character per byte. */
 export const textToBinary = (text: string): string => toBinary(new TextEncoder().encode(text));

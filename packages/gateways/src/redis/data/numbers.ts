@@ -2,6 +2,8 @@ import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 import { formatNumber } from '../resp/format-number.ts';
 import { ErrorReply } from '../resp/reply.ts';
 
+/** The same limit as in Redis. */
+const FLOAT_BYTES_MAX = 5 * 1024;
 const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';
 
 export const encodeNumber = (value: number): Uint8Array => bytesFromBinary(formatNumber(value));
@@ -44,6 +46,7 @@ export function toFiniteFloat(bytes: Uint8Array): number {
 export const isNumber = (bytes: Uint8Array): boolean => !Number.isNaN(read(bytes));
 
 function read(bytes: Uint8Array): number {
+  if (bytes.length > FLOAT_BYTES_MAX) return Number.NaN;
   const text = binaryFromBytes(bytes).toLowerCase();
   const infinite = /^([+-]?)inf(inity)?$/.exec(text);
   if (infinite !== null) return infinite[1] === '-' ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;

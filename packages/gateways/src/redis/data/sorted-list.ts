@@ -40,7 +40,7 @@ export class SortedList<T> {
 
   /** A copy of all items. */
   get items(): T[] {
-    return this.#chunks.flat();
+    return ([] as T[]).concat(...this.#chunks);
   }
 
   /** Yields the items with their indexes, starting at one end. The list must not change during iteration. */
@@ -60,13 +60,16 @@ export class SortedList<T> {
     return chunk === undefined ? count : count + firstNot(chunk, isBefore);
   }
 
+  /** Does nothing if an equal item exists. */
   add(item: T): void {
     const isBefore = (other: T): boolean => this.#compare(other, item) < 0;
     const chunkIndex = Math.min(this.#chunkAfter(isBefore), Math.max(0, this.#chunks.length - 1));
     const chunk = this.#chunks[chunkIndex];
+    const at = chunk === undefined ? 0 : firstNot(chunk, isBefore);
+    if (chunk !== undefined && at < chunk.length && this.#compare(chunk[at]!, item) === 0) return;
     this.#size += 1;
     if (chunk === undefined) return void this.#chunks.push([item]);
-    chunk.splice(firstNot(chunk, isBefore), 0, item);
+    chunk.splice(at, 0, item);
     if (chunk.length > 2 * CHUNK) this.#chunks.splice(chunkIndex + 1, 0, chunk.splice(CHUNK));
   }
 

@@ -14,6 +14,8 @@ export const INCREMENT_TAGS: Readonly<Partial<Record<TypeTag, string>>> = { s: '
 
 export const TYPE = 't';
 export const EXPIRY = 'x';
+/** A value with more cells is sorted, read and deleted in slices. */
+export const LARGE_CELLS: number = 4000;
 /** The number of significant decimal digits that a double always preserves. */
 const DIGITS = 15;
 

@@ -13,6 +13,7 @@
  *   x          the expiry time, or empty for "no expiry"
  *   -          counter resets: see `counter-resets.ts`
  */
+
 import type { Cells } from '@quorate/cluster/store';
 import type { Page } from '@quorate/patterns/crdt';
 import { ErrorReply } from '../resp/reply.ts';
@@ -22,6 +23,7 @@ import { SortedList } from './sorted-list.ts';
 import {
   EXPIRY,
   INCREMENT_TAGS,
+  LARGE_CELLS,
   TYPES,
   type TypeName,
   type TypeTag,
@@ -29,6 +31,7 @@ import {
   valueWithIncrements,
 } from './type-tags.ts';
 
+const PAGE_CELLS = 1000;
 const WRONG_TYPE = 'WRONGTYPE Operation against a key holding the wrong kind of value';
 
 /** The value of a key at one instant. */
@@ -76,8 +79,14 @@ export class Value {
     return text && toFloat(text);
   }
 
-  item(place: string): Uint8Array {
-    return this.#cells.get(`l${place}`)!;
+  /** Whether the list has this item at this position. */
+  hasItem(position: string, item: Uint8Array): boolean {
+    const found = this.#tag === 'l' ? this.#cells.get(`l${position}`) : undefined;
+    return found !== undefined && (found === item || Buffer.compare(found, item) === 0);
+  }
+
+  item(position: string): Uint8Array {
+    return this.#cells.get(`l${position}`)!;
   }
 
   /**
@@ -93,19 +102,40 @@ export class Value {
     return this.order(type).items.map(([name]) => name);
   }
 
+  /** An upper bound of the number of elements. O(1). */
+  get cellCount(): number {
+    return this.#tag === undefined ? 0 : this.#cells.size;
+  }
+
+  /**
+   * Yields the fields or members. Unlike `order`, the iterator is unaffected by later writes, and is cheap to start for
+   * a large value. Only a small hash or set comes sorted by name.
+   */
+  *elements(type: 'hash' | 'set' | 'zset'): Generator<string> {
+    if (type !== 'zset' && this.cellCount <= LARGE_CELLS) return yield* this.names(type);
+    let position = 0;
+    do {
+      const { keys, next } = this.page(type, position, PAGE_CELLS);
+      yield* keys;
+      position = next;
+    } while (position !== 0);
+  }
+
   /** Returns a page of fields or members. See `PersistentMap.page`. */
-  page(type: 'hash' | 'set' | 'zset', place: number, count: number): Page<string> {
+  page(type: 'hash' | 'set' | 'zset', position: number, count: number): Page<string> {
     if (!this.is(type)) return { keys: [], next: 0 };
     const [tag, added] = [this.#tag!, INCREMENT_TAGS[this.#tag!]];
-    const { keys: names, next } = this.#cells.page(place, count);
+    const { keys: names, next } = this.#cells.page(position, count);
     const isFirst = (name: string): boolean =>
       name[0] === tag || (name[0] === added && !this.#cells.has(tag + name.slice(1)));
     return { keys: names.filter(isFirst).map((name) => name.slice(1)), next };
   }
 
-  /** The approximate memory use in bytes. */
+  /** The approximate memory use in bytes, estimated from a sample. */
   get size(): number {
-    return this.#cells.names.reduce((sum, name) => sum + name.length + (this.#cells.get(name)?.length ?? 0) + 100, 100);
+    const { keys } = this.#cells.page(0, PAGE_CELLS);
+    const bytes = keys.reduce((sum, name) => sum + name.length + (this.#cells.get(name)?.length ?? 0) + 100, 0);
+    return 100 + Math.round((bytes * this.#cells.size) / Math.max(1, keys.length));
   }
 }
 
@@ -114,6 +144,7 @@ export class Value {
  * belongs to a string which lost against a concurrent one.
  */
 function expiryOf(cells: Cells): number | undefined {
+  if (cells.size === 1 && cells.has('s')) return undefined;
   const set = cells.all(EXPIRY);
   const times = set.filter(({ length }) => length > 0);
   if (times.length === 0) return undefined;

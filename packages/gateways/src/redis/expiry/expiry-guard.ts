@@ -6,10 +6,10 @@
  */
 import { RETRY_HINTS } from '@quorate/cluster/core';
 import { extractKeys, keySpecOf } from '../commands/key-specs.ts';
-import { waitWhile } from '../connection/wait-while.ts';
 import type { GatewayContext } from '../context.ts';
 import { toBinary } from '../data/keyspace.ts';
 import { ErrorReply } from '../resp/reply.ts';
+import { waitWhile } from '../timing.ts';
 
 /**
  * The code is not `LOADING`, because clients would then resend their whole pipeline, including commands that have run.
@@ -33,11 +33,11 @@ export class ExpiryGuard {
   }
 
   /** Returns a promise if the next command must wait. */
-  waitBefore(command: readonly Uint8Array[]): Promise<void> | undefined {
+  waitBefore(name: string, args: readonly Uint8Array[]): Promise<void> | undefined {
     const { env, node } = this.#gateway;
     const { isBehind } = node;
     this.#hasWaited &&= isBehind;
-    this.#isUncertain = isBehind && this.#writesExpiredKey(toBinary(command[0]!).toUpperCase(), command.slice(1));
+    this.#isUncertain = isBehind && this.#writesExpiredKey(name, args);
     if (!this.#isUncertain || this.#hasWaited) return undefined;
     return waitWhile(env, () => node.isBehind).then(() => {
       this.#hasWaited = true;

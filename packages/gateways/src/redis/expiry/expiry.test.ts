@@ -20,7 +20,8 @@ class World {
         this.#change = listener;
         return { [Symbol.dispose]: () => {} };
       },
-      edit: async (key: string) => {
+      cellCount: () => 1,
+      purgeSlice: async (key: string) => {
         this.taken.push(key);
         this.#change(key, { expiresAt: undefined });
       },
@@ -91,7 +92,7 @@ test('a node that is behind waits, and keeps a key whose TTL was extended elsewh
 test('many keys that expire together are deleted promptly, in small batches', () => {
   for (let i = 0; i < 50_000; i++) world.change(String(i), { expiresAt: world.nowMs + 500 });
   world.run(1000);
-  expect(world.taken.length).toBe(1000);
+  expect(world.taken.length).toBe(500);
   world.run(1000);
   expect(world.taken.length).toBe(50_000);
 });

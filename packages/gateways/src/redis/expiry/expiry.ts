@@ -2,16 +2,19 @@ import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import { TimingWheel, WheelTimer } from '@quorate/patterns/leases';
 import type { Keyspace } from '../data/keyspace.ts';
+import { LARGE_CELLS } from '../data/type-tags.ts';
+import { sleep } from '../timing.ts';
+import { WRITES_PER_SLICE } from '../work/slicing.ts';
 
-const LOOK_MS = 1000;
-/** At one look, which others wait for. */
-const KEYS_AT_ONCE = 1000;
-/** When there are more. */
-const AGAIN_MS = 20;
+const SWEEP_INTERVAL_MS = 1000;
+/** While there is a backlog, sweeps pause only long enough to serve clients. */
+const BACKLOG_INTERVAL_MS = 1;
+/** Clearing this many cells takes about as long as deleting a small key. */
+const CELLS_PER_KEY = LARGE_CELLS / WRITES_PER_SLICE;
 
-class Ending extends WheelTimer {
+class ExpiryTimer extends WheelTimer {
   readonly key: string;
-  /** A write to a new value may have overtaken the one that took the old end away: that gets its time to come. */
+  /** When the key last changed. A write to a new value can overtake the write that removed the old expiry. */
   changedMs = 0;
 
   constructor(key: string) {
@@ -20,106 +23,112 @@ class Ending extends WheelTimer {
   }
 }
 
-/** Takes away what has expired. Nobody sees it any more; this gives its memory back. Every node does it, and they do not disturb each other. */
+/** Deletes expired keys to free their memory. Clients stop seeing them earlier. Every node does this independently. */
 export class Expiry implements Disposable {
-  /** When the keys that were there before are known. */
+  /** Resolves when the keys that existed at the start have been scheduled. */
   readonly reviewed: Promise<void>;
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #keyspace: Keyspace;
-  readonly #listening: Disposable;
-  /** Of keys that expire, by the wall clock. */
-  readonly #endings: Map<string, Ending> = new Map();
-  readonly #wheel: TimingWheel<Ending>;
-  readonly #heardUntilMs: () => number;
-  /** Have expired, and when, or have last changed; they are still to be taken away. */
-  readonly #ended: Map<string, number> = new Map();
-  #timer: Disposable;
+  readonly #subscription: Disposable;
+  readonly #timers: Map<string, ExpiryTimer> = new Map();
+  /** Runs on the wall clock. */
+  readonly #wheel: TimingWheel<ExpiryTimer>;
+  readonly #syncedUntilMs: () => number;
+  /** Expired keys that are not deleted yet, each with the later of its expiry and its last change. */
+  readonly #expired: Map<string, number> = new Map();
+  #sweepTimer: Disposable;
 
-  /** `heardUntilMs`: another node may have put off what has expired here since then. */
+  /** `syncedUntilMs` returns the time up to which all writes have arrived. A later expiry may have been extended. */
   constructor(
     env: Pick<Env, 'clock' | 'timers'>,
     keyspace: Keyspace,
-    heardUntilMs: () => number = () => keyspace.nowMs,
+    syncedUntilMs: () => number = () => keyspace.nowMs,
   ) {
-    this.#heardUntilMs = heardUntilMs;
+    this.#syncedUntilMs = syncedUntilMs;
     this.#env = env;
     this.#keyspace = keyspace;
     this.#wheel = new TimingWheel(Instant.of(keyspace.nowMs));
-    this.#listening = keyspace.onChange((key, { expiresAt }) => {
-      this.#note(key, expiresAt);
-      const ending = this.#endings.get(key);
-      if (ending !== undefined) ending.changedMs = keyspace.nowMs;
+    this.#subscription = keyspace.onChange((key, { expiresAt }) => {
+      this.#schedule(key, expiresAt);
+      const timer = this.#timers.get(key);
+      if (timer !== undefined) timer.changedMs = keyspace.nowMs;
     });
-    const rest = (): Promise<void> =>
-      new Promise((resolve) => env.timers.at(Instant.add(env.clock.monotonic(), 1), resolve));
-    this.reviewed = keyspace.review((key, { expiresAt }) => this.#note(key, expiresAt), rest);
-    heardUntilMs();
-    this.#timer = this.#lookIn(LOOK_MS);
+    this.reviewed = keyspace.review(
+      (key, { expiresAt }) => this.#schedule(key, expiresAt),
+      () => sleep(env, 1),
+    );
+    syncedUntilMs();
+    this.#sweepTimer = this.#sweepIn(SWEEP_INTERVAL_MS);
   }
 
-  /** How many keys will go by themselves. */
+  /** The number of keys with a TTL. */
   get size(): number {
-    return this.#endings.size;
+    return this.#timers.size;
   }
 
   [Symbol.dispose](): void {
-    this.#timer[Symbol.dispose]();
-    this.#listening[Symbol.dispose]();
+    this.#sweepTimer[Symbol.dispose]();
+    this.#subscription[Symbol.dispose]();
   }
 
-  #note(key: string, expiresAt: number | undefined): void {
-    this.#ended.delete(key);
-    const known = this.#endings.get(key);
+  #schedule(key: string, expiresAt: number | undefined): void {
+    this.#expired.delete(key);
+    const known = this.#timers.get(key);
     if (known?.dueAt === expiresAt) return;
     if (known !== undefined) this.#wheel.stop(known);
-    // What is no time can only come from a process that has made a mistake.
-    if (expiresAt === undefined || Number.isNaN(expiresAt)) return void this.#endings.delete(key);
-    const ending = known ?? new Ending(key);
-    this.#endings.set(key, ending);
-    this.#wheel.start(ending, Instant.of(expiresAt));
+    // NaN can only come from a faulty process.
+    if (expiresAt === undefined || Number.isNaN(expiresAt)) return void this.#timers.delete(key);
+    const timer = known ?? new ExpiryTimer(key);
+    this.#timers.set(key, timer);
+    this.#wheel.start(timer, Instant.of(expiresAt));
   }
 
-  #lookIn(ms: number): Disposable {
+  #sweepIn(ms: number): Disposable {
     const { clock, timers } = this.#env;
     return timers.at(Instant.add(clock.monotonic(), ms), () => {
-      this.#timer = this.#lookIn(this.#look() ? AGAIN_MS : LOOK_MS);
+      const hasMoreDue = this.#collectDue();
+      const hasMoreExpired = this.#deleteExpired(this.#syncedUntilMs());
+      this.#sweepTimer = this.#sweepIn(hasMoreDue || hasMoreExpired ? BACKLOG_INTERVAL_MS : SWEEP_INTERVAL_MS);
     });
   }
 
-  /** Whether there may be more. */
-  #look(): boolean {
+  /** Moves one batch of due keys to `#expired`. Returns whether more may be due. */
+  #collectDue(): boolean {
     const now = Instant.of(this.#keyspace.nowMs);
-    const early: Ending[] = [];
-    let left = KEYS_AT_ONCE;
-    for (let due = this.#next(left, now); due !== undefined; due = this.#next(left, now)) {
-      left -= 1;
+    const early: ExpiryTimer[] = [];
+    let count = 0;
+    for (; count < WRITES_PER_SLICE; count++) {
+      const due = this.#wheel.takeDue(now);
+      if (due === undefined) break;
       if (due.dueAt > now) early.push(due);
       else {
-        this.#endings.delete(due.key);
-        this.#ended.set(due.key, Math.max(due.dueAt, Math.min(due.changedMs, now)));
+        this.#timers.delete(due.key);
+        this.#expired.set(due.key, Math.max(due.dueAt, Math.min(due.changedMs, now)));
         this.#keyspace.markExpired(due.key);
       }
     }
-    // The clock was set back since they were due.
-    for (const ending of early) this.#wheel.start(ending, Instant.of(ending.dueAt));
-    const hasMore = this.#takeAway(this.#heardUntilMs());
-    return left === 0 || hasMore;
+    // The clock was set back after these became due.
+    for (const timer of early) this.#wheel.start(timer, Instant.of(timer.dueAt));
+    return count === WRITES_PER_SLICE;
   }
 
-  /** Whether there are more. */
-  #takeAway(untilMs: number): boolean {
-    let left = KEYS_AT_ONCE;
-    for (const [key, endedMs] of this.#ended) {
-      if (endedMs > untilMs) return false;
-      if (left-- === 0) return true;
-      this.#ended.delete(key);
-      // An edit begins with what has not expired. Whoever cannot be reached hears of it later.
-      this.#keyspace.edit(key, () => {}).catch(() => {});
+  /** Deletes one batch of keys that expired before `untilMs`. Returns whether there are more. */
+  #deleteExpired(untilMs: number): boolean {
+    const keyspace = this.#keyspace;
+    let remaining = WRITES_PER_SLICE;
+    for (const [key, expiredMs] of this.#expired) {
+      if (expiredMs > untilMs) return false;
+      if (remaining <= 0) return true;
+      const cells = keyspace.cellCount(key);
+      remaining -= Math.ceil(cells / CELLS_PER_KEY) || 1;
+      this.#expired.delete(key);
+      void keyspace.purgeSlice(key);
+      const timer = this.#timers.get(key);
+      if (timer === undefined || cells <= LARGE_CELLS) continue;
+      // Removing a slice has scheduled the key again. That change is no reason to wait for other nodes.
+      timer.changedMs = expiredMs;
+      return true;
     }
     return false;
-  }
-
-  #next(left: number, now: Instant): Ending | undefined {
-    return left === 0 ? undefined : this.#wheel.takeDue(now);
   }
 }

@@ -28,8 +28,8 @@ export class Subscriptions {
 
   add(kind: SubscriptionKind, names: readonly string[]): void {
     for (const name of names) {
-      this.#names[kind].add(name);
       this.#channels.add(kind, name, this.#subscriber);
+      this.#names[kind].add(name);
       this.#subscriber.push(new Push([CONFIRMATIONS[kind].add, name, this.count]));
     }
   }

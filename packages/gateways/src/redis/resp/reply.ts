@@ -1,6 +1,5 @@
-/** Replies, and their encoding in RESP2 and RESP3. */
-import { ByteWriter, binaryFromBytes, bytesFromBinary, reasonOf } from '@quorate/patterns/base';
-import { formatNumber } from './format-number.ts';
+/** The values that commands return. `encoder.ts` turns them into bytes. */
+import { binaryFromBytes, reasonOf } from '@quorate/patterns/base';
 
 const encoder = new TextEncoder();
 
@@ -45,6 +44,14 @@ export class Push {
   }
 }
 
+/** A complete reply that is already encoded. It cannot be an element of another reply. */
+export class Encoded {
+  readonly chunks: readonly Uint8Array[];
+  constructor(chunks: readonly Uint8Array[]) {
+    this.chunks = chunks;
+  }
+}
+
 /**
  * A `number` is an integer, and a `string` is a bulk string with one character per byte. RESP2 sends maps and sets as
  * flat arrays.
@@ -53,6 +60,7 @@ export type Reply =
   | Status
   | ErrorReply
   | Push
+  | Encoded
   | Double
   | Uint8Array
   | string
@@ -66,10 +74,6 @@ export type Reply =
 
 export const OK: Status = new Status('OK');
 
-const OK_BYTES: Uint8Array = bytesFromBinary('+OK\r\n');
-const SHORT_BYTES_MAX = 1024;
-const BYTES_MAX = 256 * 1024 * 1024;
-
 /** Estimates the encoded size of a reply. */
 export function estimateReplyBytes(reply: unknown): number {
   let bytes = 8;
@@ -77,74 +81,6 @@ export function estimateReplyBytes(reply: unknown): number {
   if (Symbol.iterator in Object(reply))
     for (const part of reply as Iterable<unknown>) bytes += estimateReplyBytes(part);
   return bytes;
-}
-
-/** Throws if the reply exceeds the size limit. */
-export function encodeReply(reply: Reply, version: 2 | 3): Uint8Array {
-  if (reply === OK) return OK_BYTES;
-  if (reply instanceof Uint8Array && reply.length <= SHORT_BYTES_MAX) return shortBulk(reply);
-  const writer = new ByteWriter(64);
-  write(reply, version, writer);
-  return writer.take();
-}
-
-/** A fast path for the most common reply, which avoids allocating a writer. */
-function shortBulk(bytes: Uint8Array): Uint8Array {
-  const head = `$${bytes.length}\r\n`;
-  const encoded = new Uint8Array(head.length + bytes.length + CRLF.length);
-  for (let at = 0; at < head.length; at++) encoded[at] = head.charCodeAt(at);
-  encoded.set(bytes, head.length);
-  encoded.set(CRLF, head.length + bytes.length);
-  return encoded;
-}
-
-function write(reply: Reply, version: 2 | 3, writer: ByteWriter): void {
-  if (reply === null) return line(writer, version === 3 ? '_' : '$-1');
-  if (reply === NULL_ARRAY) return line(writer, version === 3 ? '_' : '*-1');
-  if (typeof reply === 'number') return line(writer, `:${reply}`);
-  if (reply instanceof Double) {
-    const text = formatNumber(reply.value);
-    return version === 3 ? line(writer, `,${text}`) : bulk(writer, bytesFromBinary(text));
-  }
-  if (typeof reply === 'boolean') return line(writer, version === 3 ? `#${reply ? 't' : 'f'}` : `:${reply ? 1 : 0}`);
-  if (typeof reply === 'string') return bulk(writer, bytesFromBinary(reply));
-  if (reply instanceof Uint8Array) return bulk(writer, reply);
-  if (reply instanceof Status) return line(writer, `+${oneLine(reply.text)}`);
-  if (reply instanceof ErrorReply) return line(writer, `-${oneLine(reply.message)}`);
-  if (reply instanceof Push) return list(version === 3 ? '>' : '*', reply.items, version, writer);
-  if (reply instanceof Set) return list(version === 3 ? '~' : '*', [...reply], version, writer);
-  if (reply instanceof Map) {
-    line(writer, version === 3 ? `%${reply.size}` : `*${reply.size * 2}`);
-    for (const [name, value] of reply) {
-      write(name, version, writer);
-      write(value, version, writer);
-    }
-    return;
-  }
-  list('*', reply as readonly Reply[], version, writer);
-}
-
-function list(marker: string, items: readonly Reply[], version: 2 | 3, writer: ByteWriter): void {
-  line(writer, `${marker}${items.length}`);
-  for (const item of items) write(item, version, writer);
-}
-
-function bulk(writer: ByteWriter, bytes: Uint8Array): void {
-  if (writer.length + bytes.length > BYTES_MAX)
-    throw new ErrorReply('ERR the reply exceeds 256 MB: request a part of the data');
-  line(writer, `$${bytes.length}`);
-  writer.raw(bytes);
-  writer.raw(CRLF);
-}
-
-const CRLF = Uint8Array.of(13, 10);
-
-/** A line break would make the client read the rest as the next reply. */
-const oneLine = (text: string): string => text.replace(/[\r\n]/g, ' ');
-
-function line(writer: ByteWriter, text: string): void {
-  writer.raw(bytesFromBinary(text));
-  writer.raw(CRLF);
 }
 
 /** Tests for a `then` method, because `instanceof` fails if the application has replaced the global `Promise`. */

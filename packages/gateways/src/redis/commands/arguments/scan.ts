@@ -7,8 +7,11 @@ import { toClampedInteger } from '../../data/numbers.ts';
 import type { TypeName } from '../../data/type-tags.ts';
 import type { Value } from '../../data/value.ts';
 import { ErrorReply, type Reply } from '../../resp/reply.ts';
-import { syntaxError } from '../command.ts';
+import { type Command, syntaxError } from '../command.ts';
 import { scanPattern } from '../key-specs.ts';
+
+/** `COUNT` is only a hint, so a larger one just yields more pages. */
+const COUNT_MAX = 2000;
 
 interface ScanOptions {
   readonly position: number;
@@ -32,13 +35,15 @@ export function scanOptions(cursor: Uint8Array, options: readonly Uint8Array[]):
       continue;
     }
     if (value === undefined) throw syntaxError();
-    if (option === 'COUNT') given.count = toClampedInteger(value);
+    if (option === 'COUNT') given.count = Math.min(COUNT_MAX, toClampedInteger(value));
     else if (option === 'TYPE') given.type = toBinary(value).toLowerCase();
     else if (option !== 'MATCH') throw syntaxError();
   }
   if (given.count < 1) throw syntaxError();
   return given;
 }
+
+export const scanCost: NonNullable<Command['cost']> = ([, cursor, ...options]) => scanOptions(cursor!, options).count;
 
 /** Scans the elements of one key, and converts each to replies with `format`. */
 export function scanCollection(

@@ -1,10 +1,14 @@
 /** Bitmap commands. Bit 0 is the most significant bit of the first byte. */
+
 import { type Keyspace, toBinary } from '../../data/keyspace.ts';
 import { toClampedInteger, toInteger } from '../../data/numbers.ts';
 import { ErrorReply, type Reply } from '../../resp/reply.ts';
-import { type CommandContext, type Commands, syntaxError } from '../command.ts';
-import { zeroExtended } from './strings.ts';
+import { STRING_BYTE } from '../../work/cost.ts';
+import { runSliced, type Steps } from '../../work/slicing.ts';
+import { type Command, type CommandContext, type Commands, syntaxError } from '../command.ts';
+import { rewriteCost, zeroExtended } from './strings.ts';
 
+const BITS_PER_SLICE = 8 * 2 * 1024 * 1024;
 const OFFSET_MAX = 2 ** 32 - 1;
 const EMPTY_STRING: Uint8Array = new Uint8Array(0);
 
@@ -18,6 +22,7 @@ export const bitmaps: Commands = {
   },
   SETBIT: {
     arity: 4,
+    cost: ([key, offset], context) => rewriteCost(context, key!, offsetOf(offset!) / 8),
     run: ([key, offset, bit], { keyspace }) => {
       const [at, isSet] = [offsetOf(offset!), isOne(bit!, 'ERR bit is not an integer or out of range')];
       return keyspace.edit(toBinary(key!), (edit) => {
@@ -30,10 +35,29 @@ export const bitmaps: Commands = {
       });
     },
   },
-  BITCOUNT: { arity: -2, run: bitcount },
-  BITPOS: { arity: -3, run: bitpos },
-  BITOP: { arity: -4, run: bitop },
+  BITCOUNT: scanning(-2, bitcount),
+  BITPOS: scanning(-3, bitpos),
+  BITOP: {
+    arity: -4,
+    // Every source is combined over the length of the longest, which is then written.
+    cost: ([, , ...keys], { keyspace }) =>
+      (keys.length + 1) * keys.reduce((max, key) => Math.max(max, readString(keyspace, key).length), 0) * STRING_BYTE,
+    run: bitop,
+  },
 };
+
+/** Defines a command that scans a string, in slices if it is long. */
+function scanning(
+  arity: number,
+  steps: (args: readonly Uint8Array[], context: CommandContext) => Steps<Reply>,
+): Command {
+  return {
+    arity,
+    isSliced: true,
+    cost: ([key], { keyspace }) => 2 * readString(keyspace, key!).length * STRING_BYTE,
+    run: (args, context) => runSliced(context, steps(args, context)),
+  };
+}
 
 const readString = (keyspace: Keyspace, key: Uint8Array): Uint8Array =>
   keyspace.read(toBinary(key)).text ?? EMPTY_STRING;
@@ -68,7 +92,7 @@ function spanOf(
   return [at(first) * size, Math.min(length, at(last) + 1) * size];
 }
 
-function bitcount([key, from, to, unit, ...extra]: readonly Uint8Array[], { keyspace }: CommandContext): Reply {
+function* bitcount([key, from, to, unit, ...extra]: readonly Uint8Array[], { keyspace }: CommandContext): Steps<Reply> {
   const text = readString(keyspace, key!);
   if (extra.length > 0 || (from === undefined) !== (to === undefined)) throw syntaxError();
   const [first, end] = from === undefined ? [0, text.length * 8] : spanOf(text, from, to, unit);
@@ -81,6 +105,15 @@ function bitcount([key, from, to, unit, ...extra]: readonly Uint8Array[], { keys
   )
     return 0;
   let sum = 0;
+  for (let at = first; at < end; at += BITS_PER_SLICE) {
+    if (at > first) yield;
+    sum += countBits(text, at, Math.min(end, at + BITS_PER_SLICE));
+  }
+  return sum;
+}
+
+function countBits(text: Uint8Array, first: number, end: number): number {
+  let sum = 0;
   for (let at = first; at < end; ) {
     const isWholeByte = (at & 7) === 0 && at + 8 <= end;
     sum += isWholeByte ? POPCOUNT[text[at >>> 3]!]! : bitAt(text, at);
@@ -89,20 +122,33 @@ function bitcount([key, from, to, unit, ...extra]: readonly Uint8Array[], { keys
   return sum;
 }
 
-/** The number of set bits in each byte value. */
-const POPCOUNT: Uint8Array = Uint8Array.from({ length: 256 }, (_, byte) => byte.toString(2).replaceAll('0', '').length);
-
-function bitpos([key, bit, from, to, unit, ...extra]: readonly Uint8Array[], { keyspace }: CommandContext): Reply {
-  const target = isOne(bit!, 'ERR The bit argument must be 1 or 0.') ? 1 : 0;
-  if (extra.length > 0) throw syntaxError();
-  const { text } = keyspace.read(toBinary(key!));
-  if (text === undefined) return target === 1 ? -1 : 0;
-  const [first, end] = from === undefined ? [0, text.length * 8] : spanOf(text, from, to, unit);
+/** Returns -1 if no bit in the range equals `target`. */
+function findBit(text: Uint8Array, target: number, first: number, end: number): number {
   const skippedByte = target === 1 ? 0 : 0xff;
   for (let at = first; at < end; ) {
     if ((at & 7) === 0 && text[at >>> 3] === skippedByte) at += 8;
     else if (bitAt(text, at) === target) return at;
     else at += 1;
+  }
+  return -1;
+}
+
+/** The number of set bits in each byte value. */
+const POPCOUNT: Uint8Array = Uint8Array.from({ length: 256 }, (_, byte) => byte.toString(2).replaceAll('0', '').length);
+
+function* bitpos(
+  [key, bit, from, to, unit, ...extra]: readonly Uint8Array[],
+  { keyspace }: CommandContext,
+): Steps<Reply> {
+  const target = isOne(bit!, 'ERR The bit argument must be 1 or 0.') ? 1 : 0;
+  if (extra.length > 0) throw syntaxError();
+  const { text } = keyspace.read(toBinary(key!));
+  if (text === undefined) return target === 1 ? -1 : 0;
+  const [first, end] = from === undefined ? [0, text.length * 8] : spanOf(text, from, to, unit);
+  for (let at = first; at < end; at += BITS_PER_SLICE) {
+    if (at > first) yield;
+    const found = findBit(text, target, at, Math.min(end, at + BITS_PER_SLICE));
+    if (found >= 0) return found;
   }
   // Without an explicit end, the string counts as padded with zeros.
   return target === 0 && to === undefined && first < end ? text.length * 8 : -1;
@@ -122,11 +168,13 @@ function bitop([name, target, ...keys]: readonly Uint8Array[], { keyspace }: Com
   if (upper === 'NOT' && keys.length !== 1)
     throw new ErrorReply('ERR BITOP NOT must be called with a single source key.');
   const [first, ...others] = keys.map((key) => readString(keyspace, key)) as [Uint8Array, ...Uint8Array[]];
-  const result = new Uint8Array(Math.max(first.length, ...others.map(({ length }) => length)));
-  result.set(first);
-  if (upper === 'NOT') for (let at = 0; at < result.length; at++) result[at] = operation(result[at]!, 0);
-  for (const other of others)
-    for (let at = 0; at < result.length; at++) result[at] = operation(result[at]!, other[at] ?? 0);
+  const length = others.reduce((max, other) => Math.max(max, other.length), first.length);
+  const toWords = (bytes: Uint8Array): Int32Array =>
+    new Int32Array(zeroExtended(bytes, Math.ceil(length / 4) * 4).buffer);
+  const words = toWords(first);
+  for (const operand of upper === 'NOT' ? [words] : others.map(toWords))
+    for (let at = 0; at < words.length; at++) words[at] = operation(words[at]!, operand[at]!);
+  const result = new Uint8Array(words.buffer, 0, length);
   return keyspace.edit(toBinary(target!), (edit) => {
     if (result.length === 0) edit.clear();
     else edit.setString(result, false);

@@ -4,6 +4,7 @@ import type { Attempt } from '../../connection/blocked-clients.ts';
 import { toBinary } from '../../data/keyspace.ts';
 import { toClampedInteger, toFloat } from '../../data/numbers.ts';
 import { Double, ErrorReply, NULL_ARRAY, type Reply } from '../../resp/reply.ts';
+import { COST_MAX, ELEMENT_WRITE } from '../../work/cost.ts';
 import { countedKeys } from '../arguments/counted-keys.ts';
 import { type Command, type CommandContext, type Commands, syntaxError } from '../command.ts';
 import { type End, endOf, move, popItems } from './lists.ts';
@@ -42,13 +43,19 @@ const blockingPop = <T extends keyof Ends>(type: T, end: Ends[T], pop: Pop<T>): 
  */
 const multiPop = (type: keyof Ends, blocks: boolean): Command => ({
   arity: blocks ? -5 : -4,
-  ...(blocks ? { blocksConnection: true } : {}),
+  blocksConnection: blocks,
+  cost: (args, { sizeOf }) => {
+    const { keys, rest } = countedKeys(blocks ? args.slice(1) : args);
+    const largest = keys.reduce((size, key) => Math.max(size, sizeOf(key)), 0);
+    return Math.min(largest, rest[2] === undefined ? 0 : toClampedInteger(rest[2])) * ELEMENT_WRITE;
+  },
   run: (args, context) => {
     const { keys, rest } = countedKeys(blocks ? args.slice(1) : args);
     const [where, option, given, ...extra] = rest;
     if (where === undefined || extra.length > 0 || (option !== undefined && toBinary(option).toUpperCase() !== 'COUNT'))
       throw syntaxError();
-    const count = option === undefined ? 1 : toClampedInteger(given ?? option);
+    // A list can grow while the command is blocked, after its cost was checked.
+    const count = Math.min(COST_MAX / ELEMENT_WRITE, option === undefined ? 1 : toClampedInteger(given ?? option));
     if (count < 1) throw new ErrorReply('ERR count should be greater than 0');
     const names = keys.map(toBinary);
     const attempt =

@@ -2,33 +2,64 @@ import { toBinary } from '../../data/keyspace.ts';
 import { toFiniteFloat, toInteger } from '../../data/numbers.ts';
 import type { Value } from '../../data/value.ts';
 import { ErrorReply, OK, type Reply } from '../../resp/reply.ts';
-import { randomElement, randomElements } from '../arguments/random-elements.ts';
-import { scanCollection } from '../arguments/scan.ts';
-import { type CommandContext, type Commands, NEEDS_COORDINATION, syntaxError, unsupported } from '../command.ts';
+import { batched } from '../../work/batches.ts';
+import { ELEMENT_WRITE } from '../../work/cost.ts';
+import { forEachSliced, mapSliced, runSliced, type Steps } from '../../work/slicing.ts';
+import { randomElement, randomElements, sampleCost } from '../arguments/random-elements.ts';
+import { scanCollection, scanCost } from '../arguments/scan.ts';
+import {
+  type Command,
+  type CommandContext,
+  type Commands,
+  NEEDS_COORDINATION,
+  syntaxError,
+  unsupported,
+} from '../command.ts';
+
+/** Defines a command that reads a snapshot of a whole hash. */
+const readAll = (read: (value: Value) => Steps<Reply>): Command => ({
+  arity: 2,
+  isSliced: true,
+  cost: ([key], { sizeOf }) => sizeOf(key!),
+  run: ([key], context) => runSliced(context, read(context.keyspace.read(toBinary(key!)))),
+});
 
 export const hashes: Commands = {
-  HSET: { arity: -4, run: (args, context) => setFields(args, context, 'hset') },
-  HMSET: {
-    arity: -4,
-    run: async (args, context) => {
-      await setFields(args, context, 'hmset');
-      return OK;
+  HSET: batched(
+    { width: 2, weight: ELEMENT_WRITE, combine: 'sum' },
+    { arity: -4, run: (args, context) => setFields(args, context, 'hset') },
+  ),
+  HMSET: batched(
+    { width: 2, weight: ELEMENT_WRITE, combine: 'last' },
+    {
+      arity: -4,
+      run: async (args, context) => {
+        await setFields(args, context, 'hmset');
+        return OK;
+      },
     },
-  },
+  ),
   HGET: {
     arity: 3,
     run: ([key, field], { keyspace }) => keyspace.read(toBinary(key!)).field(toBinary(field!)) ?? null,
   },
-  HMGET: {
-    arity: -3,
-    run: ([key, ...fields], { keyspace }) => {
-      const value = keyspace.read(toBinary(key!));
-      return fields.map((field) => value.field(toBinary(field)) ?? null);
+  HMGET: batched(
+    { weight: 1, combine: 'concat' },
+    {
+      arity: -3,
+      run: ([key, ...fields], { keyspace }) => {
+        const value = keyspace.read(toBinary(key!));
+        return fields.map((field) => value.field(toBinary(field)) ?? null);
+      },
     },
-  },
-  HGETALL: { arity: 2, run: ([key], { keyspace }) => new Map(fieldsOf(keyspace.read(toBinary(key!)))) },
-  HKEYS: { arity: 2, run: ([key], { keyspace }) => keyspace.read(toBinary(key!)).names('hash') },
-  HVALS: { arity: 2, run: ([key], { keyspace }) => fieldsOf(keyspace.read(toBinary(key!))).map(([, text]) => text) },
+  ),
+  HGETALL: readAll(function* (value) {
+    const fields = new Map<string, Reply>();
+    yield* forEachSliced(value.elements('hash'), (name) => fields.set(name, value.field(name)!));
+    return fields;
+  }),
+  HKEYS: readAll((value) => mapSliced(value.elements('hash'), (name) => name)),
+  HVALS: readAll((value) => mapSliced(value.elements('hash'), (name) => value.field(name)!)),
   HLEN: { arity: 2, run: ([key], { keyspace }) => keyspace.read(toBinary(key!)).order('hash').size },
   HSTRLEN: {
     arity: 3,
@@ -36,6 +67,7 @@ export const hashes: Commands = {
   },
   HRANDFIELD: {
     arity: -2,
+    cost: sampleCost(1),
     run: ([key, count, option, ...extra], context) => {
       const value = context.keyspace.read(toBinary(key!));
       const withValues = option !== undefined && toBinary(option).toUpperCase() === 'WITHVALUES';
@@ -50,6 +82,7 @@ export const hashes: Commands = {
   },
   HSCAN: {
     arity: -3,
+    cost: scanCost,
     run: (args, { keyspace }) => scanCollection(args, keyspace, 'hash', (value, name) => [name, value.field(name)!]),
   },
   HSETNX: unsupported(4, NEEDS_COORDINATION),
@@ -57,15 +90,18 @@ export const hashes: Commands = {
     arity: 3,
     run: ([key, field], { keyspace }) => (keyspace.read(toBinary(key!)).field(toBinary(field!)) === undefined ? 0 : 1),
   },
-  HDEL: {
-    arity: -3,
-    run: ([key, ...fields], { keyspace }) =>
-      keyspace.edit(toBinary(key!), (edit) => {
-        const existing = [...new Set(fields.map(toBinary))].filter((field) => edit.value.field(field) !== undefined);
-        for (const field of existing) edit.removeField(field);
-        return existing.length;
-      }),
-  },
+  HDEL: batched(
+    { weight: ELEMENT_WRITE, combine: 'sum' },
+    {
+      arity: -3,
+      run: ([key, ...fields], { keyspace }) =>
+        keyspace.edit(toBinary(key!), (edit) => {
+          const existing = [...new Set(fields.map(toBinary))].filter((field) => edit.value.field(field) !== undefined);
+          for (const field of existing) edit.removeField(field);
+          return existing.length;
+        }),
+    },
+  ),
   HINCRBY: {
     arity: 4,
     run: ([key, field, by], { keyspace }) =>
@@ -77,9 +113,6 @@ export const hashes: Commands = {
       keyspace.edit(toBinary(key!), (edit) => edit.addFloatToField(toBinary(field!), toFiniteFloat(by!))),
   },
 };
-
-const fieldsOf = (value: Value): [string, Uint8Array][] =>
-  value.names('hash').map((name) => [name, value.field(name)!]);
 
 function setFields(
   [key, ...pairs]: readonly Uint8Array[],

@@ -2,8 +2,12 @@ import { randomBelow } from '@quorate/patterns/base';
 import { compileGlob } from '../../data/glob.ts';
 import { type Keyspace, toBinary } from '../../data/keyspace.ts';
 import { isIntegerString, toInteger } from '../../data/numbers.ts';
+import { SortedList } from '../../data/sorted-list.ts';
 import type { Value } from '../../data/value.ts';
 import { ErrorReply, OK, type Reply, Status } from '../../resp/reply.ts';
+import { batched } from '../../work/batches.ts';
+import { COST_MAX, ELEMENT_CLEAR, ELEMENT_WRITE, KEY_READ, KEY_WRITE, STRING_BYTE } from '../../work/cost.ts';
+import { READS_PER_SLICE, runSliced, SliceCounter, type Steps, WRITES_PER_SLICE } from '../../work/slicing.ts';
 import { expiryCondition } from '../arguments/expiry-options.ts';
 import { scanOptions } from '../arguments/scan.ts';
 import {
@@ -15,39 +19,26 @@ import {
   unsupported,
 } from '../command.ts';
 
-/** Keys that are removed at one go: others are served between, but for a transaction. */
-const REMOVED_AT_ONCE = 1000;
+const remove: Command = { arity: -2, isSliced: true, run: (keys, context) => runSliced(context, del(keys, context)) };
 
-const remove: Command = {
-  arity: -2,
-  run: async (keys, { keyspace }) => {
-    const all = [...new Set(keys.map(toBinary))];
-    const existing = all.filter((key) => keyspace.has(key));
-    // A key that has expired here may still exist on a node with another clock or a later expiry.
-    const kept = existing.length === all.length ? all : all.filter((key) => keyspace.isStored(key));
-    if (kept.length === 0) return keyspace.confirmUnchanged(all[0]!);
-    await Promise.all(kept.map((key) => keyspace.edit(key, (edit) => edit.clear())));
-    return existing.length;
-  },
-};
-
-const count: Command = {
-  arity: -2,
-  run: (names, { keyspace }) => names.filter((key) => keyspace.has(toBinary(key))).length,
-};
+const count: Command = batched(
+  { prefix: 0, weight: KEY_READ, combine: 'sum' },
+  { arity: -2, run: (names, { keyspace }) => names.filter((key) => keyspace.has(toBinary(key))).length },
+);
 
 const removeAll: Command = {
   arity: -1,
-  blocksConnection: true,
-  run: async ([option, ...extra], { keyspace, transaction }) => {
+  isSliced: true,
+  cost: (_args, { keyspace }) => keyspace.size * KEY_WRITE + keyspace.largeCellCount * ELEMENT_CLEAR,
+  run: ([option, ...extra], context) => {
     if (extra.length > 0 || (option !== undefined && !/^(A?SYNC)$/i.test(toBinary(option)))) throw syntaxError();
-    const keys = keyspace.stored;
-    while (keys.length > 0) {
-      const some = keys.splice(transaction.isRunning ? 0 : -REMOVED_AT_ONCE);
-      await Promise.all(some.map((key) => keyspace.edit(key, (edit) => edit.clear())));
-    }
-    return OK;
+    return runSliced(context, flush(context.keyspace));
   },
+};
+
+const copyCost: NonNullable<Command['cost']> = ([source], { keyspace, sizeOf }) => {
+  const value = keyspace.read(toBinary(source!));
+  return value.type === 'string' ? value.text!.length * STRING_BYTE : sizeOf(source!) * ELEMENT_WRITE;
 };
 
 const NOT_DUMPED = 'ERR DUMP and RESTORE are not supported: copy values with ordinary commands';
@@ -80,6 +71,7 @@ export const keys: Commands = {
   PEXPIRETIME: { arity: 2, run: ([key], { keyspace }) => timeOf(keyspace, key!, Math.floor) },
   RENAME: {
     arity: 3,
+    cost: copyCost,
     run: async ([from, to], { keyspace }) => {
       await rename(keyspace, toBinary(from!), toBinary(to!));
       return OK;
@@ -97,10 +89,12 @@ export const keys: Commands = {
       return 1;
     },
   },
-  COPY: { arity: -3, run: copy },
+  COPY: { arity: -3, cost: copyCost, run: copy },
   KEYS: {
     arity: 2,
-    run: ([pattern], { keyspace }) => keyspace.keysMatching(compileGlob(toBinary(pattern!))).sort(),
+    isSliced: true,
+    cost: (_args, { keyspace }) => keyspace.size * KEY_READ,
+    run: ([pattern], context) => runSliced(context, matchingKeys(context.keyspace, compileGlob(toBinary(pattern!)))),
   },
   RANDOMKEY: {
     arity: 1,
@@ -114,6 +108,7 @@ export const keys: Commands = {
   FLUSHALL: removeAll,
   SCAN: {
     arity: -2,
+    cost: ([cursor, ...options]) => scanOptions(cursor!, options).count * KEY_READ,
     run: ([cursor, ...options], { keyspace }) => {
       const { position, count, matches, type } = scanOptions(cursor!, options);
       const { keys, next } = keyspace.page(position, count);
@@ -135,6 +130,82 @@ export const keys: Commands = {
   DUMP: unsupported(2, NOT_DUMPED),
   RESTORE: unsupported(-4, NOT_DUMPED),
 };
+
+function* del(args: readonly Uint8Array[], { keyspace }: CommandContext): Steps<Promise<number>> {
+  const deletion = new Deletion(keyspace, args.length * KEY_WRITE <= COST_MAX ? COST_MAX : READS_PER_SLICE);
+  let removed = 0;
+  for (const arg of args) {
+    const key = toBinary(arg);
+    if (keyspace.has(key)) removed += 1;
+    // A key that has expired here may still exist on a node with another clock or a later expiry.
+    if (deletion.add(key)) yield deletion.takeWrites();
+  }
+  if (deletion.isEmpty) return keyspace.confirmUnchanged(toBinary(args[0]!));
+  return (yield* deletion.finish()).then(() => removed);
+}
+
+function* flush(keyspace: Keyspace): Steps<Promise<Reply>> {
+  const deletion = new Deletion(keyspace, keyspace.size * KEY_WRITE <= COST_MAX ? COST_MAX : READS_PER_SLICE);
+  for (const keys of keyspace.storedPages(WRITES_PER_SLICE))
+    for (const key of keys) if (deletion.add(key)) yield deletion.takeWrites();
+  return (yield* deletion.finish()).then(() => OK);
+}
+
+/** Deletes keys in slices. A large collection is made to expire, which hides it at once, and is purged afterwards. */
+class Deletion {
+  isEmpty = true;
+  readonly #keyspace: Keyspace;
+  readonly #sliceCost: number;
+  readonly #writes: Promise<unknown>[] = [];
+  readonly #large: string[] = [];
+  #cost = 0;
+
+  constructor(keyspace: Keyspace, sliceCost: number) {
+    this.#keyspace = keyspace;
+    this.#sliceCost = sliceCost;
+  }
+
+  /** Deletes a key if it is stored. Returns true if the slice is full. */
+  add(key: string): boolean {
+    const keyspace = this.#keyspace;
+    const cells = keyspace.cellCount(key);
+    this.isEmpty &&= cells === 0;
+    if (cells * ELEMENT_CLEAR > COST_MAX) {
+      this.#large.push(key);
+      if (keyspace.has(key)) this.#writes.push(keyspace.edit(key, (edit) => edit.expireAt(0)));
+    } else if (cells > 0) {
+      this.#writes.push(keyspace.edit(key, (edit) => edit.clear()));
+      this.#cost += Math.max(0, cells - 3) * ELEMENT_CLEAR;
+    }
+    this.#cost += KEY_WRITE;
+    return this.#cost > this.#sliceCost;
+  }
+
+  /** Ends the slice, and returns a promise for its writes. */
+  takeWrites(): Promise<unknown> {
+    this.#cost = 0;
+    return Promise.all(this.#writes.splice(0));
+  }
+
+  *finish(): Steps<Promise<unknown>> {
+    if (this.#large.length > 0) yield this.takeWrites();
+    for (const key of this.#large) yield* this.#keyspace.purge(key);
+    return this.takeWrites();
+  }
+}
+
+function* matchingKeys(keyspace: Keyspace, matches: (key: string) => boolean): Steps<Reply> {
+  const found = new SortedList<string>([], (a, b) => (a < b ? -1 : Number(a > b)));
+  const slice = new SliceCounter();
+  for (const keys of keyspace.storedPages(WRITES_PER_SLICE))
+    for (const key of keys) {
+      const isMatch = matches(key);
+      if (isMatch && keyspace.has(key)) found.add(key);
+      // Matching a long key takes longer.
+      if (slice.add((isMatch ? KEY_READ : 0) + 1 + key.length / 64)) yield;
+    }
+  return found.items;
+}
 
 function expire(
   [key, time, ...options]: readonly Uint8Array[],

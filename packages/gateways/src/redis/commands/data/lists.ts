@@ -6,25 +6,40 @@ import type { SortedList } from '../../data/sorted-list.ts';
 import type { Value } from '../../data/value.ts';
 import type { ValueEdit } from '../../data/value-edit.ts';
 import { ErrorReply, NULL_ARRAY, OK, type Reply } from '../../resp/reply.ts';
+import { type Batching, batched, removeElements } from '../../work/batches.ts';
+import { ELEMENT_WRITE } from '../../work/cost.ts';
+import { mapSliced, runSliced, SliceCounter, type Steps } from '../../work/slicing.ts';
+import { sampleCost } from '../arguments/random-elements.ts';
 import { spanOf, within } from '../arguments/ranges.ts';
-import { type CommandContext, type Commands, syntaxError } from '../command.ts';
+import { type Command, type CommandContext, type Commands, syntaxError } from '../command.ts';
 
 /** One end of a list. */
 export type End = 'left' | 'right';
 
+const ATOMIC_SEARCH_MAX = 10_000;
+const PUSH_BATCHING: Batching = { weight: ELEMENT_WRITE, combine: 'last' };
+
 export const lists: Commands = {
-  LPUSH: { arity: -3, run: (args, context) => push(args, context, 'left', false) },
-  RPUSH: { arity: -3, run: (args, context) => push(args, context, 'right', false) },
-  LPUSHX: { arity: -3, run: (args, context) => push(args, context, 'left', true) },
-  RPUSHX: { arity: -3, run: (args, context) => push(args, context, 'right', true) },
-  LPOP: { arity: -2, run: (args, context) => pop(args, context, 'left') },
-  RPOP: { arity: -2, run: (args, context) => pop(args, context, 'right') },
+  LPUSH: batched(PUSH_BATCHING, { arity: -3, run: (args, context) => push(args, context, 'left', false) }),
+  RPUSH: batched(PUSH_BATCHING, { arity: -3, run: (args, context) => push(args, context, 'right', false) }),
+  LPUSHX: batched(PUSH_BATCHING, { arity: -3, run: (args, context) => push(args, context, 'left', true) }),
+  RPUSHX: batched(PUSH_BATCHING, { arity: -3, run: (args, context) => push(args, context, 'right', true) }),
+  LPOP: { arity: -2, cost: sampleCost(ELEMENT_WRITE), run: (args, context) => pop(args, context, 'left') },
+  RPOP: { arity: -2, cost: sampleCost(ELEMENT_WRITE), run: (args, context) => pop(args, context, 'right') },
   LLEN: { arity: 2, run: ([key], { keyspace }) => positionsOf(keyspace.read(toBinary(key!))).size },
   LRANGE: {
     arity: 4,
-    run: ([key, from, to], { keyspace }) => {
-      const value = keyspace.read(toBinary(key!));
-      return within(positionsOf(value), from!, to!).map(([position]) => value.item(position));
+    isSliced: true,
+    cost: ([key, from, to], { sizeOf }) => {
+      const [first, end] = spanOf(sizeOf(key!), from!, to!);
+      return end - first;
+    },
+    run: ([key, from, to], context) => {
+      const value = context.keyspace.read(toBinary(key!));
+      return runSliced(
+        context,
+        mapSliced(within(positionsOf(value), from!, to!), ([position]) => value.item(position)),
+      );
     },
   },
   LINDEX: {
@@ -35,7 +50,7 @@ export const lists: Commands = {
       return found === undefined ? null : value.item(found[0]);
     },
   },
-  LPOS: { arity: -3, run: lpos },
+  LPOS: searching(-3, lpos),
   LSET: {
     arity: 4,
     run: ([key, index, item], { keyspace }) =>
@@ -48,34 +63,17 @@ export const lists: Commands = {
         return OK;
       }),
   },
-  LINSERT: {
-    arity: 5,
-    run: ([key, where, pivot, item], { keyspace }) => {
-      const side = toBinary(where!).toUpperCase();
-      if (side !== 'BEFORE' && side !== 'AFTER') throw syntaxError();
-      return keyspace.edit(toBinary(key!), (edit) => insert(edit, side, toBinary(pivot!), item!));
-    },
-  },
-  LREM: {
-    arity: 4,
-    run: ([key, count, item], { keyspace }) =>
-      keyspace.edit(toBinary(key!), (edit) => {
-        const limit = toClampedInteger(count!);
-        const removed = findItems(edit.value, toBinary(item!), limit || Number.POSITIVE_INFINITY);
-        for (const [position] of removed) edit.removeItem(position);
-        return removed.length;
-      }),
-  },
+  LINSERT: searching(5, linsert),
+  LREM: searching(4, lrem),
   LTRIM: {
     arity: 4,
-    run: ([key, from, to], { keyspace }) =>
-      keyspace.edit(toBinary(key!), (edit) => {
-        const positions = positionsOf(edit.value);
-        const [first, end] = spanOf(positions.size, from!, to!);
-        const removed = [...positions.slice(0, first), ...positions.slice(end, positions.size - end)];
-        for (const [position] of removed) edit.removeItem(position);
-        return OK;
-      }),
+    isSliced: true,
+    cost: ([key, from, to], { keyspace }) => {
+      const { size } = positionsOf(keyspace.read(toBinary(key!)));
+      const [first, end] = spanOf(size, from!, to!);
+      return (size - (end - first)) * ELEMENT_WRITE;
+    },
+    run: (args, context) => runSliced(context, ltrim(args, context)),
   },
   LMOVE: {
     arity: 5,
@@ -161,25 +159,75 @@ export async function move(
   const popped = keyspace.edit(first, (edit) => {
     [item] = popItems(edit, 1, source);
   });
-  const given = keyspace.edit(second, (edit) => pushItems(edit, [item!], target));
-  await Promise.all([popped, given]);
+  const pushed = keyspace.edit(second, (edit) => pushItems(edit, [item!], target));
+  await Promise.all([popped, pushed]);
   return item!;
 }
 
-function insert(edit: ValueEdit, side: 'BEFORE' | 'AFTER', pivot: string, item: Uint8Array): number {
-  const { value } = edit;
-  const positions = positionsOf(value);
-  if (positions.size === 0) return 0;
-  const at = findItems(value, pivot, 1)[0]?.[1];
-  if (at === undefined) return -1;
-  const next = side === 'AFTER' ? at + 1 : at;
-  const length = positions.size + 1;
-  if (next === 0) pushItems(edit, [item], 'left');
-  else edit.setItem(edit.positionBetween(positions.at(next - 1)![0], positions.at(next)?.[0]), item);
-  return length;
+/** Defines a command that searches a list, in slices if it is long. */
+function searching(
+  arity: number,
+  steps: (args: readonly Uint8Array[], context: CommandContext) => Steps<Reply | Promise<Reply>>,
+): Command {
+  return {
+    arity,
+    isSliced: true,
+    cost: ([key], { sizeOf }) => sizeOf(key!),
+    run: (args, context) => runSliced(context, steps(args, context)),
+  };
 }
 
-function lpos([key, item, ...rest]: readonly Uint8Array[], { keyspace }: CommandContext): Reply {
+/** Removes the items that `snapshot` has at these positions, unless they have been replaced since. */
+function removeItems(
+  context: CommandContext,
+  key: string,
+  snapshot: Value,
+  items: readonly Scored[],
+): Steps<Promise<number>> {
+  return removeElements(context, key, items, (edit, [position]) => {
+    if (!edit.value.hasItem(position, snapshot.item(position))) return false;
+    edit.removeItem(position);
+    return true;
+  });
+}
+
+function* ltrim([key, from, to]: readonly Uint8Array[], context: CommandContext): Steps<Promise<Reply>> {
+  const value = context.keyspace.read(toBinary(key!));
+  const positions = positionsOf(value);
+  const [first, end] = spanOf(positions.size, from!, to!);
+  const outside = positions.slice(0, first).concat(positions.slice(end, positions.size - end));
+  return (yield* removeItems(context, toBinary(key!), value, outside)).then(() => OK);
+}
+
+function* lrem([key, count, item]: readonly Uint8Array[], context: CommandContext): Steps<Promise<number>> {
+  const limit = toClampedInteger(count!) || Number.POSITIVE_INFINITY;
+  const value = context.keyspace.read(toBinary(key!));
+  return yield* removeItems(context, toBinary(key!), value, yield* findItems(value, item!, limit));
+}
+
+function* linsert(
+  [key, where, pivot, item]: readonly Uint8Array[],
+  { keyspace }: CommandContext,
+): Steps<Promise<number>> {
+  const side = toBinary(where!).toUpperCase();
+  if (side !== 'BEFORE' && side !== 'AFTER') throw syntaxError();
+  const name = toBinary(key!);
+  let found: string | undefined;
+  // The pivot can be removed during a sliced search.
+  do found = (yield* findItems(keyspace.read(name), pivot!, 1))[0]?.[0];
+  while (found !== undefined && !keyspace.read(name).hasItem(found, pivot!));
+  return keyspace.edit(name, (edit) => {
+    const positions = positionsOf(edit.value);
+    if (found === undefined) return positions.size === 0 ? 0 : -1;
+    const next = positions.countBefore(([position]) => position < found) + (side === 'AFTER' ? 1 : 0);
+    const length = positions.size + 1;
+    if (next === 0) pushItems(edit, [item!], 'left');
+    else edit.setItem(edit.positionBetween(positions.at(next - 1)![0], positions.at(next)?.[0]), item!);
+    return length;
+  });
+}
+
+function* lpos([key, item, ...rest]: readonly Uint8Array[], { keyspace }: CommandContext): Steps<Reply> {
   const options = { RANK: 1, COUNT: undefined as number | undefined, MAXLEN: 0 };
   for (let at = 0; at < rest.length; at += 2) {
     const name = toBinary(rest[at]!).toUpperCase();
@@ -197,9 +245,7 @@ function lpos([key, item, ...rest]: readonly Uint8Array[], { keyspace }: Command
   const value = keyspace.read(toBinary(key!));
   const skipped = Math.abs(rank) - 1;
   const wanted = count === 0 ? Number.POSITIVE_INFINITY : skipped + (count ?? 1);
-  const found = findItems(value, toBinary(item!), Math.sign(rank) * wanted, limit)
-    .slice(skipped)
-    .map(([, at]) => at);
+  const found = (yield* findItems(value, item!, Math.sign(rank) * wanted, limit)).slice(skipped).map(([, at]) => at);
   return count === undefined ? (found[0] ?? null) : found;
 }
 
@@ -207,12 +253,32 @@ function lpos([key, item, ...rest]: readonly Uint8Array[], { keyspace }: Command
  * Returns the positions and indexes of the first `count` matches, searching from the tail if `count` is negative.
  * `among` limits the items compared; 0 means all.
  */
-function findItems(value: Value, item: string, count: number, among: number = 0): (readonly [string, number])[] {
-  const found: (readonly [string, number])[] = [];
-  let seen = 0;
-  for (const [[position], at] of positionsOf(value).from(count < 0 ? 'last' : 'first')) {
-    if (toBinary(value.item(position)) === item) found.push([position, at]);
-    if (found.length === Math.abs(count) || ++seen === among) break;
+function* findItems(value: Value, item: Uint8Array, count: number, among: number = 0): Steps<Scored[]> {
+  const order = positionsOf(value);
+  const { size } = order;
+  const found: Scored[] = [];
+  const slice = new SliceCounter();
+  let copy: Scored[] | undefined;
+  // A search that is cheap enough stays atomic. A longer one continues on a copy, because the order can change.
+  for (const [[live], index] of order.from(count < 0 ? 'last' : 'first')) {
+    const seen = count < 0 ? size - 1 - index : index;
+    if (seen === ATOMIC_SEARCH_MAX) {
+      copy = order.items;
+      break;
+    }
+    if (isLast(live, index, seen)) break;
+  }
+  for (let seen = ATOMIC_SEARCH_MAX; copy !== undefined && seen < size; seen++) {
+    const index = count < 0 ? size - 1 - seen : seen;
+    if (isLast(copy[index]![0], index, seen)) break;
+    if (slice.add()) yield;
   }
   return found;
+
+  /** Compares one item, and returns whether the search is over. */
+  function isLast(position: string, index: number, seen: number): boolean {
+    const candidate = value.item(position);
+    if (candidate.length === item.length && Buffer.compare(candidate, item) === 0) found.push([position, index]);
+    return found.length === Math.abs(count) || seen + 1 === among;
+  }
 }

@@ -1,58 +1,81 @@
 import { toBinary } from '../../data/keyspace.ts';
 import { toClampedInteger } from '../../data/numbers.ts';
-import type { Value } from '../../data/value.ts';
-import { ErrorReply, type Reply } from '../../resp/reply.ts';
-import { countedKeys } from '../arguments/counted-keys.ts';
-import { randomElement, randomElements } from '../arguments/random-elements.ts';
-import { scanCollection } from '../arguments/scan.ts';
-import { type CommandContext, type Commands, syntaxError } from '../command.ts';
+import { ErrorReply } from '../../resp/reply.ts';
+import { batched } from '../../work/batches.ts';
+import { ELEMENT_WRITE } from '../../work/cost.ts';
+import { finish, runSliced, type Steps } from '../../work/slicing.ts';
+import { randomElement, randomElements, sampleCost } from '../arguments/random-elements.ts';
+import { scanCollection, scanCost } from '../arguments/scan.ts';
+import { type Command, type CommandContext, type Commands, syntaxError } from '../command.ts';
+import { algebraCost, intersectionSize, readInputs, type SetOperation, visitMembers } from './set-algebra.ts';
 
-type Combine = (values: readonly Value[]) => readonly string[];
+/** Defines `SUNION`, `SINTER` or `SDIFF`. */
+const replying = (operation: SetOperation, arity: number = -2): Command => ({
+  arity,
+  isSliced: true,
+  cost: (keys, { sizeOf }) => algebraCost(operation, keys.map(sizeOf), false),
+  run: (keys, context) => runSliced(context, combine(operation, keys, context)),
+});
 
-const union: Combine = (values) => values.flatMap((value) => value.names('set'));
-const intersection: Combine = (values) => {
-  const smallest = values.reduce((a, b) => (b.order('set').size < a.order('set').size ? b : a));
-  return smallest.names('set').filter((one) => values.every((value) => value.hasMember(one)));
-};
-const difference: Combine = ([first, ...rest]) =>
-  first!.names('set').filter((one) => !rest.some((value) => value.hasMember(one)));
+/** Defines the `STORE` form. */
+const storing = (operation: SetOperation): Command => ({
+  arity: -3,
+  cost: ([, ...keys], { sizeOf }) => algebraCost(operation, keys.map(sizeOf), true),
+  run: ([target, ...keys], context) => {
+    const members = finish(combine(operation, keys, context));
+    return context.keyspace.edit(toBinary(target!), (edit) => {
+      edit.clear();
+      for (const member of members) edit.addMember(member);
+      return members.size;
+    });
+  },
+});
 
 export const sets: Commands = {
-  SADD: {
-    arity: -3,
-    run: ([key, ...members], { keyspace }) =>
-      keyspace.edit(toBinary(key!), (edit) => {
-        const { value } = edit;
-        const named = new Set(members.map(toBinary));
-        const added = [...named].filter((member) => !value.hasMember(member)).length;
-        // Existing members are written too, so that this add wins over a concurrent remove.
-        for (const member of named) edit.addMember(member);
-        return added;
-      }),
-  },
-  SREM: {
-    arity: -3,
-    run: ([key, ...members], { keyspace }) =>
-      keyspace.edit(toBinary(key!), (edit) => {
-        const { value } = edit;
-        const removed = new Set(members.map(toBinary).filter((member) => value.hasMember(member)));
-        for (const member of removed) edit.removeMember(member);
-        return removed.size;
-      }),
-  },
-  SMEMBERS: { arity: 2, run: ([key], { keyspace }) => new Set(keyspace.read(toBinary(key!)).names('set')) },
+  SADD: batched(
+    { weight: ELEMENT_WRITE, combine: 'sum' },
+    {
+      arity: -3,
+      run: ([key, ...members], { keyspace }) =>
+        keyspace.edit(toBinary(key!), (edit) => {
+          const { value } = edit;
+          const named = new Set(members.map(toBinary));
+          const added = [...named].filter((member) => !value.hasMember(member)).length;
+          // Existing members are written too, so that this add wins over a concurrent remove.
+          for (const member of named) edit.addMember(member);
+          return added;
+        }),
+    },
+  ),
+  SREM: batched(
+    { weight: ELEMENT_WRITE, combine: 'sum' },
+    {
+      arity: -3,
+      run: ([key, ...members], { keyspace }) =>
+        keyspace.edit(toBinary(key!), (edit) => {
+          const { value } = edit;
+          const removed = new Set(members.map(toBinary).filter((member) => value.hasMember(member)));
+          for (const member of removed) edit.removeMember(member);
+          return removed.size;
+        }),
+    },
+  ),
+  SMEMBERS: replying('union', 2),
   SISMEMBER: {
     arity: 3,
     run: ([key, member], { keyspace }) => (keyspace.read(toBinary(key!)).hasMember(toBinary(member!)) ? 1 : 0),
   },
   SCARD: { arity: 2, run: ([key], { keyspace }) => keyspace.read(toBinary(key!)).order('set').size },
-  SMISMEMBER: {
-    arity: -3,
-    run: ([key, ...members], { keyspace }) => {
-      const value = keyspace.read(toBinary(key!));
-      return members.map((member) => (value.hasMember(toBinary(member)) ? 1 : 0));
+  SMISMEMBER: batched(
+    { weight: 1, combine: 'concat' },
+    {
+      arity: -3,
+      run: ([key, ...members], { keyspace }) => {
+        const value = keyspace.read(toBinary(key!));
+        return members.map((member) => (value.hasMember(toBinary(member)) ? 1 : 0));
+      },
     },
-  },
+  ),
   SMOVE: {
     arity: 4,
     run: async ([from, to, given], { keyspace }) => {
@@ -70,6 +93,7 @@ export const sets: Commands = {
   },
   SRANDMEMBER: {
     arity: -2,
+    cost: sampleCost(1),
     run: ([key, count, ...extra], context) => {
       if (extra.length > 0) throw syntaxError();
       const members = context.keyspace.read(toBinary(key!)).order('set');
@@ -79,6 +103,7 @@ export const sets: Commands = {
   },
   SPOP: {
     arity: -2,
+    cost: sampleCost(ELEMENT_WRITE),
     run: ([key, count, ...extra], context) => {
       if (extra.length > 0) throw syntaxError();
       if (count !== undefined && toClampedInteger(count) < 0)
@@ -92,42 +117,23 @@ export const sets: Commands = {
       });
     },
   },
-  SSCAN: { arity: -3, run: (args, { keyspace }) => scanCollection(args, keyspace, 'set', (_value, name) => [name]) },
-  SUNION: { arity: -2, run: (keys, context) => combined(keys, context, union) },
-  SINTER: { arity: -2, run: (keys, context) => combined(keys, context, intersection) },
-  SDIFF: { arity: -2, run: (keys, context) => combined(keys, context, difference) },
-  SUNIONSTORE: { arity: -3, run: (keys, context) => store(keys, context, union) },
-  SINTERSTORE: { arity: -3, run: (keys, context) => store(keys, context, intersection) },
-  SDIFFSTORE: { arity: -3, run: (keys, context) => store(keys, context, difference) },
-  SINTERCARD: {
+  SSCAN: {
     arity: -3,
-    run: (args, context) => {
-      const { keys, rest } = countedKeys(args);
-      const limit = rest.length === 0 ? 0 : limitOf(rest);
-      const { size } = combined(keys, context, intersection);
-      return limit === 0 ? size : Math.min(limit, size);
-    },
+    cost: scanCost,
+    run: (args, { keyspace }) => scanCollection(args, keyspace, 'set', (_value, name) => [name]),
   },
+  SUNION: replying('union'),
+  SINTER: replying('inter'),
+  SDIFF: replying('diff'),
+  SUNIONSTORE: storing('union'),
+  SINTERSTORE: storing('inter'),
+  SDIFFSTORE: storing('diff'),
+  SINTERCARD: intersectionSize((value) => value.is('set')),
 };
 
-function limitOf([option, value, ...extra]: readonly Uint8Array[]): number {
-  if (toBinary(option!).toUpperCase() !== 'LIMIT' || value === undefined || extra.length > 0) throw syntaxError();
-  const limit = toClampedInteger(value);
-  if (limit < 0) throw new ErrorReply("ERR LIMIT can't be negative");
-  return limit;
-}
-
-function combined(keys: readonly Uint8Array[], { keyspace }: CommandContext, combine: Combine): ReadonlySet<string> {
-  const values = keys.map((key) => keyspace.read(toBinary(key)));
-  for (const value of values) value.is('set');
-  return new Set(combine(values));
-}
-
-function store([target, ...keys]: readonly Uint8Array[], context: CommandContext, combine: Combine): Promise<Reply> {
-  const members = combined(keys, context, combine);
-  return context.keyspace.edit(toBinary(target!), (edit) => {
-    edit.clear();
-    for (const member of members) edit.addMember(member);
-    return members.size;
-  });
+function* combine(operation: SetOperation, keys: readonly Uint8Array[], context: CommandContext): Steps<Set<string>> {
+  const values = yield* readInputs(keys, context, (value) => value.is('set'));
+  const members = new Set<string>();
+  yield* visitMembers(operation, values, (member) => members.add(member));
+  return members;
 }

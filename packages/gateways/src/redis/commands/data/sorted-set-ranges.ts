@@ -1,32 +1,45 @@
 /** Ranges of a sorted set: by rank, by score, or by member if all scores are equal. */
+import { bytesFromBinary } from '@quorate/patterns/base';
 import { toBinary } from '../../data/keyspace.ts';
 import { toClampedInteger } from '../../data/numbers.ts';
 import type { Scored } from '../../data/order-cache.ts';
 import type { SortedList } from '../../data/sorted-list.ts';
+import type { ValueEdit } from '../../data/value-edit.ts';
 import { ErrorReply, type Reply } from '../../resp/reply.ts';
+import { removeElements } from '../../work/batches.ts';
+import { ELEMENT_WRITE } from '../../work/cost.ts';
+import { runSliced } from '../../work/slicing.ts';
 import { scoreBound, spanOf } from '../arguments/ranges.ts';
-import { type CommandContext, type Commands, syntaxError } from '../command.ts';
+import { type Command, type CommandContext, type Commands, syntaxError } from '../command.ts';
 import { scoredReply, scoresOf } from './sorted-sets.ts';
 
 type Span = readonly [first: number, end: number];
 /** Converts a lower and an upper bound to a range of ranks. */
-type SpanOf = (scores: SortedList<Scored>, least: Uint8Array, limit: Uint8Array) => Span;
+type SpanOf = (scores: SortedList<Scored>, min: Uint8Array, max: Uint8Array) => Span;
+
+/** A range of ranks in a sorted set, and how to return it. */
+interface Selection {
+  readonly scores: SortedList<Scored>;
+  readonly span: Span;
+  readonly isReversed: boolean;
+  readonly withScores: boolean;
+}
 
 const byRank: SpanOf = (scores, from, to) => spanOf(scores.size, from, to);
 
-const byScore: SpanOf = (scores, least, limit) => {
-  const [low, high] = [scoreBound(least), scoreBound(limit)];
+const byScore: SpanOf = (scores, min, max) => {
+  const [low, high] = [scoreBound(min), scoreBound(max)];
   return [
     scores.countBefore(([, score]) => (low.isExclusive ? score <= low.at : score < low.at)),
     scores.countBefore(([, score]) => (high.isExclusive ? score < high.at : score <= high.at)),
   ];
 };
 
-const byName: SpanOf = (scores, least, limit) => {
-  const [first, end] = [nameBound(least), nameBound(limit)];
+const byName: SpanOf = (scores, min, max) => {
+  const [first, end] = [nameBound(min), nameBound(max)];
   return [
-    scores.countBefore(([name]) => first(name) < 0 || (first(name) === 0 && least[0] === OUT)),
-    scores.countBefore(([name]) => end(name) < 0 || (end(name) === 0 && limit[0] === IN)),
+    scores.countBefore(([name]) => first(name) < 0 || (first(name) === 0 && min[0] === OUT)),
+    scores.countBefore(([name]) => end(name) < 0 || (end(name) === 0 && max[0] === IN)),
   ];
 };
 
@@ -44,46 +57,66 @@ function nameBound(bytes: Uint8Array): (name: string) => number {
 
 const count = (spanOf: SpanOf) => ({
   arity: 4,
-  run: ([key, least, limit]: readonly Uint8Array[], context: CommandContext): Reply => {
-    const [first, end] = spanOf(scoresOf(context, key!), least!, limit!);
+  run: ([key, min, max]: readonly Uint8Array[], context: CommandContext): Reply => {
+    const [first, end] = spanOf(scoresOf(context, key!), min!, max!);
     return Math.max(0, end - first);
   },
 });
 
-const removal = (spanOf: SpanOf) => ({
-  arity: 4,
-  run: ([key, least, limit]: readonly Uint8Array[], { keyspace }: CommandContext): Promise<Reply> =>
-    keyspace.edit(toBinary(key!), (edit) => {
-      const scores = edit.value.order('zset');
-      const removed = part(scores, spanOf(scores, least!, limit!));
-      for (const [member] of removed) edit.removeScore(member);
-      return removed.length;
-    }),
-});
+function removal(spanOf: SpanOf): Command {
+  const select = ([key, min, max]: readonly Uint8Array[], context: Pick<CommandContext, 'keyspace'>): Selection => {
+    const scores = scoresOf(context, key!);
+    return { scores, span: spanOf(scores, min!, max!), isReversed: false, withScores: false };
+  };
+  const remove = (edit: ValueEdit, [member, score]: Scored): boolean => {
+    const { value } = edit;
+    if (value.type !== 'zset' || value.score(member) !== score) return false;
+    edit.removeScore(member);
+    return true;
+  };
+  return {
+    arity: 4,
+    isSliced: true,
+    cost: (args, context) => lengthOf(select(args, context)) * ELEMENT_WRITE,
+    run: (args, context) =>
+      runSliced(context, removeElements(context, toBinary(args[0]!), membersOf(select(args, context)), remove)),
+  };
+}
 
-/** Defines an older command as `ZRANGE` with fixed options. */
-const legacyRange = (...words: readonly string[]) => ({
-  arity: -4,
-  run: (args: readonly Uint8Array[], context: CommandContext): Reply => {
-    // The command's name already determines these options.
-    if (args.slice(3).some((arg) => /^(REV|BYSCORE|BYLEX)$/i.test(toBinary(arg)))) throw syntaxError();
-    return range([...args, ...words.map(word)], context);
-  },
-});
+/** Defines `ZRANGE`, or an older command that is `ZRANGE` with fixed options. */
+function range(...fixed: readonly string[]): Command {
+  const options = fixed.map((option) => bytesFromBinary(option));
+  const select = (args: readonly Uint8Array[], context: Pick<CommandContext, 'keyspace'>): Selection => {
+    // The name of an older command already determines these options.
+    if (fixed.length > 0 && args.slice(3).some((arg) => /^(REV|BYSCORE|BYLEX)$/i.test(toBinary(arg))))
+      throw syntaxError();
+    return selectRange([...args, ...options], context);
+  };
+  return {
+    arity: -4,
+    isSliced: true,
+    cost: (args, context) => lengthOf(select(args, context)),
+    run: (args, context) => {
+      const selection = select(args, context);
+      return runSliced(context, scoredReply(membersOf(selection), selection.withScores, context));
+    },
+  };
+}
 
 export const sortedSetRanges: Commands = {
-  ZRANGE: { arity: -4, run: range },
-  ZREVRANGE: legacyRange('REV'),
-  ZRANGEBYSCORE: legacyRange('BYSCORE'),
-  ZREVRANGEBYSCORE: legacyRange('BYSCORE', 'REV'),
-  ZRANGEBYLEX: legacyRange('BYLEX'),
-  ZREVRANGEBYLEX: legacyRange('BYLEX', 'REV'),
+  ZRANGE: range(),
+  ZREVRANGE: range('REV'),
+  ZRANGEBYSCORE: range('BYSCORE'),
+  ZREVRANGEBYSCORE: range('BYSCORE', 'REV'),
+  ZRANGEBYLEX: range('BYLEX'),
+  ZREVRANGEBYLEX: range('BYLEX', 'REV'),
   ZRANGESTORE: {
     arity: -5,
-    run: ([target, source, ...args], context) => {
-      const { found, withScores } = rangeOf([source!, ...args], context);
-      if (withScores) throw syntaxError();
-      return storeScores(context, target!, found);
+    cost: ([, ...args], context) => lengthOf(selectRange(args, context)) * ELEMENT_WRITE,
+    run: ([target, ...args], context) => {
+      const selection = selectRange(args, context);
+      if (selection.withScores) throw syntaxError();
+      return storeScores(context, target!, membersOf(selection));
     },
   },
   ZCOUNT: count(byScore),
@@ -92,8 +125,6 @@ export const sortedSetRanges: Commands = {
   ZREMRANGEBYRANK: removal(byRank),
   ZREMRANGEBYLEX: removal(byName),
 };
-
-const word = (text: string): Uint8Array => Uint8Array.from(text, (tag) => tag.charCodeAt(0));
 
 export function storeScores(
   { keyspace }: CommandContext,
@@ -107,19 +138,17 @@ export function storeScores(
   });
 }
 
-function part(scores: SortedList<Scored>, [first, end]: Span): Scored[] {
-  return end <= first ? [] : scores.slice(first, end - first);
+const lengthOf = ({ span: [first, end] }: Selection): number => Math.max(0, end - first);
+
+function membersOf(selection: Selection): Scored[] {
+  const members = selection.scores.slice(selection.span[0], lengthOf(selection));
+  return selection.isReversed ? members.reverse() : members;
 }
 
-function range(args: readonly Uint8Array[], context: CommandContext): Reply {
-  const { found, withScores } = rangeOf(args, context);
-  return scoredReply(found, withScores, context);
-}
-
-function rangeOf(
+function selectRange(
   [key, from, to, ...rest]: readonly Uint8Array[],
-  context: CommandContext,
-): { readonly found: readonly Scored[]; readonly withScores: boolean } {
+  context: Pick<CommandContext, 'keyspace'>,
+): Selection {
   const options = new Set<string>();
   let limit: readonly [number, number] | undefined;
   for (let at = 0; at < rest.length; at++) {
@@ -138,13 +167,9 @@ function rangeOf(
     throw new ErrorReply('ERR syntax error, WITHSCORES not supported in combination with BYLEX');
   const scores = scoresOf(context, key!);
   const span = spanOf(scores, ...spanArgs(spanOf === byRank, isReversed, from!, to!));
-  if (spanOf === byRank && isReversed) {
-    const [first, end] = span;
-    return { found: part(scores, [scores.size - end, scores.size - first]).reverse(), withScores };
-  }
-  const [first, end] = limit === undefined ? span : limited(span, limit, isReversed);
-  const found = part(scores, [first, end]);
-  return { found: isReversed ? found.reverse() : found, withScores };
+  const selection = { scores, isReversed, withScores };
+  if (spanOf === byRank && isReversed) return { ...selection, span: [scores.size - span[1], scores.size - span[0]] };
+  return { ...selection, span: limit === undefined ? span : limited(span, limit, isReversed) };
 }
 
 /** A reversed range by score or member lists its upper bound first. */

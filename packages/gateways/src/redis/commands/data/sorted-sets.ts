@@ -5,74 +5,102 @@ import type { SortedList } from '../../data/sorted-list.ts';
 import type { ValueEdit } from '../../data/value-edit.ts';
 import { formatNumber } from '../../resp/format-number.ts';
 import { Double, ErrorReply, NULL_ARRAY, type Reply } from '../../resp/reply.ts';
-import { randomElement, randomElements } from '../arguments/random-elements.ts';
-import { scanCollection } from '../arguments/scan.ts';
+import { batched } from '../../work/batches.ts';
+import { ELEMENT_WRITE } from '../../work/cost.ts';
+import { finish, forEachSliced, type Steps } from '../../work/slicing.ts';
+import { randomElement, randomElements, sampleCost } from '../arguments/random-elements.ts';
+import { scanCollection, scanCost } from '../arguments/scan.ts';
 import { type CommandContext, type Commands, NEEDS_COORDINATION, syntaxError } from '../command.ts';
 
 export const sortedSets: Commands = {
-  ZADD: {
-    arity: -4,
-    needsCore: ([, ...args]) => optionsOf(args).some((option) => !OPTIONS.includes(option)),
-    run: add,
-  },
+  ZADD: batched(
+    {
+      prefix: ([, ...args]) => 1 + optionsOf(args).length,
+      width: 2,
+      weight: ELEMENT_WRITE,
+      combine: 'sum',
+      validate: toFloat,
+    },
+    {
+      arity: -4,
+      needsCore: ([, ...args]) => optionsOf(args).some((option) => !OPTIONS.includes(option)),
+      run: add,
+    },
+  ),
   ZINCRBY: {
     arity: 4,
     run: ([key, by, member], { keyspace }) =>
       keyspace.edit(toBinary(key!), (edit) => new Double(edit.addToScore(toBinary(member!), toFloat(by!)))),
   },
-  ZREM: {
-    arity: -3,
-    run: ([key, ...members], { keyspace }) =>
-      keyspace.edit(toBinary(key!), (edit) => {
-        const { value } = edit;
-        const removed = new Set(members.map(toBinary).filter((member) => value.score(member) !== undefined));
-        for (const member of removed) edit.removeScore(member);
-        return removed.size;
-      }),
-  },
+  ZREM: batched(
+    { weight: ELEMENT_WRITE, combine: 'sum' },
+    {
+      arity: -3,
+      run: ([key, ...members], { keyspace }) =>
+        keyspace.edit(toBinary(key!), (edit) => {
+          const { value } = edit;
+          const removed = new Set(members.map(toBinary).filter((member) => value.score(member) !== undefined));
+          for (const member of removed) edit.removeScore(member);
+          return removed.size;
+        }),
+    },
+  ),
   ZSCORE: {
     arity: 3,
     run: ([key, member], { keyspace }) => scoreOrNull(keyspace.read(toBinary(key!)).score(toBinary(member!))),
   },
-  ZMSCORE: {
-    arity: -3,
-    run: ([key, ...members], { keyspace }) => {
-      const value = keyspace.read(toBinary(key!));
-      return members.map((member) => scoreOrNull(value.score(toBinary(member))));
+  ZMSCORE: batched(
+    { weight: 1, combine: 'concat' },
+    {
+      arity: -3,
+      run: ([key, ...members], { keyspace }) => {
+        const value = keyspace.read(toBinary(key!));
+        return members.map((member) => scoreOrNull(value.score(toBinary(member))));
+      },
     },
-  },
+  ),
   ZCARD: { arity: 2, run: ([key], context) => scoresOf(context, key!).size },
   ZRANK: { arity: -3, run: (args, context) => rank(args, context, (at) => at) },
   ZREVRANK: { arity: -3, run: (args, context) => rank(args, context, (at, size) => size - 1 - at) },
-  ZPOPMIN: { arity: -2, run: (args, context) => pop(args, context, 'min') },
-  ZPOPMAX: { arity: -2, run: (args, context) => pop(args, context, 'max') },
+  ZPOPMIN: { arity: -2, cost: sampleCost(ELEMENT_WRITE), run: (args, context) => pop(args, context, 'min') },
+  ZPOPMAX: { arity: -2, cost: sampleCost(ELEMENT_WRITE), run: (args, context) => pop(args, context, 'max') },
   ZRANDMEMBER: {
     arity: -2,
+    cost: sampleCost(1),
     run: ([key, count, option, ...extra], context) => {
       const withScores = option !== undefined && toBinary(option).toUpperCase() === 'WITHSCORES';
       if (extra.length > 0 || (option !== undefined && !withScores)) throw syntaxError();
       const scores = scoresOf(context, key!);
       if (count === undefined) return randomElement(context, scores)?.[0] ?? null;
-      return scoredReply(randomElements(context, scores, count), withScores, context);
+      return finish(scoredReply(randomElements(context, scores, count), withScores, context));
     },
   },
   ZSCAN: {
     arity: -3,
+    cost: scanCost,
     run: (args, { keyspace }) =>
       scanCollection(args, keyspace, 'zset', (value, name) => [name, formatNumber(value.score(name)!)]),
   },
 };
 
-export const scoresOf = ({ keyspace }: CommandContext, key: Uint8Array): SortedList<Scored> =>
+export const scoresOf = ({ keyspace }: Pick<CommandContext, 'keyspace'>, key: Uint8Array): SortedList<Scored> =>
   keyspace.read(toBinary(key)).order('zset');
 
 const scoreOrNull = (score: number | undefined): Reply => (score === undefined ? null : new Double(score));
 
 /** With scores, the reply is an array of pairs in RESP3 and a flat array in RESP2. */
-export function scoredReply(scores: readonly Scored[], withScores: boolean, { version }: CommandContext): Reply {
-  if (!withScores) return scores.map(([member]) => member);
-  const pairs = scores.map(([member, score]) => [member, new Double(score)]);
-  return version === 3 ? pairs : pairs.flat();
+export function* scoredReply(
+  scores: readonly Scored[],
+  withScores: boolean,
+  { version }: CommandContext,
+): Steps<Reply> {
+  const reply: Reply[] = [];
+  yield* forEachSliced(scores, ([member, score]) => {
+    if (!withScores) reply.push(member);
+    else if (version === 3) reply.push([member, new Double(score)]);
+    else reply.push(member, new Double(score));
+  });
+  return reply;
 }
 
 const OPTIONS = ['XX', 'CH', 'INCR'];
@@ -138,7 +166,9 @@ function pop(
     const taken = popScored(edit, limit, end);
     // Without a count, RESP3 returns the pair itself rather than an array of pairs.
     const isOne = count === undefined && context.version === 3;
-    return isOne ? taken.flatMap(([member, score]) => [member, new Double(score)]) : scoredReply(taken, true, context);
+    return isOne
+      ? taken.flatMap(([member, score]) => [member, new Double(score)])
+      : finish(scoredReply(taken, true, context));
   });
 }
 

@@ -1,6 +1,8 @@
 import { type Keyspace, toBinary } from '../../data/keyspace.ts';
 import { toClampedInteger, toFloat, toInteger } from '../../data/numbers.ts';
 import { ErrorReply, OK, type Reply } from '../../resp/reply.ts';
+import { batched } from '../../work/batches.ts';
+import { type CostContext, KEY_READ, KEY_WRITE, STRING_BYTE } from '../../work/cost.ts';
 import { expiryOf, isExpiryUnit } from '../arguments/expiry-options.ts';
 import { type Command, type CommandContext, type Commands, needsCoordination, syntaxError } from '../command.ts';
 
@@ -58,26 +60,33 @@ export const strings: Commands = {
       }),
   },
   GETEX: { arity: -2, run: getAndExpire },
-  MGET: {
-    arity: -2,
-    run: (keys, { keyspace }) =>
-      keys.map((key) => {
-        const value = keyspace.read(toBinary(key));
-        return value.type === 'string' ? (value.text ?? null) : null;
-      }),
-  },
-  MSET: {
-    arity: -3,
-    run: async (args, { keyspace }) => {
-      await setAll(args, keyspace);
-      return OK;
+  MGET: batched(
+    { prefix: 0, weight: KEY_READ, combine: 'concat' },
+    {
+      arity: -2,
+      run: (keys, { keyspace }) =>
+        keys.map((key) => {
+          const value = keyspace.read(toBinary(key));
+          return value.type === 'string' ? (value.text ?? null) : null;
+        }),
     },
-  },
+  ),
+  MSET: batched(
+    { prefix: 0, width: 2, weight: KEY_WRITE, combine: 'last' },
+    {
+      arity: -3,
+      run: async (args, { keyspace }) => {
+        await setAll(args, keyspace);
+        return OK;
+      },
+    },
+  ),
   STRLEN: { arity: 2, run: ([key], { keyspace }) => keyspace.read(toBinary(key!)).text?.length ?? 0 },
   GETRANGE: { arity: 4, run: getRange },
   SUBSTR: { arity: 4, run: getRange },
   SETRANGE: {
     arity: 4,
+    cost: ([key, offset, part], context) => rewriteCost(context, key!, toInteger(offset!) + part!.length),
     run: ([key, offset, part], context) => {
       const from = toInteger(offset!);
       if (from < 0) throw new ErrorReply('ERR offset is out of range');
@@ -86,7 +95,11 @@ export const strings: Commands = {
         : overwrite(context, key!, part!, () => from);
     },
   },
-  APPEND: { arity: 3, run: ([key, extra], context) => overwrite(context, key!, extra!, (length) => length) },
+  APPEND: {
+    arity: 3,
+    cost: ([key], context) => rewriteCost(context, key!, 0),
+    run: ([key, extra], context) => overwrite(context, key!, extra!, (length) => length),
+  },
   INCR: { arity: 2, run: ([key], context) => add(context, key!, 1) },
   DECR: { arity: 2, run: ([key], context) => add(context, key!, -1) },
   INCRBY: { arity: 3, run: ([key, by], context) => add(context, key!, toInteger(by!)) },
@@ -147,6 +160,13 @@ function overwrite(
     edit.setString(text, true);
     return text.length;
   });
+}
+
+/** The cost of rewriting a string that will be at least `length` bytes long. */
+export function rewriteCost({ keyspace }: CostContext, key: Uint8Array, length: number): number {
+  // Beyond the size limit, the command fails without doing the work.
+  if (length > STRING_BYTES_MAX) return 0;
+  return Math.max(length, keyspace.read(toBinary(key)).text?.length ?? 0) * STRING_BYTE;
 }
 
 /** Returns a copy that is padded with zeros to at least `length` bytes. */

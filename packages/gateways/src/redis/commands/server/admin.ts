@@ -1,7 +1,7 @@
 /** Commands that administration and monitoring tools send. */
 
 import type { GatewayContext } from '../../context.ts';
-import { compileGlob } from '../../data/glob.ts';
+import { compileGlob, patternsCost } from '../../data/glob.ts';
 import { toBinary } from '../../data/keyspace.ts';
 import { toInteger } from '../../data/numbers.ts';
 import { ErrorReply, OK, type Reply } from '../../resp/reply.ts';
@@ -34,7 +34,7 @@ export const admin: Commands = {
       return gateway.copies() - 1;
     },
   },
-  CONFIG: { arity: -2, run: config },
+  CONFIG: { arity: -2, cost: patternsCost, run: config },
   LATENCY: { arity: -2, run: ([subcommand]) => (toBinary(subcommand!).toUpperCase() === 'RESET' ? 0 : []) },
   SLOWLOG: {
     arity: -2,

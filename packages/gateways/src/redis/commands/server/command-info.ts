@@ -1,12 +1,16 @@
 import { toBinary } from '../../data/keyspace.ts';
 import { ErrorReply, NULL_ARRAY, type Reply, Status } from '../../resp/reply.ts';
+import { ELEMENT_WRITE } from '../../work/cost.ts';
 import type { Command, Commands } from '../command.ts';
 import { extractKeys, keySpecOf } from '../key-specs.ts';
 
 /** Defines `COMMAND`, which clients use to complete names and to locate keys. */
 export function commandInfo(table: () => Commands): Commands {
+  let supported: Commands | undefined;
   const all = (): Commands =>
-    Object.fromEntries(Object.entries(table()).filter(([, { isUnsupported }]) => isUnsupported !== true));
+    (supported ??= Object.fromEntries(
+      Object.entries(table()).filter(([, { isUnsupported }]) => isUnsupported !== true),
+    ));
   const run = ([subcommand, ...args]: readonly Uint8Array[]): Reply => {
     const names = args.map((name) => toBinary(name).toUpperCase());
     switch (subcommand === undefined ? 'INFO' : toBinary(subcommand).toUpperCase()) {
@@ -32,7 +36,7 @@ export function commandInfo(table: () => Commands): Commands {
         throw new ErrorReply('ERR unknown subcommand: COMMAND supports COUNT, LIST, INFO, DOCS and GETKEYS');
     }
   };
-  return { COMMAND: { arity: -1, run } };
+  return { COMMAND: { arity: -1, cost: (args) => args.length * ELEMENT_WRITE, run } };
 }
 
 function entryOf(name: string, command: Command | undefined): Reply {

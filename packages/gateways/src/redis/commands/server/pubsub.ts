@@ -1,4 +1,4 @@
-import { compileGlob } from '../../data/glob.ts';
+import { compileGlob, patternsCost } from '../../data/glob.ts';
 import { toBinary } from '../../data/keyspace.ts';
 import { ErrorReply, type Reply } from '../../resp/reply.ts';
 import type { CommandContext, Commands } from '../command.ts';
@@ -8,17 +8,27 @@ export const pubsub: Commands = {
     arity: 3,
     run: ([channel, message], { gateway }) => gateway.channels.publish(toBinary(channel!), toBinary(message!)),
   },
-  SUBSCRIBE: { arity: -2, run: (names, { subscriptions }) => void subscriptions.add('channel', names.map(toBinary)) },
+  SUBSCRIBE: {
+    arity: -2,
+    cost: (names) => names.length,
+    run: (names, { subscriptions }) => void subscriptions.add('channel', names.map(toBinary)),
+  },
   UNSUBSCRIBE: {
     arity: -1,
+    cost: (names) => names.length,
     run: (names, { subscriptions }) => void subscriptions.remove('channel', names.map(toBinary)),
   },
-  PSUBSCRIBE: { arity: -2, run: (names, { subscriptions }) => void subscriptions.add('pattern', names.map(toBinary)) },
+  PSUBSCRIBE: {
+    arity: -2,
+    cost: patternsCost,
+    run: (names, { subscriptions }) => void subscriptions.add('pattern', names.map(toBinary)),
+  },
   PUNSUBSCRIBE: {
     arity: -1,
+    cost: (names) => names.length,
     run: (names, { subscriptions }) => void subscriptions.remove('pattern', names.map(toBinary)),
   },
-  PUBSUB: { arity: -2, run: introspect },
+  PUBSUB: { arity: -2, cost: (names) => names.length, run: introspect },
 };
 
 /** `PUBSUB` reports only on this node's clients. */
