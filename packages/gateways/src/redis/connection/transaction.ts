@@ -4,6 +4,7 @@ import { keySpecOf } from '../commands/key-specs.ts';
 import type { ConsistentKeys, CoreAccess } from '../consistent/consistent-keys.ts';
 import type { Keyspace } from '../data/keyspace.ts';
 import { ErrorReply, NULL_ARRAY, type Reply, Status, toErrorReply } from '../resp/reply.ts';
+import { nextTurn } from '../timing.ts';
 import { COST_MAX, checkTransactionCost } from '../work/cost.ts';
 import { SMALL_COMMAND_BYTES_MAX } from './limits.ts';
 
@@ -143,13 +144,17 @@ async function executeInCore(
   queue: readonly QueuedCommand[],
   watched: ReadonlyMap<string, number>,
   consistent: ConsistentKeys,
-  { login }: CommandContext,
+  { login, gateway }: CommandContext,
 ): Promise<Reply> {
   const inCore = queue.filter(({ access }) => access !== undefined);
   const replies = await consistent
     .run(combinedAccess(inCore, watched), login, async (view) => {
       const results: Reply[] = [];
-      for (const each of inCore) results.push(await replyOf(() => view.withRollback(() => each.run(view.keyspace))));
+      for (const [at, each] of inCore.entries()) {
+        // Each script has a budget of its own. The view is private, so other clients can run in between.
+        if (at > 0 && each.name.startsWith('EVAL')) await nextTurn(gateway.env);
+        results.push(await replyOf(() => view.withRollback(() => each.run(view.keyspace))));
+      }
       return results;
     })
     .catch(async (error: unknown) => {

@@ -2,12 +2,13 @@ import { expect, test } from 'vitest';
 import { Interpreter } from './interpreter.ts';
 import { parseScript } from './parser.ts';
 import { ScriptCache } from './script-cache.ts';
-import { type ScriptValue, Table, toReply } from './values.ts';
+import { type ScriptValue, Table } from './table.ts';
+import { toReply } from './values.ts';
 
-/** What a script returns, with `KEYS` a and b, and `ARGV` 7 and x. What it asks Redis comes back as a list. */
+/** Runs a script with `KEYS` a and b, and `ARGV` 7 and x. `redis.call` returns its arguments. */
 async function run(source: string): Promise<unknown> {
-  const machine = new Interpreter(async (asked): Promise<ScriptValue> => Table.of(asked));
-  return toReply(await machine.run(parseScript(source), { KEYS: ['a', 'b'], ARGV: ['7', 'x'] }));
+  const interpreter = new Interpreter(async (words): Promise<ScriptValue> => Table.of(words));
+  return toReply(await interpreter.run(parseScript(source), { KEYS: ['a', 'b'], ARGV: ['7', 'x'] }));
 }
 
 test.each([
@@ -42,7 +43,11 @@ test.each([
   ['local t = {1, 2} local i = 1 i, t[i] = 2, 9 return t', [9, 2]],
   ['local a, b, c = unpack({1, nil, 5}) return c', 5],
   ['return {#{1, nil, 5}, #{1, nil, 5, nil}, #{nil}, #{nil, 2}, #{1, 2, n = 3}}', [3, 1, 0, 2, 2]],
-  ['local t = {} for i = 0, 1024 do t[2 ^ i] = 1 end return #t < 2048', 1],
+  ['return {tonumber("Infinity") == math.huge, tonumber("0x1.8p1"), tonumber("1\\160") == nil}', [1, 3, 1]],
+  [
+    'return {1e15 .. "", 0.00001 .. "", 2 ^ 53 .. "", 1234567890123.25 .. ""}',
+    ['1e+15', '1e-05', '9.007199254741e+15', '1234567890123.2'],
+  ],
   ['return {1, unpack(KEYS)}', [1, 'a', 'b']],
   ['return {unpack(KEYS), (unpack(ARGV))}', ['a', '7']],
   ['redis.log(redis.LOG_NOTICE, "hello") return unpack(KEYS)', 'a'],
@@ -54,37 +59,45 @@ test.each([
 });
 
 test.each([
-  ['return\n1 +', /line 2: unexpected 'the end'/],
-  ['x = 1', /changes 'x', which it has not declared/],
-  ['return ("a"):upper()', /line 1: there are no methods here/],
+  ['return\n1 +', /line 2: unexpected '<eof>'/],
+  ['x = 1', /assigns to the global 'x'/],
+  ['return ("a"):upper()', /line 1: method calls are not supported/],
   ['return\n{} < 1', /line 2: cannot compare table with number/],
-  ['return os.exit()', /there is no os\.exit\(\.\.\.\) here/],
-  ['return constructor.constructor', /reads 'constructor', which it has not declared/],
-  ['local limit = 1 if limt then return 0 end', /reads 'limt', which it has not declared/],
-  ['return 1e19', /no integer of 64 bits/],
-  ['return redis.call(unpack(KEYS, 1, 1e9))', /has taken 20000 steps/],
-  ['while true do end', /has taken 20000 steps/],
-  ['local t = "0123456789" while true do t = t .. t end', /texts of more than 16 MB/],
+  ['return os.exit()', /os\.exit\(\) is not supported/],
+  ['return constructor.constructor', /reads the global 'constructor'/],
+  ['local limit = 1 if limt then return 0 end', /reads the global 'limt'/],
+  ['return 1e19', /does not fit in 64 bits/],
+  ['return redis.call(unpack(KEYS, 1, 1e9))', /too many results/],
+  ['while true do end', /exceeds 20000 steps/],
+  ['local t = "0123456789" while true do t = t .. t end', /more than 32 MB/],
   [`return ${'('.repeat(1000)}1${')'.repeat(1000)}`, /more than \d+ levels/],
   [`return 1${' + 1'.repeat(1000)}`, /more than \d+ operators in a row/],
   ["error(redis.error_reply('-LIMIT reached'))", /^LIMIT reached/],
   ["error(redis.error_reply('nope'))", /^ERR nope/],
   ['error(redis.REDIS_VERSION .. " is " .. redis.REDIS_VERSION_NUM)', /7\.2\.0 is 459264/],
   ['return #12', /length of a number/],
-  ['return {double=1.5}', /give a text or a list/],
-  ['local t = {} t[1] = t return t', /lists in lists/],
-])('%s is refused', async (source, why) => {
+  ['return {double=1.5}', /return a string or an array/],
+  ['local t = {} t[1] = t return t', /exceeds 8 levels/],
+  ['local t = {} for i = 0, 1023 do t[2 ^ i] = 1 end return #t', /nil between its items/],
+  ['local t = {} for i = 1, 7 do t = {t, t, t, t, t, t, t, t} end return t', /exceeds 25000 elements/],
+  ['local s = "x" for i = 1, 20 do s = s .. s end for i = 1, 99 do string.upper(s) end', /more than 32 MB/],
+  ['local t = {} for i = 1, 2000 do table.insert(t, 1, i) end', /more than 32 MB/],
+  ['return type(math.floor)', /math.floor is not supported as a value/],
+  ['return KEYS[1].len', /string methods/],
+  ['return tostring(0 / 0)', /NaN/],
+  ['return tostring({})', /table cannot be converted/],
+])('%s is rejected', async (source, why) => {
   await expect(run(source)).rejects.toThrow(why);
 });
 
-test('a script that goes as deep as it may is run', async () => {
+test('a script at the nesting limit runs', async () => {
   const chain = ' + 1'.repeat(40);
   let deep = '1';
   for (let i = 0; i < 40; i++) deep = `(${deep}${chain})`;
   expect(await run(`return ${deep}`)).toBe(1601);
 });
 
-test('a script that is used outlasts a megabyte of others', () => {
+test('a script in use is not evicted by a megabyte of others', () => {
   const scripts = new ScriptCache();
   const [used, unused] = [1, 2].map((n) => scripts.load(Buffer.from(`return ${n}`)));
   for (let i = 0; i < 30; i++) {

@@ -1,59 +1,61 @@
-/** The words of a script: Lua 5.1, as far as scripts for Redis use it. */
+/** Splits a Lua 5.1 script into tokens. */
 import { ErrorReply } from '../resp/reply.ts';
+import { stringToNumber } from './numbers.ts';
 
 export interface Token {
-  readonly kind: 'name' | 'keyword' | 'number' | 'text' | 'sign' | 'end';
+  readonly kind: 'name' | 'keyword' | 'number' | 'string' | 'symbol' | 'end';
   readonly text: string;
   readonly line: number;
 }
 
-const KEYWORDS: ReadonlySet<string> = new Set(
-  'and break do else elseif end false for function if in local nil not or repeat return then true until while'.split(
-    ' ',
-  ),
-);
-const SPACE = /(\s|--\[(=*)\[[\s\S]*?\]\2\]|--(?!\[=*\[).*)+/y;
-const WORD =
-  /([A-Za-z_]\w*)|(0[xX][\da-fA-F]+|(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?)|(\[\[[\s\S]*?\]\])|("(?:\\[\s\S]|[^"\\\n])*"|'(?:\\[\s\S]|[^'\\\n])*')|(\.\.\.?|[=~<>]=|[-+*/%^#<>=(){}[\];:,.])/y;
+const KEYWORD =
+  /^(and|break|do|else|elseif|end|false|for|function|if|in|local|nil|not|or|repeat|return|then|true|until|while)$/;
+const SPACE_AND_COMMENTS = /([ \t\n\v\f\r]|--\[(=*)\[[\s\S]*?\]\2\]|--(?!\[=*\[).*)+/y;
+/** Its groups are a name, a number, a long string and a quoted string. Like Lua, it includes letters in a number. */
+const TOKEN =
+  /([A-Za-z_]\w*)|(\.?\d[\d.]*(?:[eE][+-]?)?\w*)|(\[\[[\s\S]*?\]\])|("(?:\\[\s\S]|[^"\\\n])*"|'(?:\\[\s\S]|[^'\\\n])*')|\.\.\.?|[=~<>]=|[-+*/%^#<>=(){}[\];:,.]/y;
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', a: '\x07', b: '\b', f: '\f', v: '\v' };
 
-export function scriptError(line: number, what: string): ErrorReply {
-  return new ErrorReply(`ERR the script, line ${line}: ${what}`);
+export function scriptError(line: number, message: string): ErrorReply {
+  return new ErrorReply(`ERR error in script at line ${line}: ${message}`);
 }
 
-export function tokenize(source: string): Token[] {
-  const words: Token[] = [];
+export function tokenize(script: string): Token[] {
+  // Lua reads every form of line break as `\n`, also inside strings.
+  const source = script.replace(/\r\n?|\n\r?/g, '\n');
+  const tokens: Token[] = [];
   let line = 1;
   let at = 0;
-  const take = (pattern: RegExp): RegExpExecArray | null => {
+  const consume = (pattern: RegExp): RegExpExecArray | null => {
     pattern.lastIndex = at;
-    const found = pattern.exec(source);
-    at += found?.[0].length ?? 0;
-    return found;
-  };
-  const count = (text: string | undefined): void => {
-    line += text?.split('\n').length ?? 1;
-    line -= 1;
+    const match = pattern.exec(source);
+    at += match?.[0].length ?? 0;
+    line += (match?.[0].split('\n').length ?? 1) - 1;
+    return match;
   };
   for (;;) {
-    count(take(SPACE)?.[0]);
-    if (at === source.length) return [...words, { kind: 'end', text: 'the end', line }];
-    const found = take(WORD);
-    if (found === null) throw scriptError(line, `unexpected '${source[at]}'`);
-    words.push({ ...wordOf(found), line });
-    count(found[0]);
+    consume(SPACE_AND_COMMENTS);
+    if (at === source.length) return [...tokens, { kind: 'end', text: '<eof>', line }];
+    const startLine = line;
+    const match = consume(TOKEN);
+    if (match === null) throw scriptError(line, `unexpected '${source[at]}'`);
+    tokens.push(toToken(match, startLine));
   }
 }
 
-function wordOf([all, name, number, long, quoted]: RegExpExecArray): Omit<Token, 'line'> {
-  if (name !== undefined) return { kind: KEYWORDS.has(name) ? 'keyword' : 'name', text: name };
-  if (number !== undefined) return { kind: 'number', text: number };
-  if (long !== undefined) return { kind: 'text', text: long.slice(2, -2).replace(/^\r?\n/, '') };
-  if (quoted !== undefined) return { kind: 'text', text: plain(quoted.slice(1, -1)) };
-  return { kind: 'sign', text: all };
+function toToken([text, name, number, long, quoted]: RegExpExecArray, line: number): Token {
+  if (name !== undefined) return { kind: KEYWORD.test(name) ? 'keyword' : 'name', text, line };
+  if (long !== undefined) return { kind: 'string', text: long.slice(2, -2).replace(/^\n/, ''), line };
+  if (quoted !== undefined) return { kind: 'string', text: decodeEscapes(quoted.slice(1, -1), line), line };
+  if (number === undefined) return { kind: 'symbol', text, line };
+  if (stringToNumber(number) === undefined) throw scriptError(line, `malformed number '${number.slice(0, 50)}'`);
+  return { kind: 'number', text, line };
 }
 
-const plain = (quoted: string): string =>
-  quoted.replace(/\\(\d{1,3}|[\s\S])/g, (_, code: string) =>
-    /^\d/.test(code) ? String.fromCharCode(Number(code) & 255) : (ESCAPES[code] ?? code),
-  );
+function decodeEscapes(text: string, line: number): string {
+  return text.replace(/\\(\d{1,3}|[\s\S])/g, (_, code: string) => {
+    if (!/^\d/.test(code)) return ESCAPES[code] ?? code;
+    if (Number(code) > 255) throw scriptError(line, 'escape sequence too large');
+    return String.fromCharCode(Number(code));
+  });
+}

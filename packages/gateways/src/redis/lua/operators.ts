@@ -1,19 +1,20 @@
 import { scriptError } from './lexer.ts';
-import { lengthOf } from './library.ts';
-import { isTrue, numberIn, type ScriptValue, Table, textIn, typeOf } from './values.ts';
+import { power } from './numbers.ts';
+import { type ScriptValue, Table } from './table.ts';
+import { expectNumber, expectString, isTruthy, typeOf } from './values.ts';
 
 export function unary(operator: string, value: ScriptValue, line: number): ScriptValue {
-  if (operator === 'not') return !isTrue(value);
-  if (operator === '-') return -numberIn(value, line);
-  if (typeof value === 'number') throw scriptError(line, 'attempt to get length of a number value');
-  return value instanceof Table ? lengthOf(value) : textIn(value, line).length;
+  if (operator === 'not') return !isTruthy(value);
+  if (operator === '-') return -expectNumber(value, line);
+  if (typeof value === 'string' || value instanceof Table) return value.length;
+  throw scriptError(line, `attempt to get length of a ${typeOf(value)} value`);
 }
 
+/** Applies any binary operator but `and` and `or`, which the interpreter evaluates lazily. */
 export function binary(operator: string, left: ScriptValue, right: ScriptValue, line: number): ScriptValue {
   switch (operator) {
-    case 'and':
-    case 'or':
-      return right;
+    case '..':
+      return expectString(left, line) + expectString(right, line);
     case '==':
       return left === right;
     case '~=':
@@ -27,7 +28,7 @@ export function binary(operator: string, left: ScriptValue, right: ScriptValue, 
     case '>=':
       return isLess(right, left, line) || left === right;
   }
-  return computed(operator, numberIn(left, line), numberIn(right, line));
+  return arithmetic(operator, expectNumber(left, line), expectNumber(right, line));
 }
 
 function isLess(left: ScriptValue, right: ScriptValue, line: number): boolean {
@@ -36,7 +37,7 @@ function isLess(left: ScriptValue, right: ScriptValue, line: number): boolean {
   throw scriptError(line, `cannot compare ${typeOf(left)} with ${typeOf(right)}`);
 }
 
-function computed(operator: string, left: number, right: number): number {
+function arithmetic(operator: string, left: number, right: number): number {
   switch (operator) {
     case '+':
       return left + right;
@@ -49,6 +50,6 @@ function computed(operator: string, left: number, right: number): number {
     case '%':
       return left - Math.floor(left / right) * right;
     default:
-      return left ** right;
+      return power(left, right);
   }
 }

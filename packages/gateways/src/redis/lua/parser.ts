@@ -1,87 +1,89 @@
-/** Reads a script. */
+/** A recursive-descent parser for the supported subset of Lua 5.1. */
 
 import { scriptError, type Token, tokenize } from './lexer.ts';
+import { stringToNumber } from './numbers.ts';
 import type { Block, Call, Expression, Item, Statement } from './syntax.ts';
 
-/** Of what stands in one another: each level takes some of the stack. */
+/** Limits nesting, because each level uses stack space. */
 const DEPTH_MAX = 100;
-/** How strongly an operator binds, on its left and on its right (Lua 5.1, 2.5.6). */
-const BINDING: Readonly<Record<string, readonly [number, number]>> = {
+/** The left and right precedence of each binary operator (Lua 5.1 manual, 2.5.6). */
+const PRECEDENCE: Readonly<Record<string, readonly [number, number]>> = {
   ...{ or: [1, 1], and: [2, 2], '<': [3, 3], '>': [3, 3], '<=': [3, 3], '>=': [3, 3], '~=': [3, 3], '==': [3, 3] },
   ...{ '..': [5, 4], '+': [6, 6], '-': [6, 6], '*': [7, 7], '/': [7, 7], '%': [7, 7], '^': [10, 9] },
 };
-const UNARY_BINDING = 8;
+const UNARY_PRECEDENCE = 8;
 const CONSTANTS: Readonly<Record<string, boolean | undefined>> = { nil: undefined, true: true, false: false };
 
 export function parseScript(source: string): Block {
-  return new Parser(tokenize(source)).whole();
+  return new Parser(tokenize(source)).script();
 }
 
 class Parser {
-  readonly #words: readonly Token[];
+  readonly #tokens: readonly Token[];
   #at = 0;
   #depth = 0;
+  #loopDepth = 0;
 
-  constructor(words: readonly Token[]) {
-    this.#words = words;
+  constructor(tokens: readonly Token[]) {
+    this.#tokens = tokens;
   }
 
-  whole(): Block {
+  script(): Block {
     const block = this.#block();
-    if (this.#word.kind !== 'end') throw this.#unexpected();
+    if (this.#token.kind !== 'end') throw this.#unexpected();
     return block;
   }
 
-  get #word(): Token {
-    return this.#words[this.#at]!;
+  get #token(): Token {
+    return this.#tokens[this.#at]!;
   }
 
   #unexpected(): Error {
-    const { line, text } = this.#word;
+    const { line, text } = this.#token;
     return scriptError(line, `unexpected '${text.slice(0, 50)}'`);
   }
 
   #is(text: string): boolean {
-    const { kind, text: found } = this.#word;
-    return found === text && (kind === 'sign' || kind === 'keyword');
+    const { kind, text: result } = this.#token;
+    return result === text && (kind === 'symbol' || kind === 'keyword');
   }
 
-  #take(text: string): boolean {
-    const isThere = this.#is(text);
-    if (isThere) this.#at += 1;
-    return isThere;
+  #accept(text: string): boolean {
+    const matches = this.#is(text);
+    if (matches) this.#at += 1;
+    return matches;
   }
 
   #expect(text: string): void {
-    if (!this.#take(text))
-      throw scriptError(this.#word.line, `expected '${text}', got '${this.#word.text.slice(0, 50)}'`);
+    if (!this.#accept(text))
+      throw scriptError(this.#token.line, `expected '${text}', got '${this.#token.text.slice(0, 50)}'`);
   }
 
   #name(): string {
-    if (this.#word.kind !== 'name') throw this.#unexpected();
-    return this.#words[this.#at++]!.text;
+    if (this.#token.kind !== 'name') throw this.#unexpected();
+    return this.#tokens[this.#at++]!.text;
   }
 
   #list<T>(one: () => T): T[] {
     const all = [one()];
-    while (this.#take(',')) all.push(one());
+    while (this.#accept(',')) all.push(one());
     return all;
   }
 
-  #within<T>(read: () => T): T {
-    if (++this.#depth > DEPTH_MAX) throw scriptError(this.#word.line, `more than ${DEPTH_MAX} levels`);
-    const found = read();
+  #nested<T>(read: () => T): T {
+    if (++this.#depth > DEPTH_MAX) throw scriptError(this.#token.line, `more than ${DEPTH_MAX} levels`);
+    const result = read();
     this.#depth -= 1;
-    return found;
+    return result;
   }
 
   #block(): Block {
-    return this.#within(() => {
+    return this.#nested(() => {
       const statements: Statement[] = [];
-      while (this.#word.kind !== 'end' && !['end', 'else', 'elseif', 'until'].some((word) => this.#is(word))) {
+      while (this.#token.kind !== 'end' && !['end', 'else', 'elseif', 'until'].some((token) => this.#is(token))) {
         const statement = this.#statement();
         if (statement !== undefined) statements.push(statement);
-        this.#take(';');
+        this.#accept(';');
         if (statement?.kind === 'return' || statement?.kind === 'break') break;
       }
       return statements;
@@ -95,28 +97,36 @@ class Parser {
     return body;
   }
 
+  #loopBody(): Block {
+    this.#loopDepth += 1;
+    const body = this.#body();
+    this.#loopDepth -= 1;
+    return body;
+  }
+
   #statement(): Statement | undefined {
-    const { line } = this.#word;
-    if (this.#is('function') || this.#is('repeat')) throw scriptError(line, `there is no '${this.#word.text}' here`);
-    if (this.#take(';')) return undefined;
+    const { line } = this.#token;
+    if (this.#is('function') || this.#is('repeat')) throw scriptError(line, `'${this.#token.text}' is not supported`);
+    if (this.#accept(';')) return undefined;
     if (this.#is('do')) return { kind: 'do', body: this.#body() };
-    if (this.#take('break')) return { kind: 'break' };
-    if (this.#take('if')) return this.#if();
-    if (this.#take('while')) return { kind: 'while', condition: this.#expression(), body: this.#body() };
-    if (this.#take('for')) return this.#for(line);
-    if (this.#take('local')) {
-      if (this.#is('function')) throw scriptError(line, "there is no 'function' here");
+    if (this.#is('break') && this.#loopDepth === 0) throw scriptError(line, 'no loop to break');
+    if (this.#accept('break')) return { kind: 'break' };
+    if (this.#accept('if')) return this.#if();
+    if (this.#accept('while')) return { kind: 'while', condition: this.#expression(), body: this.#loopBody() };
+    if (this.#accept('for')) return this.#for(line);
+    if (this.#accept('local')) {
+      if (this.#is('function')) throw scriptError(line, "'function' is not supported");
       const names = this.#list(() => this.#name());
-      return { kind: 'local', names, values: this.#take('=') ? this.#expressions() : [] };
+      return { kind: 'local', names, values: this.#accept('=') ? this.#expressions() : [] };
     }
-    if (this.#take('return')) {
+    if (this.#accept('return')) {
       const isBare =
-        this.#is(';') || this.#is('end') || this.#is('else') || this.#is('elseif') || this.#word.kind === 'end';
+        this.#is(';') || this.#is('end') || this.#is('else') || this.#is('elseif') || this.#token.kind === 'end';
       return { kind: 'return', values: isBare ? [] : this.#expressions() };
     }
     const first = this.#suffixed();
     if (first.kind === 'call') return first;
-    const targets = [first, ...(this.#take(',') ? this.#list(() => this.#suffixed()) : [])];
+    const targets = [first, ...(this.#accept(',') ? this.#list(() => this.#suffixed()) : [])];
     if (targets.some(({ kind }) => kind !== 'name' && kind !== 'index')) throw this.#unexpected();
     this.#expect('=');
     return { kind: 'assign', targets, values: this.#expressions() };
@@ -126,24 +136,24 @@ class Parser {
     const condition = this.#expression();
     this.#expect('then');
     const then = this.#block();
-    if (this.#take('elseif')) return { kind: 'if', condition, then, otherwise: [this.#within(() => this.#if())] };
-    const otherwise = this.#take('else') ? this.#block() : [];
+    if (this.#accept('elseif')) return { kind: 'if', condition, then, otherwise: [this.#nested(() => this.#if())] };
+    const otherwise = this.#accept('else') ? this.#block() : [];
     this.#expect('end');
     return { kind: 'if', condition, then, otherwise };
   }
 
   #for(line: number): Statement {
     const names = this.#list(() => this.#name());
-    if (names.length === 1 && this.#take('=')) {
+    if (names.length === 1 && this.#accept('=')) {
       const range = this.#expressions();
       if (range.length < 2 || range.length > 3) throw scriptError(line, "'for' takes two or three numbers");
-      return { kind: 'count', name: names[0]!, range, body: this.#body(), line };
+      return { kind: 'numeric-for', name: names[0]!, range, body: this.#loopBody(), line };
     }
     this.#expect('in');
-    const of = this.#expression();
-    if (of.kind !== 'call' || !/^i?pairs$/.test(of.name) || of.args.length !== 1)
-      throw scriptError(line, "'for ... in' goes through ipairs(...) or pairs(...)");
-    return { kind: 'each', names, of, body: this.#body() };
+    const iterator = this.#expression();
+    if (iterator.kind !== 'call' || !/^i?pairs$/.test(iterator.name) || iterator.args.length !== 1)
+      throw scriptError(line, "'for ... in' supports only ipairs(t) and pairs(t)");
+    return { kind: 'generic-for', names, iterator, body: this.#loopBody() };
   }
 
   #expressions(): Expression[] {
@@ -151,48 +161,52 @@ class Parser {
   }
 
   #expression(above: number = 0): Expression {
-    return this.#within(() => {
+    return this.#nested(() => {
       let left = this.#operand();
       for (let length = 0; ; length++) {
-        const { text: operator, line, kind } = this.#word;
-        const binding = kind === 'sign' || kind === 'keyword' ? BINDING[operator] : undefined;
-        if (binding === undefined || binding[0] <= above) return left;
+        const { text: operator, line, kind } = this.#token;
+        const precedence = kind === 'symbol' || kind === 'keyword' ? PRECEDENCE[operator] : undefined;
+        if (precedence === undefined || precedence[0] <= above) return left;
         if (length > DEPTH_MAX) throw scriptError(line, `more than ${DEPTH_MAX} operators in a row`);
         this.#at += 1;
-        left = { kind: 'binary', operator, left, right: this.#expression(binding[1]), line };
+        left = { kind: 'binary', operator, left, right: this.#expression(precedence[1]), line };
       }
     });
   }
 
   #operand(): Expression {
-    const { kind, text, line } = this.#word;
-    if (['not', '-', '#'].some((operator) => this.#take(operator)))
-      return { kind: 'unary', operator: text, operand: this.#expression(UNARY_BINDING), line };
-    if (kind === 'number' || kind === 'text' || (kind === 'keyword' && text in CONSTANTS)) {
+    const { kind, text, line } = this.#token;
+    if (['not', '-', '#'].some((operator) => this.#accept(operator)))
+      return { kind: 'unary', operator: text, operand: this.#expression(UNARY_PRECEDENCE), line };
+    if (kind === 'number' || kind === 'string' || (kind === 'keyword' && text in CONSTANTS)) {
       this.#at += 1;
-      return { kind: 'constant', value: kind === 'number' ? Number(text) : kind === 'text' ? text : CONSTANTS[text] };
+      return {
+        kind: 'constant',
+        value: kind === 'number' ? stringToNumber(text) : kind === 'string' ? text : CONSTANTS[text],
+      };
     }
     return this.#is('{') ? this.#table() : this.#suffixed();
   }
 
   #suffixed(): Expression {
-    const { line } = this.#word;
-    let found: Expression;
-    if (this.#take('(')) {
-      found = this.#expression();
+    const { line } = this.#token;
+    let result: Expression;
+    if (this.#accept('(')) {
+      result = this.#expression();
       this.#expect(')');
-      if (found.kind === 'call') found = { kind: 'first', of: found };
-    } else found = { kind: 'name', name: this.#name() };
+      if (result.kind === 'call') result = { kind: 'parenthesised', call: result };
+    } else result = { kind: 'name', name: this.#name() };
     for (let length = 0; ; length++) {
       if (length > DEPTH_MAX) throw scriptError(line, `more than ${DEPTH_MAX} levels`);
-      if (this.#take('.')) found = { kind: 'index', of: found, at: { kind: 'constant', value: this.#name() }, line };
-      else if (this.#take('[')) {
-        found = { kind: 'index', of: found, at: this.#expression(), line };
+      if (this.#accept('.'))
+        result = { kind: 'index', object: result, key: { kind: 'constant', value: this.#name() }, line };
+      else if (this.#accept('[')) {
+        result = { kind: 'index', object: result, key: this.#expression(), line };
         this.#expect(']');
-      } else if (this.#is('(')) found = this.#call(found, line);
+      } else if (this.#is('(')) result = this.#call(result, line);
       else if (this.#is(':'))
-        throw scriptError(line, 'there are no methods here: write string.sub(text, ...) for text:sub(...)');
-      else return found;
+        throw scriptError(line, 'method calls are not supported: write string.sub(s, ...) for s:sub(...)');
+      else return result;
     }
   }
 
@@ -200,28 +214,29 @@ class Parser {
     this.#expect('(');
     const args = this.#is(')') ? [] : this.#expressions();
     this.#expect(')');
-    return { kind: 'call', name: nameOfCallee(callee, line), args, line };
+    return { kind: 'call', name: calleeName(callee, line), args, line };
   }
 
   #table(): Expression {
+    const { line } = this.#token;
     this.#expect('{');
     const items: Item[] = [];
     while (!this.#is('}')) {
       items.push(this.#item());
-      if (!this.#take(',') && !this.#take(';')) break;
+      if (!this.#accept(',') && !this.#accept(';')) break;
     }
     this.#expect('}');
-    return { kind: 'table', items };
+    return { kind: 'table', items, line };
   }
 
   #item(): Item {
-    const next = this.#words[this.#at + 1];
+    const next = this.#tokens[this.#at + 1];
     let key: Expression | undefined;
-    if (this.#take('[')) {
+    if (this.#accept('[')) {
       key = this.#expression();
       this.#expect(']');
       this.#expect('=');
-    } else if (this.#word.kind === 'name' && next?.kind === 'sign' && next.text === '=') {
+    } else if (this.#token.kind === 'name' && next?.kind === 'symbol' && next.text === '=') {
       key = { kind: 'constant', value: this.#name() };
       this.#expect('=');
     }
@@ -229,9 +244,9 @@ class Parser {
   }
 }
 
-function nameOfCallee(callee: Expression, line: number): string {
+function calleeName(callee: Expression, line: number): string {
   if (callee.kind === 'name') return callee.name;
-  if (callee.kind === 'index' && callee.of.kind === 'name' && callee.at.kind === 'constant')
-    return `${callee.of.name}.${callee.at.value}`;
-  throw scriptError(line, 'a function is called by its name, like redis.call(...)');
+  if (callee.kind === 'index' && callee.object.kind === 'name' && callee.key.kind === 'constant')
+    return `${callee.object.name}.${callee.key.value}`;
+  throw scriptError(line, 'only built-in functions can be called, and only by name');
 }

@@ -5,44 +5,44 @@ import { parseScript } from './parser.ts';
 import type { Block } from './syntax.ts';
 
 const SCRIPT_BYTES_MAX = 64 * 1024;
-const ALL_BYTES_MAX = 1024 * 1024;
+const CACHE_BYTES_MAX = 1024 * 1024;
 
-interface Held {
+interface CachedScript {
   readonly script: Block;
   readonly bytes: number;
 }
 
-/** Those that clients have sent to this node, by their digest. Who asks for one that has been forgotten sends it again. */
+/** The parsed scripts of this node by SHA-1 digest, with LRU eviction. Clients resend a script after `NOSCRIPT`. */
 export class ScriptCache {
-  readonly #held: Map<string, Held> = new Map();
+  readonly #cached: Map<string, CachedScript> = new Map();
   #bytes = 0;
 
-  /** Its digest. Throws when nobody could run it. */
+  /** Returns the script's digest. Throws if it is too large or cannot be parsed. */
   load(source: Uint8Array): string {
+    if (source.length > SCRIPT_BYTES_MAX) throw new ErrorReply('ERR the script exceeds 64 KB');
     const digest = hexOf(SHA1.of(source));
     if (this.find(digest) !== undefined) return digest;
-    if (source.length > SCRIPT_BYTES_MAX) throw new ErrorReply('ERR a script may have 64 KB here');
-    this.#held.set(digest, { script: parseScript(toBinary(source)), bytes: source.length });
+    this.#cached.set(digest, { script: parseScript(toBinary(source)), bytes: source.length });
     this.#bytes += source.length;
-    while (this.#bytes > ALL_BYTES_MAX) this.#forget(this.#held.keys().next().value!);
+    while (this.#bytes > CACHE_BYTES_MAX) this.#evict(this.#cached.keys().next().value!);
     return digest;
   }
 
-  /** It is then the last to be forgotten. */
-  find(anyCase: string): Block | undefined {
-    const digest = anyCase.toLowerCase();
-    const held = this.#held.get(digest);
-    if (this.#held.delete(digest)) this.#held.set(digest, held!);
-    return held?.script;
+  /** Also marks the script as recently used. */
+  find(sha: string): Block | undefined {
+    const digest = sha.toLowerCase();
+    const cached = this.#cached.get(digest);
+    if (this.#cached.delete(digest)) this.#cached.set(digest, cached!);
+    return cached?.script;
   }
 
   clear(): void {
-    for (const digest of [...this.#held.keys()]) this.#forget(digest);
+    for (const digest of [...this.#cached.keys()]) this.#evict(digest);
   }
 
-  #forget(digest: string): void {
-    this.#bytes -= this.#held.get(digest)!.bytes;
-    this.#held.delete(digest);
+  #evict(digest: string): void {
+    this.#bytes -= this.#cached.get(digest)!.bytes;
+    this.#cached.delete(digest);
   }
 }
 

@@ -1,12 +1,12 @@
-/** What a script is made of. */
+/** The syntax tree of a script. */
 export type Expression =
   | { readonly kind: 'constant'; readonly value: string | number | boolean | undefined }
   | { readonly kind: 'name'; readonly name: string }
-  | { readonly kind: 'index'; readonly of: Expression; readonly at: Expression; readonly line: number }
+  | { readonly kind: 'index'; readonly object: Expression; readonly key: Expression; readonly line: number }
   | Call
-  /** In brackets, a call gives one value only. */
-  | { readonly kind: 'first'; readonly of: Call }
-  | { readonly kind: 'table'; readonly items: readonly Item[] }
+  /** Parentheses truncate the results of a call to one value. */
+  | { readonly kind: 'parenthesised'; readonly call: Call }
+  | { readonly kind: 'table'; readonly items: readonly Item[]; readonly line: number }
   | { readonly kind: 'unary'; readonly operator: string; readonly operand: Expression; readonly line: number }
   | {
       readonly kind: 'binary';
@@ -16,7 +16,7 @@ export type Expression =
       readonly line: number;
     };
 
-/** Of what there is, like `redis.call`: scripts have no functions of their own. */
+/** A call of a built-in function such as `redis.call`. Scripts cannot define functions. */
 export interface Call {
   readonly kind: 'call';
   readonly name: string;
@@ -24,7 +24,7 @@ export interface Call {
   readonly line: number;
 }
 
-/** Without a key it comes after those before it. */
+/** An item of a table constructor. Without a key, it gets the next index. */
 export interface Item {
   readonly key: Expression | undefined;
   readonly value: Expression;
@@ -39,13 +39,13 @@ export type Statement =
   | { readonly kind: 'if'; readonly condition: Expression; readonly then: Block; readonly otherwise: Block }
   | { readonly kind: 'while'; readonly condition: Expression; readonly body: Block }
   | {
-      readonly kind: 'count';
+      readonly kind: 'numeric-for';
       readonly name: string;
       readonly range: readonly Expression[];
       readonly body: Block;
       readonly line: number;
     }
-  | { readonly kind: 'each'; readonly names: readonly string[]; readonly of: Call; readonly body: Block }
+  | { readonly kind: 'generic-for'; readonly names: readonly string[]; readonly iterator: Call; readonly body: Block }
   | { readonly kind: 'do'; readonly body: Block }
   | { readonly kind: 'return'; readonly values: readonly Expression[] }
   | { readonly kind: 'break' };

@@ -2,11 +2,18 @@ import { bytesFromBinary } from '@quorate/patterns/base';
 import type { ConsistentKeys } from '../../consistent/consistent-keys.ts';
 import { toBinary } from '../../data/keyspace.ts';
 import { toInteger } from '../../data/numbers.ts';
+import type { Budget } from '../../lua/budget.ts';
 import { Interpreter } from '../../lua/interpreter.ts';
 import type { Block } from '../../lua/syntax.ts';
-import { fromReply, type ScriptValue, toReply } from '../../lua/values.ts';
-import { ErrorReply, OK, type Reply } from '../../resp/reply.ts';
+import type { ScriptValue } from '../../lua/table.ts';
+import { fromReply, toReply } from '../../lua/values.ts';
+import { ErrorReply, estimateReplyBytes, OK, type Reply } from '../../resp/reply.ts';
+import { STRING_BYTE } from '../../work/cost.ts';
 import { type Command, type CommandContext, type Commands, checkArity, consistentKeyHint } from '../command.ts';
+
+/** The overhead of a command and of each argument, as bytes of a script's budget. */
+const CALL_BYTES = 8 * 1024;
+const ARGUMENT_BYTES = 1024;
 
 const NEEDS_CONSISTENT_KEYS = 'ERR scripts need coordination, but every node accepts writes independently: ';
 const ALTERNATIVE = 'use a cluster transaction (etcdctl txn), or move the logic to your application';
@@ -16,17 +23,18 @@ export function scripting(table: () => Commands): Commands {
   const evaluate = (find: (consistent: ConsistentKeys, script: Uint8Array) => Block): Command => ({
     arity: -3,
     needsCore: () => true,
+    cost: (args) => args.length,
     run: async ([script, count, ...rest], context) => {
       const { consistent } = context.gateway;
       if (consistent === undefined || !context.keyspace.isLinearizable)
         throw new ErrorReply(NEEDS_CONSISTENT_KEYS + consistentKeyHint(context.gateway) + ALTERNATIVE);
-      const found = find(consistent, script!);
+      const block = find(consistent, script!);
       const keyCount = toInteger(count!);
       if (keyCount > rest.length) throw new ErrorReply("ERR Number of keys can't be greater than number of args");
       const texts = rest.map(toBinary);
       const [keys, args] = [texts.slice(0, keyCount), texts.slice(keyCount)];
-      const machine = new Interpreter((words) => callCommand(table(), words, keys, context));
-      return toReply(await machine.run(found, { KEYS: keys, ARGV: args }));
+      const interpreter = new Interpreter((words, budget) => callCommand(table(), words, keys, context, budget));
+      return toReply(await interpreter.run(block, { KEYS: keys, ARGV: args }));
     },
   });
   return {
@@ -45,6 +53,7 @@ async function callCommand(
   [name = '', ...texts]: readonly string[],
   keys: readonly string[],
   context: CommandContext,
+  budget: Budget,
 ): Promise<ScriptValue> {
   const given = name.toUpperCase();
   const args = texts.map((text) => bytesFromBinary(text));
@@ -55,7 +64,10 @@ async function callCommand(
     );
   const command = table[given]!;
   checkArity(command, name, args);
+  const cost = command.cost?.(args, { keyspace: context.keyspace, sizeOf: () => 0 }) ?? 0;
+  budget.spend(CALL_BYTES + args.length * ARGUMENT_BYTES + cost / STRING_BYTE);
   const reply = await command.run(args, context);
+  budget.spend(estimateReplyBytes(reply));
   if (reply instanceof ErrorReply) throw reply;
   return fromReply(reply ?? null);
 }
