@@ -6,7 +6,7 @@ import type { Client, GatewayContext } from '../context.ts';
 import type { Keyspace } from '../data/keyspace.ts';
 import type { Subscriptions } from '../pubsub/subscriptions.ts';
 import { ErrorReply, type Reply } from '../resp/reply.ts';
-import type { CostContext } from '../work/cost.ts';
+import type { Costed } from '../work/cost.ts';
 
 /** What a command can access: its client's state, and the state shared by all clients. */
 export interface CommandContext extends Client {
@@ -26,7 +26,7 @@ export interface CommandContext extends Client {
   holdUntil(done: Promise<unknown>, onClose: 'continue' | 'drop'): void;
 }
 
-export interface Command {
+export interface Command extends Costed {
   /** The number of arguments including the name, as in Redis. A negative number is a minimum. */
   readonly arity: number;
   /** Whether the command runs immediately between `MULTI` and `EXEC` instead of being queued. */
@@ -41,8 +41,6 @@ export interface Command {
   readonly blocksConnection?: boolean;
   /** Whether the command slices its own work, so that its cost is limited only inside a transaction. */
   readonly isSliced?: boolean;
-  /** The work beyond accessing the keys, in the units of `work/cost.ts`. */
-  cost?(args: readonly Uint8Array[], context: CostContext): number;
   /** Returns undefined if the command has sent its own replies. */
   run(args: readonly Uint8Array[], context: CommandContext): Reply | undefined | Promise<Reply | undefined>;
 }

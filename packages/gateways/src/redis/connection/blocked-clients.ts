@@ -6,7 +6,7 @@ import { OWNERSHIP_BACKOFF_MS, type PopOwnership } from '../cluster/pop-ownershi
 import type { Keyspace } from '../data/keyspace.ts';
 import { ErrorReply, type Reply } from '../resp/reply.ts';
 import { nextTurn, sleep } from '../timing.ts';
-import { WRITES_PER_SLICE } from '../work/slicing.ts';
+import { WRITES_PER_SLICE } from '../work/steps.ts';
 
 /** Pops from one of the command's keys, or from one of `among`. Returns undefined if there is nothing to pop. */
 export type Attempt = (among?: readonly string[]) => Promise<Reply> | undefined;

@@ -1,11 +1,12 @@
 import { RETRY_HINTS } from '@quorate/cluster/core';
-import type { Command, CommandContext } from '../commands/command.ts';
+import type { Login } from '../auth/login.ts';
 import { keySpecOf } from '../commands/key-specs.ts';
 import type { ConsistentKeys, CoreAccess } from '../consistent/consistent-keys.ts';
+import type { GatewayContext } from '../context.ts';
 import type { Keyspace } from '../data/keyspace.ts';
 import { ErrorReply, NULL_ARRAY, type Reply, Status, toErrorReply } from '../resp/reply.ts';
 import { nextTurn } from '../timing.ts';
-import { COST_MAX, checkTransactionCost } from '../work/cost.ts';
+import { COST_MAX, type Costed, checkTransactionCost } from '../work/cost.ts';
 import { SMALL_COMMAND_BYTES_MAX } from './limits.ts';
 
 /** What a command returns. Undefined means that it has sent its own replies. */
@@ -17,7 +18,7 @@ export type Run = () => Result;
 export interface QueuedCommand {
   readonly name: string;
   readonly args: readonly Uint8Array[];
-  readonly command: Command;
+  readonly command: Costed;
   /** Set if the command accesses consistent keys. */
   readonly access: CoreAccess | undefined;
   /** Runs the command on `keyspace`, or on the ordinary keys. */
@@ -108,14 +109,14 @@ export class Transaction {
   }
 
   /** Runs the queued commands, and resolves with their replies. */
-  async execute(context: CommandContext): Promise<Reply> {
+  async execute(gateway: GatewayContext, login: Login): Promise<Reply> {
     const { usesCore, commands: queue } = this;
-    const { consistent } = context.gateway;
+    const { consistent } = gateway;
     const hasFailed = this.#state.kind === 'failed';
     const watched = new Map(this.watched);
     this.discard('EXEC');
     if (hasFailed) throw new ErrorReply('EXECABORT Transaction discarded because of previous errors.');
-    checkTransactionCost(queue, context.keyspace);
+    checkTransactionCost(queue, gateway.keyspace);
     for (const each of queue) {
       const denial = each.denial();
       if (denial !== undefined) throw denial;
@@ -125,7 +126,7 @@ export class Transaction {
         throw new ErrorReply(
           `EXECABORT a transaction cannot use or watch both ${consistent.description} and other keys`,
         );
-      return executeInCore(queue, watched, consistent, context);
+      return executeInCore(queue, watched, consistent, gateway, login);
     }
     this.#state = { kind: 'running' };
     const replies = queue.map((each) => replyOf(() => each.audited(() => each.run())));
@@ -144,7 +145,8 @@ async function executeInCore(
   queue: readonly QueuedCommand[],
   watched: ReadonlyMap<string, number>,
   consistent: ConsistentKeys,
-  { login, gateway }: CommandContext,
+  gateway: GatewayContext,
+  login: Login,
 ): Promise<Reply> {
   const inCore = queue.filter(({ access }) => access !== undefined);
   const replies = await consistent

@@ -3,7 +3,7 @@ import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 import type { Page } from '@quorate/patterns/crdt';
 import { ConflictRepair } from '../repair/conflict-repair.ts';
 import { estimateReplyBytes } from '../resp/reply.ts';
-import { type Steps, WRITES_PER_SLICE } from '../work/slicing.ts';
+import { type Steps, WRITES_PER_SLICE } from '../work/steps.ts';
 import { OrderCache } from './order-cache.ts';
 import { EXPIRY, LARGE_CELLS, TYPE, typeTagOf } from './type-tags.ts';
 import { Value } from './value.ts';

@@ -6,7 +6,7 @@
 
 import type { CellChange, Cells } from '@quorate/cluster/store';
 import { RESETS } from '../repair/counter-resets.ts';
-import { forEachSliced, READS_PER_SLICE, type Steps } from '../work/slicing.ts';
+import { forEachSliced, READS_PER_SLICE, type Steps } from '../work/steps.ts';
 import { toFloat } from './numbers.ts';
 import { SortedList } from './sorted-list.ts';
 import { INCREMENT_TAGS, LARGE_CELLS, type TypeTag, typeTagOf, valueWithIncrements } from './type-tags.ts';

@@ -4,7 +4,7 @@ import { TimingWheel, WheelTimer } from '@quorate/patterns/leases';
 import type { Keyspace } from '../data/keyspace.ts';
 import { LARGE_CELLS } from '../data/type-tags.ts';
 import { sleep } from '../timing.ts';
-import { WRITES_PER_SLICE } from '../work/slicing.ts';
+import { WRITES_PER_SLICE } from '../work/steps.ts';
 
 const SWEEP_INTERVAL_MS = 1000;
 /** While there is a backlog, sweeps pause only long enough to serve clients. */

@@ -1,5 +1,5 @@
 /** Encodes replies in RESP2 and RESP3. */
-import type { Steps } from '../work/slicing.ts';
+import type { Steps } from '../work/steps.ts';
 import { formatNumber } from './format-number.ts';
 import { Double, Encoded, ErrorReply, NULL_ARRAY, OK, Push, type Reply, Status } from './reply.ts';
 

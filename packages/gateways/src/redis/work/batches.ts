@@ -3,7 +3,8 @@ import type { Command, CommandContext } from '../commands/command.ts';
 import type { ValueEdit } from '../data/value-edit.ts';
 import type { Reply } from '../resp/reply.ts';
 import { COST_MAX, ELEMENT_WRITE, KEY_WRITE } from './cost.ts';
-import { forEachSliced, READS_PER_SLICE, runSliced, type Steps, WRITES_PER_SLICE } from './slicing.ts';
+import { runSliced } from './run-sliced.ts';
+import { forEachSliced, READS_PER_SLICE, type Steps, WRITES_PER_SLICE } from './steps.ts';
 
 export interface Batching {
   /** The number of leading arguments that each batch repeats. Default: 1, the key. */

@@ -4,7 +4,6 @@
  * Costs are in units of one element read, about 2 µs. A command or transaction that would exceed `COST_MAX` is sliced
  * if it can be, and otherwise rejected before it changes anything.
  */
-import type { Command } from '../commands/command.ts';
 import { extractKeys, keySpecOf } from '../commands/key-specs.ts';
 import { type Keyspace, toBinary } from '../data/keyspace.ts';
 import { ErrorReply } from '../resp/reply.ts';
@@ -31,14 +30,19 @@ export interface CostContext {
   sizeOf(key: Uint8Array): number;
 }
 
+export interface Costed {
+  /** The work beyond accessing the keys. */
+  cost?(args: readonly Uint8Array[], context: CostContext): number;
+}
+
 interface Invocation {
   readonly name: string;
-  readonly command: Command;
+  readonly command: Costed;
   readonly args: readonly Uint8Array[];
 }
 
 /** Throws if a command is too expensive to run in one piece. */
-export function checkCost(name: string, command: Command, args: readonly Uint8Array[], keyspace: Keyspace): void {
+export function checkCost(name: string, command: Costed, args: readonly Uint8Array[], keyspace: Keyspace): void {
   const isCheap = command.cost === undefined && args.length * KEY_WRITE <= COST_MAX && !keyspace.hasLargeValues;
   if (isCheap || totalCost([{ name, command, args }], keyspace) <= COST_MAX) return;
   throw new ErrorReply(`ERR this command would block the node for too long (${LIMIT}): work in smaller parts`);
@@ -79,7 +83,7 @@ function totalCost(commands: readonly Invocation[], keyspace: Keyspace): number 
   return total;
 }
 
-function ownCost(command: Command, args: readonly Uint8Array[], context: CostContext): number {
+function ownCost(command: Costed, args: readonly Uint8Array[], context: CostContext): number {
   try {
     return command.cost?.(args, context) ?? 0;
   } catch (error) {

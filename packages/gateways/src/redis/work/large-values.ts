@@ -3,7 +3,7 @@ import { extractKeys, keySpecOf } from '../commands/key-specs.ts';
 import type { GatewayContext } from '../context.ts';
 import { toBinary } from '../data/keyspace.ts';
 import { COST_MAX } from './cost.ts';
-import { runRemaining } from './slicing.ts';
+import { runRemaining } from './run-sliced.ts';
 
 /** The commands that use the sorted order of a collection. */
 const USES_ORDER = /^(B?[LR](?!ENAME)|B?Z(?!ADD|INCRBY|M?SCORE|REM$|SCAN)|[SH]RAND|SPOP|SCARD|HLEN|COPY)/;

@@ -4,7 +4,8 @@ import { type Keyspace, toBinary } from '../../data/keyspace.ts';
 import { toClampedInteger, toInteger } from '../../data/numbers.ts';
 import { ErrorReply, type Reply } from '../../resp/reply.ts';
 import { STRING_BYTE } from '../../work/cost.ts';
-import { runSliced, type Steps } from '../../work/slicing.ts';
+import { runSliced } from '../../work/run-sliced.ts';
+import type { Steps } from '../../work/steps.ts';
 import { type Command, type CommandContext, type Commands, syntaxError } from '../command.ts';
 import { rewriteCost, zeroExtended } from './strings.ts';
 

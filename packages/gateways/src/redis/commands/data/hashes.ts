@@ -4,7 +4,8 @@ import type { Value } from '../../data/value.ts';
 import { ErrorReply, OK, type Reply } from '../../resp/reply.ts';
 import { batched } from '../../work/batches.ts';
 import { ELEMENT_WRITE } from '../../work/cost.ts';
-import { forEachSliced, mapSliced, runSliced, type Steps } from '../../work/slicing.ts';
+import { runSliced } from '../../work/run-sliced.ts';
+import { forEachSliced, mapSliced, type Steps } from '../../work/steps.ts';
 import { randomElement, randomElements, sampleCost } from '../arguments/random-elements.ts';
 import { scanCollection, scanCost } from '../arguments/scan.ts';
 import {

@@ -7,7 +7,8 @@ import type { Value } from '../../data/value.ts';
 import { ErrorReply, OK, type Reply, Status } from '../../resp/reply.ts';
 import { batched } from '../../work/batches.ts';
 import { COST_MAX, ELEMENT_CLEAR, ELEMENT_WRITE, KEY_READ, KEY_WRITE, STRING_BYTE } from '../../work/cost.ts';
-import { READS_PER_SLICE, runSliced, SliceCounter, type Steps, WRITES_PER_SLICE } from '../../work/slicing.ts';
+import { runSliced } from '../../work/run-sliced.ts';
+import { READS_PER_SLICE, SliceCounter, type Steps, WRITES_PER_SLICE } from '../../work/steps.ts';
 import { expiryCondition } from '../arguments/expiry-options.ts';
 import { scanOptions } from '../arguments/scan.ts';
 import {

@@ -4,7 +4,8 @@ import { toClampedInteger } from '../../data/numbers.ts';
 import type { Value } from '../../data/value.ts';
 import { ErrorReply } from '../../resp/reply.ts';
 import { COST_MAX, ELEMENT_WRITE, KEY_READ } from '../../work/cost.ts';
-import { runSliced, SliceCounter, type Steps } from '../../work/slicing.ts';
+import { runSliced } from '../../work/run-sliced.ts';
+import { SliceCounter, type Steps } from '../../work/steps.ts';
 import { countedKeys } from '../arguments/counted-keys.ts';
 import { type Command, type CommandContext, syntaxError } from '../command.ts';
 

@@ -8,7 +8,7 @@ import type { ValueEdit } from '../../data/value-edit.ts';
 import { ErrorReply, type Reply } from '../../resp/reply.ts';
 import { removeElements } from '../../work/batches.ts';
 import { ELEMENT_WRITE } from '../../work/cost.ts';
-import { runSliced } from '../../work/slicing.ts';
+import { runSliced } from '../../work/run-sliced.ts';
 import { scoreBound, spanOf } from '../arguments/ranges.ts';
 import { type Command, type CommandContext, type Commands, syntaxError } from '../command.ts';
 import { scoredReply, scoresOf } from './sorted-sets.ts';

@@ -7,7 +7,7 @@ import { formatNumber } from '../../resp/format-number.ts';
 import { Double, ErrorReply, NULL_ARRAY, type Reply } from '../../resp/reply.ts';
 import { batched } from '../../work/batches.ts';
 import { ELEMENT_WRITE } from '../../work/cost.ts';
-import { finish, forEachSliced, type Steps } from '../../work/slicing.ts';
+import { finish, forEachSliced, type Steps } from '../../work/steps.ts';
 import { randomElement, randomElements, sampleCost } from '../arguments/random-elements.ts';
 import { scanCollection, scanCost } from '../arguments/scan.ts';
 import { type CommandContext, type Commands, NEEDS_COORDINATION, syntaxError } from '../command.ts';

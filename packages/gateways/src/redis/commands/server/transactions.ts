@@ -17,7 +17,7 @@ export const transactions: Commands = {
   EXEC: {
     arity: 1,
     runsInMulti: true,
-    run: (_args, context) => context.transaction.execute(context),
+    run: (_args, { transaction, gateway, login }) => transaction.execute(gateway, login),
   },
   DISCARD: {
     arity: 1,
