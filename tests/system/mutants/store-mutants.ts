@@ -130,11 +130,19 @@ export const storeMutants: readonly StoreMutant[] = [
   {
     name: 'hinted data is dropped before its owners have it',
     file: 'cluster/dist/store/partitions/replicas/hinted-handoff.js',
-    find: 'if (isSafe && open.length === 0)',
-    replace: 'if (isSafe)',
+    find: 'if (mayDrop && pending.length === 0)',
+    replace: 'if (mayDrop)',
     run: { ...bySome, sloppy: true, faults: ['partition', 'pause', 'kill'] },
     from: 28,
     checks: lost,
+  },
+  {
+    name: 'a node with a disk stops without handing its partitions over',
+    file: 'cluster/dist/store/partitions/lifecycle/decommission.js',
+    find: 'retention.stopping();',
+    replace: 'if (host.shares.isKept) return;',
+    run: { nodes: 3, seconds: 1, replicas: 3, onDisk: true, faults: ['rolling-update'] },
+    checks: ['availability', 'readiness', 'deployment'],
   },
   {
     name: 'a former owner ignores that it has lost ownership',

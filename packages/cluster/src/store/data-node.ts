@@ -83,7 +83,7 @@ export class DataNode implements AsyncDisposable {
   readonly #clusterId: number;
   readonly #disk: StoreDisk | undefined;
   readonly #inspector: Inspector;
-  readonly #gathering: MemberCountBarrier;
+  readonly #barrier: MemberCountBarrier;
   readonly #env: Env;
   readonly #healing: PartitionHealing;
   /** The `replicas` option of each open store. */
@@ -119,7 +119,7 @@ export class DataNode implements AsyncDisposable {
       wallMs: () => env.clock.wall(),
       nextTurn: () => this.#host.nextTurn(),
     });
-    this.#gathering = new MemberCountBarrier(
+    this.#barrier = new MemberCountBarrier(
       env,
       () => this.members.filter(isHeard),
       () => this.members,
@@ -128,12 +128,12 @@ export class DataNode implements AsyncDisposable {
     transport.onReachable((peer, isReachable) => this.#healing.noteConnection(peer, isReachable));
     replicator.onHeard(() => {
       this.#healing.noteHeard();
-      this.#gathering.look();
+      this.#barrier.look();
     });
     members.onChange(() => {
       this.#healing.noteChange();
       this.#connect();
-      this.#gathering.look();
+      this.#barrier.look();
     });
     this.#connect();
   }
@@ -201,10 +201,10 @@ export class DataNode implements AsyncDisposable {
     const { signal, timeoutMs = READY_MS } = options;
     const host = this.#host;
     const deadline = host.monotonic() + timeoutMs;
-    await this.#gathering.until(options);
+    await this.#barrier.until(options);
     for (; ; await pause(this.#env, READY_POLL_MS)) {
       // The barrier rejects with the right error in both cases.
-      if (signal?.aborted === true || host.lifecycle.isStopping) await this.#gathering.until(options);
+      if (signal?.aborted === true || host.lifecycle.isStopping) await this.#barrier.until(options);
       const cause = host.diskFailure;
       if (cause !== undefined)
         throw new CoreError('unavailable', `this process is not ready: its disk has failed: ${cause.message}`, {
@@ -385,7 +385,7 @@ export class DataNode implements AsyncDisposable {
   }
 
   async #stop(): Promise<void> {
-    this.#gathering[Symbol.dispose]();
+    this.#barrier[Symbol.dispose]();
     this.#host.lifecycle.stopRequested();
     await this.#presences.leaveAll();
     await this.#host.handOff();

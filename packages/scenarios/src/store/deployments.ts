@@ -7,7 +7,7 @@ import type { Deployment } from './faults.ts';
 const STOP_MAX_MS = 30_000;
 /** The limit when all processes stop, and there is nobody to hand data to. */
 const SHUTDOWN_MAX_MS = 10_000;
-const READY_MS = 120_000;
+const READY_MS = 50_000;
 
 export class Deployments {
   readonly #options: DeploymentCheckOptions;

@@ -13,7 +13,7 @@ import { recordOf } from '../expiry/expiring-record.ts';
 import type { KindName, States } from '../records/kinds.ts';
 import type { NodeLifecycle } from '../recovery/node-lifecycle.ts';
 import { pause, within } from '../replication/within.ts';
-import { ChangeLog, type Followed } from './changes/change-log.ts';
+import { ChangeLog, type SubscribedStore } from './changes/change-log.ts';
 import { ChangeSubscription, type Follower } from './changes/change-subscription.ts';
 import { DataLoss } from './lifecycle/data-loss.ts';
 import { Decommission } from './lifecycle/decommission.ts';
@@ -101,7 +101,7 @@ export class Partitions implements Disposable {
   readonly #exchange: Exchange;
   readonly #pace: TransferThrottle;
   readonly #changeLog: ChangeLog;
-  readonly #follow: (followed: Followed, follower: Follower) => ChangeSubscription;
+  readonly #follow: (followed: SubscribedStore, follower: Follower) => ChangeSubscription;
   readonly #sweep: ExpirySweep;
   readonly #planner: Planner;
   readonly #members: Members;
@@ -145,7 +145,7 @@ export class Partitions implements Disposable {
       rpc,
       holdings,
       changeLog,
-      gatheringUntil: this.#startupUntil,
+      startupUntil: this.#startupUntil,
       advice: (place: Place) => this.dataLoss.advice(place),
       isClosed: () => this.#isClosed,
     };

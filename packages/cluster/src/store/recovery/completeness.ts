@@ -53,6 +53,8 @@ export class Completeness implements Disposable {
   readonly #waiting: Set<(error?: CoreError) => void> = new Set();
   #state: State;
   #phase: 'starting' | 'arriving' | 'arrived' | 'closed' = 'starting';
+  /** Whether the data of any peer has arrived since the start. */
+  #hasSynced = false;
   #timer: Disposable | undefined;
 
   constructor(options: CompletenessOptions) {
@@ -177,6 +179,7 @@ export class Completeness implements Disposable {
   #evaluate(): void {
     if (this.#phase === 'closed') return;
     const { heard, reachable } = this.#options.host.replicator;
+    this.#hasSynced ||= heard.size > 0;
     if (this.#phase === 'arriving' && heard.size > 0 && heard.size === reachable.size) this.#phase = 'arrived';
     const state = this.#state;
     if (state.kind === 'complete') return;
@@ -193,7 +196,7 @@ export class Completeness implements Disposable {
   #awaitsPeer(hasIntactDisk: boolean): boolean {
     const { host, members } = this.#options;
     const { heard, reachable } = host.replicator;
-    if (!hasIntactDisk && reachable.size === 0) return members.others.size > 0 && this.#ownSize.keys === 0;
+    if (!hasIntactDisk && reachable.size === 0) return members.others.size > 0 && !this.#hasSynced;
     return [...reachable].some((peer) => !heard.has(peer) && this.#reports.get(peer)?.isWhole !== false);
   }
 

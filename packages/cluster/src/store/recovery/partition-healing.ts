@@ -7,13 +7,13 @@ import type { NodeId } from '@quorate/patterns/consensus/raft';
 import type { Members, MemberView } from '../../membership/index.ts';
 
 /** A node that disappeared within this time may have held the second copy of such a write. */
-const LATELY_MS = 15 * 60_000;
+const RECENT_MS = 15 * 60_000;
 /** How long a peer stays awaited if its connection breaks before its data has arrived. */
-const AGAIN_MS = 5000;
+const RECONNECT_MS = 5000;
 /** The longest delay between the end of a connection and the announcement that its node has left. */
-const FAREWELL_MS = 2000;
+const LEAVE_NOTICE_MS = 2000;
 
-interface Heard {
+interface SyncedRun {
   readonly peer: NodeId;
   readonly epoch: number | undefined;
   /** The wall-clock time at which the connection ended. */
@@ -26,7 +26,7 @@ export class PartitionHealing {
   readonly #idOf: (member: string) => NodeId;
   readonly #heard: ReadonlySet<NodeId>;
   /** For each member, the run that was last synchronized with. */
-  readonly #runs: Map<string, Heard> = new Map();
+  readonly #runs: Map<string, SyncedRun> = new Map();
   /** Connected peers whose data has not arrived, and until when each is awaited. */
   readonly #awaited: Map<NodeId, number> = new Map();
   #isOpen: boolean | undefined;
@@ -48,13 +48,13 @@ export class PartitionHealing {
   }
 
   get isOpen(): boolean {
-    this.#isOpen ??= this.#judge();
+    this.#isOpen ??= this.#compute();
     return this.#isOpen;
   }
 
   noteConnection(peer: NodeId, isReachable: boolean): void {
     if (isReachable) this.#awaited.set(peer, Number.POSITIVE_INFINITY);
-    else if (this.awaitsData && this.#awaited.has(peer)) this.#awaited.set(peer, this.#clock.monotonic() + AGAIN_MS);
+    else if (this.awaitsData && this.#awaited.has(peer)) this.#awaited.set(peer, this.#clock.monotonic() + RECONNECT_MS);
     this.noteChange();
   }
 
@@ -80,23 +80,23 @@ export class PartitionHealing {
    * An acknowledged write is on two nodes, so at least two must be unsynchronized. If all of those have just started,
    * or only new nodes are awaited, this is a deployment and not a network partition.
    */
-  #judge(): boolean {
+  #compute(): boolean {
     const { all, others, epoch, self } = this.#members;
     // The connection can be established before gossip reports the node as alive.
     const isThere = (member: string): boolean => others.has(member) || this.#awaited.has(this.#idOf(member));
-    const hasRunOn = ({ member, state }: MemberView): boolean =>
+    const hasKeptRunning = ({ member, state }: MemberView): boolean =>
       isThere(member) && (state.epoch === this.#runs.get(member)?.epoch || state.epoch < epoch);
-    const comesBack = ({ member, state }: MemberView): boolean =>
+    const isReturning = ({ member, state }: MemberView): boolean =>
       this.#awaited.has(this.#idOf(member)) && (this.#runs.has(member) || state.epoch < epoch);
-    const unheard = all
+    const unsynced = all
       .filter(({ member }) => member !== self && !this.#heard.has(this.#idOf(member)))
-      .filter((each) => isThere(each.member) || this.#hasGoneUnseen(each));
-    return unheard.length > 1 && unheard.some(hasRunOn) && unheard.some(comesBack);
+      .filter((each) => isThere(each.member) || this.#hasLeftUnsynced(each));
+    return unsynced.length > 1 && unsynced.some(hasKeptRunning) && unsynced.some(isReturning);
   }
 
   /** A node that stayed connected until it left was not on the other side. */
-  #hasGoneUnseen({ member, state, sinceMs }: MemberView): boolean {
-    if (this.#clock.wall() - sinceMs >= LATELY_MS) return false;
-    return state.rank !== 'left' || sinceMs - (this.#runs.get(member)?.untilMs ?? sinceMs) > FAREWELL_MS;
+  #hasLeftUnsynced({ member, state, sinceMs }: MemberView): boolean {
+    if (this.#clock.wall() - sinceMs >= RECENT_MS) return false;
+    return state.rank !== 'left' || sinceMs - (this.#runs.get(member)?.untilMs ?? sinceMs) > LEAVE_NOTICE_MS;
   }
 }

@@ -15,11 +15,11 @@ const TICK_MS = 500;
 /**
  * A gap between two ticks that counts as a pause. Peers time out after 2,500 ms, counted from before the first tick.
  */
-const STILL_MS = 1500;
+const PAUSE_MS = 1500;
 /** The maximum wait for peers after a pause. */
 const WAIT_MAX_MS = 1000;
-const AGAIN_MS = 20;
-const NOTHING: Uint8Array = new Uint8Array(0);
+const RETRY_MS = 20;
+const EMPTY: Uint8Array = new Uint8Array(0);
 
 export class PauseDetector implements Disposable {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
@@ -38,7 +38,7 @@ export class PauseDetector implements Disposable {
     this.#tickedAt = env.clock.monotonic();
     this.#timer = this.#tickLater();
     this.#listening = transport.onReachable((peer, isReachable) => {
-      this.#look();
+      this.#check();
       if (isReachable) this.#reachable.add(peer);
       else this.#reachable.delete(peer);
     });
@@ -49,7 +49,7 @@ export class PauseDetector implements Disposable {
    * recent pause.
    */
   over(): Promise<void> | undefined {
-    this.#look();
+    this.#check();
     return this.#over;
   }
 
@@ -71,31 +71,31 @@ export class PauseDetector implements Disposable {
   #tickLater(): Disposable {
     const { clock, timers } = this.#env;
     return timers.at(Instant.add(clock.monotonic(), TICK_MS), () => {
-      this.#look();
+      this.#check();
       this.#tickedAt = clock.monotonic();
       this.#timer = this.#tickLater();
     });
   }
 
-  #look(): void {
+  #check(): void {
     const now = this.#env.clock.monotonic();
-    if (now - this.#tickedAt < STILL_MS || this.#isClosed) return;
+    if (now - this.#tickedAt < PAUSE_MS || this.#isClosed) return;
     this.#tickedAt = now;
     this.#count += 1;
     const until = Instant.add(now, WAIT_MAX_MS);
-    const answers = Promise.all([...this.#reachable].map((peer) => this.#hear(peer, until)));
+    const answers = Promise.all([...this.#reachable].map((peer) => this.#probe(peer, until)));
     const over = within(this.#env, WAIT_MAX_MS, answers).then(() => {
       if (this.#over === over) this.#over = undefined;
     });
     this.#over = over;
   }
 
-  async #hear(peer: NodeId, until: Instant): Promise<void> {
-    const isHeard = (): Promise<boolean> =>
+  async #probe(peer: NodeId, until: Instant): Promise<void> {
+    const responds = (): Promise<boolean> =>
       new Promise((resolve) =>
-        this.#transport.request(peer, Channels.probes, NOTHING, WAIT_MAX_MS, (error) => resolve(error === undefined)),
+        this.#transport.request(peer, Channels.probes, EMPTY, WAIT_MAX_MS, (error) => resolve(error === undefined)),
       );
-    while (!this.#isClosed && this.#env.clock.monotonic() < until && !(await isHeard()))
-      await pause(this.#env, AGAIN_MS);
+    while (!this.#isClosed && this.#env.clock.monotonic() < until && !(await responds()))
+      await pause(this.#env, RETRY_MS);
   }
 }

@@ -17,15 +17,15 @@ import type { SyncHorizon } from '../recovery/sync-horizon.ts';
 import { spentOf, writersOf } from './tombstones.ts';
 
 /** The IDs that a key may have in addition to two per node. Without slack, live nodes would keep needing new IDs. */
-const SPARE_NAMES = 8;
-const LOOK_MS = 1000;
+const SPARE_ACTORS = 8;
+const TICK_MS = 1000;
 /** Time for several rounds of anti-entropy. */
 const SETTLE_MS = 30_000;
 const KEYS_AT_ONCE = 256;
 /** The maximum number of keys waiting to be pruned. Others are found again when they get another writer. */
 const KEYS_MAX = 10_000;
 
-interface Crowded extends RecordName {
+interface Candidate extends RecordName {
   readonly spent: DotContext;
   readonly sinceMs: number;
 }
@@ -40,7 +40,7 @@ export class ActorPruning implements Disposable {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #options: ActorPruningOptions;
   /** The keys waiting to be pruned, oldest first. */
-  readonly #crowded = new Map<string, Crowded>();
+  readonly #candidates = new Map<string, Candidate>();
   #timer: Disposable | undefined;
 
   constructor(env: Pick<Env, 'clock' | 'timers'>, options: ActorPruningOptions) {
@@ -55,31 +55,31 @@ export class ActorPruning implements Disposable {
   }
 
   #notice(entry: Entry): void {
-    const namesMax = SPARE_NAMES + 2 * this.#options.members.others.size;
-    if (writersOf(entry).length <= namesMax || this.#crowded.size >= KEYS_MAX) return;
+    const actorsMax = SPARE_ACTORS + 2 * this.#options.members.others.size;
+    if (writersOf(entry).length <= actorsMax || this.#candidates.size >= KEYS_MAX) return;
     const { namespace, key } = entry;
-    if (this.#crowded.has(nameOf(entry)) || isAboutShares(namespace)) return;
+    if (this.#candidates.has(nameOf(entry)) || isAboutShares(namespace)) return;
     const spent = spentOf(entry);
-    if (spent.actors.length < namesMax) return;
-    this.#crowded.set(nameOf(entry), { namespace, key, spent, sinceMs: this.#env.clock.wall() });
-    this.#timer ??= this.#later();
+    if (spent.actors.length < actorsMax) return;
+    this.#candidates.set(nameOf(entry), { namespace, key, spent, sinceMs: this.#env.clock.wall() });
+    this.#timer ??= this.#schedule();
   }
 
   /** Once started, the timer never stops, because `SyncHorizon` treats a gap between calls as a pause. */
-  #later(): Disposable {
+  #schedule(): Disposable {
     const { clock, timers } = this.#env;
-    return timers.at(Instant.add(clock.monotonic(), LOOK_MS), () => {
+    return timers.at(Instant.add(clock.monotonic(), TICK_MS), () => {
       this.#retire(this.#options.horizon.heardUntilMs() - SETTLE_MS);
-      this.#timer = this.#later();
+      this.#timer = this.#schedule();
     });
   }
 
   #retire(untilMs: number): void {
-    const due: Crowded[] = [];
-    for (const [name, crowded] of this.#crowded) {
-      if (crowded.sinceMs > untilMs || due.length === KEYS_AT_ONCE) break;
-      this.#crowded.delete(name);
-      due.push(crowded);
+    const due: Candidate[] = [];
+    for (const [name, candidates] of this.#candidates) {
+      if (candidates.sinceMs > untilMs || due.length === KEYS_AT_ONCE) break;
+      this.#candidates.delete(name);
+      due.push(candidates);
     }
     this.#options.records.retire(due);
   }

@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
 import { expect, test, vi } from 'vitest';
-import { ChangeLog, type Heard, type Told, toldIn, writeFollowed } from './change-log.ts';
+import { ChangeLog, type LogPosition, type LogPage, logPageIn, writePoll } from './change-log.ts';
 
 const FOLLOWED = { replicas: 3, namespace: 'names' };
 const env = {
@@ -8,10 +8,10 @@ const env = {
   timers: { at: () => ({ [Symbol.dispose]: () => {} }) },
 } as unknown as ConstructorParameters<typeof ChangeLog>[0];
 
-async function ask(changeLog: ChangeLog, heard: Heard): Promise<Told> {
+async function ask(changeLog: ChangeLog, heard: LogPosition): Promise<LogPage> {
   const writer = new ByteWriter(64);
-  writeFollowed(FOLLOWED, heard, writer);
-  return toldIn(await changeLog.answer(new ByteReader(writer.take())))!;
+  writePoll(FOLLOWED, heard, writer);
+  return logPageIn(await changeLog.answer(new ByteReader(writer.take())))!;
 }
 
 const changed = (changeLog: ChangeLog, i: number, namespace = 'names') =>
@@ -56,6 +56,6 @@ test('a stopping node answers pending polls, and answers later ones immediately'
 
 test('the response of a release without change logs is ignored', () => {
   expect(
-    toldIn(Uint8Array.of(2, ...new TextEncoder().encode('this version does not know that question'))),
+    logPageIn(Uint8Array.of(2, ...new TextEncoder().encode('this version does not know that question'))),
   ).toBeUndefined();
 });

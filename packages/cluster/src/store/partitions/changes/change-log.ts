@@ -12,18 +12,18 @@ import { decoded } from '../../records/entry.ts';
 import type { Change } from '../../records/records.ts';
 
 /** The minimum number of changes that the log retains. */
-const HELD_MAX = 10_000;
+const ENTRIES_MAX = 10_000;
 /** A long poll is answered after this time even if there are no changes. */
 const HOLD_MS = 5000;
 
 /** A subscriber's position in this node's log. */
-export interface Heard {
+export interface LogPosition {
   /** The run of the node that the position refers to. Empty in the first request. */
   readonly run: string;
   readonly count: number;
 }
 
-export interface Told extends Heard {
+export interface LogPage extends LogPosition {
   /** The subscriber's position is no longer in the log. */
   readonly isMissing: boolean;
   readonly changed: readonly Changed[];
@@ -35,7 +35,7 @@ export interface Changed {
   readonly mark: number;
 }
 
-export interface Followed {
+export interface SubscribedStore {
   readonly replicas: number;
   readonly namespace: string;
 }
@@ -43,10 +43,10 @@ export interface Followed {
 export class ChangeLog implements Disposable {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #run: string;
-  readonly #held: (Followed & Changed)[] = [];
+  readonly #entries: (SubscribedStore & Changed)[] = [];
   /** The total number of changes logged. */
   #count = 0;
-  #isFollowed = false;
+  #hasSubscribers = false;
   #isClosed = false;
   /** Long polls by store, so that a write does not wake the subscribers of other stores. */
   readonly #waiting: Map<string, Set<() => void>> = new Map();
@@ -58,13 +58,13 @@ export class ChangeLog implements Disposable {
   }
 
   note(replicas: number, { namespace, key, kind, state }: Change): void {
-    if (!this.#isFollowed) return;
+    if (!this.#hasSubscribers) return;
     const mark = crc32c(0, state);
     for (const each of kind === 'cells' ? namedIn(decoded(kind, state)) : [key]) {
-      this.#held.push({ replicas, namespace, key: each, mark });
+      this.#entries.push({ replicas, namespace, key: each, mark });
       this.#count += 1;
     }
-    if (this.#held.length > 2 * HELD_MAX) this.#held.splice(0, HELD_MAX);
+    if (this.#entries.length > 2 * ENTRIES_MAX) this.#entries.splice(0, ENTRIES_MAX);
     this.#wake(namespace);
   }
 
@@ -75,27 +75,27 @@ export class ChangeLog implements Disposable {
 
   /** Serves a long poll. Resolves when there are changes, or after `HOLD_MS`. */
   async answer(body: ByteReader): Promise<Uint8Array> {
-    const followed = { replicas: body.uint(), namespace: body.text() };
-    const heard = { run: body.text(), count: body.uint() };
-    this.#isFollowed = true;
-    if (heard.run !== this.#run) return written({ ...this.#now, isMissing: false, changed: [] });
-    const isMissing = heard.count < this.#count - this.#held.length;
+    const store = { replicas: body.uint(), namespace: body.text() };
+    const position = { run: body.text(), count: body.uint() };
+    this.#hasSubscribers = true;
+    if (position.run !== this.#run) return written({ ...this.#now, isMissing: false, changed: [] });
+    const isMissing = position.count < this.#count - this.#entries.length;
     const until = Instant.add(this.#env.clock.monotonic(), HOLD_MS);
-    let changed = this.#since(heard.count, followed);
+    let changed = this.#since(position.count, store);
     while (!isMissing && changed.length === 0 && !this.#isClosed && this.#env.clock.monotonic() < until) {
-      await this.#next(followed.namespace, until);
-      changed = this.#since(heard.count, followed);
+      await this.#next(store.namespace, until);
+      changed = this.#since(position.count, store);
     }
     return written({ ...this.#now, isMissing, changed });
   }
 
-  get #now(): Heard {
+  get #now(): LogPosition {
     return { run: this.#run, count: this.#count };
   }
 
-  #since(count: number, { replicas, namespace }: Followed): Changed[] {
-    const first = Math.max(0, count - (this.#count - this.#held.length));
-    return this.#held.slice(first).filter((each) => each.replicas === replicas && each.namespace === namespace);
+  #since(count: number, { replicas, namespace }: SubscribedStore): Changed[] {
+    const first = Math.max(0, count - (this.#count - this.#entries.length));
+    return this.#entries.slice(first).filter((each) => each.replicas === replicas && each.namespace === namespace);
   }
 
   #next(namespace: string, until: Instant): Promise<void> {
@@ -118,14 +118,14 @@ export class ChangeLog implements Disposable {
   }
 }
 
-export function writeFollowed({ replicas, namespace }: Followed, { run, count }: Heard, writer: ByteWriter): void {
+export function writePoll({ replicas, namespace }: SubscribedStore, { run, count }: LogPosition, writer: ByteWriter): void {
   writer.uint(replicas);
   writer.text(namespace);
   writer.text(run);
   writer.uint(count);
 }
 
-function written({ run, count, isMissing, changed }: Told): Uint8Array {
+function written({ run, count, isMissing, changed }: LogPage): Uint8Array {
   const writer = new ByteWriter(64);
   writer.text(run);
   writer.uint(count);
@@ -139,18 +139,18 @@ function written({ run, count, isMissing, changed }: Told): Uint8Array {
 }
 
 /** Returns undefined for the response of a release that does not support this request. */
-export function toldIn(answer: Uint8Array): Told | undefined {
+export function logPageIn(answer: Uint8Array): LogPage | undefined {
   try {
-    return readTold(new ByteReader(answer));
+    return decodeLogPage(new ByteReader(answer));
   } catch (error) {
     if (!(error instanceof BytesError)) throw error;
     return undefined;
   }
 }
 
-function readTold(reader: ByteReader): Told {
-  const told = { run: reader.text(), count: reader.uint(), isMissing: reader.boolean() };
+function decodeLogPage(reader: ByteReader): LogPage {
+  const page = { run: reader.text(), count: reader.uint(), isMissing: reader.boolean() };
   const changed = Array.from({ length: reader.count(2) }, () => ({ key: reader.text(), mark: reader.uint() }));
   reader.expectEnd();
-  return { ...told, changed };
+  return { ...page, changed };
 }

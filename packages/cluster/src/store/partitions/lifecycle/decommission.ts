@@ -32,7 +32,7 @@ const CORE_MS = 5000;
 
 export interface DecommissionOptions {
   readonly env: Env;
-  readonly host: Pick<DataHost, 'diskFailure' | 'shares'>;
+  readonly host: Pick<DataHost, 'diskFailure' | 'shares' | 'replicator'>;
   readonly members: Members;
   readonly ring: Ring;
   readonly rpc: PartitionRpc;
@@ -85,7 +85,7 @@ export class Decommission {
     const { clock } = env;
     retention.stopping();
     if (ring.replicas.length === 0) return;
-    await this.#awaitNewcomers(() => this.#successors, deadline);
+    if (!this.#isHandedOff) await this.#awaitNewcomers(() => this.#successors, deadline);
     const [startedAt, versionAtStart] = [clock.monotonic(), ring.version];
     let connectedAt = startedAt;
     const isPossible = (): boolean => {
@@ -135,16 +135,25 @@ export class Decommission {
     return Math.max(0, ...this.#options.ring.replicas.map(majority));
   }
 
-  /** Waits briefly for new members to register, so that the number of copies does not drop in between. */
+  /**
+   * Waits briefly for new members to register, so that the number of copies does not drop in between. A member
+   * registers only after it has the fully replicated data, so the wait lasts longer if no other node is registered.
+   */
   async #awaitNewcomers(registered: () => string[], deadline: number = Number.POSITIVE_INFINITY): Promise<void> {
-    const { env, ring, members } = this.#options;
+    const { env, host, ring, members } = this.#options;
     if (ring.replicas.length === 0) return;
-    const until = Math.min(deadline, env.clock.monotonic() + NEWCOMER_MS);
+    const { heard, reachable } = host.replicator;
+    const isAnyLoading = (): boolean => registered().length === 0 && heard.size < reachable.size;
+    const isNew = (sinceMs: number): boolean => isAnyLoading() || env.clock.wall() - sinceMs < NEW_MEMBER_MS;
     const newcomers = members.all.flatMap(({ member, sinceMs }) =>
-      env.clock.wall() - sinceMs < NEW_MEMBER_MS && !ring.named('writers').has(member) ? [member] : [],
+      isNew(sinceMs) && !ring.named('writers').has(member) ? [member] : [],
     );
     const isAwaited = (name: string): boolean => members.others.has(name) && !registered().includes(name);
-    while (newcomers.some(isAwaited) && env.clock.monotonic() < until) await pause(env, POLL_MS);
+    let until = env.clock.monotonic() + NEWCOMER_MS;
+    while (newcomers.some(isAwaited) && env.clock.monotonic() < Math.min(until, deadline)) {
+      await pause(env, POLL_MS);
+      if (isAnyLoading() && Number.isFinite(deadline)) until = env.clock.monotonic() + NEWCOMER_MS;
+    }
   }
 
   /**

@@ -109,6 +109,16 @@ test('stop() returns at handoffTimeoutMs, and ready() rejects while partitions a
   expect(tookMs).toBeLessThan(8500);
 });
 
+test('stop() waits for a successor that is still loading the fully replicated data', async () => {
+  const { apps, add, stop, read } = await cluster('a', 1, { onDisk: true, handoffTimeoutMs: 60_000 });
+  await apps.within('a', (node) => node.store('large').setMany(KEYS.map((key) => [key, 'x'.repeat(20_000)])));
+  apps.world.net.degrade({ bytesPerMs: 250 });
+  await add('b');
+  expect(apps.node('b').isFilling).toBe(true);
+  await stop('a');
+  expect(await read('b')).toEqual(VALUES);
+});
+
 test('ready() rejects after a drain', async () => {
   const { apps, ready } = await cluster('abc', 3, {});
   await apps.within('c', (node) => node.drain());

@@ -9,7 +9,7 @@ import type { Holding } from '../replicas/holding.ts';
 import type { QuorumOptions } from './reads.ts';
 import type { Writes } from './writes.ts';
 
-const LOOK_MS = 1000;
+const TICK_MS = 1000;
 /** The number of ticks in which all partitions are visited. */
 const ROUNDS = 60;
 const WRITE_MS = 5000;
@@ -25,7 +25,7 @@ export class ExpirySweep implements Disposable {
   constructor(options: QuorumOptions, writes: Writes) {
     this.#options = options;
     this.#writes = writes;
-    this.#timer = this.#later();
+    this.#timer = this.#schedule();
   }
 
   [Symbol.dispose](): void {
@@ -33,17 +33,17 @@ export class ExpirySweep implements Disposable {
     this.#timer[Symbol.dispose]();
   }
 
-  #later(): Disposable {
+  #schedule(): Disposable {
     const { env, holdings } = this.#options;
-    return env.timers.at(Instant.add(env.clock.monotonic(), LOOK_MS), async () => {
+    return env.timers.at(Instant.add(env.clock.monotonic(), TICK_MS), async () => {
       this.#round = (this.#round + 1) % ROUNDS;
       for (const holding of [...holdings])
-        if (holding.place.partition % ROUNDS === this.#round && !this.#isClosed) await this.#look(holding);
-      if (!this.#isClosed) this.#timer = this.#later();
+        if (holding.place.partition % ROUNDS === this.#round && !this.#isClosed) await this.#sweep(holding);
+      if (!this.#isClosed) this.#timer = this.#schedule();
     });
   }
 
-  async #look(holding: Holding): Promise<void> {
+  async #sweep(holding: Holding): Promise<void> {
     const { ring, rpc, env } = this.#options;
     const owners = ring.at(holding.place)?.owners ?? [];
     // A previous owner may have extended an expiry.

@@ -12,14 +12,14 @@ import type { Place } from '../placement/placement.ts';
 import { PARTITIONS } from '../placement/ring.ts';
 import { RequestType } from '../rpc/partition-rpc.ts';
 import type { PreviousOwners } from './previous-owners.ts';
-import { bodyOf, byNearness, HEDGE_MS, type QuorumOptions, type ReadSettings, type Reads, stopped } from './reads.ts';
+import { bodyOf, byPreference, HEDGE_MS, type QuorumOptions, type ReadSettings, type Reads, stopped } from './reads.ts';
 import { responsiveSloppyReplicas } from './sloppy-quorum.ts';
 
 /** The number of partitions that are listed concurrently. */
-const AT_ONCE = 16;
+const CONCURRENCY = 16;
 /** The same before the size of the partitions is known. */
 const FIRST_AT_ONCE = 2;
-const AGAIN_MS = 100;
+const RETRY_MS = 100;
 
 /** For each key, whether one replica has a value for it. */
 type KeyList = ReadonlyMap<string, boolean>;
@@ -43,18 +43,18 @@ export class Listing {
         replicas,
         partition: first + at,
       }));
-      const found = await Promise.all(places.map((place) => this.#inOne(place, namespace, kind, settings)));
+      const found = await Promise.all(places.map((place) => this.#keysOfPartition(place, namespace, kind, settings)));
       for (const each of found) for (const key of each) keys.push(key);
       first += places.length;
       // The responses to one round are processed together, so a round must not cover too many keys.
-      width = Math.min(AT_ONCE, Math.ceil(SLICE_KEYS / 2 / (keys.length / first)));
+      width = Math.min(CONCURRENCY, Math.ceil(SLICE_KEYS / 2 / (keys.length / first)));
       if (keys.length > SLICE_KEYS) await new Promise<void>((resolve) => this.#options.env.tasks.defer(resolve));
     }
     return keys;
   }
 
-  async #inOne(place: Place, namespace: string, kind: KindName, settings: ReadSettings): Promise<string[]> {
-    const lists = await this.#enough(place, namespace, kind, settings);
+  async #keysOfPartition(place: Place, namespace: string, kind: KindName, settings: ReadSettings): Promise<string[]> {
+    const lists = await this.#listsOfQuorum(place, namespace, kind, settings);
     const keys: string[] = [];
     for (const key of new Set(lists.flatMap((listed) => [...listed.keys()]))) {
       const isHeld = lists.map((listed) => listed.get(key) ?? false);
@@ -65,31 +65,31 @@ export class Listing {
   }
 
   /** Returns the lists of a read quorum and of the previous owners, which are asked first. */
-  async #enough(place: Place, namespace: string, kind: KindName, settings: ReadSettings): Promise<KeyList[]> {
-    const { env, ring, rpc, gatheringUntil } = this.#options;
+  async #listsOfQuorum(place: Place, namespace: string, kind: KindName, settings: ReadSettings): Promise<KeyList[]> {
+    const { env, ring, rpc, startupUntil } = this.#options;
     for (;;) {
       const earlier = ring.previousOwners(place);
       const owed =
         earlier.length === 0
           ? []
-          : await this.#earlier.ask(place, RequestType.keys, this.#question(namespace, kind, 0), settings);
+          : await this.#earlier.ask(place, RequestType.keys, this.#requestBody(namespace, kind, 0), settings);
       const standIns = this.#standIns(place, settings);
-      const owners = [...byNearness(ring.at(place)?.owners ?? [], rpc), ...standIns];
-      const lists = await this.#inTurn(owners, settings.answers, (owner) =>
+      const owners = [...byPreference(ring.at(place)?.owners ?? [], rpc), ...standIns];
+      const lists = await this.#hedged(owners, settings.answers, (owner) =>
         standIns.includes(owner)
-          ? this.#ofStandIn(owner, place, this.#question(namespace, kind, 0), settings)
-          : this.#ofOwner(owner, place, this.#question(namespace, kind, settings.answers), settings),
+          ? this.#ofStandIn(owner, place, this.#requestBody(namespace, kind, 0), settings)
+          : this.#ofOwner(owner, place, this.#requestBody(namespace, kind, settings.answers), settings),
       );
-      const isAllHeard = owed !== undefined && ring.previousOwners(place).every((member) => earlier.includes(member));
-      if (isAllHeard && lists.length >= settings.answers) return [...lists, ...owed.map(read)];
+      const hasPreviousOwners = owed !== undefined && ring.previousOwners(place).every((member) => earlier.includes(member));
+      if (hasPreviousOwners && lists.length >= settings.answers) return [...lists, ...owed.map(read)];
       if (this.#options.isClosed()) throw stopped();
       const now = env.clock.monotonic();
-      const isLasting = now >= gatheringUntil && owners.filter((owner) => rpc.isUp(owner)).length < settings.answers;
-      if (isLasting || Instant.add(now, AGAIN_MS) >= settings.until) {
+      const isPersistent = now >= startupUntil && owners.filter((owner) => rpc.isUp(owner)).length < settings.answers;
+      if (isPersistent || Instant.add(now, RETRY_MS) >= settings.until) {
         const message = `the keys of store "${namespace}" cannot be listed: too few processes answer${this.#options.advice(place)}`;
         throw new CoreError('unavailable', message, { retryable: true });
       }
-      await pause(env, AGAIN_MS);
+      await pause(env, RETRY_MS);
     }
   }
 
@@ -106,7 +106,7 @@ export class Listing {
   }
 
   /** Asks one node after the other until `answers` have responded. A slow node does not delay the next request. */
-  async #inTurn(
+  async #hedged(
     owners: readonly string[],
     answers: number,
     ask: (owner: string) => Promise<KeyList | undefined>,
@@ -170,7 +170,7 @@ export class Listing {
     );
   }
 
-  #question(namespace: string, kind: KindName, answers: number): Uint8Array {
+  #requestBody(namespace: string, kind: KindName, answers: number): Uint8Array {
     const writer = new ByteWriter(64);
     writer.uint(answers);
     writer.text(namespace);

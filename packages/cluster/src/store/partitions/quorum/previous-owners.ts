@@ -16,10 +16,10 @@ import type { Holdings } from '../replicas/holdings.ts';
 import { type PartitionRpc, RequestType } from '../rpc/partition-rpc.ts';
 
 /** Interval for checking whether the nodes that have not responded are suspected. */
-const LOOK_MS = 50;
+const POLL_MS = 50;
 /** Interval for asking previous owners without a read, so that they are eventually forgotten. */
 const REVIEW_MS = 5000;
-const NOTHING: Uint8Array = new Uint8Array(0);
+const EMPTY: Uint8Array = new Uint8Array(0);
 
 export interface PreviousOwnersOptions {
   readonly env: Pick<Env, 'clock' | 'timers'>;
@@ -29,7 +29,7 @@ export interface PreviousOwnersOptions {
 }
 
 /** The settings of the read. */
-interface Reading {
+interface PreviousOwnersRead {
   readonly answers: number;
   readonly isSloppy: boolean;
   readonly until: Instant;
@@ -55,45 +55,45 @@ export class PreviousOwners implements Disposable {
    * Sends a `state`, `excerpt` or `keys` request to the previous owners, and returns the responses of those that still
    * have data. Returns undefined if a reachable one did not respond, or too many are unreachable.
    */
-  async ask(place: Place, asked: number, body: Uint8Array, settings: Reading): Promise<Uint8Array[] | undefined> {
+  async ask(place: Place, asked: number, body: Uint8Array, settings: PreviousOwnersRead): Promise<Uint8Array[] | undefined> {
     const { env, ring, rpc } = this.#options;
     const writer = new ByteWriter(1 + body.length);
     writer.u8(asked);
     writer.raw(body);
-    const question = writer.take();
-    const earlier = ring.previousOwners(place);
-    const awaited = new Set(earlier.filter((member) => rpc.isUp(member)));
-    const away = ring.storageNodes.filter(({ name }) => earlier.includes(name) && !awaited.has(name));
+    const request = writer.take();
+    const previous = ring.previousOwners(place);
+    const awaited = new Set(previous.filter((member) => rpc.isUp(member)));
+    const unreachable = ring.storageNodes.filter(({ name }) => previous.includes(name) && !awaited.has(name));
     // This many can be skipped, and every acknowledged write is still on a node that was asked.
-    const spare = settings.isSloppy ? earlier.length : place.replicas - settings.answers - away.length;
+    const spare = settings.isSloppy ? previous.length : place.replicas - settings.answers - unreachable.length;
     if (spare < 0) return undefined;
     const answers: (Uint8Array | undefined)[] = [];
     const all = Promise.all(
       [...awaited].map(async (member) => {
-        answers.push(await this.#of(member, place, question, Math.max(1, settings.until - env.clock.monotonic())));
+        answers.push(await this.#of(member, place, request, Math.max(1, settings.until - env.clock.monotonic())));
         awaited.delete(member);
       }),
     );
     while (awaited.size > spare || [...awaited].some((member) => !rpc.isSilent(member)))
-      await within(env, LOOK_MS, all);
+      await within(env, POLL_MS, all);
     return answers.every((answer) => answer !== undefined) ? answers.filter(({ length }) => length > 0) : undefined;
   }
 
   /** Returns an empty response if the node has no such data, and undefined if that is unknown. */
-  async #of(member: string, place: Place, question: Uint8Array, timeoutMs: number): Promise<Uint8Array | undefined> {
+  async #of(member: string, place: Place, request: Uint8Array, timeoutMs: number): Promise<Uint8Array | undefined> {
     const { ring, rpc, holdings } = this.#options;
     const placement = ring.at(place);
     const answer =
       member === rpc.self
-        ? ({ kind: 'done', body: holdings.owed(place, new ByteReader(question)) } as const)
-        : await rpc.ask(member, RequestType.owed, place, question, timeoutMs);
+        ? ({ kind: 'done', body: holdings.owed(place, new ByteReader(request)) } as const)
+        : await rpc.ask(member, RequestType.owed, place, request, timeoutMs);
     if (answer.kind === 'moved') return undefined;
     // The node has opened no partitioned store, or is unreachable after all.
-    if (answer.kind === 'failed') return answer.outcome === 'not-applied' ? NOTHING : undefined;
+    if (answer.kind === 'failed') return answer.outcome === 'not-applied' ? EMPTY : undefined;
     // A refusal comes from a release that does not support this request.
     if (answer.kind === 'done' && answer.body[0] === 1) return answer.body.subarray(1);
     if (ring.at(place) === placement) ring.removePreviousOwner(place, member);
-    return NOTHING;
+    return EMPTY;
   }
 
   #reviewLater(): void {
@@ -104,12 +104,12 @@ export class PreviousOwners implements Disposable {
 
   async #review(): Promise<void> {
     const { ring, rpc } = this.#options;
-    const keepers = new Set(ring.storageNodes.map(({ name }) => name));
+    const storageNodes = new Set(ring.storageNodes.map(({ name }) => name));
     for (const place of ring.contested)
       for (const member of ring.previousOwners(place)) {
         if (this.#isClosed) return;
-        if (rpc.isUp(member)) await this.#of(member, place, NOTHING, REVIEW_MS);
-        else if (!keepers.has(member)) ring.removePreviousOwner(place, member);
+        if (rpc.isUp(member)) await this.#of(member, place, EMPTY, REVIEW_MS);
+        else if (!storageNodes.has(member)) ring.removePreviousOwner(place, member);
       }
     this.#timer = undefined;
     this.#reviewLater();

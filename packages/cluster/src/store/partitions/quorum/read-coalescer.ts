@@ -6,14 +6,14 @@ import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 
 /** This many reads of a key run concurrently without a delay. */
-const ALONE = 8;
+const CONCURRENT_MAX = 8;
 /** The window within which further reads are coalesced. */
-const GATHER_MS = 2;
+const WINDOW_MS = 2;
 
 export class ReadCoalescer {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
-  readonly #underWay: Map<string, number> = new Map();
-  readonly #gathering: Map<string, Promise<unknown>> = new Map();
+  readonly #inFlight: Map<string, number> = new Map();
+  readonly #pending: Map<string, Promise<unknown>> = new Map();
   /** The number of reads that shared the result of another. */
   spared = 0;
 
@@ -23,33 +23,33 @@ export class ReadCoalescer {
 
   /** Reads with the same `name` can share a result. */
   read<T>(name: string, begin: () => Promise<T>): Promise<T> {
-    const gathering = this.#gathering.get(name);
-    if (gathering !== undefined) {
+    const pending = this.#pending.get(name);
+    if (pending !== undefined) {
       this.spared += 1;
-      return gathering as Promise<T>;
+      return pending as Promise<T>;
     }
-    if ((this.#underWay.get(name) ?? 0) < ALONE) return this.#begin(name, begin);
-    const gathered = this.#moment().then(() => {
-      this.#gathering.delete(name);
+    if ((this.#inFlight.get(name) ?? 0) < CONCURRENT_MAX) return this.#begin(name, begin);
+    const shared = this.#window().then(() => {
+      this.#pending.delete(name);
       return this.#begin(name, begin);
     });
-    this.#gathering.set(name, gathered);
-    return gathered;
+    this.#pending.set(name, shared);
+    return shared;
   }
 
   async #begin<T>(name: string, begin: () => Promise<T>): Promise<T> {
-    this.#underWay.set(name, (this.#underWay.get(name) ?? 0) + 1);
+    this.#inFlight.set(name, (this.#inFlight.get(name) ?? 0) + 1);
     try {
       return await begin();
     } finally {
-      const left = this.#underWay.get(name)! - 1;
-      if (left === 0) this.#underWay.delete(name);
-      else this.#underWay.set(name, left);
+      const left = this.#inFlight.get(name)! - 1;
+      if (left === 0) this.#inFlight.delete(name);
+      else this.#inFlight.set(name, left);
     }
   }
 
-  #moment(): Promise<void> {
+  #window(): Promise<void> {
     const { clock, timers } = this.#env;
-    return new Promise((resolve) => timers.at(Instant.add(clock.monotonic(), GATHER_MS), resolve));
+    return new Promise((resolve) => timers.at(Instant.add(clock.monotonic(), WINDOW_MS), resolve));
   }
 }

@@ -25,7 +25,7 @@ import { responsiveSloppyReplicas, sloppyReplicas } from './sloppy-quorum.ts';
 
 /** A hedged request goes to another owner if one has not responded within this time. */
 export const HEDGE_MS = 200;
-const LARGE =
+const TIMEOUT_ADVICE =
   ' in time: they are busy or unreachable; for many keys at once or a value of many megabytes, set a longer timeoutMs';
 const CONTESTED = 'its previous replicas have not responded';
 const WAIT_MS = 10;
@@ -52,7 +52,7 @@ export interface QuorumOptions {
   readonly holdings: Holdings;
   readonly changeLog: ChangeLog;
   /** The end of the startup period. Until then, calls wait for missing nodes instead of failing immediately. */
-  readonly gatheringUntil: Instant;
+  readonly startupUntil: Instant;
   /** Returns the remedy to append to an error about an unavailable partition, or an empty string. */
   advice(place: Place): string;
   /** Whether the node has stopped. */
@@ -66,7 +66,7 @@ type Read<S> =
   /** A failed attempt. For `writers`, see `missing-tombstones.ts`. */
   | {
       readonly why: string;
-      readonly isLasting: boolean;
+      readonly isPersistent: boolean;
       readonly writers?: readonly string[];
       /** The replicas that responded have an older version than the session has seen. */
       readonly isBehindSession?: true;
@@ -89,7 +89,7 @@ export class Reads {
 
   /** Rejects with `unavailable` if too few owners respond. */
   async read<K extends KindName>(given: Target<K>, settings: ReadSettings): Promise<States[K]> {
-    const { env, ring, gatheringUntil } = this.#options;
+    const { env, ring, startupUntil } = this.#options;
     let asked = settings;
     let target = settings.sight === undefined ? given : { ...given, besides: settings.sight.wanted.context.actors };
     this.retries.begin(env.clock.monotonic());
@@ -98,10 +98,10 @@ export class Reads {
       const earlier = ring.previousOwners(target.place);
       let read: Read<States[K]> =
         placement === undefined
-          ? { why: unplaced(ring, target.place), isLasting: false }
-          : await (earlier.length === 0 ? this.#once(target, placement, asked) : this.#withEarlier(target, asked));
+          ? { why: whyUnassigned(ring, target.place), isPersistent: false }
+          : await (earlier.length === 0 ? this.#attempt(target, placement, asked) : this.#attemptWithPreviousOwners(target, asked));
       const isOutdated = ring.previousOwners(target.place).some((member) => !earlier.includes(member));
-      if (isOutdated) read = { why: CONTESTED, isLasting: false };
+      if (isOutdated) read = { why: CONTESTED, isPersistent: false };
       if ('state' in read) return read.state;
       if (this.#options.isClosed()) throw stopped();
       if (read.writers !== undefined && env.clock.monotonic() < settings.until) {
@@ -109,10 +109,10 @@ export class Reads {
         continue;
       }
       // A replica that was not asked may have what the session has seen.
-      const isMore = read.isBehindSession === true && asked.answers < this.#there(target.place, settings);
-      asked = isMore ? { ...settings, answers: asked.answers + 1 } : settings;
+      const widensQuorum = read.isBehindSession === true && asked.answers < this.#reachable(target.place, settings);
+      asked = widensQuorum ? { ...settings, answers: asked.answers + 1 } : settings;
       const now = env.clock.monotonic();
-      if ((read.isLasting && now >= gatheringUntil) || Instant.add(now, waitMs) >= settings.until)
+      if ((read.isPersistent && now >= startupUntil) || Instant.add(now, waitMs) >= settings.until)
         throw new CoreError(
           'unavailable',
           `${nameOf(target)} cannot be read: ${read.why}${this.#options.advice(target.place)}`,
@@ -121,38 +121,38 @@ export class Reads {
       // These retries do not use the budget: no request was sent, the replicas have changed, or the cluster is
       // starting.
       const isMoved = isOutdated || (earlier.length > 0 && ring.at(target.place) !== placement);
-      const isFree = placement === undefined || isMoved || now < gatheringUntil;
-      await (isFree ? pause(env, waitMs) : this.retries.pause(waitMs, settings.until));
+      const skipsBudget = placement === undefined || isMoved || now < startupUntil;
+      await (skipsBudget ? pause(env, waitMs) : this.retries.pause(waitMs, settings.until));
     }
   }
 
   /** The number of reachable replicas. */
-  #there(place: Place, { isSloppy }: ReadSettings): number {
+  #reachable(place: Place, { isSloppy }: ReadSettings): number {
     const { ring, rpc } = this.#options;
     const placement = ring.at(place)!;
-    const keeping = isSloppy ? sloppyReplicas(placement, place, this.#options) : placement.owners;
-    return keeping.filter((member) => rpc.isUp(member)).length;
+    const replicaSet = isSloppy ? sloppyReplicas(placement, place, this.#options) : placement.owners;
+    return replicaSet.filter((member) => rpc.isUp(member)).length;
   }
 
-  async #withEarlier<K extends KindName>(target: Target<K>, settings: ReadSettings): Promise<Read<States[K]>> {
-    const answers = await this.#earlier.ask(target.place, ...questionOf(target, 0), settings);
-    if (answers === undefined) return { why: CONTESTED, isLasting: false };
+  async #attemptWithPreviousOwners<K extends KindName>(target: Target<K>, settings: ReadSettings): Promise<Read<States[K]>> {
+    const answers = await this.#earlier.ask(target.place, ...requestOf(target, 0), settings);
+    if (answers === undefined) return { why: CONTESTED, isPersistent: false };
     const states = answers.map((bytes) => decodeCrdt(kinds[target.kind].crdt as never, bytes) as States[K]);
     const { env, ring, rpc } = this.#options;
     const placement = ring.at(target.place)!;
-    const read = await this.#once(target, placement, settings, states);
+    const read = await this.#attempt(target, placement, settings, states);
     if (states.length === 0 || !('state' in read)) return read;
     // Repair the owners now. The previous owners may be unable to reach them, and a later removal covers only what the
     // owners have.
     const timeoutMs = Math.max(1, settings.until - env.clock.monotonic());
     const owners = placement.writers.filter((member) => rpc.isUp(member) && !rpc.isSilent(member));
-    const mended = Promise.all(owners.map((member) => this.#mend(member, target, placement, read.state, timeoutMs)));
-    await within(env, Math.min(timeoutMs, HEDGE_MS), mended);
+    const repaired = Promise.all(owners.map((member) => this.#repair(member, target, placement, read.state, timeoutMs)));
+    await within(env, Math.min(timeoutMs, HEDGE_MS), repaired);
     return read;
   }
 
   /** One attempt. `earlier` holds the states from previous owners, which are merged into the result. */
-  #once<K extends KindName>(
+  #attempt<K extends KindName>(
     target: Target<K>,
     placement: Placement,
     settings: ReadSettings,
@@ -160,20 +160,20 @@ export class Reads {
   ): Promise<Read<States[K]>> {
     const { answers, isSloppy, until, sight } = settings;
     const { env, rpc } = this.#options;
-    const keeping = isSloppy
+    const replicaSet = isSloppy
       ? responsiveSloppyReplicas(placement, target.place, this.#options, answers)
-      : this.#inTurn(placement.owners, target.place, settings);
-    const nodes = byNearness(keeping, rpc);
+      : this.#rotated(placement.owners, target.place, settings);
+    const nodes = byPreference(replicaSet, rpc);
     const up = nodes.filter((member) => rpc.isUp(member)).length;
     if (up < answers)
       return Promise.resolve({
         why: `${answers} of its replicas must respond, and ${up} ${up === 1 ? 'is' : 'are'} reachable`,
-        isLasting: true,
+        isPersistent: true,
       });
     const startedAt = env.clock.monotonic();
     const left = Math.max(1, until - startedAt);
     const end = Instant.add(startedAt, left);
-    const turnedTo: string[] = [];
+    const contacted: string[] = [];
     const answered: States[K][] = [];
     // `undefined` stands for the previous owners that returned nothing.
     const heard: (States[K] | undefined)[] =
@@ -186,7 +186,7 @@ export class Reads {
       const empty = kinds[target.kind].crdt.empty as States[K];
       const state = earlier.reduce<States[K] | undefined>((a, b) => (a === undefined ? b : merge(a, b)), ofOwners);
       if (sight?.accepts(observedStateOf(target.kind, state ?? empty)) === false)
-        return { why: SESSION_AHEAD, isLasting: false, isBehindSession: true };
+        return { why: SESSION_AHEAD, isPersistent: false, isBehindSession: true };
       return { state: state === undefined ? empty : complete(state, [...answered, ...earlier]) };
     };
     const { merge } = kinds[target.kind].crdt as unknown as { merge(a: States[K], b: States[K]): States[K] };
@@ -205,19 +205,19 @@ export class Reads {
           timer?.[Symbol.dispose]();
           reject(error);
         });
-      const lookAt = (at: number): void => {
-        const lookMs = isSloppy ? HEDGE_MS : STOPPED_MS;
-        timer = env.timers.at(Instant.of(Math.min(at, isSloppy ? at : end, env.clock.monotonic() + lookMs)), due);
+      const checkAt = (at: number): void => {
+        const checkMs = isSloppy ? HEDGE_MS : STOPPED_MS;
+        timer = env.timers.at(Instant.of(Math.min(at, isSloppy ? at : end, env.clock.monotonic() + checkMs)), due);
       };
       const due = (): void => {
-        if (this.#options.isClosed()) return resolve({ why: 'this node was stopped', isLasting: true });
+        if (this.#options.isClosed()) return resolve({ why: 'this node was stopped', isPersistent: true });
         const now = env.clock.monotonic();
-        if (isSloppy && now < end && this.#hasOthers(target.place, answers, nodes))
-          return resolve({ why: 'its replicas do not respond', isLasting: false });
-        if (now < kernel.deadline!) return lookAt(kernel.deadline!);
+        if (isSloppy && now < end && this.#hasNewStandIns(target.place, answers, nodes))
+          return resolve({ why: 'its replicas do not respond', isPersistent: false });
+        if (now < kernel.deadline!) return checkAt(kernel.deadline!);
         // Bypassing a suspected replica adds no load, so it does not use the retry budget.
-        const mayGoOn = now >= end || turnedTo.some((member) => rpc.isSilent(member)) || this.retries.take();
-        return mayGoOn ? step({ kind: 'tick' }) : lookAt(Math.min(end, now + HEDGE_MS));
+        const mayHedge = now >= end || contacted.some((member) => rpc.isSilent(member)) || this.retries.take();
+        return mayHedge ? step({ kind: 'tick' }) : checkAt(Math.min(end, now + HEDGE_MS));
       };
       const step = (input: ReadRepairInput<string, States[K]>): void => {
         if (phase === 'left') return;
@@ -227,7 +227,7 @@ export class Reads {
           if (writers.length > 0) {
             phase = 'left';
             timer?.[Symbol.dispose]();
-            return resolve({ why: 'its replicas disagree', isLasting: false, writers });
+            return resolve({ why: 'its replicas disagree', isPersistent: false, writers });
           }
         }
         if (input.kind === 'state' && input.state !== undefined) answered.push(input.state);
@@ -236,12 +236,12 @@ export class Reads {
         for (const effect of out)
           switch (effect.kind) {
             case 'read':
-              turnedTo.push(effect.to);
+              contacted.push(effect.to);
               follow(this.#ask(effect.to, target, isSloppy ? 0 : answers, left));
               break;
             case 'repair':
               this.repairs += 1;
-              follow(this.#mend(effect.to, target, placement, complete(effect.state), left));
+              follow(this.#repair(effect.to, target, placement, complete(effect.state), left));
               break;
             case 'done':
               phase = 'done';
@@ -249,29 +249,29 @@ export class Reads {
               break;
             case 'failed':
               resolve({
-                why: `${effect.answers} of ${answers} processes have answered${effect.why === 'timed-out' ? LARGE : ''}`,
-                isLasting: false,
+                why: `${effect.answers} of ${answers} processes have answered${effect.why === 'timed-out' ? TIMEOUT_ADVICE : ''}`,
+                isPersistent: false,
               });
           }
         timer?.[Symbol.dispose]();
         const { deadline } = kernel;
-        if (deadline !== undefined) lookAt(deadline);
+        if (deadline !== undefined) checkAt(deadline);
       };
       step({ kind: 'start' });
     });
   }
 
   /** Whether there are stand-ins now that there were not when the read began. */
-  #hasOthers(place: Place, answers: number, before: readonly string[]): boolean {
-    const there = responsiveSloppyReplicas(this.#options.ring.at(place)!, place, this.#options, answers);
-    return there.some((member) => !before.includes(member));
+  #hasNewStandIns(place: Place, answers: number, before: readonly string[]): boolean {
+    const reachable = responsiveSloppyReplicas(this.#options.ring.at(place)!, place, this.#options, answers);
+    return reachable.some((member) => !before.includes(member));
   }
 
   /**
    * Rotates the owners to spread the load. If the quorums do not overlap, the order is fixed instead, because a write
    * would otherwise appear and disappear between reads.
    */
-  #inTurn(owners: readonly string[], { replicas }: Place, { answers, copies }: ReadSettings): readonly string[] {
+  #rotated(owners: readonly string[], { replicas }: Place, { answers, copies }: ReadSettings): readonly string[] {
     if (!readWriteFacts(replicas, Math.min(answers, replicas), copies).readsSeeWrites) return owners;
     // The local replica is always read.
     const others = owners.filter((owner) => owner !== this.#options.rpc.self);
@@ -290,7 +290,7 @@ export class Reads {
     let answer: Uint8Array | PartitionResponse;
     if (from === rpc.self) answer = holdings.state(target, answers);
     else {
-      const [asked, body] = questionOf(target, answers);
+      const [asked, body] = requestOf(target, answers);
       answer = await rpc.ask(from, asked, target.place, body, timeoutMs);
     }
     const bytes = bodyOf(answer);
@@ -299,7 +299,7 @@ export class Reads {
     return { kind: 'state', from, state };
   }
 
-  async #mend<K extends KindName>(
+  async #repair<K extends KindName>(
     member: string,
     { place, namespace, kind, key }: Target<K>,
     placement: Placement,
@@ -324,7 +324,7 @@ export class Reads {
   }
 }
 
-function questionOf(target: Target, answers: number): [asked: number, body: Uint8Array] {
+function requestOf(target: Target, answers: number): [asked: number, body: Uint8Array] {
   const writer = new ByteWriter(64);
   writer.uint(answers);
   writeTarget(target, writer);
@@ -344,13 +344,13 @@ export function bodyOf(answer: Uint8Array | PartitionResponse): Uint8Array | und
 }
 
 /** Explains why a partition has no owners. */
-export function unplaced({ storageNodes: keepers }: Ring, { replicas }: Place): string {
-  const takes = `with replicas: ${replicas} it takes ${majority(replicas)} processes that have called store(…), of which there are ${keepers.length}`;
-  return `its replicas are not assigned yet${keepers.length < majority(replicas) ? `: ${takes}` : ''}`;
+export function whyUnassigned({ storageNodes: storageNodes }: Ring, { replicas }: Place): string {
+  const takes = `with replicas: ${replicas} it takes ${majority(replicas)} processes that have called store(…), of which there are ${storageNodes.length}`;
+  return `its replicas are not assigned yet${storageNodes.length < majority(replicas) ? `: ${takes}` : ''}`;
 }
 
 /** Sorts nodes by preference: this node, responsive nodes, suspected nodes, unreachable nodes. */
-export function byNearness(members: readonly string[], rpc: PartitionRpc): string[] {
+export function byPreference(members: readonly string[], rpc: PartitionRpc): string[] {
   const distance = (member: string): number => {
     if (member === rpc.self) return 0;
     if (!rpc.isUp(member)) return 3;

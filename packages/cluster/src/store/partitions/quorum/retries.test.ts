@@ -34,7 +34,7 @@ async function outcomeOf({ answerMs, answer, isSilent = false }: Owners): Promis
       env,
       rpc,
       ring: { at: () => placement, previousOwners: () => [] },
-      gatheringUntil: startedAt,
+      startupUntil: startedAt,
       advice: () => '',
       isClosed: () => false,
     };

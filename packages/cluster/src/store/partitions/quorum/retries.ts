@@ -8,7 +8,7 @@ import { RetryBudget } from '@quorate/patterns/resilience';
 import { pause } from '../../replication/within.ts';
 
 /** A call is retried at this interval even without budget, because no other call may bring about what it waits for. */
-const SPARING_MS = 1000;
+const FALLBACK_MS = 1000;
 
 export class Retries {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
@@ -36,6 +36,6 @@ export class Retries {
   pause(waitMs: number, until: Instant): Promise<void> {
     if (this.take()) return pause(this.#env, waitMs);
     const leftMs = until - this.#env.clock.monotonic();
-    return pause(this.#env, Math.max(waitMs, Math.min(SPARING_MS, 0.75 * leftMs)));
+    return pause(this.#env, Math.max(waitMs, Math.min(FALLBACK_MS, 0.75 * leftMs)));
   }
 }

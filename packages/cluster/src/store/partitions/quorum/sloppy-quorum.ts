@@ -5,7 +5,7 @@ import type { Place, Placement } from '../placement/placement.ts';
 import type { Ring, StorageNode } from '../placement/ring.ts';
 import type { PartitionRpc } from '../rpc/partition-rpc.ts';
 
-interface Known {
+interface RingAndRpc {
   readonly ring: Ring;
   readonly rpc: PartitionRpc;
 }
@@ -13,36 +13,36 @@ interface Known {
 /** Virtual nodes per storage node. With this many, the shares differ by about a quarter. */
 const POINTS = 16;
 /** The hash ring is rebuilt only when the storage nodes change. */
-const circles: WeakMap<Ring, { readonly of: string; readonly circle: HashRing }> = new WeakMap();
+const hashRings: WeakMap<Ring, { readonly of: string; readonly hashRing: HashRing }> = new WeakMap();
 
 /**
  * Returns the preference list of a partition. Each partition has its own order, which is stable when other nodes join
  * or leave.
  */
-function walk(ring: Ring, keepers: readonly StorageNode[], partition: number): string[] {
-  if (keepers.length === 0) return [];
-  const of = keepers.map(({ name }) => name).join('\n');
-  if (circles.get(ring)?.of !== of) {
-    const nodes = keepers.map(({ name }) => ({ id: name }));
-    circles.set(ring, { of, circle: HashRing.of(nodes, { pointsPerWeight: POINTS }) });
+function preferenceList(ring: Ring, storageNodes: readonly StorageNode[], partition: number): string[] {
+  if (storageNodes.length === 0) return [];
+  const of = storageNodes.map(({ name }) => name).join('\n');
+  if (hashRings.get(ring)?.of !== of) {
+    const nodes = storageNodes.map(({ name }) => ({ id: name }));
+    hashRings.set(ring, { of, hashRing: HashRing.of(nodes, { pointsPerWeight: POINTS }) });
   }
-  return [...circles.get(ring)!.circle.walk(hashKey(String(partition)))];
+  return [...hashRings.get(ring)!.hashRing.walk(hashKey(String(partition)))];
 }
 
 /** Returns the reachable owners, and a stand-in for each of the others. */
 export function sloppyReplicas(
   { owners }: Placement,
   { partition }: Place,
-  { ring, rpc }: Known,
+  { ring, rpc }: RingAndRpc,
   isUp: (member: string) => boolean = (member) => rpc.isUp(member),
 ): string[] {
   if (owners.every(isUp)) return [...owners];
-  const { storageNodes: keepers } = ring;
-  const ranked = walk(ring, keepers, partition).filter((name) => !owners.includes(name) && isUp(name));
+  const { storageNodes: storageNodes } = ring;
+  const ranked = preferenceList(ring, storageNodes, partition).filter((name) => !owners.includes(name) && isUp(name));
   // Prefer zones that have no reachable copy.
-  const zoneOf = (member: string): string | undefined => keepers.find(({ name }) => name === member)?.zone;
-  const apart = spread([...owners.filter(isUp), ...ranked], owners.length + ranked.length, zoneOf);
-  const preferred = [...owners, ...apart.filter((member) => !owners.includes(member))];
+  const zoneOf = (member: string): string | undefined => storageNodes.find(({ name }) => name === member)?.zone;
+  const byZone = spread([...owners.filter(isUp), ...ranked], owners.length + ranked.length, zoneOf);
+  const preferred = [...owners, ...byZone.filter((member) => !owners.includes(member))];
   return sloppyQuorum(preferred, owners.length, isUp).targets.map(({ node }) => node);
 }
 
@@ -53,14 +53,14 @@ export function sloppyReplicas(
 export function responsiveSloppyReplicas(
   placement: Placement,
   place: Place,
-  options: Known,
+  options: RingAndRpc,
   needed: number,
   isUp: (member: string) => boolean = (member) => options.rpc.isUp(member),
 ): string[] {
   const { rpc } = options;
-  const there = sloppyReplicas(placement, place, options, isUp);
-  const silent = there.filter((member) => rpc.isSilent(member)).length;
-  if (silent === 0 || there.length - silent >= needed) return there;
-  const answering = sloppyReplicas(placement, place, options, (member) => isUp(member) && !rpc.isSilent(member));
-  return [...new Set([...answering, ...there])];
+  const reachable = sloppyReplicas(placement, place, options, isUp);
+  const silent = reachable.filter((member) => rpc.isSilent(member)).length;
+  if (silent === 0 || reachable.length - silent >= needed) return reachable;
+  const responsive = sloppyReplicas(placement, place, options, (member) => isUp(member) && !rpc.isSilent(member));
+  return [...new Set([...responsive, ...reachable])];
 }

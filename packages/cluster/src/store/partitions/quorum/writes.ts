@@ -22,13 +22,13 @@ import { observedStateOf, SessionGuard } from '../../sessions/observed-state.ts'
 import { nameOf, readTarget, type Target, writeTarget } from '../replicas/holdings.ts';
 import { type PartitionRequest, type PartitionResponse, RequestType } from '../rpc/partition-rpc.ts';
 import { expectSameType, PROCESS_PAUSED } from '../rpc/refusals.ts';
-import { byNearness, type QuorumOptions, type ReadSettings, type Reads, stopped, unplaced } from './reads.ts';
+import { byPreference, type QuorumOptions, type ReadSettings, type Reads, stopped, whyUnassigned } from './reads.ts';
 import { responsiveSloppyReplicas, sloppyReplicas } from './sloppy-quorum.ts';
 
 const WAIT_MS = 10;
 const WAIT_MAX_MS = 320;
 /** With a sloppy quorum, a stand-in receives the write if an owner has not responded within this time. */
-const PATIENCE_MS = 500;
+const BYPASS_MS = 500;
 
 export type WriteSettings = ReadSettings;
 
@@ -54,7 +54,7 @@ export class Writes {
 
   /** Rejects with the outcome `not-applied` if no node can have applied the write, and `unknown` otherwise. */
   async write(target: Target, edit: Edit, settings: WriteSettings): Promise<void> {
-    const { env, gatheringUntil } = this.#options;
+    const { env, startupUntil } = this.#options;
     const { retries } = this.#reads;
     const startedAt = env.clock.monotonic();
     if (startedAt >= settings.until) throw notWritten(target, 'it timed out while queued behind earlier calls');
@@ -65,8 +65,8 @@ export class Writes {
       if (this.#options.isClosed()) throw stopped();
       if (Instant.add(env.clock.monotonic(), waitMs) >= settings.until) throw failure;
       // These retries do not use the budget: the cluster is starting, or no request was sent.
-      const isFree = env.clock.monotonic() < gatheringUntil || !this.canBeAsked(target);
-      await (isFree ? pause(env, waitMs) : retries.pause(waitMs, settings.until));
+      const skipsBudget = env.clock.monotonic() < startupUntil || !this.canBeAsked(target);
+      await (skipsBudget ? pause(env, waitMs) : retries.pause(waitMs, settings.until));
     }
   }
 
@@ -85,7 +85,7 @@ export class Writes {
     const until = Instant.add(env.clock.monotonic(), leftMs);
     this.owed += 1;
     try {
-      await this.#make(target, edit, { copies, answers, isSloppy, until, sight }, this.#pauses.doubt());
+      await this.#coordinate(target, edit, { copies, answers, isSloppy, until, sight }, this.#pauses.doubt());
       return seen === undefined ? new Uint8Array(0) : encodeCrdt(enableWinsFlag, seen);
     } catch (error) {
       // Send only the reason: the requesting process adds the key's name to its own error.
@@ -106,28 +106,28 @@ export class Writes {
    * Returns undefined on success, or the error of an attempt that is worth retrying. Rejects if a retry is pointless.
    */
   async #attempt(target: Target, edit: Edit, settings: WriteSettings): Promise<CoreError | undefined> {
-    const { env, ring, gatheringUntil } = this.#options;
-    if (ring.at(target.place) === undefined) return notWritten(target, unplaced(ring, target.place));
+    const { env, ring, startupUntil } = this.#options;
+    if (ring.at(target.place) === undefined) return notWritten(target, whyUnassigned(ring, target.place));
     try {
-      const why = await this.#try(target, edit, settings);
+      const why = await this.#forward(target, edit, settings);
       return why === undefined ? undefined : notWritten(target, why);
     } catch (error) {
-      const isPassing = error instanceof CoreError && error.retryable && error.outcome === 'not-applied';
-      if (isPassing && env.clock.monotonic() < gatheringUntil) return error;
+      const isTransient = error instanceof CoreError && error.retryable && error.outcome === 'not-applied';
+      if (isTransient && env.clock.monotonic() < startupUntil) return error;
       throw error;
     }
   }
 
   /** Returns undefined on success, or the reason why nothing was applied and the write can be retried. */
-  async #try(target: Target, edit: Edit, settings: WriteSettings): Promise<string | undefined> {
+  async #forward(target: Target, edit: Edit, settings: WriteSettings): Promise<string | undefined> {
     const { env, ring, rpc } = this.#options;
     const placement = ring.at(target.place)!;
-    const up = byNearness(placement.owners, rpc)
+    const up = byPreference(placement.owners, rpc)
       .filter((owner) => rpc.isUp(owner))
       .sort((a, b) => Number(this.#isStopping(a)) - Number(this.#isStopping(b)));
     const mayStandIn = settings.isSloppy && !needsState(target.kind, edit);
     if (up[0] === rpc.self || (up.length === 0 && mayStandIn)) {
-      await this.#make(target, edit, settings);
+      await this.#coordinate(target, edit, settings);
       return undefined;
     }
     if (up.length === 0)
@@ -136,8 +136,8 @@ export class Writes {
     for (const owner of up) {
       // Check the owner first. Once it has the request, the write cannot go to another one, because it may have been
       // applied.
-      const unsure = rpc.ascertain(owner);
-      if (unsure !== undefined) await within(env, settings.until - env.clock.monotonic(), unsure);
+      const probing = rpc.ascertain(owner);
+      if (probing !== undefined) await within(env, settings.until - env.clock.monotonic(), probing);
       if (rpc.isSilent(owner)) continue;
       const leftMs = Math.ceil(settings.until - env.clock.monotonic());
       if (leftMs <= 0) break;
@@ -160,7 +160,7 @@ export class Writes {
     if (last?.kind === 'refused' && last.reason === 'process-paused') return last.why;
     if (last !== undefined) throw notWritten(target, last.why);
     if (!mayStandIn || env.clock.monotonic() >= settings.until) return 'none of its replicas responds';
-    await this.#make(target, edit, settings);
+    await this.#coordinate(target, edit, settings);
     return undefined;
   }
 
@@ -171,18 +171,18 @@ export class Writes {
     return stops !== undefined && this.#members.isThere(owner, stops);
   }
 
-  async #make<K extends KindName>(
+  async #coordinate<K extends KindName>(
     target: Target<K>,
     edit: Edit,
     settings: WriteSettings,
-    mayBeLate?: () => boolean,
+    wasPaused?: () => boolean,
   ): Promise<void> {
     const { ring, rpc, holdings, changeLog } = this.#options;
     const { place, namespace, kind, key } = target;
     const keys = keysIn(kind, edit);
-    if (mayBeLate?.() === true) throw notWritten(target, PROCESS_PAUSED);
+    if (wasPaused?.() === true) throw notWritten(target, PROCESS_PAUSED);
     const seen = isReplacing(kind, edit) ? await this.#reads.read({ ...target, within: keys }, settings) : undefined;
-    if (mayBeLate?.() === true) throw notWritten(target, PROCESS_PAUSED);
+    if (wasPaused?.() === true) throw notWritten(target, PROCESS_PAUSED);
     // The disk is closed by now, and a write that is only in memory must not be acknowledged.
     if (this.#options.isClosed()) throw stopped();
     const placement = ring.at(place)!;
@@ -192,11 +192,11 @@ export class Writes {
       : placement.writers.filter((to) => rpc.isUp(to));
     const isPossible = isSloppy ? up.length >= copies : placement.isWritten(new Set(up), copies);
     if (!isPossible) {
-      const there =
+      const reason =
         up.length < copies
           ? `${up.length} ${up.length === 1 ? 'is' : 'are'} reachable`
           : 'its partition is moving, so that many are needed among both the old and the new replicas';
-      throw notWritten(target, `${copies} of its replicas must have it, and ${there}${this.#options.advice(place)}`);
+      throw notWritten(target, `${copies} of its replicas must have it, and ${reason}${this.#options.advice(place)}`);
     }
     const objection = holdings.admitWrite(target);
     if (objection !== undefined) throw new TypeError(objection.why);
@@ -212,67 +212,67 @@ export class Writes {
       holding.version += 1;
       changeLog.note(place.replicas, change);
     }
-    await this.#spread(target, change, settings);
+    await this.#replicate(target, change, settings);
     settings.sight?.saw(observedStateOf(kind, delta));
   }
 
   /** Replicates a change to all replicas. Resolves when a write quorum has it. */
-  #spread(target: Target, change: Change, { copies, isSloppy, until }: WriteSettings): Promise<void> {
+  #replicate(target: Target, change: Change, { copies, isSloppy, until }: WriteSettings): Promise<void> {
     const { env, ring, rpc, holdings } = this.#options;
     const { place } = target;
     const writer = new ByteWriter(256);
     writeChanges([change], writer);
     const payload = writer.take();
     const { retries } = this.#reads;
-    const patienceMs = PATIENCE_MS + transferTimeMs(payload.length);
+    const bypassMs = BYPASS_MS + transferTimeMs(payload.length);
     const written = holdings.written();
     const has = new Set(written === undefined ? [rpc.self] : []);
     const asked = new Set([rpc.self]);
     const failed = new Set<string>();
     return new Promise((resolve, reject) => {
       let waiting = 0;
-      const keep = async (onDisk: Promise<boolean>): Promise<void> => {
+      const persist = async (onDisk: Promise<boolean>): Promise<void> => {
         waiting += 1;
-        const isKept = await isDurableWithin(env, Math.max(1, until - env.clock.monotonic()), onDisk);
+        const isOnDisk = await isDurableWithin(env, Math.max(1, until - env.clock.monotonic()), onDisk);
         waiting -= 1;
-        (isKept ? has : failed).add(rpc.self);
-        look();
+        (isOnDisk ? has : failed).add(rpc.self);
+        evaluate();
       };
       const hasStandIn = (member: string): boolean => {
         const isUp = (other: string): boolean => other !== member && rpc.isUp(other) && !failed.has(other);
         return sloppyReplicas(ring.at(place)!, place, this.#options, isUp).length >= copies;
       };
-      const give = async (member: string): Promise<void> => {
+      const send = async (member: string): Promise<void> => {
         asked.add(member);
         waiting += 1;
         const leftMs = Math.max(1, until - env.clock.monotonic());
         const question = ring.at(place)!.writers.includes(member) ? RequestType.changes : RequestType.lent;
-        const isImpatient = isSloppy && retries.hasSpare && hasStandIn(member);
-        const goRound = (): void => {
+        const mayBypass = isSloppy && retries.hasSpare && hasStandIn(member);
+        const bypass = (): void => {
           if (!rpc.isSilent(member)) retries.take();
           failed.add(member);
-          look();
+          evaluate();
         };
         // A late response still counts, because the stand-in may be just as slow.
-        const patience = isImpatient
-          ? env.timers.at(Instant.add(env.clock.monotonic(), patienceMs), goRound)
+        const bypassTimer = mayBypass
+          ? env.timers.at(Instant.add(env.clock.monotonic(), bypassMs), bypass)
           : undefined;
         const answer = await rpc.ask(member, question, place, payload, leftMs);
-        patience?.[Symbol.dispose]();
+        bypassTimer?.[Symbol.dispose]();
         failed.delete(member);
         waiting -= 1;
         if (answer.kind === 'done' && answer.body[0] !== MergeResult.refused) has.add(member);
         else if (answer.kind === 'moved') asked.delete(member);
         else failed.add(member);
-        look();
+        evaluate();
       };
-      const look = (): void => {
+      const evaluate = (): void => {
         const placement = ring.at(place)!;
         const isUp = (member: string): boolean => rpc.isUp(member) && !failed.has(member);
         const to = isSloppy
           ? [...responsiveSloppyReplicas(placement, place, this.#options, copies, isUp), ...placement.next]
           : placement.writers;
-        for (const member of to) if (!asked.has(member)) void give(member);
+        for (const member of to) if (!asked.has(member)) void send(member);
         const isDone = isSloppy ? has.size >= copies : placement.isWritten(has, copies);
         if (isDone) resolve();
         else if (waiting === 0)
@@ -285,8 +285,8 @@ export class Writes {
             ),
           );
       };
-      if (written !== undefined) void keep(written);
-      look();
+      if (written !== undefined) void persist(written);
+      evaluate();
     });
   }
 }
