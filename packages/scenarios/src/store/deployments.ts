@@ -7,6 +7,8 @@ import type { Deployment } from './faults.ts';
 const STOP_MAX_MS = 30_000;
 /** The limit when all processes stop, and there is nobody to hand data to. */
 const SHUTDOWN_MAX_MS = 10_000;
+/** On slower disks, a handoff may rightly exceed its deadline. */
+const DISK_SLOWNESS_MAX = 30;
 const READY_MS = 50_000;
 
 export class Deployments {
@@ -21,6 +23,8 @@ export class Deployments {
   async run(deployment: Deployment): Promise<void> {
     const { processes } = this.#options;
     const old = [...processes.names];
+    const machines = old.map((name) => processes.world.node(name));
+    processes.disks.limitSlowness(machines, DISK_SLOWNESS_MAX);
     for (const name of old) this.#check.serving.add(name);
     await this.#check.start();
     await this.#perform(deployment, old);

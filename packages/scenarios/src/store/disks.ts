@@ -11,7 +11,7 @@ export class Disks {
   readonly #random: SeededStream;
   readonly #copies: Map<string, Copy> = new Map();
   /** The slowdown factor for this run. It affects only writes that wait for the disk. */
-  readonly #slowness: number;
+  #slowness: number;
 
   constructor(random: SeededStream, maySlowDown: boolean) {
     this.#random = random;
@@ -20,6 +20,12 @@ export class Disks {
 
   add({ disk }: SimNode): void {
     disk.slowDown(this.#slowness);
+  }
+
+  /** Limits the slowdown of these disks and of later ones. */
+  limitSlowness(nodes: readonly SimNode[], slownessMax: number): void {
+    this.#slowness = Math.min(this.#slowness, slownessMax);
+    for (const node of nodes) this.add(node);
   }
 
   end(node: SimNode, fault: StoreFault): void {

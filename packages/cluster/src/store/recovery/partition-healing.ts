@@ -54,7 +54,8 @@ export class PartitionHealing {
 
   noteConnection(peer: NodeId, isReachable: boolean): void {
     if (isReachable) this.#awaited.set(peer, Number.POSITIVE_INFINITY);
-    else if (this.awaitsData && this.#awaited.has(peer)) this.#awaited.set(peer, this.#clock.monotonic() + RECONNECT_MS);
+    else if (this.awaitsData && this.#awaited.has(peer))
+      this.#awaited.set(peer, this.#clock.monotonic() + RECONNECT_MS);
     this.noteChange();
   }
 

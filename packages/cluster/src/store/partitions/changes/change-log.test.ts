@@ -1,6 +1,6 @@
 import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
 import { expect, test, vi } from 'vitest';
-import { ChangeLog, type LogPosition, type LogPage, logPageIn, writePoll } from './change-log.ts';
+import { ChangeLog, type LogPage, type LogPosition, logPageIn, writePoll } from './change-log.ts';
 
 const FOLLOWED = { replicas: 3, namespace: 'names' };
 const env = {

@@ -118,7 +118,11 @@ export class ChangeLog implements Disposable {
   }
 }
 
-export function writePoll({ replicas, namespace }: SubscribedStore, { run, count }: LogPosition, writer: ByteWriter): void {
+export function writePoll(
+  { replicas, namespace }: SubscribedStore,
+  { run, count }: LogPosition,
+  writer: ByteWriter,
+): void {
   writer.uint(replicas);
   writer.text(namespace);
   writer.text(run);

@@ -8,10 +8,10 @@ import { type PartitionRpc, RequestType } from '../rpc/partition-rpc.ts';
 import {
   type Changed,
   type ChangeLog,
-  type SubscribedStore,
-  type LogPosition,
   type LogPage,
+  type LogPosition,
   logPageIn,
+  type SubscribedStore,
   writePoll,
 } from './change-log.ts';
 

@@ -80,7 +80,8 @@ export class Listing {
           ? this.#ofStandIn(owner, place, this.#requestBody(namespace, kind, 0), settings)
           : this.#ofOwner(owner, place, this.#requestBody(namespace, kind, settings.answers), settings),
       );
-      const hasPreviousOwners = owed !== undefined && ring.previousOwners(place).every((member) => earlier.includes(member));
+      const hasPreviousOwners =
+        owed !== undefined && ring.previousOwners(place).every((member) => earlier.includes(member));
       if (hasPreviousOwners && lists.length >= settings.answers) return [...lists, ...owed.map(read)];
       if (this.#options.isClosed()) throw stopped();
       const now = env.clock.monotonic();

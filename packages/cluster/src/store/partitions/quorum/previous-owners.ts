@@ -55,7 +55,12 @@ export class PreviousOwners implements Disposable {
    * Sends a `state`, `excerpt` or `keys` request to the previous owners, and returns the responses of those that still
    * have data. Returns undefined if a reachable one did not respond, or too many are unreachable.
    */
-  async ask(place: Place, asked: number, body: Uint8Array, settings: PreviousOwnersRead): Promise<Uint8Array[] | undefined> {
+  async ask(
+    place: Place,
+    asked: number,
+    body: Uint8Array,
+    settings: PreviousOwnersRead,
+  ): Promise<Uint8Array[] | undefined> {
     const { env, ring, rpc } = this.#options;
     const writer = new ByteWriter(1 + body.length);
     writer.u8(asked);

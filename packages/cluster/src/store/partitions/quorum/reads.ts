@@ -99,7 +99,9 @@ export class Reads {
       let read: Read<States[K]> =
         placement === undefined
           ? { why: whyUnassigned(ring, target.place), isPersistent: false }
-          : await (earlier.length === 0 ? this.#attempt(target, placement, asked) : this.#attemptWithPreviousOwners(target, asked));
+          : await (earlier.length === 0
+              ? this.#attempt(target, placement, asked)
+              : this.#attemptWithPreviousOwners(target, asked));
       const isOutdated = ring.previousOwners(target.place).some((member) => !earlier.includes(member));
       if (isOutdated) read = { why: CONTESTED, isPersistent: false };
       if ('state' in read) return read.state;
@@ -134,7 +136,10 @@ export class Reads {
     return replicaSet.filter((member) => rpc.isUp(member)).length;
   }
 
-  async #attemptWithPreviousOwners<K extends KindName>(target: Target<K>, settings: ReadSettings): Promise<Read<States[K]>> {
+  async #attemptWithPreviousOwners<K extends KindName>(
+    target: Target<K>,
+    settings: ReadSettings,
+  ): Promise<Read<States[K]>> {
     const answers = await this.#earlier.ask(target.place, ...requestOf(target, 0), settings);
     if (answers === undefined) return { why: CONTESTED, isPersistent: false };
     const states = answers.map((bytes) => decodeCrdt(kinds[target.kind].crdt as never, bytes) as States[K]);
@@ -146,7 +151,9 @@ export class Reads {
     // owners have.
     const timeoutMs = Math.max(1, settings.until - env.clock.monotonic());
     const owners = placement.writers.filter((member) => rpc.isUp(member) && !rpc.isSilent(member));
-    const repaired = Promise.all(owners.map((member) => this.#repair(member, target, placement, read.state, timeoutMs)));
+    const repaired = Promise.all(
+      owners.map((member) => this.#repair(member, target, placement, read.state, timeoutMs)),
+    );
     await within(env, Math.min(timeoutMs, HEDGE_MS), repaired);
     return read;
   }
@@ -344,7 +351,7 @@ export function bodyOf(answer: Uint8Array | PartitionResponse): Uint8Array | und
 }
 
 /** Explains why a partition has no owners. */
-export function whyUnassigned({ storageNodes: storageNodes }: Ring, { replicas }: Place): string {
+export function whyUnassigned({ storageNodes }: Ring, { replicas }: Place): string {
   const takes = `with replicas: ${replicas} it takes ${majority(replicas)} processes that have called store(…), of which there are ${storageNodes.length}`;
   return `its replicas are not assigned yet${storageNodes.length < majority(replicas) ? `: ${takes}` : ''}`;
 }

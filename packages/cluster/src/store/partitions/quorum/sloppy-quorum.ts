@@ -37,7 +37,7 @@ export function sloppyReplicas(
   isUp: (member: string) => boolean = (member) => rpc.isUp(member),
 ): string[] {
   if (owners.every(isUp)) return [...owners];
-  const { storageNodes: storageNodes } = ring;
+  const { storageNodes } = ring;
   const ranked = preferenceList(ring, storageNodes, partition).filter((name) => !owners.includes(name) && isUp(name));
   // Prefer zones that have no reachable copy.
   const zoneOf = (member: string): string | undefined => storageNodes.find(({ name }) => name === member)?.zone;

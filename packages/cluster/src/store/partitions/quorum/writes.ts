@@ -254,9 +254,7 @@ export class Writes {
           evaluate();
         };
         // A late response still counts, because the stand-in may be just as slow.
-        const bypassTimer = mayBypass
-          ? env.timers.at(Instant.add(env.clock.monotonic(), bypassMs), bypass)
-          : undefined;
+        const bypassTimer = mayBypass ? env.timers.at(Instant.add(env.clock.monotonic(), bypassMs), bypass) : undefined;
         const answer = await rpc.ask(member, question, place, payload, leftMs);
         bypassTimer?.[Symbol.dispose]();
         failed.delete(member);
