@@ -9,7 +9,13 @@ import { sameBytes } from '@quorate/patterns/integrity';
 import { hashKey } from '@quorate/patterns/partitioning';
 import { type CellEdit, CellStore, type Cells } from '../api/cell-store.ts';
 import { runSliced, SLICE_KEYS, type Sliced } from '../api/slices.ts';
-import { type ReadOptions, type StoreOptions, sessionGuardOf, type WriteOptions } from '../api/store-options.ts';
+import {
+  type ListOptions,
+  type ReadOptions,
+  type StoreOptions,
+  sessionGuardOf,
+  type WriteOptions,
+} from '../api/store-options.ts';
 import type { Follower } from '../partitions/changes/change-subscription.ts';
 import type { States } from '../records/kinds.ts';
 import { catchUp, hasReceived } from '../sessions/catch-up.ts';
@@ -102,8 +108,11 @@ export class ReplicatedExpiringValues implements ExpiringValues {
     });
   }
 
-  listing(): ListKeys {
-    return (followed) => runSliced(this.#list(followed), () => this.#host.nextTurn());
+  listing(options?: ListOptions): ListKeys {
+    return (followed) => {
+      const list = () => runSliced(this.#list(followed), () => this.#host.nextTurn());
+      return this.#host.whenReadable(this.#cells.name, options?.timeoutMs)?.then(list) ?? list();
+    };
   }
 
   follow({ changed }: Follower): Disposable {

@@ -75,7 +75,8 @@ export class DecodedEntry<K extends KindName = KindName> implements Entry<K> {
  * A packed key: a flags byte, the fingerprint and the encoded state. This layout is stored and sent, so it must not
  * change.
  *
- * Bit 0 of the flags says whether the key has a value. If a key of type `cells` has exactly one cell, with a name of one
+ * Bit 0 of the flags says whether the key has a value. If a key of type `cells` has exactly one cell, with a name of
+ * one
  * ASCII character, the other bits hold that character. This lets a gateway skip its plain strings without decoding.
  */
 export type Packed = Uint8Array;

@@ -2,7 +2,8 @@
  * A replica's in-memory data: a CRDT state for each key of each namespace, and a Merkle tree over all of them for
  * anti-entropy.
  *
- * A deleted key is dropped if its writes can be recorded as tombstones (see `tombstones.ts`). Otherwise it stays, with a
+ * A deleted key is dropped if its writes can be recorded as tombstones (see `tombstones.ts`). Otherwise it stays, with
+ * a
  * state that has no value.
  */
 import { type MerkleTree, sameBytes } from '@quorate/patterns/integrity';
@@ -171,7 +172,8 @@ export class Records {
   }
 
   /**
-   * Replays this replica's own snapshot or log. Packed states replace what is there, so the updates must be complete and
+   * Replays this replica's own snapshot or log. Packed states replace what is there, so the updates must be complete
+   * and
    * in their original order. Otherwise use {@link receive}.
    */
   restore(update: Update): void {

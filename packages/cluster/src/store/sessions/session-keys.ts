@@ -34,7 +34,9 @@ export interface KeySource {
   holds(key: string): Promise<boolean>;
 }
 
-/** Returns the sorted keys that start with `prefix`. Rejects with `unavailable` if the session's writes do not arrive. */
+/**
+ * Returns the sorted keys that start with `prefix`. Rejects with `unavailable` if the session's writes do not arrive.
+ */
 export async function keysOf(
   host: StoreHost,
   source: KeySource,
