@@ -19,6 +19,11 @@ import type {
  * Maximum number of comparisons, or of operations in a branch. Nested transactions share the limit with their parent.
  */
 export const TXN_OPERATIONS_MAX: number = 128;
+/**
+ * Maximum number of comparisons and operations in a transaction and all its nested ones, because they are decoded and
+ * validated in one piece. It is checked only before the log, since earlier releases apply larger transactions.
+ */
+export const TXN_TOTAL_OPERATIONS_MAX: number = 16_384;
 /** Maximum size of an encoded request. */
 export const REQUEST_BYTES_MAX: number = 1_572_864;
 const LEASE_TTL_SECONDS_MAX: number = 9_000_000_000;
@@ -49,6 +54,23 @@ export function checkDeleteRange(request: DeleteRangeRequest): CoreError | undef
 
 export function checkTxn(request: TxnRequest): CoreError | undefined {
   return checkTxnSize(request, TXN_OPERATIONS_MAX) ?? checkBranch(request.success) ?? checkBranch(request.failure);
+}
+
+/** Checks `TXN_TOTAL_OPERATIONS_MAX`. The state machine does not. */
+export function checkTxnTotal(request: TxnRequest): CoreError | undefined {
+  return totalOperations(request) > TXN_TOTAL_OPERATIONS_MAX ? tooManyInTotal() : undefined;
+}
+
+export function tooManyInTotal(): CoreError {
+  const detail = `at most ${TXN_TOTAL_OPERATIONS_MAX} are allowed in total, including nested transactions`;
+  return coreError('too-many-operations', { detail });
+}
+
+function totalOperations({ compare, success, failure }: TxnRequest): number {
+  let total = compare.length + success.length + failure.length;
+  for (const operation of success) if (operation.kind === 'txn') total += totalOperations(operation);
+  for (const operation of failure) if (operation.kind === 'txn') total += totalOperations(operation);
+  return total;
 }
 
 export function checkLeaseGrant(request: LeaseGrantRequest): CoreError | undefined {

@@ -23,7 +23,7 @@ import type {
   WatchMessage,
   WatchRequest,
 } from '../../protocol/requests.ts';
-import { checkRange } from '../../protocol/validation.ts';
+import { checkRange, checkTxnTotal } from '../../protocol/validation.ts';
 import type { Proposal, StateMachine } from '../../raft/types.ts';
 import type { WatchHandle } from '../core.ts';
 import type { StateView } from '../state-view.ts';
@@ -281,7 +281,7 @@ export class CoreMachine implements StateMachine {
 
   /** Returns an error for a transaction that would take too long to apply. Call it before proposing one. */
   checkTxnCost(request: TxnRequest): CoreError | undefined {
-    return checkComparisons(this.#state.space, request);
+    return checkTxnTotal(request) ?? checkComparisons(this.#state.space, request);
   }
 
   watch(request: WatchRequest, deliver: (message: WatchMessage) => void): WatchHandle {

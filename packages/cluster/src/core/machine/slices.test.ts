@@ -152,6 +152,13 @@ test('only nesting can make a transaction compare too many keys', () => {
   });
 });
 
+test('a transaction may have 16,384 operations in total', () => {
+  const nested = (count: number) => txn([], times(count, txn([], times(32, txn([], times(31, get('k')))))));
+  const { machine } = new Bench();
+  expect(machine.checkTxnCost(nested(15))).toBeUndefined();
+  expect(machine.checkTxnCost(nested(16))).toMatchObject({ code: 'too-many-operations', outcome: 'not-applied' });
+});
+
 test('finds a put that conflicts with a delete of an earlier nested transaction', () => {
   const deletes = txn([], [del('m', 'p'), del('a', 'c'), del('b', 'e'), del('x'), del('z', 'a')]);
   const conflicts = (key: string): boolean => checkTxn(txn([], [deletes, txn([], [put(key)])])) !== undefined;

@@ -11,7 +11,7 @@ import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { encodeCommand } from '../../commands/encoding.ts';
 import { commandOfCode } from '../../commands/table.ts';
 import { readRange } from '../../protocol/codec/key-requests.ts';
-import { SESSION_FLAG } from '../../protocol/codec/kinds.ts';
+import { Kind, SESSION_FLAG } from '../../protocol/codec/kinds.ts';
 import { type ItemSink, ItemWriter, readItems } from '../../protocol/envelope.ts';
 import { CoreError, type Outcome } from '../../protocol/errors.ts';
 import { writeFailure } from '../../protocol/failures.ts';
@@ -35,7 +35,7 @@ import { ClientWatches } from './client-watches.ts';
 import type { Body, ResponseSink } from './response-sink.ts';
 import { checkResponseSize, RESPONSE_BYTES_MAX, responseTooLarge } from './response-size.ts';
 import type { WatchEncoder } from './watch-encoder.ts';
-import { WriteAdmission } from './write-admission.ts';
+import { expectFewOperations, WriteAdmission } from './write-admission.ts';
 
 /** Pending requests and bytes at which the connection stops being read. Reading resumes at half of these. */
 const CONNECTION_REQUESTS_MAX = 16_384;
@@ -244,6 +244,7 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Respons
     }
     const { commonVersion } = this.#backend;
     const asked = payload.subarray(start, end);
+    if (kind === Kind.txn) expectFewOperations(asked);
     const { command, since = definition.since } = (commonVersion.has(LONG_LEASES_SINCE)
       ? undefined
       : encodedReadableByAll(asked)) ?? { command: asked };

@@ -1,7 +1,10 @@
-import { decodeCommand } from '../../commands/encoding.ts';
+import { ByteReader } from '@quorate/patterns/base';
+import { decodeCommand, readHeader } from '../../commands/encoding.ts';
 import type { Command } from '../../commands/table.ts';
 import { Kind, SESSION_FLAG } from '../../protocol/codec/kinds.ts';
+import { readTxn } from '../../protocol/codec/txn-requests.ts';
 import { CoreError } from '../../protocol/errors.ts';
+import { TXN_TOTAL_OPERATIONS_MAX, tooManyInTotal } from '../../protocol/validation.ts';
 import type { CoreBackend } from '../service/core-backend.ts';
 import { checkResponseSize } from './response-size.ts';
 
@@ -71,6 +74,22 @@ export class WriteAdmission {
       }
     });
   }
+}
+
+/**
+ * Throws `too-many-operations` for an encoded transaction that is too large to decode in one piece, without decoding
+ * all of it. May also throw `BytesError`.
+ */
+export function expectFewOperations(encoded: Uint8Array): void {
+  // An operation takes at least two bytes.
+  if (encoded.length <= 2 * TXN_TOTAL_OPERATIONS_MAX) return;
+  const reader = new ByteReader(encoded);
+  readHeader(reader, reader.u8());
+  let total = 0;
+  readTxn(reader, 1, (length) => {
+    total += length;
+    if (total > TXN_TOTAL_OPERATIONS_MAX) throw tooManyInTotal();
+  });
 }
 
 /** Returns `undefined` for a malformed command, which the state machine refuses. */

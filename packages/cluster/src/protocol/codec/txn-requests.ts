@@ -9,6 +9,9 @@ import { nameAt } from './named.ts';
 /** Each nesting level uses at least one of the 128 operations allowed, so a deeper transaction is invalid anyway. */
 export const TXN_DEPTH_MAX: number = 129;
 
+/** Receives the length of each list before the list is decoded, and may throw to stop decoding. */
+type Counter = (length: number) => void;
+
 const COMPARE_RANGE_END = 0x80;
 /** The target code for a lease comparison whose operand is larger than a safe integer. */
 const LONG_LEASE = 15;
@@ -61,7 +64,7 @@ function writeOperation(writer: ByteWriter, operation: TxnOperation): void {
   }
 }
 
-function readOperation(reader: ByteReader, depth: number): TxnOperation {
+function readOperation(reader: ByteReader, depth: number, count: Counter | undefined): TxnOperation {
   const kind = reader.u8();
   switch (kind) {
     case Kind.put:
@@ -71,7 +74,7 @@ function readOperation(reader: ByteReader, depth: number): TxnOperation {
     case Kind.deleteRange:
       return readDeleteRange(reader);
     case Kind.txn:
-      return readTxn(reader, depth + 1);
+      return readTxn(reader, depth + 1, count);
     default:
       throw new BytesError(`${kind} is not an operation of a transaction`, reader.offset);
   }
@@ -82,9 +85,11 @@ function writeOperations(writer: ByteWriter, operations: readonly TxnOperation[]
   for (const operation of operations) writeOperation(writer, operation);
 }
 
-function readOperations(reader: ByteReader, depth: number): TxnOperation[] {
+function readOperations(reader: ByteReader, depth: number, count: Counter | undefined): TxnOperation[] {
   const operations: TxnOperation[] = [];
-  for (let left = reader.count(); left > 0; left--) operations.push(readOperation(reader, depth));
+  const length = reader.count();
+  count?.(length);
+  for (let left = length; left > 0; left--) operations.push(readOperation(reader, depth, count));
   return operations;
 }
 
@@ -95,9 +100,12 @@ export function writeTxn(writer: ByteWriter, request: TxnRequest): void {
   writeOperations(writer, request.failure);
 }
 
-export function readTxn(reader: ByteReader, depth: number = 1): TxnRequest {
+export function readTxn(reader: ByteReader, depth: number = 1, count?: Counter): TxnRequest {
   if (depth > TXN_DEPTH_MAX) throw new BytesError('transactions are nested too deeply', reader.offset);
   const compare: Compare[] = [];
-  for (let left = reader.count(); left > 0; left--) compare.push(readCompare(reader));
-  return { kind: 'txn', compare, success: readOperations(reader, depth), failure: readOperations(reader, depth) };
+  const length = reader.count();
+  count?.(length);
+  for (let left = length; left > 0; left--) compare.push(readCompare(reader));
+  const success = readOperations(reader, depth, count);
+  return { kind: 'txn', compare, success, failure: readOperations(reader, depth, count) };
 }

@@ -25,6 +25,8 @@ function parse(text: string): unknown {
 
 /** The deepest nesting of objects and arrays. Code that walks a deeper value could overflow the stack. */
 const NESTING_MAX = 1000;
+/** The most objects within one, because they are converted in one piece. The largest valid transaction has 32,769. */
+const OBJECTS_MAX = 33_000;
 
 /** Splits text that arrives in chunks into a sequence of JSON objects. */
 export class JsonSplitter {
@@ -34,6 +36,7 @@ export class JsonSplitter {
   #at = 0;
   #depth = 0;
   #arrayDepth = 0;
+  #objects = 0;
   #inString = false;
 
   /** `maxLength` is the maximum length of one object, in characters. */
@@ -69,8 +72,11 @@ export class JsonSplitter {
       return false;
     }
     if (character === '"') this.#inString = true;
-    else if (character === '{') this.#depth += 1;
-    else if (character === '[') this.#arrayDepth += 1;
+    else if (character === '{') {
+      this.#objects = this.#depth === 0 ? 1 : this.#objects + 1;
+      this.#depth += 1;
+      if (this.#objects > OBJECTS_MAX) throw new SyntaxError(`the request has more than ${OBJECTS_MAX} JSON objects`);
+    } else if (character === '[') this.#arrayDepth += 1;
     else if (character === ']') this.#arrayDepth -= 1;
     else if (character === '}') {
       this.#depth -= 1;

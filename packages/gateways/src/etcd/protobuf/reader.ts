@@ -7,6 +7,9 @@ export class ProtobufError extends Error {
   override readonly name = 'ProtobufError';
 }
 
+/** A message has more embedded messages than its reader allows. */
+export class TooManyMessagesError extends ProtobufError {}
+
 const TWO_32 = 4294967296;
 /** The maximum nesting depth of messages. It protects the stack and is far above what valid requests need. */
 export const DEPTH_MAX = 100;
@@ -24,6 +27,8 @@ export class Reader {
   /** The end offset of the message being read. */
   end: number;
   #depth = 0;
+  /** How many more embedded messages may be read. */
+  messagesLeft: number = Number.POSITIVE_INFINITY;
 
   /** Reads `bytes` from `start` to `end`. */
   constructor(bytes: Uint8Array, start: number = 0, end: number = bytes.length) {
@@ -127,6 +132,7 @@ export class Reader {
 
   /** Narrows the reader to an embedded message. Returns the outer end offset, to be passed to `leave`. */
   enter(): number {
+    if (--this.messagesLeft < 0) throw new TooManyMessagesError('there are too many embedded messages');
     this.#depth += 1;
     if (this.#depth > DEPTH_MAX) throw new ProtobufError(`messages are embedded more than ${DEPTH_MAX} deep`);
     const outer = this.end;

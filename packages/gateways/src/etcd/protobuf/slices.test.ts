@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { frame, frameInSlices } from '../grpc/call.ts';
 import { JsonSplitter } from '../http1/json-splitter.ts';
 import { TxnRequest, TxnResponse } from '../messages/kv.ts';
+import { kvService } from '../services/kv.ts';
 import { fromCoreTxn } from '../translate/responses.ts';
 import { fromJson, type Json, toJson, toJsonInSlices } from './json.ts';
 import { isLarge } from './slices.ts';
@@ -45,4 +46,12 @@ test('deeply nested JSON is refused as bad input', () => {
   expect(() => decode(nested(51))).toThrow('embedded more than 100 deep');
   expect(() => decode(nested(20_000))).toThrow(SyntaxError);
   expect(() => decode(`{"success":${'['.repeat(20_000)}${']'.repeat(20_000)}}`)).toThrow(SyntaxError);
+});
+
+test('a transaction with too many operations is refused while it is decoded', () => {
+  const txn = new Map(kvService({} as never, {} as never)).get('/etcdserverpb.KV/Txn')!;
+  const emptyOperations = (count: number): Buffer => Buffer.alloc(2 * count, Buffer.of(0x12, 0));
+  expect(txn.request.decode(emptyOperations(100)).success).toHaveLength(100);
+  expect(() => txn.request.decode(emptyOperations(40_000))).toThrow('too many operations');
+  expect(() => new JsonSplitter(1e6).push(`{"success":[${'{},'.repeat(40_000)}`)).toThrow('JSON objects');
 });

@@ -1,6 +1,7 @@
 import {
   type Core,
   CoreError,
+  coreError,
   type DeleteRangeResponse,
   type PutResponse,
   type RangeResponse,
@@ -8,12 +9,35 @@ import {
 } from '@quorate/cluster/core';
 import type { Method, UnaryMethod } from '../grpc/method.ts';
 import * as pb from '../messages/kv.ts';
+import type { MessageType } from '../protobuf/message.ts';
+import { Reader, TooManyMessagesError } from '../protobuf/reader.ts';
 import { safe, toCoreDeleteRange, toCorePut, toCoreRange, toCoreTxn } from '../translate/requests.ts';
 import { fromCoreDeleteRange, fromCorePut, fromCoreRange, fromCoreTxn } from '../translate/responses.ts';
 import { callOptions, type Headers } from './call-support.ts';
 
 /** etcd's maximum size of a write request (1.5 MiB). */
 const WRITE_BYTES_MAX = 1_572_864;
+
+/** The core accepts 16,384 operations in a transaction, and each is two messages. */
+const TXN_MESSAGES_MAX = 2 * 16_384;
+
+/** Decodes a transaction, and stops early if the core would refuse it for its number of operations. */
+const BoundedTxnRequest: MessageType<pb.TxnRequest> = {
+  name: pb.TxnRequest.name,
+  fields: pb.TxnRequest.fields,
+  create: () => pb.TxnRequest.create(),
+  readInto: (reader, target) => pb.TxnRequest.readInto(reader, target),
+  write: (writer, request) => pb.TxnRequest.write(writer, request),
+  decode(bytes, start, end) {
+    const reader = new Reader(bytes, start, end);
+    reader.messagesLeft = TXN_MESSAGES_MAX;
+    try {
+      return pb.TxnRequest.readInto(reader, pb.TxnRequest.create());
+    } catch (error) {
+      throw error instanceof TooManyMessagesError ? coreError('too-many-operations') : error;
+    }
+  },
+};
 
 function admitWrite(sizeBytes: number): void {
   if (sizeBytes <= WRITE_BYTES_MAX) return;
@@ -60,7 +84,7 @@ export function kvService(core: Core, headers: Headers): [path: string, method: 
   };
   const txn: UnaryMethod<pb.TxnRequest, pb.TxnResponse> = {
     kind: 'unary',
-    request: pb.TxnRequest,
+    request: BoundedTxnRequest,
     response: pb.TxnResponse,
     admitSize: admitWrite,
     handle: (request, context) => core.write(toCoreTxn(request), callOptions(context)).then(answerTxn),
