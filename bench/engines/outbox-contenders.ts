@@ -17,6 +17,8 @@ const CONNECTIONS = 12;
 /** Opens the contender's pool. The senders use a separate one. */
 const openPool = (): pg.Pool => new pg.Pool({ max: CONNECTIONS });
 const SILENT: LogFunctionFactory = () => () => {};
+/** The batching settings that graphile-worker's performance guide uses. Batching is off by default. */
+const GRAPHILE_BATCHING = { localQueue: { size: 500 }, completeJobBatchDelay: 0, failJobBatchDelay: 0 };
 
 export const CONTENDERS: readonly { readonly name: string; open(): Promise<Contender> }[] = [
   {
@@ -49,7 +51,8 @@ export const CONTENDERS: readonly { readonly name: string; open(): Promise<Conte
         async relay(deliver) {
           const taskList = { bench: async () => deliver() };
           const logger = new Logger(SILENT);
-          const runner = await run({ pgPool, concurrency: 10, noHandleSignals: true, taskList, logger });
+          const preset = { worker: GRAPHILE_BATCHING };
+          const runner = await run({ pgPool, concurrency: 24, noHandleSignals: true, taskList, logger, preset });
           return () => runner.stop();
         },
         close: () => pgPool.end(),
