@@ -1,10 +1,10 @@
 import { checkOptions } from './api/known-options.ts';
 import { Cache } from './features/cache/cache.ts';
 import type { CacheLoader, CacheOptions } from './features/cache/options.ts';
-import { type JobStatus, listJobs } from './features/cron/history.ts';
 import { Job, type JobHandler, type JobOptions } from './features/cron/job.ts';
-import { Running } from './features/cron/running.ts';
+import { JobGroup } from './features/cron/job-group.ts';
 import { Ids, type IdsOptions } from './features/ids/ids.ts';
+import { type JobStatus, listJobs } from './features/inspection/jobs.ts';
 import { type HeldLock, heldLocks } from './features/inspection/locks.ts';
 import { type ListOptions, timeOfList } from './features/inspection/options.ts';
 import { listOutboxes } from './features/inspection/outboxes.ts';
@@ -212,7 +212,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     return this.#begin('job', options, () => Job.start(this.#context, name, options, work));
   }
 
-  /** Lists every job that any instance has declared, with its recent runs. */
+  /** Lists every job that any instance has declared, with its schedule, next run and recent runs. */
   async jobs(options?: ListOptions): Promise<readonly JobStatus[]> {
     return listJobs(this.#context.env, this.backend, timeOfList('jobs', options));
   }
@@ -380,7 +380,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     checkFrom('requestsMs', requestsMs, 0);
     checkFrom('jobsMs', jobsMs, 0);
     const { env, shutdown, holdings } = this.#context;
-    const { runs } = this.#context.state(Running);
+    const runs = this.#context.state(JobGroup).attempts;
     shutdown.drain();
     if (requestsMs > 0) this.#requests ??= withTimeout(env, requestsMs, 'requests', () => this.#claims.emptied());
     if (jobsMs > 0) this.#jobs ??= withTimeout(env, jobsMs, 'jobs', () => runs.emptied());

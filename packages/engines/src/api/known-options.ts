@@ -47,6 +47,7 @@ const KNOWN: { readonly [Call in keyof Known]: Names<Known[Call]> } = {
     attemptsMax: true,
     historyMax: true,
     runMaxMs: true,
+    warnAfterMs: true,
     runningMax: true,
     baseMs: true,
     capMs: true,

@@ -1,8 +1,13 @@
-/** When a job is due. All instances must come to the same times, whatever their clocks and zones: so a time zone is never that of the process. */
+/**
+ * Computes the times at which a job is due. All instances must agree on them, so the time zone of the process is never
+ * used.
+ */
 import { LruMap } from '@quorate/patterns/resilience';
 import type { Cron } from 'croner';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { stateOf } from '../../runtime/process/shared-state.ts';
 import { checkAbove } from '../../runtime/validation/arguments.ts';
+import type { Warnings } from '../../runtime/warnings.ts';
 import { checkZone, Zone } from './zone.ts';
 
 /** The schedule of a job. Set either `cron` or `everyMs`. */
@@ -22,30 +27,41 @@ export interface ScheduleOptions {
   readonly everyMs?: number | undefined;
 }
 
-/** In milliseconds since 1970. */
+/** Times are milliseconds since the Unix epoch. */
 interface Times {
-  /** Undefined when none comes any more. */
+  /** The first scheduled time after `after`. Undefined if the schedule has ended. */
   next(after: number): number | undefined;
-  /** The last one that is not after that. */
+  /** The last scheduled time at or before `until`. */
   last(until: number): number | undefined;
 }
 
 export interface Calendar extends Times {
-  /** The same for the same schedule. */
+  /** Identifies the schedule in the job's record. */
   readonly text: string;
-  /** Of a schedule of fixed times of day. Each release of Node.js has its own rules for it. */
+  /**
+   * Set for a schedule with fixed local times. Instances on different Node.js versions may have different zone rules.
+   */
   readonly zone?: Pick<Zone, 'localOf'>;
 }
 
-export async function calendarOf({ cron, timeZone, everyMs }: ScheduleOptions): Promise<Calendar> {
+/** Validates a schedule. `warnings` receives doubts about its meaning. */
+export async function calendarOf({ cron, timeZone, everyMs }: ScheduleOptions, warnings?: Warnings): Promise<Calendar> {
   if ((cron === undefined) === (everyMs === undefined)) throw invalid('a job needs either cron or everyMs');
-  if (cron !== undefined) return cronCalendar(cron, timeZone ?? 'UTC');
+  if (cron !== undefined) return cronCalendar(cron, timeZone ?? 'UTC', warnings);
   if (timeZone !== undefined) throw invalid('timeZone applies only to cron, not to everyMs');
   return everyCalendar(checkAbove('everyMs', everyMs!, 0));
 }
 
+/** The inverse of `Calendar.text`. */
+export function scheduleOf(text: string): ScheduleOptions {
+  const everyMs = /^every (\S+) ms$/.exec(text)?.[1];
+  if (everyMs !== undefined) return { everyMs: Number(everyMs) };
+  const space = text.lastIndexOf(' ');
+  return { cron: text.slice(0, space), timeZone: text.slice(space + 1) };
+}
+
 function everyCalendar(everyMs: number): Calendar {
-  /** A fraction's multiple, divided by it, may be a little less or more than it was multiplied with. */
+  /** Rounds first, because dividing a multiple of a fractional interval does not always return the exact count. */
   const countUntil = (time: number): number => {
     const count = Math.round(time / everyMs);
     return count * everyMs > time ? count - 1 : count;
@@ -59,35 +75,40 @@ function everyCalendar(everyMs: number): Calendar {
 
 const ISO_DATE = /^\d{4}-\d\d-\d\d[T ][\d:.]+(?:Z|[+-][\d:]+)?$/;
 
-/** No job keeps one: each takes 80 KB. */
-const lately = new LruMap<Cron>(128);
+/** A process-wide cache of parsed expressions. Each takes 80 KB, so jobs do not keep their own. */
+class ParsedExpressions extends LruMap<Cron> {
+  constructor() {
+    super(128);
+  }
+}
 
-/** Nobody else loads the library. */
-async function cronCalendar(cron: string, timeZone: string): Promise<Calendar> {
+/** Imports the cron library on first use, so that programs without cron jobs do not load it. */
+async function cronCalendar(cron: string, timeZone: string, warnings: Warnings | undefined): Promise<Calendar> {
   if (typeof cron !== 'string') throw invalid(`cron must be a string such as '0 3 * * *', not ${shown(cron)}`);
-  // Of Quartz, which counts the days of the week from 1: its numbers would mean other days here.
+  // This is Quartz syntax, which numbers the weekdays from 1. Its numbers would mean other days here.
   if (cron.includes('?'))
     throw invalid(
       `cron must not contain "?": use "*" instead, write weekdays by name or with Sunday as 0, and omit the year of AWS expressions, because the first of six fields is the second: ${cron}`,
     );
-  // The library would take it for a date.
+  // The library would parse it as a date.
   if (cron.includes(':') && cron.includes('*'))
     throw invalid(`cron must be an expression such as '30 6 * * *' for 6:30, not ${shown(cron)}`);
-  checkZone(timeZone);
+  checkZone(timeZone, warnings);
   const library = await import('croner');
   const zone = new Zone(timeZone);
+  const cache = stateOf(globalThis, ParsedExpressions);
   const domAndDow = needsBothDays(cron);
   const read = (pattern: string, timezone: string): Cron => {
     const key = `${timezone} ${pattern}`;
     const options = { timezone, paused: true, fixedTimeRule: 'no-wildcard', domAndDow } as const;
-    const made = lately.get(key) ?? new library.Cron(withOneSunday(pattern), options);
-    lately.set(key, made);
-    return made;
+    const parsed = cache.get(key) ?? new library.Cron(withOneSunday(pattern), options);
+    cache.set(key, parsed);
+    return parsed;
   };
-  const timesOf = ({ pattern, isWrittenOut }: Pattern): Times => {
+  const timesOf = ({ pattern, isExpanded }: Pattern): Times => {
     const times = timesIn(() => read(pattern, timeZone));
     const local = timesIn(() => read(pattern, 'UTC'));
-    return isWrittenOut ? withSkipped(times, local, zone) : times;
+    return isExpanded ? withSkipped(times, local, zone) : times;
   };
   try {
     read(cron, timeZone).nextRun(new Date(0));
@@ -95,32 +116,24 @@ async function cronCalendar(cron: string, timeZone: string): Promise<Calendar> {
     throw invalid(`cron must be an expression such as '0 3 * * *', not ${shown(cron)}: ${(error as Error).message}`);
   }
   if (cron.includes(':') && !ISO_DATE.test(cron.trim()))
-    process.emitWarning(`the date '${cron}' is ambiguous: use the form 2027-05-01T03:00`, { code: 'QUORATE_JOB' });
+    warnings?.emit('QUORATE_JOB', `the date '${cron}' is ambiguous: use the form 2027-05-01T03:00`);
   const patterns = patternsOf(cron);
   const all = patterns.map(timesOf);
-  const hasFixedTimes = patterns.every(({ isWrittenOut }) => isWrittenOut) || /:|@(?!hourly)/i.test(cron);
+  const hasFixedTimes = patterns.every(({ isExpanded }) => isExpanded) || /:|@(?!hourly)/i.test(cron);
   const calendar: Calendar = {
     text: `${cron} ${timeZone}`,
     ...(hasFixedTimes && timeZone !== 'UTC' && { zone }),
-    ...remembering({
-      next: (after) => least(all.map((times) => times.next(after))),
-      last: (until) => greatest(all.map((times) => times.last(until))),
+    ...cached({
+      next: (after) => earliest(all.map((times) => times.next(after))),
+      last: (until) => latest(all.map((times) => times.last(until))),
     }),
   };
   if (calendar.next(0) === undefined) throw invalid(`cron '${cron}' never matches any date`);
   return calendar;
 }
 
-/** No refusal: a program whose date has passed must still start. */
-export function warnIfOver(job: string, calendar: Calendar, now: number): void {
-  if (calendar.next(now) !== undefined) return;
-  globalThis.process?.emitWarning?.(`job ${job} will not run: all times of ${calendar.text} are in the past`, {
-    code: 'QUORATE_JOB',
-  });
-}
-
-/** A job asks for the same few times again and again, most often when it is due, and the library takes long for each. */
-function remembering(times: Times): Times {
+/** Caches the last few results. The library is slow, and a job asks for the same times repeatedly when it is due. */
+function cached(times: Times): Times {
   let gaps: readonly { readonly after: number; readonly next: number }[] = [];
   const around = (time: number) => gaps.find(({ after, next }) => after <= time && time < next);
   return {
@@ -146,8 +159,9 @@ const timesIn = (cron: () => Cron): Times => ({
 });
 
 /**
- * What is skipped in spring comes after the gap, but the library leaves it out when another day has begun by then, as in Greenland, where the clocks are set from 23:00 to
- * midnight. `local` has the same times in UTC, so all of them.
+ * Adds the times that daylight saving skips, at the end of the gap. The library omits them if the gap ends on the next
+ * day, as in Greenland, where clocks jump from 23:00 to midnight. `local` is the same pattern in UTC, which skips
+ * nothing.
  */
 const withSkipped = (times: Times, local: Times, zone: Zone): Times => ({
   next(after) {
@@ -172,39 +186,44 @@ const withSkipped = (times: Times, local: Times, zone: Zone): Times => ({
 
 interface Pattern {
   readonly pattern: string;
-  /** Nothing of its time of day is `*` or a step. */
-  readonly isWrittenOut: boolean;
+  /** Its time fields are explicit lists, without `*` or steps. */
+  readonly isExpanded: boolean;
 }
 
 /**
- * When the clocks are set, the library goes by how a pattern is written: with `*` or a step in its hours or minutes, what is skipped is left out, and what comes twice is
- * done twice. That is right for what comes every hour. Of other patterns the times are written out, so that no day is without them; and those of several times an hour
- * stand beside that as they are, so that they go on while an hour is repeated.
+ * Rewrites an expression so that it behaves as documented when the clocks change.
+ *
+ * If the hour or minute field has a `*` or a step, the library omits skipped times and runs repeated times twice. That
+ * suits hourly schedules. Other schedules are expanded into explicit lists, so that no day is left out. One that runs
+ * several times an hour also keeps its original form, so that it continues through a repeated hour.
  */
 function patternsOf(cron: string): readonly Pattern[] {
   const fields = cron.trim().split(/\s+/);
-  const asItIs = { pattern: cron, isWrittenOut: false };
-  // A name as @daily, or a date.
-  if (fields.length < 5) return [asItIs];
+  const original = { pattern: cron, isExpanded: false };
+  // A nickname such as @daily, or a date.
+  if (fields.length < 5) return [original];
   const hour = fields.length === 5 ? 1 : 2;
-  if (valuesOf(fields[hour]!, 24).length === 24) return [{ ...asItIs, pattern: fields.with(hour, '*').join(' ') }];
-  const writtenOut = fields.map((field, i) => (i > hour ? field : valuesOf(field, i === hour ? 24 : 60).join(',')));
+  if (valuesOf(fields[hour]!, 24).length === 24) return [{ ...original, pattern: fields.with(hour, '*').join(' ') }];
+  const expanded = fields.map((field, i) => (i > hour ? field : valuesOf(field, i === hour ? 24 : 60).join(',')));
   const isFrequent = fields[hour - 1]!.includes('*');
-  const all = { pattern: writtenOut.join(' '), isWrittenOut: true };
-  return isFrequent ? [asItIs, all] : [all];
+  const all = { pattern: expanded.join(' '), isExpanded: true };
+  return isFrequent ? [original, all] : [all];
 }
 
-/** In a crontab the day of the month or that of the week is enough, unless one of them begins with `*`: so `0 9 1-7 * *\/7` is the first Sunday of a month. */
+/**
+ * In crontab, a day matches if either day field does, unless one of them starts with `*`. So `0 9 1-7 * *\/7` is the
+ * first Sunday of the month.
+ */
 function needsBothDays(cron: string): boolean {
   const fields = cron.trim().split(/\s+/);
   const day = fields.length === 5 ? 2 : 3;
   return [fields[day], fields[day + 2]].some((field) => field?.startsWith('*'));
 }
 
-/** The library takes a `sun` that ends a range for 7, so that `0-sun` would be all days. */
+/** The library reads `sun` at the end of a range as 7, which would make `0-sun` every day. */
 const withOneSunday = (pattern: string): string => pattern.replace(/\b0+-sun\b/gi, '0-0');
 
-/** Of a field that the library has found valid. */
+/** Expands a field that the library has already validated. */
 function valuesOf(field: string, size: number): readonly number[] {
   const values = new Set<number>();
   for (const part of field.split(',')) {
@@ -215,7 +234,8 @@ function valuesOf(field: string, size: number): readonly number[] {
   return [...values];
 }
 
-const known = (times: readonly (number | undefined)[]): number[] => times.filter((time) => time !== undefined);
-const least = (times: readonly (number | undefined)[]): number | undefined => known(times).toSorted((a, b) => a - b)[0];
-const greatest = (times: readonly (number | undefined)[]): number | undefined =>
-  known(times).toSorted((a, b) => b - a)[0];
+const defined = (times: readonly (number | undefined)[]): number[] => times.filter((time) => time !== undefined);
+const earliest = (times: readonly (number | undefined)[]): number | undefined =>
+  defined(times).toSorted((a, b) => a - b)[0];
+const latest = (times: readonly (number | undefined)[]): number | undefined =>
+  defined(times).toSorted((a, b) => b - a)[0];

@@ -1,6 +1,16 @@
 import { expect, test } from 'vitest';
 import { calendarOf } from './calendar.ts';
-import { askFor, claim, dueAt, type End, finish, type JobRules, register, textOf, withPause } from './job-record.ts';
+import {
+  type AttemptResult,
+  claim,
+  dueAt,
+  errorText,
+  finish,
+  type JobRules,
+  register,
+  requestRun,
+  withPause,
+} from './job-record.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -29,12 +39,12 @@ const hourly: JobRules = {
 };
 const paused = withPause(register(undefined, hourly, 1), true, 1);
 
-test.each<[End, number | undefined]>([
+test.each<[AttemptResult, number | undefined]>([
   [{ kind: 'interrupted' }, 4],
-  [{ kind: 'not-begun' }, 4],
+  [{ kind: 'not-started' }, 4],
   [{ kind: 'failed', error: 'no', retryAfterMs: 0 }, undefined],
 ])('what was asked for in a pause and ends with %j is due at %s', (end, due) => {
-  const { record } = claim(askFor(paused, hourly, 2), hourly, 3, 'mine');
+  const { record } = claim(requestRun(paused, hourly, 2), hourly, 3, 'mine');
   expect(dueAt(finish(record, 'mine', end, 4, hourly), hourly, 5)).toBe(due);
 });
 
@@ -42,13 +52,11 @@ test.each([
   [HOUR_MS - 1, 'running'],
   [HOUR_MS + 1, 'missed'],
 ])('after a pause until %i the first hour is %s', (end, outcome) => {
-  expect(claim(withPause(paused, undefined, end), hourly, HOUR_MS + 2, 'mine').record.runs).toMatchObject([
-    { outcome },
-  ]);
+  expect(claim(withPause(paused, false, end), hourly, HOUR_MS + 2, 'mine').record.runs).toMatchObject([{ outcome }]);
 });
 
 test('who finds his own claim has the same to write again', () => {
-  const first = claim(askFor(paused, hourly, 2), hourly, 3, 'mine');
+  const first = claim(requestRun(paused, hourly, 2), hourly, 3, 'mine');
   const again = claim(first.record, hourly, 4, 'mine');
   expect(again).toEqual(first);
   expect(again.record).not.toBe(first.record);
@@ -73,9 +81,9 @@ test('instances that have other rules of a zone run a time of day once', async (
 
 test('two runs that are asked for in one millisecond have two times, though the history has lost the first', () => {
   const now = 1.5 * HOUR_MS;
-  const first = askFor(register(undefined, hourly, 1), hourly, now);
+  const first = requestRun(register(undefined, hourly, 1), hourly, now);
   const done = finish(claim(first, hourly, now, 'a').record, 'a', { kind: 'done' }, now, hourly);
-  const second = askFor(claim(done, hourly, now, 'b').record, hourly, now);
+  const second = requestRun(claim(done, hourly, now, 'b').record, hourly, now);
   expect([...first.runs, ...second.runs].map((run) => run.scheduledAt)).toEqual([now, now + 1]);
 });
 
@@ -83,21 +91,21 @@ test('runs that are asked for pass a time of the schedule once at most', () => {
   const rules: JobRules = { ...hourly, missed: 'last', historyMax: 9 };
   let record = register(undefined, rules, 1);
   for (const now of [10, 20, 30].map((ms) => HOUR_MS + ms))
-    record = finish(claim(askFor(record, rules, now), rules, now, 'a').record, 'a', { kind: 'done' }, now, rules);
+    record = finish(claim(requestRun(record, rules, now), rules, now, 'a').record, 'a', { kind: 'done' }, now, rules);
   expect(record.runs.map((run) => run.scheduledAt - HOUR_MS)).toEqual([10, 0, 30]);
 });
 
 test('a run that is asked for just after a time does not make that one missed', () => {
   const now = HOUR_MS + 300;
-  const asked = askFor(register(undefined, hourly, 1), hourly, now);
+  const asked = requestRun(register(undefined, hourly, 1), hourly, now);
   expect(claim(asked, hourly, now, 'a').run).toMatchObject({ scheduledAt: HOUR_MS });
 });
 
 test('one that was asked for by a clock far ahead dates no other', () => {
   const record = { ...paused, askedUntil: 1000 * HOUR_MS };
-  expect(askFor(record, hourly, 5).runs).toMatchObject([{ scheduledAt: 5 }]);
+  expect(requestRun(record, hourly, 5).runs).toMatchObject([{ scheduledAt: 5 }]);
 });
 
 test('a long error is cut between characters', () => {
-  expect(textOf(new Error('🙂'.repeat(300)))).toBe(`Error: ${'🙂'.repeat(246)}…`);
+  expect(errorText(new Error('🙂'.repeat(300)))).toBe(`Error: ${'🙂'.repeat(246)}…`);
 });

@@ -1,46 +1,21 @@
 /**
- * What is kept of a job, in one record: up to when everything that was due has been dealt with, and its last runs. Who writes it has the lease of the job, and the
- * record decides: so a time is never dealt with twice, however late somebody comes. Pure.
+ * The stored record of a job, and the pure functions that change it. The record holds the time up to which the schedule
+ * has been handled, and the recent runs. Every change is a compare-and-set, so a scheduled time is claimed only once,
+ * however late an instance is.
+ *
+ * The property names are part of the stored format. Times are milliseconds since the Unix epoch.
  */
 import { reasonOf } from '@quorate/patterns/base';
 import { isInstance, nameOf, truncate } from '../../runtime/errors/engine-error.ts';
 import type { Calendar } from './calendar.ts';
 
+/** The prefix of the records and leases of jobs. */
+export const JOB_PREFIX = 'job/';
+
 /**
  * The state of a job run. `retrying` means that it waits for an attempt, usually after a failure or an interruption.
  */
 export type JobOutcome = 'running' | 'retrying' | 'done' | 'failed' | 'missed';
-
-/** Times are milliseconds since 1970. */
-export interface KeptRun {
-  readonly scheduledAt: number;
-  /** The first of those that were missed before it, and for which it stands. */
-  readonly missedSince?: number | undefined;
-  readonly startedAt?: number | undefined;
-  readonly endedAt?: number | undefined;
-  readonly attempts: number;
-  readonly outcome: JobOutcome;
-  readonly error?: string | undefined;
-  /** Who runs it. */
-  readonly token?: string | undefined;
-  readonly retryAt?: number | undefined;
-  /** Somebody wants it to begin, though the job may be paused. */
-  readonly isAskedFor?: true | undefined;
-}
-
-export interface JobRecord {
-  readonly schedule: string;
-  readonly doneUntil: number;
-  /** Which local time that was for who wrote it. Earlier versions leave it as it is, hence `at`. */
-  readonly doneLocally?: { readonly at: number; readonly local: number } | undefined;
-  /** The oldest first. */
-  readonly runs: readonly KeptRun[];
-  readonly isPaused?: true | undefined;
-  /** The time of the last run besides the schedule, which a short history may have lost. */
-  readonly askedUntil?: number | undefined;
-  /** The end of the last pause. */
-  readonly resumedAt?: number | undefined;
-}
 
 /**
  * What to do about scheduled times that passed while no instance was up, or while the previous run continued: run only
@@ -48,37 +23,86 @@ export interface JobRecord {
  */
 export type MissedRunPolicy = 'last' | 'all' | 'none';
 
-export interface JobRules {
-  readonly calendar: Calendar;
+export interface StoredRun {
+  readonly scheduledAt: number;
+  /** The first of the missed times that this run replaces. */
+  readonly missedSince?: number | undefined;
+  readonly startedAt?: number | undefined;
+  readonly endedAt?: number | undefined;
+  readonly attempts: number;
+  /** Attempts that a shutdown interrupted. They are not included in `attempts`. */
+  readonly interruptions?: number | undefined;
+  readonly outcome: JobOutcome;
+  readonly error?: string | undefined;
+  /** The fencing token of the instance that is running it. */
+  readonly token?: string | undefined;
+  readonly retryAt?: number | undefined;
+  /** Set by `runNow()`. The run starts even if the job is paused. */
+  readonly isAskedFor?: true | undefined;
+}
+
+/** The options of the instance that declared the job last, for tools that do not have the application's code. */
+export interface Declaration {
   readonly missed: MissedRunPolicy;
   readonly attemptsMax: number;
   readonly historyMax: number;
-  /** Since when this instance follows them. */
+  /** An attempt that takes longer counts as stalled. Undefined means the default for the schedule. */
+  readonly stallMs?: number | undefined;
+  /** That instance declared the name more than once. */
+  readonly isDuplicate?: true | undefined;
+}
+
+export interface JobRecord {
+  /** The `text` of the calendar. */
+  readonly schedule: string;
+  /** Every scheduled time up to this one has been claimed or skipped. */
+  readonly doneUntil: number;
+  /** `doneUntil` in the writer's local time. It is valid only while `at` matches: older versions do not update it. */
+  readonly doneLocally?: { readonly at: number; readonly local: number } | undefined;
+  /** Oldest first. */
+  readonly runs: readonly StoredRun[];
+  readonly isPaused?: true | undefined;
+  /** The `scheduledAt` of the last extra run, which a short history may no longer contain. */
+  readonly askedUntil?: number | undefined;
+  /** When the last pause ended. */
+  readonly resumedAt?: number | undefined;
+  /** Older versions do not write it. */
+  readonly declared?: Declaration | undefined;
+}
+
+export interface JobRules extends Declaration {
+  readonly calendar: Calendar;
+  /** When this instance declared the job. */
   readonly since?: number;
 }
 
-/** Nobody is on time to the millisecond: who comes that late has missed nothing. */
+/** A run that starts up to this late has not been missed. */
 export const LATE_MS = 60_000;
 
-/** An error may be long, and is kept with each run. */
-const ERROR_MAX = 500;
+/** Errors are stored with every run, so they are truncated to this many characters. */
+const ERROR_LENGTH_MAX = 500;
 
-const GONE = 'the process running it exited, or was disconnected or blocked for longer than ttlMs';
+export const CRASHED = 'the process running it exited, or was disconnected or blocked for longer than ttlMs';
 
-/** A job that is new, or has another schedule, does not make up for times of before. */
+/** Creates the record, or adopts a changed schedule. Neither catches up on earlier times. */
 export function register(record: JobRecord | undefined, rules: JobRules, now: number): JobRecord {
-  const { calendar } = rules;
-  if (record === undefined) return { schedule: calendar.text, doneUntil: now, runs: [] };
-  if (isSame(record.schedule, calendar.text)) return record;
-  return {
-    ...record,
-    schedule: calendar.text,
-    doneLocally: undefined,
-    doneUntil: handledUntil(record, rules, now),
-  };
+  const schedule = rules.calendar.text;
+  if (record === undefined) return { schedule, doneUntil: now, runs: [], declared: declarationOf(rules) };
+  if (isSameSchedule(record.schedule, schedule)) return record;
+  return { ...record, schedule, doneLocally: undefined, doneUntil: handledUntil(record, rules, now) };
 }
 
-/** When there is something to do next; not after `now` when there is already. Undefined: never. */
+/** Like {@link register}, and also stores this instance's options if they differ. */
+export function declare(found: JobRecord | undefined, rules: JobRules, now: number): JobRecord {
+  const [record, declared] = [register(found, rules, now), declarationOf(rules)];
+  return JSON.stringify(record.declared) === JSON.stringify(declared) ? record : { ...record, declared };
+}
+
+function declarationOf({ missed, attemptsMax, historyMax, stallMs, isDuplicate }: JobRules): Declaration {
+  return { missed, attemptsMax, historyMax, stallMs, isDuplicate };
+}
+
+/** When there is next something to do, which may be in the past. Undefined if nothing is pending. */
 export function dueAt(record: JobRecord, rules: JobRules, now: number): number | undefined {
   const open = openRun(record);
   if (record.isPaused === true && (open?.isAskedFor !== true || open.outcome === 'running')) return undefined;
@@ -88,168 +112,181 @@ export function dueAt(record: JobRecord, rules: JobRules, now: number): number |
 
 export interface Claim {
   readonly record: JobRecord;
-  readonly run?: KeptRun;
-  /** Nobody will run it again: all its attempts are used up. */
-  readonly givenUp?: KeptRun;
+  /** The attempt to start. */
+  readonly run?: StoredRun;
+  /** A run that has failed permanently, because its last attempt ended without a result. */
+  readonly exhausted?: StoredRun;
 }
 
-/** What the holder of the lease has to run, if anything, and the record that says so. Asked again with the same token, it gives the same. `waitedMs`: so long he has been there. */
-export function claim(record: JobRecord, rules: JobRules, now: number, token: string, waitedMs: number = 0): Claim {
+/**
+ * Decides what the holder of the job's lease must run, and returns the record to store first. Idempotent per `token`.
+ *
+ * @param queuedMs How long this instance has been waiting for a slot. That time does not make a run missed.
+ */
+export function claim(record: JobRecord, rules: JobRules, now: number, token: string, queuedMs: number = 0): Claim {
   const open = openRun(record);
-  // To be written again: a server that has restarted shows what no standby has yet.
+  // The copy forces another write. A restarted server can show a write that no standby has received yet.
   if (open?.token === token) return { record: { ...record }, run: open };
   const due = dueAt(record, rules, now);
   if (due === undefined || due > now) return { record };
-  if (open !== undefined) {
-    if (isUsedUp(open, rules)) {
-      // Who ran it last has the lease no more, and may not have said how it went.
-      const why = open.outcome === 'running' ? GONE : (open.error ?? 'the run was interrupted');
-      const givenUp = failed(open, now, why);
-      return { record: replace(record, open, givenUp), givenUp };
-    }
-    const { scheduledAt, missedSince, error, attempts } = open;
-    const again = { scheduledAt, missedSince, error, attempts: attempts + 1, isAskedFor: record.isPaused };
-    const run: KeptRun = { ...again, startedAt: now, outcome: 'running', token };
-    return { record: replace(record, open, run), run };
-  }
+  if (open !== undefined) return claimAgain(record, open, rules, now, token);
   const scheduledAt = rules.missed === 'all' ? due : Math.max(due, rules.calendar.last(now) ?? due);
   const missedSince = scheduledAt > due ? due : undefined;
   const isMissed =
-    rules.missed === 'none' && (now - waitedMs - scheduledAt > LATE_MS || cameMeanwhile(record, scheduledAt));
-  const run: KeptRun = isMissed
+    rules.missed === 'none' && (now - queuedMs - scheduledAt > LATE_MS || wasBlockedAt(record, scheduledAt));
+  const run: StoredRun = isMissed
     ? { scheduledAt, missedSince, attempts: 0, outcome: 'missed' }
     : { scheduledAt, missedSince, startedAt: now, attempts: 1, outcome: 'running', token };
   const runs = [...record.runs, run].slice(-rules.historyMax);
   const { zone } = rules.calendar;
   const doneLocally =
-    zone && isSame(record.schedule, rules.calendar.text)
+    zone && isSameSchedule(record.schedule, rules.calendar.text)
       ? { at: scheduledAt, local: zone.localOf(scheduledAt) }
       : undefined;
   return { record: { ...record, doneUntil: scheduledAt, doneLocally, runs }, ...(!isMissed && { run }) };
 }
 
-/** With what is due as a run that is still to begin: so that another instance, which comes late, does not take it for missed. */
-export function reserve(record: JobRecord, rules: JobRules, now: number, waitedMs: number): JobRecord {
-  if (openRun(record) !== undefined) return record;
-  const { record: claimed, run } = claim(record, rules, now, '', waitedMs);
-  return run === undefined ? record : finish(claimed, '', { kind: 'not-begun' }, now, rules);
+function claimAgain(record: JobRecord, open: StoredRun, rules: JobRules, now: number, token: string): Claim {
+  // The caller holds the lease, so a run that is still recorded as running has lost its instance.
+  const error = open.outcome === 'running' ? CRASHED : open.error;
+  if (isExhausted(open, rules)) {
+    const exhausted = failed(open, now, error ?? 'the run was interrupted');
+    return { record: replace(record, open, exhausted), exhausted };
+  }
+  const { scheduledAt, missedSince, attempts, interruptions } = open;
+  const retry = { scheduledAt, missedSince, error, attempts: attempts + 1, interruptions, isAskedFor: record.isPaused };
+  const run: StoredRun = { ...retry, startedAt: now, outcome: 'running', token };
+  return { record: replace(record, open, run), run };
 }
 
-/** With a run besides the schedule; what is to be repeated is due at once instead. The same record while it runs. */
-export function askFor(found: JobRecord, rules: JobRules, now: number): JobRecord {
+/** Records a due run as pending without starting it, so that an instance that comes late does not mark it missed. */
+export function reserve(record: JobRecord, rules: JobRules, now: number, queuedMs: number): JobRecord {
+  if (openRun(record) !== undefined) return record;
+  const { record: claimed, run } = claim(record, rules, now, '', queuedMs);
+  return run === undefined ? record : finish(claimed, '', { kind: 'not-started' }, now, rules);
+}
+
+/** Adds an extra run, or makes a pending retry due immediately. Returns the same record while the job is running. */
+export function requestRun(found: JobRecord, rules: JobRules, now: number): JobRecord {
   const { calendar, historyMax } = rules;
-  // One has gone before a time that is due: others that keep coming would never let it have its turn.
-  const wasPassed = (found.runs.at(-1)?.scheduledAt ?? 0) > (dueAt(found, rules, now) ?? Number.POSITIVE_INFINITY);
-  // With `none`, the first would make it a missed one.
-  const record = wasPassed || rules.missed === 'none' ? reserve(found, rules, now, 0) : found;
+  // An extra run has already overtaken a due time. A stream of further requests must not starve the schedule.
+  const wasOvertaken = (found.runs.at(-1)?.scheduledAt ?? 0) > (dueAt(found, rules, now) ?? Number.POSITIVE_INFINITY);
+  // With `none`, even one extra run would make the due time a missed one.
+  const record = wasOvertaken || rules.missed === 'none' ? reserve(found, rules, now, 0) : found;
   const open = openRun(record);
   if (open?.outcome === 'running') return record;
   const due = { retryAt: now, isAskedFor: true } as const;
   if (open !== undefined) return replace(record, open, { ...open, ...due });
-  // Work takes it for the key of its `once`, so it is that of no other run.
+  // Handlers use `scheduledAt` as an idempotency key, so it must differ from that of every other run.
   const times = [record.askedUntil ?? 0, ...record.runs.map((run) => run.scheduledAt)];
-  // Later ones are of a clock that was wrong.
+  // Times far in the future come from a wrong clock.
   const used = times.filter((at) => at < now + LATE_MS);
-  const free = Math.floor(Math.max(now, Math.max(...used) + 1));
-  const scheduledAt = calendar.last(free) === free ? free + 1 : free;
-  const run: KeptRun = { scheduledAt, attempts: 0, outcome: 'retrying', ...due };
+  const unused = Math.floor(Math.max(now, Math.max(...used) + 1));
+  const scheduledAt = calendar.last(unused) === unused ? unused + 1 : unused;
+  const run: StoredRun = { scheduledAt, attempts: 0, outcome: 'retrying', ...due };
   return { ...record, askedUntil: scheduledAt, runs: [...record.runs, run].slice(-historyMax) };
 }
 
-export function hasBegunSince({ runs }: JobRecord, run: KeptRun): boolean {
+/** Whether the record shows a later attempt of `run`. */
+export function hasStartedSince({ runs }: JobRecord, run: StoredRun): boolean {
   return runs.some(({ scheduledAt, attempts }) => scheduledAt === run.scheduledAt && attempts > run.attempts);
 }
 
-/** For who has the lease: what is said to run has failed. */
-export function withoutOrphan(record: JobRecord, rules: JobRules, now: number): JobRecord {
+/** Records a running attempt as crashed. The caller must hold the lease, which proves that nobody is running it. */
+export function failAbandoned(record: JobRecord, rules: JobRules, now: number): JobRecord {
   const token = openRun(record)?.token;
-  return token === undefined
-    ? record
-    : finish(record, token, { kind: 'failed', error: GONE, retryAfterMs: 0 }, now, rules);
+  if (token === undefined) return record;
+  return finish(record, token, { kind: 'failed', error: CRASHED, retryAfterMs: 0 }, now, rules);
 }
 
-/** Another record in any case. */
-export function withPause(record: JobRecord, isPaused: true | undefined, now: number): JobRecord {
-  return { ...record, isPaused, ...(record.isPaused && !isPaused && { resumedAt: now }) };
+/** Always returns a new object, so that the caller writes it even if nothing has changed. */
+export function withPause(record: JobRecord, isPaused: boolean, now: number): JobRecord {
+  return { ...record, isPaused: isPaused || undefined, ...(record.isPaused && !isPaused && { resumedAt: now }) };
 }
 
-/** While the run before was not over, or the job was paused. */
-function cameMeanwhile({ runs, resumedAt }: JobRecord, at: number): boolean {
-  return [runs.at(-1)?.endedAt, resumedAt].some((end) => end !== undefined && at < end);
+/** Whether the previous run was still in progress at `time`, or the job was paused. */
+function wasBlockedAt({ runs, resumedAt }: JobRecord, time: number): boolean {
+  return [runs.at(-1)?.endedAt, resumedAt].some((end) => end !== undefined && time < end);
 }
 
-export type End =
+export type AttemptResult =
   | { readonly kind: 'done' }
   | { readonly kind: 'failed'; readonly error: unknown; readonly retryAfterMs: number }
-  /** The process is ending: another one begins anew, and this does not count. */
+  /** The instance is shutting down. The attempt does not count, and another instance repeats it. */
   | { readonly kind: 'interrupted'; readonly retryAfterMs?: number }
-  /** The same, before any of the work was done. */
-  | { readonly kind: 'not-begun' };
+  /** The handler was never called. */
+  | { readonly kind: 'not-started' };
 
-/** The same record when somebody else has taken over, or when this was written already. */
-export function finish(record: JobRecord, token: string, end: End, now: number, { attemptsMax }: JobRules): JobRecord {
+/** Records the result of an attempt. Returns the same record if it is already there, or the run was taken over. */
+export function finish(
+  record: JobRecord,
+  token: string,
+  result: AttemptResult,
+  now: number,
+  rules: JobRules,
+): JobRecord {
   const run = openRun(record);
   if (run?.token !== token) return record;
-  return replace(record, run, ended(run, end, now, attemptsMax));
+  return replace(record, run, withResult(run, result, now, rules.attemptsMax));
 }
 
-export function ended(run: KeptRun, end: End, now: number, attemptsMax: number): KeptRun {
+export function withResult(run: StoredRun, result: AttemptResult, now: number, attemptsMax: number): StoredRun {
   const { token: _, ...rest } = run;
-  switch (end.kind) {
+  const uncounted = { ...rest, outcome: 'retrying', attempts: run.attempts - 1 } as const;
+  switch (result.kind) {
     case 'done':
       return { ...rest, endedAt: now, outcome: 'done', error: undefined, isAskedFor: undefined };
-    case 'interrupted':
-      return {
-        ...rest,
-        endedAt: now,
-        outcome: 'retrying',
-        attempts: run.attempts - 1,
-        retryAt: now + (end.retryAfterMs ?? 0),
-      };
-    case 'not-begun':
-      return { ...rest, startedAt: undefined, outcome: 'retrying', attempts: run.attempts - 1, retryAt: now };
+    case 'interrupted': {
+      const interruptions = (run.interruptions ?? 0) + 1;
+      return { ...uncounted, interruptions, endedAt: now, retryAt: now + (result.retryAfterMs ?? 0) };
+    }
+    case 'not-started':
+      return { ...uncounted, startedAt: undefined, retryAt: now };
     case 'failed': {
-      const over = failed(run, now, textOf(end.error));
-      return run.attempts >= attemptsMax ? over : { ...over, outcome: 'retrying', retryAt: now + end.retryAfterMs };
+      const ended = failed(run, now, errorText(result.error));
+      if (run.attempts >= attemptsMax) return ended;
+      return { ...ended, outcome: 'retrying', retryAt: now + result.retryAfterMs };
     }
   }
 }
 
-/** With one attempt, what was begun is never begun again, even if its attempt was given back. */
-function isUsedUp({ attempts, startedAt }: KeptRun, { attemptsMax }: JobRules): boolean {
+/** With a maximum of one attempt, a run that has started never starts again, even if that attempt was not counted. */
+function isExhausted({ attempts, startedAt }: StoredRun, { attemptsMax }: JobRules): boolean {
   return attempts >= attemptsMax || (attemptsMax === 1 && startedAt !== undefined);
 }
 
-function failed({ token: _, ...run }: KeptRun, now: number, error: string): KeptRun {
+function failed({ token: _, ...run }: StoredRun, now: number, error: string): StoredRun {
   return { ...run, endedAt: now, outcome: 'failed', error, isAskedFor: undefined };
 }
 
-export function textOf(error: unknown): string {
+export function errorText(error: unknown): string {
   const text = isInstance(Error, error) ? `${nameOf(error)}: ${reasonOf(error)}` : reasonOf(error);
-  return text.length > ERROR_MAX ? `${truncate(text, ERROR_MAX)}…` : text;
+  return text.length > ERROR_LENGTH_MAX ? `${truncate(text, ERROR_LENGTH_MAX)}…` : text;
 }
 
-/** Runs of one job never overlap, so there is one at most, and it is the last. */
-function openRun({ runs }: JobRecord): KeptRun | undefined {
+/** The unfinished run. Runs of one job never overlap, so only the last one can be unfinished. */
+function openRun({ runs }: JobRecord): StoredRun | undefined {
   const last = runs.at(-1);
   return last?.outcome === 'running' || last?.outcome === 'retrying' ? last : undefined;
 }
 
-/** An instance of another version follows its own schedule, from just before its start: while both versions run, none may skip what is just due. */
+/** The time after which this instance looks for the next scheduled run. */
 function handledUntil({ schedule, doneUntil, doneLocally }: JobRecord, rules: JobRules, now: number): number {
   const { calendar, since = now } = rules;
-  if (!isSame(schedule, calendar.text)) return Math.max(doneUntil, Math.min(since, now) - LATE_MS);
+  // During a rolling deployment each version follows its own schedule, and must not skip a time that has just come.
+  if (!isSameSchedule(schedule, calendar.text)) return Math.max(doneUntil, Math.min(since, now) - LATE_MS);
   if (doneLocally?.at !== doneUntil || calendar.zone === undefined) return doneUntil;
-  // By other rules of the zone, the same time of day may be still to come.
+  // If this instance has other time zone rules than the writer, the same local time may still lie ahead of it.
   return doneUntil + Math.max(0, doneLocally.local - calendar.zone.localOf(doneUntil));
 }
 
-const wordsOf = (schedule: string): string => schedule.trim().replace(/\s+/g, ' ').toLowerCase();
-/** Blanks and capitals make no other schedule. */
-const isSame = (a: string, b: string): boolean => wordsOf(a) === wordsOf(b);
+const normalized = (schedule: string): string => schedule.trim().replace(/\s+/g, ' ').toLowerCase();
 
-function replace(record: JobRecord, run: KeptRun, by: KeptRun): JobRecord {
-  return { ...record, runs: record.runs.map((each) => (each === run ? by : each)) };
+/** Ignores differences in whitespace and case. */
+const isSameSchedule = (a: string, b: string): boolean => normalized(a) === normalized(b);
+
+function replace(record: JobRecord, run: StoredRun, replacement: StoredRun): JobRecord {
+  return { ...record, runs: record.runs.map((each) => (each === run ? replacement : each)) };
 }
 
 export const encodeRecord = (record: JobRecord): Uint8Array => new TextEncoder().encode(JSON.stringify(record));

@@ -5,9 +5,8 @@ import { MemoryBackend } from '../../backends/memory/index.ts';
 import { Coordinator } from '../../coordinator.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { observe } from '../../runtime/tracing/observe.ts';
-import { JOBS } from './history.ts';
 import type { Job, JobHandler, JobOptions } from './job.ts';
-import { encodeRecord } from './job-record.ts';
+import { encodeRecord, JOB_PREFIX } from './job-record.ts';
 
 /** One process, whose engine is beside it. */
 async function simulated(work: (shared: Coordinator, env: Env, engine: MemoryBackend) => Promise<void>): Promise<void> {
@@ -40,7 +39,7 @@ describe('a job', () => {
     simulated(async (shared, env, engine) => {
       const orphan = { scheduledAt: 0, startedAt: 0, attempts: 1, outcome: 'running', token: '999' } as const;
       await engine.records.put(
-        `${JOBS}j`,
+        `${JOB_PREFIX}j`,
         encodeRecord({ schedule: '', doneUntil: 0, runs: [orphan], isPaused: true }),
         0n,
       );

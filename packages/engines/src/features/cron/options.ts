@@ -1,8 +1,12 @@
 import type { BackoffOptions } from '@quorate/patterns/resilience';
+import type { Backend } from '../../ports/backend.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import { checkAbove, clampDuration } from '../../runtime/validation/arguments.ts';
 import type { LockOptions } from '../lock/lock.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import type { ScheduleOptions } from './calendar.ts';
+import { ttlOn } from '../lock/ttl.ts';
+import type { Calendar, ScheduleOptions } from './calendar.ts';
 import type { JobRun } from './history.ts';
 import type { MissedRunPolicy } from './job-record.ts';
 
@@ -15,7 +19,7 @@ export interface JobOptions extends ScheduleOptions, LockOptions, Pick<BackoffOp
   readonly missed?: MissedRunPolicy;
   /**
    * Maximum number of attempts per run, up to 1,000. Failures and crashes count; interruptions by `close()` or `stop()`
-   * do not. With 1, a run never starts twice, for any reason. Default 3.
+   * do not, unless they follow an uncaught error. With 1, a run never starts twice, for any reason. Default 3.
    */
   readonly attemptsMax?: number;
   /**
@@ -25,13 +29,18 @@ export interface JobOptions extends ScheduleOptions, LockOptions, Pick<BackoffOp
    */
   readonly runMaxMs?: number;
   /**
+   * An attempt that takes longer than this is reported as stalled, in milliseconds. It is not interrupted. Without
+   * `runMaxMs`, the default is ten intervals of the schedule, but at least 10 minutes and at most an hour.
+   */
+  readonly warnAfterMs?: number;
+  /**
    * Maximum number of concurrent runs on this instance among all jobs with the same `runningMax`. If many jobs are due
    * together, set it below the size of your connection pool. Unlimited by default.
    */
   readonly runningMax?: number;
   /** Number of runs kept in the history; fewer if the record would be too large for the backend. Default 50. */
   readonly historyMax?: number;
-  /** Receives each failed run and each permanent backend error. By default, a process warning is emitted. */
+  /** Receives each failed run and each permanent backend error. By default, a warning is emitted. */
   readonly onError?: (error: unknown, run?: JobRun) => void;
 }
 
@@ -53,24 +62,51 @@ export interface JobContext<Tx> {
 /** The work of a job. The run succeeds if it resolves, and fails if it throws or rejects. */
 export type JobHandler<Tx> = (turn: JobContext<Tx>) => unknown;
 
-type Checked = Record<'attemptsMax' | 'historyMax' | 'baseMs' | 'capMs' | 'runningMax', number> & {
-  missed: MissedRunPolicy;
-};
+/** The options of a job, validated and with their defaults. */
+export interface JobSettings {
+  readonly missed: MissedRunPolicy;
+  readonly attemptsMax: number;
+  readonly historyMax: number;
+  readonly baseMs: number;
+  readonly capMs: number;
+  readonly runningMax: number;
+  readonly ttlMs: number;
+  readonly timeoutMs: number;
+  readonly runMaxMs: number | undefined;
+  /** Undefined means {@link defaultStallMs}. */
+  readonly stallMs: number | undefined;
+}
 
-/** With their defaults. */
-export function checked(options: JobOptions): Checked {
-  const { missed = 'last', attemptsMax = 3, historyMax = 50, capMs = 600_000 } = options;
-  const { baseMs = Math.min(10_000, capMs) } = options;
+/** The largest `attemptsMax` and `historyMax`. */
+export const COUNT_MAX = 1000;
+
+const STALL_INTERVALS = 10;
+const STALL_MIN_MS = 600_000;
+const STALL_MAX_MS = 3_600_000;
+
+export function settingsOf(backend: Backend<unknown>, options: JobOptions): JobSettings {
+  const { missed = 'last', attemptsMax = 3, historyMax = 50, capMs = 600_000, runMaxMs, warnAfterMs } = options;
+  const { baseMs = Math.min(10_000, capMs), runningMax = Number.POSITIVE_INFINITY } = options;
   if (!['last', 'all', 'none'].includes(missed))
     throw invalid(`missed must be 'last', 'all' or 'none', not ${shown(missed)}`);
   for (const [what, value] of Object.entries({ attemptsMax, historyMax }))
-    if (!Number.isInteger(value) || value < 1 || value > 1000)
-      throw invalid(`${what} must be an integer from 1 to 1000, not ${shown(value)}`);
+    if (!Number.isInteger(value) || value < 1 || value > COUNT_MAX)
+      throw invalid(`${what} must be an integer from 1 to ${COUNT_MAX}, not ${shown(value)}`);
   for (const [what, value] of Object.entries({ baseMs, capMs }))
     if (!(value >= 0) || (what === 'baseMs' && value === Number.POSITIVE_INFINITY))
       throw invalid(`${what} must be a number >= 0, not ${shown(value)}`);
-  const { runningMax = Number.POSITIVE_INFINITY } = options;
   if (Math.floor(runningMax) !== runningMax || runningMax < 1)
     throw invalid(`runningMax must be an integer >= 1, not ${shown(runningMax)}`);
-  return { missed, attemptsMax, historyMax, baseMs, capMs, runningMax };
+  for (const [what, value] of Object.entries({ runMaxMs, warnAfterMs }))
+    if (value !== undefined) checkAbove(what, value, 0);
+  const [ttlMs, timeoutMs] = [ttlOn(backend, options.ttlMs), options.timeoutMs ?? REQUEST_TIMEOUT_MS];
+  // An attempt with a timeout is abandoned one TTL after it, and is reported as failed instead.
+  const stallMs = warnAfterMs ?? (runMaxMs === undefined ? undefined : clampDuration(runMaxMs + 2 * ttlMs));
+  return { missed, attemptsMax, historyMax, baseMs, capMs, runningMax, ttlMs, timeoutMs, runMaxMs, stallMs };
+}
+
+/** The default of `warnAfterMs` for the run that was scheduled at `scheduledAt`. */
+export function defaultStallMs(calendar: Calendar, scheduledAt: number): number {
+  const intervalMs = (calendar.next(scheduledAt) ?? Number.POSITIVE_INFINITY) - scheduledAt;
+  return Math.min(STALL_MAX_MS, Math.max(STALL_MIN_MS, STALL_INTERVALS * intervalMs));
 }

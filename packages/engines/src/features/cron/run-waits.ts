@@ -1,21 +1,27 @@
+import { stateOf } from '../../runtime/process/shared-state.ts';
 import { allInScope } from '../lock/scopes.ts';
 
-/** Work within `around` waits for the end of `run`. */
+/** Code that runs under the leases in `holding` is waiting for `run` to end. */
 interface Wait {
-  readonly around: readonly object[];
+  readonly holding: readonly object[];
   readonly run: object;
 }
 
-const waits = new Set<Wait>();
+/** The wait-for graph of the process. Jobs of different coordinators can stop each other. */
+class Waits extends Set<Wait> {}
 
-/** Waits for `ended`, unless that could never come: this code is within `run`, or within work for which `run` waits, also through others. */
+/**
+ * Waits for `ended`, unless that would deadlock: when the caller is part of `run`, or of work that `run` is waiting
+ * for, directly or indirectly.
+ */
 export async function awaitRun(run: object, ended: Promise<void>): Promise<void> {
-  const own = { around: allInScope(), run };
-  const needed = new Set([run]);
-  for (const each of needed) {
-    if (own.around.includes(each)) return;
-    for (const wait of waits) if (wait.around.includes(each)) needed.add(wait.run);
+  const waits = stateOf(globalThis, Waits);
+  const own = { holding: allInScope(), run };
+  const awaited = new Set([run]);
+  for (const each of awaited) {
+    if (own.holding.includes(each)) return;
+    for (const wait of waits) if (wait.holding.includes(each)) awaited.add(wait.run);
   }
-  if (own.around.length > 0) waits.add(own);
+  if (own.holding.length > 0) waits.add(own);
   await ended.finally(() => waits.delete(own));
 }

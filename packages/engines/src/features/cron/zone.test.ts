@@ -1,8 +1,10 @@
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
+import { Warnings } from '../../runtime/warnings.ts';
 import { checkZone } from './zone.ts';
 
-test('an abbreviation that may mean another place is a warning', () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  for (const name of ['UTC', 'GMT', 'CET', 'Europe/London', 'BST']) checkZone(name);
-  expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining('BST is interpreted as Asia/Dhaka')]);
+test('warns about an ambiguous time zone abbreviation', () => {
+  const messages: string[] = [];
+  const warnings = new Warnings({ onWarning: ({ message }) => messages.push(message) });
+  for (const name of ['UTC', 'GMT', 'CET', 'Europe/London', 'BST']) checkZone(name, warnings);
+  expect(messages).toEqual([expect.stringContaining('BST is interpreted as Asia/Dhaka')]);
 });

@@ -1,20 +1,21 @@
-/** The clocks of a time zone. Local times are milliseconds as if that zone were UTC. */
+/** Time zone arithmetic. A local time is represented as the UTC timestamp with the same clock reading. */
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import type { Warnings } from '../../runtime/warnings.ts';
 
 const DAY_MS = 86_400_000;
-/** `BST` is taken for Bangladesh, `AST` for Alaska, and `EST` has no summer. */
+/** Abbreviations are misleading: `BST` means Bangladesh, `AST` means Alaska, and `EST` has no daylight saving. */
 const AMBIGUOUS = /^(?!UTC|UCT|GMT|[CEMW]ET)[a-z]{2}T$/i;
 
-export function checkZone(timeZone: string): void {
-  let meant: string;
+export function checkZone(timeZone: string, warnings: Warnings | undefined): void {
+  let resolved: string;
   try {
-    meant = new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone;
+    resolved = new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone;
   } catch {
     throw invalid(`timeZone must be an IANA name such as 'Europe/Berlin', not ${shown(timeZone)}`);
   }
   if (!AMBIGUOUS.test(timeZone)) return;
-  const message = `timeZone ${timeZone} is interpreted as ${meant}: use the name of a region, such as 'Europe/London'`;
-  process.emitWarning(message, { code: 'QUORATE_JOB' });
+  const message = `timeZone ${timeZone} is interpreted as ${resolved}: use the name of a region, such as 'Europe/London'`;
+  warnings?.emit('QUORATE_JOB', message);
 }
 
 export class Zone {
@@ -28,7 +29,7 @@ export class Zone {
     return time + this.#offsetMs(time);
   }
 
-  /** When the clocks are set forward over that local time; undefined when they show it. */
+  /** If daylight saving skips this local time, returns the moment of that change. */
   skips(local: number): number | undefined {
     const [beforeMs, afterMs] = [this.#offsetMs(local - DAY_MS), this.#offsetMs(local + DAY_MS)];
     let [from, to] = [local - afterMs, local - beforeMs];
@@ -41,7 +42,7 @@ export class Zone {
     return to;
   }
 
-  /** Written as `GMT-02:00`, and as `GMT` where there is none. */
+  /** The offset is formatted as `GMT-02:00`, or as `GMT` if it is zero. */
   #offsetMs(time: number): number {
     const name = this.#format.formatToParts(time).find(({ type }) => type === 'timeZoneName')!.value;
     const [, sign, ...parts] = /([+-])(\d+):(\d+)(?::(\d+))?/.exec(name) ?? [];

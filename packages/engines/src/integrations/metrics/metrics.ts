@@ -8,7 +8,15 @@ import type { OperationKind } from '../../runtime/tracing/operation.ts';
  * Operations whose name becomes a label. Locks, limits and keys may have one name per customer, and a label value is
  * never forgotten.
  */
-const NAMED: readonly OperationKind[] = ['job.run', 'outbox.deliver', 'saga.step', 'cache.fill'];
+const NAMED: readonly OperationKind[] = [
+  'job.run',
+  'outbox.deliver',
+  'saga.step',
+  'cache.fill',
+  'job.stall',
+  'saga.stall',
+  'name.duplicate',
+];
 
 /** Operations whose failures are used in alerts. */
 const ALERTED: readonly OperationKind[] = ['lock.take', 'lock.hold', 'job.run'];

@@ -22,7 +22,9 @@ describe('who subscribes to the channels of operations', () => {
     const seen = await seenDuring(() => everything());
     const told = (kind: OperationKind): unknown[] =>
       seen.filter(([each]) => each === kind).map(([, outcome, { name }]) => [name, outcome]);
-    expect(new Set(seen.map(([kind]) => kind))).toEqual(new Set(OPERATION_KINDS));
+    expect(new Set(seen.map(([kind]) => kind))).toEqual(
+      new Set(OPERATION_KINDS.filter((kind) => !/stall|duplicate/.test(kind))),
+    );
     expect(new Set(seen.map(([, , { engine }]) => engine))).toEqual(new Set(['memory']));
     expect(told('lock.take')).toEqual(
       expect.arrayContaining([

@@ -20,6 +20,12 @@ export interface OperationDetails {
    * again, and the attempt does not count.
    */
   'job.run': { readonly scheduledAt: Date; readonly attempt: number; isInterrupted?: boolean };
+  /** The part of a job's attempt that exceeds `warnAfterMs`. */
+  'job.stall': { readonly scheduledAt: Date; readonly attempt: number };
+  /** The part of a saga step or compensation that exceeds `warnAfterMs`. */
+  'saga.stall': { readonly step: string; readonly direction: 'forward' | 'back'; readonly key: string };
+  /** A second, different declaration of a job, outbox relay or saga on one coordinator. It fails immediately. */
+  'name.duplicate': { readonly feature: 'job' | 'outbox' | 'saga' };
   /** One attempt to deliver an outbox message. */
   'outbox.deliver': { readonly id: string; readonly key: string; readonly attempt: number };
   /** One attempt of a saga step or compensation. `key` is the step's idempotency key. */
@@ -59,6 +65,9 @@ export const OPERATION_KINDS: readonly OperationKind[] = [
   'saga.step',
   'limit.take',
   'cache.fill',
+  'job.stall',
+  'saga.stall',
+  'name.duplicate',
 ];
 
 /** Both type arguments are the same, because versions of `@types/node` differ in their order. */

@@ -1,0 +1,27 @@
+import { PendingSet } from '../../runtime/async/pending-set.ts';
+import type { Context } from '../../runtime/context.ts';
+import { ConcurrencyLimiter } from '../../runtime/limiter/concurrency-limiter.ts';
+
+/** The state that the jobs of one coordinator share. */
+export class JobGroup {
+  /** Limits the schedulers' requests, because many jobs may be due at the same time. */
+  readonly requests: ConcurrencyLimiter;
+  /** The claimed attempts whose result has not been recorded yet. Recording may outlast the lease. */
+  readonly attempts: PendingSet<object> = new PendingSet();
+  /** The number of handlers that are running. */
+  handlersRunning = 0;
+  readonly #context: Context<unknown>;
+  readonly #slots = new Map<number, ConcurrencyLimiter>();
+
+  constructor(context: Context<unknown>) {
+    this.#context = context;
+    this.requests = context.limiters.background('job');
+  }
+
+  /** One limiter per `runningMax`. With a common one, jobs with a larger maximum could starve the others. */
+  slotsFor(runningMax: number): ConcurrencyLimiter {
+    const slots = this.#slots.get(runningMax) ?? new ConcurrencyLimiter(this.#context.env, { limit: runningMax });
+    this.#slots.set(runningMax, slots);
+    return slots;
+  }
+}

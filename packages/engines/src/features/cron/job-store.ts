@@ -1,0 +1,94 @@
+import type { Fence } from '../../ports/backend.ts';
+import { retry } from '../../runtime/async/retry.ts';
+import { withTimeout } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { isOutage, isTooLarge, LARGE_BYTES } from '../../runtime/errors/classify.ts';
+import { decodeRecord, encodeRecord, JOB_PREFIX, type JobRecord } from './job-record.ts';
+
+export interface Snapshot {
+  readonly record: JobRecord | undefined;
+  readonly revision: bigint;
+}
+
+/** Returns the new record, or its argument to write nothing. It is called again after each conflict. */
+type Update = (record: JobRecord | undefined) => JobRecord | undefined;
+
+/** Reads and writes the record of one job. Each request has a timeout. */
+export class JobStore {
+  readonly #context: Context<unknown>;
+  readonly #name: string;
+  readonly #timeoutMs: number;
+  #existed = false;
+
+  constructor(context: Context<unknown>, name: string, timeoutMs: number) {
+    this.#context = context;
+    this.#name = name;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** Reads the server's clock, so that an instance with a wrong clock still runs the job on time. */
+  now(): Promise<number> {
+    const { backend, env, serverClock } = this.#context;
+    if (backend.now === undefined) return Promise.resolve(env.clock.wall());
+    return this.#request('reading the server time', () => serverClock.read());
+  }
+
+  async read(): Promise<Snapshot> {
+    const { backend, warnings } = this.#context;
+    const isExpected = this.#existed;
+    const stored = await this.#request('reading', () => backend.records.get(JOB_PREFIX + this.#name));
+    this.#existed = stored !== undefined;
+    if (isExpected && stored === undefined) {
+      const message = `the record of job ${this.#name} has disappeared, so the job restarts as new and unpaused, and missed runs are skipped: call runNow() if one is needed`;
+      warnings.emit('QUORATE_JOB', message);
+    }
+    return { record: stored && decodeRecord(stored.value), revision: stored?.revision ?? 0n };
+  }
+
+  /**
+   * Applies `update` with compare-and-set, repeating it after a conflict.
+   *
+   * @param cached An earlier read, which saves a request. It is trusted only if the write confirms its revision.
+   */
+  async update(update: Update, fence?: Fence, cached?: Snapshot): Promise<void> {
+    for (let snapshot = cached ?? (await this.read()); ; snapshot = await this.read()) {
+      const { record, revision } = snapshot;
+      const updated = update(record);
+      if (updated !== undefined && updated !== record) {
+        if (await this.#write(updated, revision, fence)) return;
+      } else if (snapshot !== cached) return;
+    }
+  }
+
+  /** Returns false if the record has changed since `revision`. */
+  async delete(revision: bigint): Promise<boolean> {
+    const { records } = this.#context.backend;
+    return (await this.#request('deleting', () => records.put(JOB_PREFIX + this.#name, undefined, revision))).stored;
+  }
+
+  /** Limits the concurrency of the application's calls, which may concern thousands of jobs at once. */
+  limited<T>(call: () => Promise<T>): Promise<T> {
+    return this.#context.limiters.calls('job').run(call, { what: `job ${this.#name}`, shedAfterMs: this.#timeoutMs });
+  }
+
+  /** If the record is too large for the backend, drops the older half of its history. Otherwise it would never run. */
+  async #write(record: JobRecord, revision: bigint, fence: Fence | undefined): Promise<boolean> {
+    const { backend, env } = this.#context;
+    const bytes = encodeRecord(record);
+    try {
+      const put = () => backend.records.put(JOB_PREFIX + this.#name, bytes, revision, fence);
+      return (await this.#request('writing', put)).stored;
+    } catch (error) {
+      if (!isTooLarge(error, bytes.length) || bytes.length < LARGE_BYTES || record.runs.length < 2) throw error;
+      const shorter = { ...record, runs: record.runs.slice(Math.floor(record.runs.length / 2)) };
+      // A server may close the connection after refusing a large request, and the next request may get that connection.
+      const retryIf = (next: unknown, failures: number) =>
+        failures === 1 && isOutage(next) && next.code === 'unavailable';
+      return retry(env, () => this.#write(shorter, revision, fence), { delayMs: 0, retryIf });
+    }
+  }
+
+  #request<T>(what: string, send: () => Promise<T>): Promise<T> {
+    return withTimeout(this.#context.env, this.#timeoutMs, `${what} for job ${this.#name}`, send);
+  }
+}

@@ -1,0 +1,63 @@
+import type { Backend } from '../../ports/backend.ts';
+import { readEach } from '../../runtime/async/read-each.ts';
+import type { EngineEnv } from '../../runtime/async/time.ts';
+import { withTimeouts } from '../../runtime/intercept.ts';
+import { type ScheduleOptions, scheduleOf } from '../cron/calendar.ts';
+import { historyOf, type JobRun } from '../cron/history.ts';
+import { decodeRecord, dueAt, JOB_PREFIX, type JobRecord, type JobRules } from '../cron/job-record.ts';
+import { defaultStallMs } from '../cron/options.ts';
+import { StoredRules } from '../cron/stored-rules.ts';
+
+/** A job as listed by `shared.jobs()`. */
+export interface JobStatus {
+  /** The name of the job. */
+  readonly name: string;
+  /** Its recent runs, newest first. */
+  readonly runs: readonly JobRun[];
+  /** The schedule that was declared last: `cron` with `timeZone`, or `everyMs`. */
+  readonly schedule?: ScheduleOptions;
+  /**
+   * When the next run or retry is due. A time in the past means that the job is still running, or that no instance has
+   * declared it. Undefined if the job is paused or its schedule has ended.
+   */
+  readonly nextRunAt?: Date;
+  /** Set while the job is paused. */
+  readonly isPaused?: true;
+  /** Set if the current attempt has been running for longer than `warnAfterMs`. */
+  readonly isStalled?: true;
+  /** Set if the process that declared the job last declared its name twice. */
+  readonly isDuplicate?: true;
+}
+
+export async function listJobs(
+  env: EngineEnv,
+  backend: Backend<never>,
+  timeoutMs?: number,
+): Promise<readonly JobStatus[]> {
+  const records = withTimeouts(env, backend.records, timeoutMs);
+  const rules = new StoredRules();
+  return readEach(await records.list(JOB_PREFIX), async ({ key }): Promise<JobStatus | undefined> => {
+    const name = key.slice(JOB_PREFIX.length);
+    const stored = await records.get(key);
+    // Some tools create empty keys to represent folders.
+    if (stored === undefined || stored.value.length === 0) return undefined;
+    const record = decodeRecord(stored.value);
+    return { name, ...statusOf(record, await rules.of(record), env.clock.wall()) };
+  });
+}
+
+function statusOf(record: JobRecord, rules: JobRules, now: number): Omit<JobStatus, 'name'> {
+  const last = record.runs.at(-1);
+  const isRunning = last?.outcome === 'running';
+  const nextRunAt = dueAt(isRunning ? { ...record, runs: [] } : record, rules, now);
+  const isStalled =
+    isRunning && now - (last.startedAt ?? now) > (rules.stallMs ?? defaultStallMs(rules.calendar, last.scheduledAt));
+  return {
+    runs: historyOf(record),
+    schedule: scheduleOf(record.schedule),
+    ...(nextRunAt !== undefined && { nextRunAt: new Date(nextRunAt) }),
+    ...(record.isPaused && { isPaused: true }),
+    ...(isStalled && { isStalled }),
+    ...(rules.isDuplicate && { isDuplicate: true }),
+  };
+}
