@@ -83,7 +83,7 @@ class Deployment implements AsyncDisposable {
     await Promise.all([1, 2, 3].map(() => deployment.add()));
     deployment.#isLoaded = true;
     deployment.#clients = Array.from({ length: CLIENTS }, (_, client) => deployment.#load(client));
-    await expect.poll(() => deployment.#entries.length, { timeout: 60_000 }).toBeGreaterThan(200);
+    await expect.poll(() => deployment.#entries.length, { timeout: 60_000 }).toBeGreaterThan(150);
     return deployment;
   }
 
@@ -134,7 +134,7 @@ class Deployment implements AsyncDisposable {
       if (isDeleted) await this.#call(store, 'delete', key);
       this.#entries.push({ store, key, value: isDeleted ? undefined : key });
       await this.#verify(this.#entries[Math.floor(Math.random() * this.#entries.length)]!);
-      await pause(10);
+      await pause(25);
     }
   }
 

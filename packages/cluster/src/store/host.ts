@@ -43,7 +43,9 @@ export interface HostConfig {
   readonly acceptLossAfterMs?: number | undefined;
   /** Milliseconds that `stop()` may spend handing data to the remaining processes. Default 20,000. */
   readonly handoffTimeoutMs?: number | undefined;
-  /** The Raft core that this process is a member of. It commits the partition assignments for all connected processes. */
+  /**
+   * The Raft core that this process is a member of. It commits the partition assignments for all connected processes.
+   */
   readonly core?: OwnCore | undefined;
 }
 

@@ -102,7 +102,8 @@ export interface RunningNode extends AsyncDisposable, Sharing {
   /** Resolves if this node is removed from its cluster. It then serves no requests, and its data can be deleted. */
   readonly removed: Promise<void>;
   /**
-   * Shuts down gracefully: hands shared data over for at most `handoffTimeoutMs`, transfers leadership, finishes requests
+   * Shuts down gracefully: hands shared data over for at most `handoffTimeoutMs`, transfers leadership, finishes
+   * requests
    * in flight and closes all ports. Idempotent.
    */
   stop(): Promise<void>;

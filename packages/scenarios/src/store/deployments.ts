@@ -5,7 +5,7 @@ import type { Deployment } from './faults.ts';
 
 /** Kubernetes' default grace period. */
 const STOP_MAX_MS = 30_000;
-/** The limit when all processes stop, and there is nobody to hand data to. */
+/** The limit when all processes stop, and none remains to receive data. */
 const SHUTDOWN_MAX_MS = 10_000;
 /** On slower disks, a handoff may rightly exceed its deadline. */
 const DISK_SLOWNESS_MAX = 30;

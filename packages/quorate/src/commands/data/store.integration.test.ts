@@ -75,3 +75,18 @@ test('rejects a client with the wrong data key and says why', async () => {
   writeFileSync(other, makeSharedKey());
   await expect(said(members(), [], other)).rejects.toThrow(/the peer does not have the key that this process uses/);
 });
+
+test('accept-loss gives up the data of a process that is gone, and --dry-run only names it', async () => {
+  const accept = (...flags: string[]) => said(storeCommand(), ['accept-loss', ...flags]);
+  expect(await accept()).toBe('no data is unavailable, as far as this process can tell\n');
+  const settings = { core: false, port: 0, seeds: [node.address], keyFile, logLevel: 'error' } as const;
+  // With a disk, it hands nothing over to the diskless process that remains.
+  const other = await startWithoutCore({ ...settings, dataDir: join(directory, 'other') });
+  const [here] = [node, other].map((each) => each.store('parts', { replicas: 1 }));
+  await other.ready({ members: 2, timeoutMs: 100_000 });
+  await other.stop();
+  await expect(here!.keys()).rejects.toThrow('quorate store accept-loss');
+  expect(await accept('--dry-run')).toBe(`would give up the data of ${other.address} in 64 partitions\n`);
+  expect(JSON.parse(await accept('--json'))).toMatchObject({ addresses: [other.address], partitions: 64 });
+  await vi.waitFor(() => here!.keys(), { timeout: 60_000, interval: 200 });
+});

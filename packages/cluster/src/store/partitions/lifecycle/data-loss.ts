@@ -1,4 +1,6 @@
-/** Finds the nodes whose missing data makes partitions unavailable, and records an operator's acceptance of the loss. */
+/**
+ * Finds the nodes whose missing data makes partitions unavailable, and records an operator's acceptance of the loss.
+ */
 import type { NodeAvailability } from '../placement/node-availability.ts';
 import { partitionStateOf } from '../placement/partition-state.ts';
 import { majority, type Place } from '../placement/placement.ts';

@@ -20,7 +20,9 @@ export interface PlanRequest extends NodeConditions {
   readonly current: readonly (Owners | undefined)[];
 }
 
-/** Returns the partitions that change, and how. A move in progress is left alone unless it needs a node that is gone. */
+/**
+ * Returns the partitions that change, and how. A move in progress is left alone unless it needs a node that is gone.
+ */
 export function planStep(request: PlanRequest): [partition: number, to: Owners][] {
   const { members, gone, present, isMinority = false, current } = request;
   if (members.length === 0) return [];

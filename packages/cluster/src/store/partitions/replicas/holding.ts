@@ -1,14 +1,14 @@
-/** What this process has of one partition, and how much it knows about what the others have of it. */
+/** This node's copy of one partition, and how complete it is known to be. */
 import type { Share, Shares } from '../../disk/shares.ts';
 import type { KindName, States } from '../../records/kinds.ts';
 import type { Records, Update } from '../../records/records.ts';
 import { ActorIds } from '../../tombstones/tombstones.ts';
 import type { Place, Placement } from '../placement/placement.ts';
 
-/** That of one that has heard all others, or has never been without what they have. */
+/** The level of a copy that has been synchronized with all other owners, and so has every acknowledged write. */
 export const WHOLE = 250;
 
-/** What another one had is here too, since the placement came about that this was learned under. */
+/** The completed synchronizations with one peer under the current placement, and the peer's level at the last one. */
 interface Met {
   readonly level: number;
   times: number;
@@ -16,18 +16,18 @@ interface Met {
 
 export class Holding {
   readonly place: Place;
-  /** Who writes here: another one whenever a process begins to hold a partition, so that nobody takes a new write for one that was seen. */
+  /** A new actor ID for each copy, so that a new write is never mistaken for one from an earlier copy. */
   readonly #actor: string;
   readonly #writers: ActorIds;
   readonly records: Records;
-  /** Grows with each change. */
+  /** Increases with each change. */
   version = 0;
-  /** See `inherited.ts`. */
+  /** See `lifecycle/inherited-partitions.ts`. */
   isInherited = false;
   readonly #shares: Shares;
   readonly #hadData: () => boolean;
   #level = 0;
-  /** What the disk says of the level. */
+  /** The level that is recorded on disk. */
   #keptLevel: number;
   #mark = -1;
   readonly #met: Map<string, Met> = new Map();
@@ -43,29 +43,33 @@ export class Holding {
   }
 
   /**
-   * Reads that hear so many owners may count this one. A process that has just come has nothing, whatever it had acknowledged before; what the others that it has heard
-   * since do not have either can only be with those that such a read hears as well.
+   * The largest read quorum in which this copy may count. It starts at 0, because the node may have lost writes that it
+   * acknowledged. After it has synchronized with n peers of level n, any write that it still lacks is on a replica that
+   * a read of n owners includes.
    */
   get level(): number {
     return this.#level;
   }
 
-  /** By its disk. */
+  /** Whether the disk records this copy as complete. */
   get wasWhole(): boolean {
     return this.#keptLevel === WHOLE;
   }
 
-  /** The name under which a key is written here. Records of `expiring` values are shared by many keys, and stay. */
+  /**
+   * Returns the actor ID for a write. Records of `expiring` values are shared by many keys and never dropped, so they
+   * need no per-key ID.
+   */
   writerOf<K extends KindName>(kind: K, state: States[K]): string {
     return kind === 'cells' ? this.#actor : this.#writers.of(kind, state);
   }
 
-  /** It is as it was when this process stopped. */
+  /** Restores the level from the disk, which has been verified as current. */
   recall(): void {
     this.#rise(this.#keptLevel);
   }
 
-  /** It may be without what this process had acknowledged. */
+  /** Discards the level on the disk, which is outdated and may lack acknowledged writes. */
   forget(): void {
     this.#keptLevel = this.#level;
     this.#shares.setLevel(this.place, this.#level);
@@ -77,7 +81,7 @@ export class Holding {
     return isNew;
   }
 
-  /** All that `member` had is here now. `level` is its own. */
+  /** Records that everything `member` had has arrived here. `level` is that of its copy. */
   meet(member: string, level: number, placement: Placement, self: string): void {
     this.#renew(placement);
     const times = (this.#met.get(member)?.times ?? 0) + 1;
@@ -85,7 +89,7 @@ export class Holding {
     this.rise(placement, self);
   }
 
-  /** How often that one has been heard since this placement came about. */
+  /** The number of synchronizations with a peer under this placement. */
   timesMet(member: string, placement: Placement): number {
     this.#renew(placement);
     return this.#met.get(member)?.times ?? 0;

@@ -1,4 +1,4 @@
-/** What this process has of all partitions, and what it answers to others about them. */
+/** This node's copies of partitions, and the handlers for requests about them. */
 import { ByteReader, ByteWriter } from '@quorate/patterns/base';
 import { answerMerkle, sameBytes } from '@quorate/patterns/integrity';
 import { typeMismatchText } from '../../api/type-mismatch.ts';
@@ -21,7 +21,7 @@ import type { TransferThrottle } from './transfer-throttle.ts';
 export interface HoldingsOptions {
   readonly ring: Ring;
   readonly self: string;
-  /** Another one for each run of a process. */
+  /** Unique to this run of the process. */
   readonly actor: string;
   readonly shares: Shares;
   readonly changeLog: ChangeLog;
@@ -32,7 +32,7 @@ export interface HoldingsOptions {
 
 const NOT_YET: Refusal = { kind: 'refused', why: 'this process has not received all of the partition yet' };
 
-/** Questions of those who only want to know what there is. */
+/** Read-only requests, whose responses need not wait for the disk. */
 const PROMISING_NOTHING: ReadonlySet<number> = new Set([
   RequestType.state,
   RequestType.excerpt,
@@ -47,9 +47,9 @@ export interface Target<K extends KindName = KindName> {
   readonly namespace: string;
   readonly kind: K;
   readonly key: string;
-  /** When `key` is that of a record which many keys share: those that are meant. */
+  /** If `key` names a record that many keys share: the keys within it. */
   readonly within?: readonly string[] | undefined;
-  /** Writers of which the answer is to say what is gone, though nothing else may be left of them. */
+  /** Actors whose tombstones the response must include, even if the key has no trace of them. */
   readonly besides?: readonly string[] | undefined;
 }
 
@@ -73,7 +73,7 @@ export class Holdings {
     return this.#holdings.get(keyOf(place));
   }
 
-  /** Begins to hold a partition, unless it is held already. */
+  /** Returns the copy of a partition, creating it if necessary. */
   hold(place: Place): Holding {
     const found = this.at(place);
     if (found !== undefined) return found;
@@ -83,7 +83,7 @@ export class Holdings {
     return holding;
   }
 
-  /** The same of one that another has kept under this name. */
+  /** Like `hold`, for a partition that another node owned under this address. */
   inherit(place: Place): void {
     (this.at(place) ?? this.#begin(place)).isInherited = true;
   }
@@ -93,7 +93,10 @@ export class Holdings {
     this.#options.shares.drop(place);
   }
 
-  /** Resolves when all of it is on the disk, and with false when that has failed. Undefined when it is there already, or when there is none. */
+  /**
+   * Resolves with true when all copies are on disk, or with false if the disk has failed. Returns undefined if they
+   * already are, or there is no disk.
+   */
   written(): Promise<boolean> | undefined {
     return this.#options.shares.written()?.then(
       () => true,
@@ -101,7 +104,9 @@ export class Holdings {
     );
   }
 
-  /** One that cannot be taken holds up no other. `corrections`: gets what their sender seems to lack. */
+  /**
+   * Merges changes. A rejected one does not block the others. `corrections` receives what the sender appears to lack.
+   */
   take(holding: Holding, changes: readonly Update[], corrections: Change[] = []): number {
     let taken: number = MergeResult.known;
     for (const change of changes)
@@ -117,8 +122,9 @@ export class Holdings {
   }
 
   /**
-   * Why a store may not be written as one of that type. Where the partition has nothing of it yet, the others and its first writer say what it is: else a single write would make it
-   * one of the wrong type here, and all others would be refused. A store that nobody has written is of that type from now on.
+   * Refuses a write if the store has another type. If this partition has no key of the store yet, the other partitions
+   * and the store's recorded type decide. A single write could otherwise give it the wrong type here, and make all
+   * others fail. The first write of a store records its type.
    */
   admitWrite(target: Target): Refusal | undefined {
     const { place, namespace, kind } = target;
@@ -133,7 +139,9 @@ export class Holdings {
     return undefined;
   }
 
-  /** What this process has of a key, or why it may not say. A read that hears `answers` owners asks; 0: one that takes what there is. */
+  /**
+   * Returns the local state of a key, or a refusal. `answers` is the read quorum, or 0 to accept an incomplete copy.
+   */
   state(target: Target, answers: number): Uint8Array | Refusal {
     const { place, namespace, kind, key, within } = target;
     this.#options.pace.served();
@@ -150,7 +158,7 @@ export class Holdings {
     return within === undefined ? entry.encoded : encodeState({ kind, state: excerptOf(entry.state as never, within) });
   }
 
-  /** Where the asker learns that this process has something, that is on the disk first. */
+  /** Serves a request. If the response promises that this node has some data, it waits until that is on disk. */
   async answerDurably(question: PartitionRequest): Promise<Uint8Array | PartitionResponse> {
     const answer = this.answer(question);
     const written = PROMISING_NOTHING.has(question.asked) ? undefined : this.written();
@@ -184,7 +192,7 @@ export class Holdings {
     }
   }
 
-  /** The answer to `RequestType.owed`. */
+  /** Serves `RequestType.owed`. */
   owed(place: Place, body: ByteReader): Uint8Array {
     const { ring, self } = this.#options;
     const [holding, placement] = [this.at(place), ring.at(place)];
@@ -195,17 +203,17 @@ export class Holdings {
     writer.u8(1);
     if (body.remaining === 0) return writer.take();
     const asked = body.u8();
-    // How many owners a read hears: this is none.
+    // Skip the read quorum, which applies only to owners.
     if (asked === RequestType.keys) body.uint();
     const answer = asked === RequestType.keys ? this.#keys(holding, body) : this.#stateAsked(place, body, asked);
-    // Of a store that is of another type here it has nothing to say.
+    // If the store has another type here, the response is empty.
     if (answer instanceof Uint8Array) writer.raw(answer);
     return writer.take();
   }
 
   #given(holding: Holding, changes: readonly Change[]): Uint8Array {
     const taken = this.take(holding, changes);
-    // Many at once are what was there before.
+    // A single change is a live write. Batches come from anti-entropy or handoff, and are not logged.
     if (taken === MergeResult.new && changes.length === 1) {
       this.#options.pace.served();
       this.#options.changeLog.note(holding.place.replicas, changes[0]!);
@@ -220,7 +228,7 @@ export class Holdings {
     return holding;
   }
 
-  /** Whether a read that hears so many owners may count this one. */
+  /** Whether this node may count towards a read quorum of this size. */
   #mayAnswer(place: Place, answers: number): boolean {
     const { ring, self } = this.#options;
     return (this.at(place)?.level ?? 0) >= answers && ring.at(place)?.owners.includes(self) === true;
@@ -245,7 +253,7 @@ export class Holdings {
     const kind = KIND_NAMES[body.u8()] ?? 'register';
     const objection = this.#objection({ place: holding.place, namespace, kind });
     if (objection !== undefined) return objection;
-    // A question must not decide of which type a store is.
+    // Do not create the namespace, because a read must not determine the type of a store.
     const isHere = holding.records.kindOf(namespace) !== undefined;
     const records = isHere ? [...holding.records.namespace(namespace, kind)] : [];
     const nowMs = kind === 'cells' ? body.int() : 0;
@@ -273,14 +281,14 @@ export class Holdings {
   }
 }
 
-/** Marks may have come after the writes of which they speak. */
+/** Applies the tombstones too, because they may have arrived after the writes that they delete. */
 function isHeldIn(records: Records, entry: Entry): boolean {
   const { kind, isHeld } = entry;
   if (!isHeld || !records.mayBeGone(kind)) return isHeld;
   return !kinds[kind].isNothing(records.gone.applyTo(kind, entry.state) as never);
 }
 
-/** As whoever asked for it knows it. */
+/** The key as the caller knows it, quoted for error messages. */
 export function nameOf({ key, within }: Target): string {
   return `"${within?.[0] ?? key}"`;
 }
