@@ -8,7 +8,7 @@ import { sleep } from '../runtime/async/time.ts';
 
 const KEYS = Array.from({ length: 1000 }, (_, i) => `k${i}`);
 
-/** Two instances, each with one connection, on which a question and an answer take `turnMs` each, one after the other. */
+/** Two instances with one connection each. Requests and responses take `turnMs` each, and are not pipelined. */
 async function behindOneConnection(
   turnMs: number,
   run: (env: Env, ...instances: Coordinator[]) => Promise<void>,
@@ -32,7 +32,7 @@ async function behindOneConnection(
   await world.settle(called, 3_600_000);
 }
 
-test('a thousand jobs that are due together all run, once', () =>
+test('a thousand jobs that are due together each run once', () =>
   behindOneConnection(2, async (env, shared) => {
     const ran: string[] = [];
     const options = { everyMs: 180_000, ttlMs: 3000 };
@@ -43,7 +43,7 @@ test('a thousand jobs that are due together all run, once', () =>
     await shared.close();
   }));
 
-test('a thousand keys that two instances ask for at once are fetched once each', () =>
+test('a thousand keys that two instances request concurrently are each loaded once', () =>
   behindOneConnection(2, async (_env, ...instances) => {
     const loaded: string[] = [];
     const errors: unknown[] = [];
@@ -57,7 +57,7 @@ test('a thousand keys that two instances ask for at once are fetched once each',
 test.each([
   ['silent', 1e6, 2500],
   ['slow', 5, 20_000],
-])('when the engine is %s, the last of a thousand keys does not wait for all before it', (_how, turnMs, withinMs) =>
+])('when the backend is %s, the last of a thousand keys does not wait for all earlier ones', (_how, turnMs, withinMs) =>
   behindOneConnection(turnMs, async (env, shared) => {
     const cache = shared.cache('c', (key) => key, { freshMs: 600_000 });
     const since = env.clock.monotonic();
@@ -66,7 +66,7 @@ test.each([
   }),
 );
 
-test('who waits behind other keys is not told that nobody could fetch his', () =>
+test('time spent queued behind other keys does not count toward loadMs', () =>
   behindOneConnection(1, async (env, ...instances) => {
     const load = (key: string): Promise<string> => sleep(env, 300).then(() => key);
     const caches = instances.map((shared) => shared.cache('c', load, { freshMs: 600_000, loadMs: 400 }));
@@ -74,7 +74,7 @@ test('who waits behind other keys is not told that nobody could fetch his', () =
     expect(all).toEqual([KEYS, KEYS]);
   }));
 
-test('after close a cache has no lease, and takes none, whatever was under way', () =>
+test('after close, a cache holds no lease and acquires none, whatever was in flight', () =>
   behindOneConnection(1, async (env, leaving, staying) => {
     const options = { freshMs: 600_000 };
     const keys = KEYS.slice(0, 200);
@@ -92,7 +92,7 @@ test('after close a cache has no lease, and takes none, whatever was under way',
     expect([asks.mock.calls, releases.mock.calls]).toEqual([[], []]);
   }));
 
-test('jobs wait while runningMax run, miss nothing by that, and wait no longer after close', () =>
+test('jobs wait while runningMax others run, miss no run, and stop waiting after close', () =>
   behindOneConnection(1, async (env, shared) => {
     let [running, most, ran] = [0, 0, 0];
     const work = async (): Promise<void> => {
@@ -112,7 +112,7 @@ test('jobs wait while runningMax run, miss nothing by that, and wait no longer a
     expect(ran).toBe(23);
   }));
 
-test('jobs that wait are not taken for missed by an instance that comes later, and keep no others waiting', () =>
+test('queued jobs do not count as missed by a later instance, and do not block other jobs', () =>
   behindOneConnection(1, async (env, first, later) => {
     const ran: string[] = [];
     const start = (shared: Coordinator, names: readonly string[], runningMax: number) => {

@@ -8,22 +8,22 @@ import type { LockHandle } from '../features/lock/lock-handle.ts';
 import { sleep } from '../runtime/async/time.ts';
 import { simulated } from './simulated.fixture.ts';
 
-const untilTold = ({ signal }: { readonly signal: AbortSignal }): Promise<unknown> =>
+const untilAbortedBy = ({ signal }: { readonly signal: AbortSignal }): Promise<unknown> =>
   new Promise((resolve) => (signal.aborted ? resolve(0) : signal.addEventListener('abort', resolve)));
 
-/** None of them ends by itself. */
+/** Calls that never end without their signal. */
 const calls: Record<string, (shared: Coordinator, signal: AbortSignal) => Promise<unknown>> = {
-  'an election': (shared, signal) => shared.election('x').run(untilTold, { signal }),
+  'an election': (shared, signal) => shared.election('x').run(untilAbortedBy, { signal }),
   'a relay': (shared, signal) => shared.outbox().relay(() => {}, { signal }),
   recover: (shared, signal) => shared.sagas('x', []).recover({ signal }),
-  'who waits for a saga': (shared, signal) =>
-    shared.sagas('x', [{ name: 'a', run: (_, call) => untilTold(call) }]).run('1', 1, { signal }),
+  'waiting for a saga': (shared, signal) =>
+    shared.sagas('x', [{ name: 'a', run: (_, call) => untilAbortedBy(call) }]).run('1', 1, { signal }),
   'a writer behind a reader': (shared, signal) => shared.readWriteLock('read').write.acquire({ signal }),
-  'who waits for a limit': (shared, signal) => shared.limit('used', QUOTA).acquire({ signal, waitMaxMs: 1e9 }),
+  'waiting for a rate limit': (shared, signal) => shared.limit('used', QUOTA).acquire({ signal, waitMaxMs: 1e9 }),
 };
 const QUOTA = { max: 1, windowMs: 1e8 };
 
-test.each(Object.keys(calls))('%s ends at whichever moment its signal aborts', async (name) => {
+test.each(Object.keys(calls))('%s ends whenever its signal aborts', async (name) => {
   const world = new World({ seed: 1n });
   const node = world.node('a');
   node.start(() => {});
@@ -46,13 +46,13 @@ test.each(Object.keys(calls))('%s ends at whichever moment its signal aborts', a
 
 const takes: Record<string, (shared: Coordinator, options: AcquireOptions) => Promise<LockHandle | undefined>> = {
   'a lock': (shared, options) => shared.lock('x').acquire(options),
-  'a lock that is tried': (shared, options) => shared.lock('x').tryAcquire(options),
+  'tryAcquire on a lock': (shared, options) => shared.lock('x').tryAcquire(options),
   'a permit': (shared, options) => shared.semaphore('x', { size: 1 }).acquire(options),
   'a write lock': (shared, options) => shared.readWriteLock('x').write.acquire(options),
   'a read lock': (shared, options) => shared.readWriteLock('x').read.acquire(options),
 };
 
-test.each(Object.keys(takes))('%s is held or is not, at whichever moment its signal aborts', (name) =>
+test.each(Object.keys(takes))('%s is either held or free, whenever its signal aborts', (name) =>
   simulated(async (_shared, env) => {
     for (let turns = 0; turns < 120; turns++) {
       const shared = memory(env);

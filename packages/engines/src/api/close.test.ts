@@ -1,11 +1,12 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { expect, onTestFinished, test, vi } from 'vitest';
+import { expect, onTestFinished, test, vi, describe } from 'vitest';
 import { memory } from '../backends/memory/index.ts';
-import type { Coordinator } from '../coordinator.ts';
+import { Coordinator } from '../coordinator.ts';
 import { sleep } from '../runtime/async/time.ts';
 import { simulated as inSimulation } from './simulated.fixture.ts';
+import { PortLink } from '../conformance/port-link.ts';
 
-/** Rejections that nobody handles while `act` runs, and in the turns after it. */
+/** Collects the unhandled rejections during `act` and shortly after it. */
 async function unhandled(act: () => Promise<void>): Promise<unknown[]> {
   const found: unknown[] = [];
   const hear = (reason: unknown): void => void found.push(reason);
@@ -22,13 +23,13 @@ async function unhandled(act: () => Promise<void>): Promise<unknown[]> {
   return found;
 }
 
-test('who leads, who waits for that, and what is begun are ended by close without a word, also when nobody waits for them', async () => {
+test('close ends leaders, candidates and pending starts without unhandled rejections', async () => {
   const found = await unhandled(async () => {
     const shared = memory();
-    const untilTold = (signal: AbortSignal): Promise<never> =>
+    const untilAbortedBy = (signal: AbortSignal): Promise<never> =>
       new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
-    void shared.election('leader').run(({ signal }) => untilTold(signal));
-    void shared.election('leader').run(({ signal }) => untilTold(signal));
+    void shared.election('leader').run(({ signal }) => untilAbortedBy(signal));
+    void shared.election('leader').run(({ signal }) => untilAbortedBy(signal));
     void shared.election('sleeper').run(({ signal }) => delay(60_000, undefined, { signal }));
     await new Promise((resolve) => setImmediate(resolve));
     await shared.close();
@@ -37,7 +38,7 @@ test('who leads, who waits for that, and what is begun are ended by close withou
   expect(found).toEqual([]);
 });
 
-test('what fails for another reason is heard of', async () => {
+test('other failures still become unhandled rejections', async () => {
   const wrong = new Error('wrong');
   const found = await unhandled(async () => {
     void memory()
@@ -51,12 +52,12 @@ test('what fails for another reason is heard of', async () => {
 const simulated = (run: Parameters<typeof inSimulation<void>>[0]): Promise<void> => inSimulation(run, 60_000);
 
 test.each([
-  ['what was on its way to a waiter is given back when close ends', 100, 0],
-  ['close does not wait long for an engine to hear that a waiter has gone', 4000, 1],
-])('%s', (_what, answerMs, left) =>
+  ['a grant that was in flight to a waiter is released before close ends', 100, 0],
+  ['close waits only briefly for a waiter to leave the queue', 4000, 1],
+])('%s', (_what, responseMs, left) =>
   simulated(async (shared, env, { leases }) => {
     const acquire = leases.acquire.bind(leases);
-    leases.acquire = (request) => acquire(request).finally(() => sleep(env, answerMs));
+    leases.acquire = (request) => acquire(request).finally(() => sleep(env, responseMs));
     const waiting = Promise.allSettled([shared.lock('x').acquire()]);
     await sleep(env, 10);
     await shared.close();
@@ -65,7 +66,7 @@ test.each([
   }),
 );
 
-test('an instance is out of the registry after close, also where a record that is to expire gets another revision', () =>
+test('close deregisters an instance, even if setting an expiry changes the revision', () =>
   simulated(async (shared, _env, { records }) => {
     records.expire = async (key) => {
       const { value, revision } = (await records.get(key))!;
@@ -98,7 +99,7 @@ test.each<[string, (shared: Coordinator<never>) => unknown]>([
   expect(await shared.locks()).toEqual([]);
 });
 
-test('who waits for a silent engine to know of a job, or for the end of a saga, does not outlast close', () =>
+test('registering a job on a silent backend, or waiting for a saga, does not outlast close', () =>
   inSimulation(async (shared, env, engine) => {
     vi.spyOn(engine.records, 'get').mockReturnValue(new Promise(() => {}));
     const codes: string[] = [];
@@ -110,3 +111,62 @@ test('who waits for a silent engine to know of a job, or for the end of a saga, 
     await sleep(env, 1);
     expect(codes).toEqual(['closed', 'closed']);
   }));
+
+type Call = (shared: Coordinator, work: () => Promise<string>) => Promise<unknown>;
+
+const request: Call = async (shared, work) => {
+  const claim = await shared.claim('k', '', undefined, undefined, 'broken off');
+  return typeof claim === 'string' ? claim : claim.keep(await work());
+};
+const saga: Call = async (shared, run) => {
+  const orders = shared.sagas('orders', [{ name: 'pay', run }]);
+  void orders.recover();
+  return (await orders.run('7', {})).kind;
+};
+
+test.each<[string, Call]>([
+  ['once', (shared, work) => shared.once('k', work)],
+  ['a request', request],
+  ['a step', saga],
+])('%s that ends during close and a short outage is recorded', (_what, call) =>
+  simulated(async (other, env, engine) => {
+    const link = new PortLink();
+    const shared = new Coordinator<never>(link.before(engine), env);
+    const work = vi.fn(() => sleep(env, 1000).then(() => 'completed'));
+    const first = call(shared, work);
+    await sleep(env, 500);
+    link.set('cut');
+    await Promise.allSettled([first, shared.close(), sleep(env, 2000).then(() => link.set('pass'))]);
+    await sleep(env, 20_000);
+    expect(await call(other, work)).toBe('completed');
+    expect(work).toHaveBeenCalledOnce();
+  }),
+);
+
+test("close waits at most 5 more seconds for a silent backend, whatever a lock's timeout", () =>
+  simulated(async (shared, env, { leases }) => {
+    await shared.lock('x', { timeoutMs: 20_000, ttlMs: 60_000 }).acquire();
+    leases.release = () => new Promise(() => {});
+    const since = env.clock.monotonic();
+    await shared.close({ timeoutMs: 500 });
+    expect(Math.round((env.clock.monotonic() - since) / 100)).toBe(55);
+  }));
+
+describe('a closed coordinator', () => {
+  test.each([
+    ['job', (shared) => shared.job('x', { everyMs: 1000 }, () => {})],
+    ['register', (shared) => shared.register('web', 1)],
+    ['instances', (shared) => shared.instances('web')],
+    ['settings', (shared) => shared.settings('shop', { color: 'green' })],
+  ] satisfies [string, (shared: ReturnType<typeof memory>) => Promise<unknown>][])(
+    'rejects %s with closed, also if the call has just begun',
+    async (_name, begin) => {
+      const shared = memory();
+      const beginning = begin(shared);
+      const ends = Promise.allSettled([beginning]);
+      await shared.close();
+      expect(await ends).toMatchObject([{ status: 'rejected', reason: { code: 'closed' } }]);
+      await expect(begin(shared)).rejects.toMatchObject({ code: 'closed' });
+    },
+  );
+});

@@ -4,7 +4,7 @@ import { memory } from '../backends/memory/index.ts';
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-test('hundreds of refusals come without any time passing, and leave no timer', async () => {
+test('hundreds of refusals need no time to pass, and leave no timer', async () => {
   const lock = memory().lock('a');
   await using _held = await lock.acquire();
   await vi.advanceTimersByTimeAsync(0);
@@ -13,7 +13,7 @@ test('hundreds of refusals come without any time passing, and leave no timer', a
   expect(vi.getTimerCount()).toBe(timers);
 });
 
-test('a value that is exactly freshMs old stands in for no error', async () => {
+test('a value that is exactly freshMs old does not replace an error', async () => {
   const load = vi.fn().mockResolvedValueOnce('old').mockRejectedValue(new Error('down'));
   const cache = memory().cache('c', load, { freshMs: 60_000 });
   await cache.get('k');
@@ -21,7 +21,7 @@ test('a value that is exactly freshMs old stands in for no error', async () => {
   await expect(cache.get('k')).rejects.toThrow('down');
 });
 
-test('forget needs no time, wherever it meets a refresh', async () => {
+test('invalidate needs no timer, whenever it meets a refresh', async () => {
   for (let turns = 0; turns < 80; turns++) {
     let value = 'old';
     const cache = memory().cache('c', () => value, { freshMs: 1000, staleMs: 60_000 });

@@ -3,13 +3,15 @@ import { consul } from '../backends/consul/index.ts';
 import { etcd } from '../backends/etcd/index.ts';
 import { memory } from '../backends/memory/index.ts';
 import { mysql } from '../backends/mysql/index.ts';
-import { postgres } from '../backends/postgres/index.ts';
+import { postgres, type PostgresClient } from '../backends/postgres/index.ts';
 import { quorate } from '../backends/quorate/index.ts';
 import { redis } from '../backends/redis/index.ts';
 import { zookeeper } from '../backends/zookeeper/index.ts';
 import { idempotency, limitDispatch, limitFetch } from '../index.ts';
 import { kafkaTarget } from '../integrations/kafka/index.ts';
 import { traceOperations } from '../integrations/opentelemetry/index.ts';
+import { sleep } from '../runtime/async/time.ts';
+import { simulated } from './simulated.fixture.ts';
 
 type Shared = ReturnType<typeof memory>;
 
@@ -51,20 +53,20 @@ const CALLS: Readonly<Record<string, (shared: Shared, options: never) => unknown
   traceOperations: (_, options) => traceOperations(options),
 };
 
-test.each(Object.entries(CALLS))('%s refuses options that are no object', async (_name, call) => {
+test.each(Object.entries(CALLS))('%s refuses options that are not an object', async (_name, call) => {
   const calling = async (): Promise<unknown> => call(memory(), 5 as never);
   await expect(calling()).rejects.toThrow(
     /^\w+(\.\w+)?(: options must be an object, not 5|\(\) needs an options object)/,
   );
 });
 
-test('a signal that is none is refused, and null is none', async () => {
+test('an invalid signal is refused, and null means no signal', async () => {
   const lock = memory().lock('x');
   await expect(lock.acquire({ signal: 5 as never })).rejects.toThrow('signal must be an AbortSignal, not 5');
   await expect(lock.run(() => 'done', { signal: null as never })).resolves.toBe('done');
 });
 
-test.each(Object.entries(CALLS))('%s refuses what is no option, and proposes what is', async (name, call) => {
+test.each(Object.entries(CALLS))('%s refuses an unknown option and suggests the right name', async (name, call) => {
   const shared = memory();
   const refusalOf = async (option: string): Promise<{ code: string; message: string }> => {
     const calling = async (): Promise<unknown> => call(shared, { [option]: 7 } as never);
@@ -85,14 +87,14 @@ test('memory() refuses an unknown option', () => {
   expect(() => memory({ ttlMs: 1 } as never)).toThrow('memory: unknown "ttlMs"');
 });
 
-test('what an options object inherits or leaves undefined is no unknown option', async () => {
+test('inherited or undefined properties do not count as unknown options', async () => {
   const shared = memory();
   const options = Object.assign(Object.create({ color: 'green' }), { ttlMs: 1000, size: undefined });
   await (await shared.lock('x', options).acquire()).release();
   await shared.limit('x', { perSecond: 1 }).acquire(new AbortController());
 });
 
-test('options where a call takes none are a warning that says where they belong', async () => {
+test('options passed to a call that takes none raise a warning that says where they belong', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   await using shared = memory();
   await Reflect.apply(shared.job, shared, ['j', { everyMs: 60_000 }, () => {}, { attemptsMax: 1 }]);
@@ -103,10 +105,58 @@ test('options where a call takes none are a warning that says where they belong'
   ]);
 });
 
-test('times that are none are named', async () => {
+test('an invalid duration is refused by name', async () => {
   await using shared = memory();
   await expect(shared.register('web', 1, { ttlMs: Number.NaN })).rejects.toThrow('ttlMs must be a number');
   await expect(shared.job('j', { everyMs: 60_000, baseMs: 1 / 0 }, () => {})).rejects.toThrow(
     'baseMs must be a number',
   );
 });
+
+test('a boolean option passed as a string that means the opposite raises a warning', () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  const client = { query: async () => ({ rows: [], rowCount: 0 }) } as PostgresClient;
+  for (const given of [true, false, undefined, 'true', 'false'] as never[]) {
+    idempotency(memory(), { required: given });
+    postgres(client, { prepares: given });
+  }
+  expect(warn.mock.calls.map(([text]) => text)).toEqual([
+    expect.stringMatching(/^required .*true.* is treated as false/),
+    expect.stringMatching(/^prepares .*false.* is treated as true/),
+  ]);
+});
+
+test('inherited options, such as the getters of a class, are used', () =>
+  simulated(async (shared, env) => {
+    const limit = shared.limit('calls', { max: 10, windowMs: 60_000 });
+    await limitFetch(async () => 1, limit, Object.create({ amount: 5 }))('/');
+    expect(await limit.remaining()).toBe(5);
+    await shared.readWriteLock('stock', Object.create({ ttlMs: 60_000 })).read.acquire();
+    expect(await shared.locks()).toMatchObject([{ leftMs: 60_000 }]);
+    const outbox = shared.outbox('orders');
+    await outbox.send(undefined, { key: 'a', body: 1 });
+    void outbox.relay(() => Promise.reject(new Error('no')), Object.create({ attemptsMax: 1 }));
+    await sleep(env, 2000);
+    expect(await outbox.deadLetters()).toHaveLength(1);
+  }));
+
+test('an inherited prefix, which has always been ignored, raises a warning', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  await etcd(Object.create({ endpoints: ['http://127.0.0.1:1'], prefix: 'shop' })).close();
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining('prefix: ignored'), { code: 'QUORATE_OPTIONS' });
+});
+
+test('listeners in an options object are called as its methods', () =>
+  simulated(async (shared, env) => {
+    const [ofSettings, ofInstances] = [{ onChange: vi.fn() }, { onChange: vi.fn() }];
+    const ofJob = { everyMs: 1000, onError: vi.fn() };
+    const ofCache = { freshMs: 10, staleMs: 60_000, onError: vi.fn() };
+    await (await shared.settings('s', { a: 1 }, ofSettings)).set({ a: 2 });
+    await shared.register('web', 1);
+    await shared.instances('web', ofInstances);
+    await shared.job('j', ofJob, () => Promise.reject(new Error('no')));
+    const cache = shared.cache('c', vi.fn().mockResolvedValueOnce(1).mockRejectedValue(new Error('no')), ofCache);
+    for (let i = 0; i < 2; i++) await cache.get('a').then(() => sleep(env, 2000));
+    for (const each of [ofSettings, ofInstances]) expect(each.onChange.mock.contexts[0]).toBe(each);
+    for (const each of [ofJob, ofCache]) expect(each.onError.mock.contexts[0]).toBe(each);
+  }));

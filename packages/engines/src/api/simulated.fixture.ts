@@ -3,7 +3,7 @@ import { World } from '@quorate/sim/world';
 import { MemoryBackend } from '../backends/memory/index.ts';
 import { Coordinator } from '../coordinator.ts';
 
-/** In one process, simulated. */
+/** Runs a test in virtual time, with one coordinator on a memory backend. */
 export async function simulated<T>(
   run: (shared: Coordinator, env: Env, engine: MemoryBackend) => Promise<T>,
   withinMs: number = 36_000_000,

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { simulated } from '../api/simulated.fixture.ts';
 import { sleep } from '../runtime/async/time.ts';
 
-test('each part of a list of locks has its own time', () =>
+test('each page of a lock listing has its own timeout', () =>
   simulated(async (shared, env, engine) => {
     const heldPart = async (_prefix: string, from = 'bab') => {
       await sleep(env, 4000);

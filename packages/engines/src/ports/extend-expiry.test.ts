@@ -5,7 +5,7 @@ import type { Coordinator } from '../coordinator.ts';
 import { sleep } from '../runtime/async/time.ts';
 import type { RecordStore } from './backend.ts';
 
-/** On an engine where somebody sweeps right after each write. */
+/** Runs on a backend that sweeps expired records after every write. */
 function swept(run: (shared: Coordinator, minute: () => Promise<void>) => Promise<void>): Promise<void> {
   const world = new World({ seed: 1n });
   const node = world.node('a');
@@ -20,7 +20,7 @@ function swept(run: (shared: Coordinator, minute: () => Promise<void>) => Promis
   return world.settle(called, 600_000);
 }
 
-test('a value that is fetched anew does not go with the end of the old one', () =>
+test('a reloaded value does not expire with its predecessor', () =>
   swept(async (shared, minute) => {
     let loads = 0;
     const get = () => shared.cache('rates', () => ++loads, { freshMs: 30_000 }).get('EUR');
@@ -30,7 +30,7 @@ test('a value that is fetched anew does not go with the end of the old one', () 
     expect(await shared.backend.records.list('cache/')).toHaveLength(1);
   }));
 
-test('nor does the answer of work that took longer than answers are kept', () =>
+test('the result of work that took longer than keepMs does not expire early', () =>
   swept(async (shared, minute) => {
     const claim = () => shared.claim('k', 'body', undefined, 30_000, 'broken off');
     const first = await claim();
@@ -39,7 +39,7 @@ test('nor does the answer of work that took longer than answers are kept', () =>
     expect(await claim()).toBe('paid');
   }));
 
-test('a fresh value whose record was deleted is fetched by who needs it', () =>
+test('a fresh value whose record was deleted is loaded on demand', () =>
   swept(async (shared) => {
     let loads = 0;
     const get = () => shared.cache('rates', () => ++loads, { freshMs: 3_600_000 }).get('EUR');
@@ -49,7 +49,7 @@ test('a fresh value whose record was deleted is fetched by who needs it', () =>
     expect(await get()).toBe(2);
   }));
 
-test('who forgets a value that is being fetched gives its key no earlier end than the next one has', () =>
+test('invalidating a value during its load does not shorten the expiry of the next one', () =>
   swept(async (shared, minute) => {
     using expire = vi.spyOn(shared.backend.records as Required<RecordStore>, 'expire');
     const options = { freshMs: 3_600_000, loadMs: 200_000 };

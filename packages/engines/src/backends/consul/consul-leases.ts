@@ -1,23 +1,24 @@
 /**
- * A name is a key that a session has locked, and the index of that change is the token. `LockIndex` would be none: it begins again when the key was deleted. The
- * key's value is the attempt, by which a lost answer is found.
+ * A lease is a key locked by a session, and its token is the key's modify index. `LockIndex` would not do, because it
+ * restarts when the key is deleted. The key's value is the attempt id, which recovers a lost response.
  *
- * Consul also ends a session before its time, when its agent leaves. So the name stays empty for as long as the holder could still believe in it (the lock delay), unless that gave it back.
+ * Consul also ends a session early when its agent leaves. The lock delay then keeps the name free for as long as the
+ * holder could still believe that it has the lease. A release has no delay.
  */
 
 import type { AcquireRequest, AcquireResult, HeldLease, LeaseStore } from '../../ports/backend.ts';
 import { type EngineEnv, sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { RENEWAL_PATIENCE } from '../support/renewal-timeout.ts';
+import { RENEWAL_TIMEOUT_FRACTION } from '../support/renewal-timeout.ts';
 import { type ConsulClient, type ConsulKey, WAIT_MAX_MS } from './client.ts';
 
-/** Each takes a connection of its own. Further waiters ask now and then. */
+/** Each blocking query uses a connection. Further waiters poll. */
 const LISTENING_MAX = 4;
-/** Between two looks at a key that has long been absent. */
+/** The longest polling interval for a key that stays absent. */
 const ABSENT_MS = 1000;
-/** The end of a lock delay is no write, so nobody is told of it. */
+/** The polling interval during a lock delay. Its end is not a write, so no blocking query reports it. */
 const DELAYED_MS = 500;
-/** Behind a proxy a question that is to block may not. */
+/** The delay after a blocking query that returned without a change, as it may behind a proxy. */
 const UNCHANGED_MS = 100;
 
 export class ConsulLeases implements LeaseStore {
@@ -26,11 +27,17 @@ export class ConsulLeases implements LeaseStore {
   readonly #client: ConsulClient;
   readonly #prefix: string;
   readonly #env: EngineEnv;
-  /** By attempt: the session of who has met a lock delay, and asks again. To make and end one are writes; a lock that is refused so is none. */
+  /**
+   * By attempt: a session kept for the next request during a lock delay. Creating and destroying one are writes, and a
+   * refused lock is not.
+   */
   readonly #spare = new Map<string, string>();
-  /** Blocking questions without an answer. One that was given up counts at the agent as a connection, until its key changes or its time is over. */
+  /**
+   * Unanswered blocking queries. A cancelled one still counts as a connection at the agent, until its key changes or it
+   * times out.
+   */
   readonly #blocked = new Set<{ readonly name: string; readonly signal: AbortSignal; readonly until: number }>();
-  /** Attempts that listen, and have not won yet. */
+  /** Attempts that are subscribed and have not acquired the lease yet. */
   readonly #waiting = new Set<string>();
   #listening = 0;
 
@@ -49,7 +56,7 @@ export class ConsulLeases implements LeaseStore {
   async #acquire({ name, attempt, ttlMs, waits, mayOverlap = false }: AcquireRequest): Promise<AcquireResult> {
     const key = this.keyOf(name);
     const busy = { kind: 'busy', retryAfterMs: ttlMs } as const;
-    /** Undefined when nobody has it. */
+    /** Returns undefined if the lease is free. */
     const look = async (): Promise<AcquireResult | undefined> => {
       const present = await this.#client.read(key);
       if (present?.Session === undefined) return undefined;
@@ -63,18 +70,19 @@ export class ConsulLeases implements LeaseStore {
       (await this.#spareOf(attempt, ttlMs)) ??
       (await this.#client.createSession(Math.ceil(ttlMs), mayOverlap ? 0 : Math.ceil(ttlMs)));
     const Value = Buffer.from(attempt).toString('base64');
-    // Sent twice, as by a proxy, the lock changes nothing, and answers with an index that the key does not have.
+    // If a proxy sends the lock twice, the second changes nothing but returns an index that the key does not have. So
+    // read the key back.
     const outcome = await this.#client.transact({ Verb: 'lock', Key: key, Value, Session }, { Verb: 'get', Key: key });
     if ('keys' in outcome) return { kind: 'taken', token: BigInt(outcome.keys.at(-1)!.ModifyIndex) };
     const isDelayed = waits && outcome.why.endsWith('due to lock delay');
     if (isDelayed) this.#spare.set(attempt, Session);
     else await this.#client.destroySession(Session);
-    // Who was first may be a request of this attempt whose connection broke.
+    // The winner may be an earlier request of this attempt whose connection broke.
     return (await look()) ?? (isDelayed ? { ...busy, retryAfterMs: DELAYED_MS } : busy);
   }
 
   async renew(name: string, token: bigint, ttlMs: number, _mayShorten?: boolean, attempt?: string): Promise<boolean> {
-    const present = await this.#client.read(this.keyOf(name), ttlMs * RENEWAL_PATIENCE);
+    const present = await this.#client.read(this.keyOf(name), ttlMs * RENEWAL_TIMEOUT_FRACTION);
     if (present?.Session === undefined || BigInt(present.ModifyIndex) !== token) return false;
     if (attempt !== undefined && attemptIn(present) !== attempt) return false;
     return this.#renew(present.Session, ttlMs);
@@ -84,7 +92,8 @@ export class ConsulLeases implements LeaseStore {
     this.#spare.delete(attempt);
     const present = await this.#client.read(this.keyOf(name));
     if (present?.Session === undefined || attemptIn(present) !== attempt) return false;
-    // The key first: one that ends with its session has the delay. A session without keys harms nobody, and ends by itself.
+    // Delete the key first, because a key that ends with its session gets the lock delay. A session without keys is
+    // harmless and expires.
     await this.#client.transact({ Verb: 'delete-cas', Key: present.Key, Index: present.ModifyIndex });
     for (const each of this.#blocked) if (each.name === name) this.#blocked.delete(each);
     await this.#client.destroySession(present.Session).catch(() => {});
@@ -102,7 +111,7 @@ export class ConsulLeases implements LeaseStore {
         if (!now.isThere) yield;
         else if (now.index === index) await sleepUnlessAborted(this.#env, UNCHANGED_MS, signal);
         index = now.index;
-        // Who waits for a key that is not there is answered at each write to any other.
+        // A blocking query for a missing key returns on every write to any key, so back off.
         absences = now.isThere ? 0 : absences + 1;
         if (absences > 1) await sleepUnlessAborted(this.#env, Math.min(4 ** absences, ABSENT_MS), signal);
       }
@@ -113,10 +122,10 @@ export class ConsulLeases implements LeaseStore {
   }
 
   async #change(name: string, index: string, signal: AbortSignal): ReturnType<ConsulClient['change']> {
-    const question = { name, signal, until: this.#env.clock.monotonic() + WAIT_MAX_MS };
-    if (index !== '0') this.#blocked.add(question);
+    const request = { name, signal, until: this.#env.clock.monotonic() + WAIT_MAX_MS };
+    if (index !== '0') this.#blocked.add(request);
     const answer = await this.#client.change(this.keyOf(name), index, signal);
-    this.#blocked.delete(question);
+    this.#blocked.delete(request);
     return answer;
   }
 
@@ -143,12 +152,12 @@ export class ConsulLeases implements LeaseStore {
       .sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** No dot: a path with `..` in it leads elsewhere. */
+  /** Dots are escaped, because `..` in a path would lead elsewhere. */
   keyOf(name: string): string {
     return `${this.#prefix}/lock/${encodeURIComponent(name).replaceAll('.', '%2E')}`;
   }
 
-  /** With all of its time, for one request. */
+  /** Takes the attempt's spare session, renewed to its full TTL. */
   async #spareOf(attempt: string, ttlMs: number): Promise<string | undefined> {
     const session = this.#spare.get(attempt);
     this.#spare.delete(attempt);
@@ -156,7 +165,7 @@ export class ConsulLeases implements LeaseStore {
   }
 
   async #renew(session: string, ttlMs: number): Promise<boolean> {
-    const grantedMs = await this.#client.renewSession(session, ttlMs * RENEWAL_PATIENCE);
+    const grantedMs = await this.#client.renewSession(session, ttlMs * RENEWAL_TIMEOUT_FRACTION);
     if (grantedMs === undefined || grantedMs >= ttlMs) return grantedMs !== undefined;
     throw new EngineError(
       'unsupported',

@@ -1,11 +1,11 @@
-/** Records and logs. A write under a lease is one transaction with the question whether its key is still as that lease has left it. */
+/** Records and logs. A fenced write is one transaction that also checks the index of the lease's key. */
 
 import type { Fence, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
 import { EngineError, leaseLost } from '../../runtime/errors/engine-error.ts';
 import { type ConsulClient, type ConsulKey, lastOf, type Operation } from './client.ts';
 import type { ConsulLeases } from './consul-leases.ts';
 
-interface Place {
+interface StoreParts {
   readonly client: ConsulClient;
   readonly leases: ConsulLeases;
   readonly prefix: string;
@@ -17,9 +17,9 @@ const guardOf = (leases: ConsulLeases, { name, token }: Fence): Operation => ({
   Index: Number(token),
 });
 
-/** What the last operation left there; undefined when one of them was refused, and none carried out. */
+/** Returns the key that the last operation wrote, or undefined if the transaction was refused. */
 async function write(
-  { client, leases }: Place,
+  { client, leases }: StoreParts,
   operations: Operation[],
   under?: Fence,
 ): Promise<ConsulKey | undefined> {
@@ -34,23 +34,26 @@ const encoded = (value: Uint8Array): string => Buffer.from(value).toString('base
 const decoded = ({ Value }: ConsulKey): Uint8Array => new Uint8Array(Buffer.from(Value ?? '', 'base64'));
 
 export class ConsulRecords implements RecordStore {
-  readonly #place: Place;
+  readonly #parts: StoreParts;
   readonly #prefix: string;
 
-  constructor(place: Place) {
-    this.#place = place;
-    this.#prefix = `${place.prefix}/record/`;
+  constructor(parts: StoreParts) {
+    this.#parts = parts;
+    this.#prefix = `${parts.prefix}/record/`;
   }
 
   async get(key: string, after?: Fence): Promise<StoredRecord | undefined> {
     const Key = this.#prefix + key;
-    const present = await (after === undefined ? this.#place.client.read(Key) : this.#readAfter(Key, after));
+    const present = await (after === undefined ? this.#parts.client.read(Key) : this.#readAfter(Key, after));
     return present && { value: decoded(present), revision: BigInt(present.ModifyIndex) };
   }
 
-  /** A leader that has stood still and been replaced answers even `consistent` reads from its old state for a moment. */
+  /**
+   * Also checks the lease, because a leader that was paused and deposed briefly serves even `consistent` reads from its
+   * old state.
+   */
   async #readAfter(Key: string, after: Fence): Promise<ConsulKey | undefined> {
-    const { client, leases } = this.#place;
+    const { client, leases } = this.#parts;
     const outcome = await client.transact(guardOf(leases, after), { Verb: 'get', Key });
     if ('keys' in outcome) return lastOf(outcome.keys, Key);
     if (outcome.failed > 0) return undefined;
@@ -66,21 +69,21 @@ export class ConsulRecords implements RecordStore {
   ): Promise<{ stored: boolean; revision: bigint }> {
     const own = { Key: this.#prefix + key, Index: Number(ifRevision) };
     if (value !== undefined) {
-      // A write that changes nothing leaves the index as it was, and answers with a new one: the flags always change.
+      // A write that changes nothing keeps the key's index but reports a new one. Changing the flags prevents that.
       const operation = { Verb: 'cas', Value: encoded(value), Flags: own.Index, ...own } as const;
-      const written = await write(this.#place, [operation], under);
+      const written = await write(this.#parts, [operation], under);
       if (written !== undefined) return { stored: true, revision: BigInt(written.ModifyIndex) };
     } else if (ifRevision > 0n) {
-      // Deleting alone succeeds also where nothing is, and answers nothing.
+      // A deletion alone succeeds on a missing key too, and returns nothing.
       const operations = (['check-index', 'delete-cas'] as const).map((Verb) => ({ Verb, ...own }));
-      if ((await write(this.#place, operations, under)) !== undefined) return { stored: true, revision: 0n };
-    } else if (under !== undefined) await write(this.#place, [], under);
+      if ((await write(this.#parts, operations, under)) !== undefined) return { stored: true, revision: 0n };
+    } else if (under !== undefined) await write(this.#parts, [], under);
     const revision = (await this.get(key))?.revision ?? 0n;
     return { stored: value === undefined && ifRevision === 0n && revision === 0n, revision };
   }
 
   async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
-    const found = await this.#place.client.readAll(this.#prefix + prefix);
+    const found = await this.#parts.client.readAll(this.#prefix + prefix);
     return found.map(({ Key, ModifyIndex }) => ({
       key: Key.slice(this.#prefix.length),
       revision: BigInt(ModifyIndex),
@@ -88,46 +91,46 @@ export class ConsulRecords implements RecordStore {
   }
 
   async keys(prefix: string): Promise<readonly string[]> {
-    return (await this.#place.client.keys(this.#prefix + prefix)).map((key) => key.slice(this.#prefix.length));
+    return (await this.#parts.client.keys(this.#prefix + prefix)).map((key) => key.slice(this.#prefix.length));
   }
 }
 
 export class ConsulLogs implements LogStore {
-  readonly #place: Place;
+  readonly #parts: StoreParts;
 
-  constructor(place: Place) {
-    this.#place = place;
+  constructor(parts: StoreParts) {
+    this.#parts = parts;
   }
 
   async append(log: string, position: bigint, entry: Uint8Array, under?: Fence): Promise<boolean> {
     const operations: Operation[] = [{ Verb: 'cas', Key: this.#keyOf(log, position), Value: encoded(entry), Index: 0 }];
-    // Refused where there is none.
+    // Fails the transaction if the previous entry is missing.
     if (position > 0n) operations.unshift({ Verb: 'get', Key: this.#keyOf(log, position - 1n) });
-    return (await write(this.#place, operations, under)) !== undefined;
+    return (await write(this.#parts, operations, under)) !== undefined;
   }
 
   async remove(log: string, under?: Fence): Promise<void> {
-    await write(this.#place, [{ Verb: 'delete-tree', Key: this.#keyOf(log) }], under);
+    await write(this.#parts, [{ Verb: 'delete-tree', Key: this.#keyOf(log) }], under);
   }
 
-  /** Consul gives a whole log or one entry of it. */
+  /** Consul can read only one entry or the whole log. */
   async read(log: string, from: bigint, limit: number): Promise<readonly Uint8Array[]> {
     const first = this.#keyOf(log, 0n);
-    const outcome = await this.#place.client.transact(
+    const outcome = await this.#parts.client.transact(
       { Verb: 'get-tree', Key: this.#keyOf(log) },
       { Verb: 'get', Key: first },
     );
     if ('failed' in outcome) return [];
-    // Throws where it is hidden: a saga whose journal seems empty would be forgotten.
+    // Throws if the log is hidden from this token. A saga whose journal looks empty would be dropped.
     lastOf(outcome.keys, first);
-    // Tools make keys for folders.
+    // Some tools create keys for folders.
     const entries = outcome.keys.slice(0, -1).filter(({ Key }) => !Key.endsWith('/'));
     return entries.slice(Number(from), Number(from) + Math.max(0, limit)).map(decoded);
   }
 
-  /** Keys are in the order of their positions. */
+  /** Positions are zero-padded, so that keys sort in log order. */
   #keyOf(log: string, position?: bigint): string {
     const digits = position === undefined ? '' : String(position).padStart(20, '0');
-    return `${this.#place.prefix}/log/${encodeURIComponent(log)}/${digits}`;
+    return `${this.#parts.prefix}/log/${encodeURIComponent(log)}/${digits}`;
   }
 }

@@ -52,11 +52,11 @@ export class ConsulBackend implements Backend {
     this.guarantees = { guard: 'same-store', afterFailover: 'kept', waiters: 'unfair', watch: 'hint', ttlMinMs };
     const client = new ConsulClient({ endpoints, token, tls });
     const leases = new ConsulLeases(client, prefix, options.env ?? processEnv());
-    const place = { client, leases, prefix };
+    const parts = { client, leases, prefix };
     this.#client = client;
     this.leases = leases;
-    this.records = new ConsulRecords(place);
-    this.logs = new ConsulLogs(place);
+    this.records = new ConsulRecords(parts);
+    this.logs = new ConsulLogs(parts);
   }
 
   disconnect(): void {

@@ -74,7 +74,7 @@ interface WireWatch {
   };
 }
 
-/** A watch without a word is begun again: its connection may have ended without a sign. */
+/** A watch is restarted after this much silence, because its connection may have died unnoticed. */
 const QUIET_MS = 60_000;
 
 /**
@@ -190,7 +190,7 @@ function operationOf(change: DataChange): object {
   return { request_put: { key, value: base64(change.value), lease: String(change.lease) } };
 }
 
-/** A message has whole revisions, one or several. */
+/** Splits a watch response, which contains one or more whole revisions. */
 function* revisionsOf(events: NonNullable<NonNullable<WireWatch['result']>['events']>): Generator<DataRevision> {
   let revision = 0n;
   let changes: DataChange[] = [];

@@ -18,7 +18,7 @@ export interface EtcdUsersState {
   readonly roles: readonly { readonly name: string; readonly permissions: readonly EtcdPermission[] }[];
 }
 
-/** Has every permission, none of which is written down. */
+/** This role has every permission implicitly. */
 const ROOT = 'root';
 
 /**
@@ -51,7 +51,7 @@ export class EtcdUsers {
       const found = (await this.#calls.ask('/v3/auth/role/get', { role: name })) as {
         perm?: readonly EtcdPermission[];
       };
-      // One without a key permits nothing in etcd, and would permit everything in a Quorate.
+      // A permission without a key allows nothing in etcd, but would allow everything in Quorate.
       const permissions = (found.perm ?? []).filter(({ key }) => key !== undefined && key !== '');
       state.roles.push({ name, permissions: name === ROOT ? [] : permissions });
     }

@@ -16,7 +16,7 @@ const OPTIONS: Names<EtcdOptions> = {
   ...BACKEND_OPTIONS,
 };
 
-/** etcd makes a shorter lease longer: with its usual heartbeats, to 2 seconds. */
+/** With default heartbeats, etcd extends a shorter lease to 2 seconds. */
 const TTL_MIN_MS = 2000;
 
 /** Options of {@link etcd}. */

@@ -94,7 +94,7 @@ test('a token that gets no answer is replaced, but not after a short stall', asy
     username: 'a',
     password: 'b',
   });
-  const ask = () => calls.ask('/v3/kv/range', {}, { patienceMs: 100 }).catch(({ outcome }) => outcome);
+  const ask = () => calls.ask('/v3/kv/range', {}, { timeoutMs: 100 }).catch(({ outcome }) => outcome);
   expect([await ask(), await ask(), logins]).toEqual(['unknown', 'unknown', 1]);
   const now = performance.now.bind(performance);
   using _later = vi.spyOn(performance, 'now').mockImplementation(() => now() + 15_000);

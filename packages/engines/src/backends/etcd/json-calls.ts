@@ -1,7 +1,7 @@
-/** Calls of etcd's JSON gateway: which member, who asks, and what a refusal means. */
+/** Requests to etcd's JSON gateway: authentication, retries and the translation of errors. */
 import type { ConnectionOptions } from 'node:tls';
 import { EngineError, truncate } from '../../runtime/errors/engine-error.ts';
-import { type Answer, Endpoints, type Question } from '../net/endpoints.ts';
+import { type HttpResponse, Endpoints, type HttpRequest } from '../net/endpoints.ts';
 import { reasonInServerText, reasonOfHttpRefusal } from '../support/server-refusals.ts';
 
 /** The name and password of an etcd user. */
@@ -10,13 +10,13 @@ export interface EtcdCredentials {
   readonly password: string;
 }
 
-export interface Asking {
-  /** Default: asked twice it does no harm. */
+export interface CallOptions {
+  /** Whether sending it twice is harmless. Default true. */
   readonly isRepeatable?: boolean;
-  readonly patienceMs?: number | undefined;
+  readonly timeoutMs?: number | undefined;
 }
 
-/** The codes of gRPC that mean something here. */
+/** The gRPC status codes that this backend distinguishes. */
 export const Code = {
   invalidArgument: 3,
   cancelled: 1,
@@ -32,29 +32,38 @@ export const Code = {
   dataLoss: 15,
   unauthenticated: 16,
 } as const;
-/** `dataLoss`: the alarm CORRUPT, until an operator disarms it. */
-const PASSING: readonly number[] = [
+/** Transient codes. `dataLoss` is the CORRUPT alarm, which lasts until an operator disarms it. */
+const TRANSIENT_CODES: readonly number[] = [
   Code.cancelled,
   Code.deadlineExceeded,
   Code.resourceExhausted,
   Code.unavailable,
   Code.dataLoss,
 ];
-/** A member that stops, or whose leader does, says these with any code. */
+/** Messages of a member that is stopping, or whose leader is. They come with various codes. */
 const STOPPING =
   /is closing|server stopped|raft: stopped|context canceled|context deadline exceeded|proposal dropped|not a primary lessor/;
 
-/** Tokens of etcd end after some minutes, and with the member that gave them; those that it signs (jwt) also with each change of a user or a role. */
+/**
+ * Tokens expire after some minutes, and when the member that issued them stops. JWTs also expire with each change of a
+ * user or role.
+ */
 const STALE = /invalid auth token|revision of auth store is old|user name is empty/;
-/** A member that does not vote yet serves nobody, and has done nothing. Since 3.6 it says so with the code of a request that is wrong. */
+/**
+ * A learner serves no requests, so nothing was applied. Since 3.6, etcd reports this with the code of an invalid
+ * request.
+ */
 const LEARNER = /rpc not supported for learner/i;
 const NO_USERS = /authentication is not enabled/;
-/** Whoever changes many users may be quicker than a new token. */
+/** A script that changes many users can invalidate a new token before it is used. */
 const ATTEMPTS_MAX = 3;
-/** Longer than a usual lease: logins are costly, and those of all instances after a short stall would hold up their renewals. */
+/**
+ * Longer than a usual lease. Logins are expensive, and if every instance logged in after a short stall, renewals would
+ * be delayed.
+ */
 const SILENT_MS = 15_000;
 
-/** What a member refused, with its words. */
+/** An error response from a member. */
 export class Refusal extends Error {
   readonly grpcCode: number;
 
@@ -68,8 +77,8 @@ export class JsonCalls {
   readonly #endpoints: Endpoints;
   readonly #credentials: EtcdCredentials | undefined;
   #authorization: Promise<string> | undefined;
-  /** As etcd does: so the address is right. */
-  #hasAnswered = false;
+  /** Whether etcd itself has ever responded, which shows that the address is right. */
+  #hasResponded = false;
   #silentSince: number | undefined;
 
   constructor(endpoints: readonly string[], credentials?: EtcdCredentials, tls?: ConnectionOptions) {
@@ -81,27 +90,27 @@ export class JsonCalls {
     this.#endpoints.disconnect();
   }
 
-  /** Undefined for a refusal that `isExpected`. */
+  /** Sends a request. Returns undefined for a refusal that `isExpected` accepts. */
   async ask(
     path: string,
     request: object,
-    { isRepeatable = true, patienceMs }: Asking = {},
+    { isRepeatable = true, timeoutMs }: CallOptions = {},
     isExpected: (refusal: Refusal) => boolean = () => false,
   ): Promise<unknown> {
     const body = JSON.stringify(request);
     for (let attempt = 1; ; attempt++) {
       const headers = await this.#headers();
       const authorization = this.#authorization;
-      const question = {
+      const call = {
         method: 'POST',
         path,
         body,
         headers,
         isRepeatable,
-        patienceMs,
+        timeoutMs,
       } as const;
       try {
-        return await this.#answerTo(question);
+        return await this.#answerTo(call);
       } catch (error) {
         if (this.#credentials !== undefined && Object(error).outcome === 'unknown')
           void this.#noteSilence(this.#credentials);
@@ -115,20 +124,23 @@ export class JsonCalls {
     }
   }
 
-  /** The lines of an answer that goes on: see `Endpoints`. */
+  /** Yields the lines of a streaming response. See `Endpoints.stream`. */
   async *follow(path: string, request: object, quietMs: number, signal: AbortSignal): AsyncGenerator<string> {
     const headers = await this.#headers();
     yield* this.#endpoints.follow({ method: 'POST', path, body: JSON.stringify(request), headers }, quietMs, signal);
   }
 
-  async #answerTo(question: Question): Promise<unknown> {
-    const answer = answerIn(await this.#endpoints.ask(question, looksOwn), this.#hasAnswered);
-    this.#hasAnswered = true;
+  async #answerTo(call: HttpRequest): Promise<unknown> {
+    const reply = resultIn(await this.#endpoints.ask(call, looksOwn), this.#hasResponded);
+    this.#hasResponded = true;
     this.#silentSince = undefined;
-    return answer;
+    return reply;
   }
 
-  /** A cluster that was made from a snapshot says nothing at all to the tokens of the one before. The old token serves until there is a new one. */
+  /**
+   * Logs in again after a long silence: a cluster restored from a snapshot never responds to tokens of the old one. The
+   * old token stays in use until then.
+   */
   async #noteSilence(credentials: EtcdCredentials): Promise<void> {
     this.#silentSince ??= performance.now();
     if (performance.now() - this.#silentSince < SILENT_MS) return;
@@ -150,62 +162,65 @@ export class JsonCalls {
   async #authenticate({ username, password }: EtcdCredentials): Promise<string> {
     const body = JSON.stringify({ name: username, password });
     try {
-      const question = { method: 'POST', path: '/v3/auth/authenticate', body, isRepeatable: true } as const;
-      return ((await this.#answerTo(question)) as { token: string }).token;
+      const call = { method: 'POST', path: '/v3/auth/authenticate', body, isRepeatable: true } as const;
+      return ((await this.#answerTo(call)) as { token: string }).token;
     } catch (error) {
       if (!(error instanceof Refusal)) throw error;
-      // It has been switched off under a running application.
-      if (this.#hasAnswered && NO_USERS.test(error.message)) return '';
+      // Authentication was disabled while the application was running.
+      if (this.#hasResponded && NO_USERS.test(error.message)) return '';
       throw translated(error);
     }
   }
 }
 
-function answerIn({ status, text }: Answer, hasAnswered: boolean): unknown {
-  const answer = objectIn(text);
-  if (status === 200 && ('header' in answer || 'result' in answer) && answer.error === undefined) return answer;
-  // Where an answer has several parts, as that of a keep-alive, the error is in one of them.
-  const told: Told = typeof answer.error === 'object' && answer.error !== null ? answer.error : answer;
-  const { message = String(answer.error), code = 0, grpc_code = code } = told;
-  // Gateways put their status there.
+function resultIn({ status, text }: HttpResponse, hasResponded: boolean): unknown {
+  const reply = objectIn(text);
+  if (status === 200 && ('header' in reply || 'result' in reply) && reply.error === undefined) return reply;
+  // In a streamed response, such as that of a keep-alive, the error is nested.
+  const failure: ErrorBody = typeof reply.error === 'object' && reply.error !== null ? reply.error : reply;
+  const { message = String(reply.error), code = 0, grpc_code = code } = failure;
+  // Proxies put an HTTP status in the same field.
   if (grpc_code >= 1 && grpc_code <= Code.unauthenticated) throw new Refusal(grpc_code, message);
-  const said = `etcd: HTTP status ${status} with body '${truncate(text.trim(), 80)}'`;
-  if (isOfProxy(status, hasAnswered)) throw new EngineError('unavailable', said);
+  const description = `etcd: HTTP status ${status} with body '${truncate(text.trim(), 80)}'`;
+  if (isOfProxy(status, hasResponded)) throw new EngineError('unavailable', description);
   if (status === 413)
-    throw new EngineError('refused', `${said}: store less data per record, or raise the proxy's size limit`, {
+    throw new EngineError('refused', `${description}: store less data per record, or raise the proxy's size limit`, {
       reason: 'too-large',
     });
-  // What etcd says of it sounds as if all was well.
+  // etcd's own message does not say that anything is wrong.
   const advice = /^CommonName of client/.test(text)
     ? "with authentication enabled, etcd's JSON gateway accepts only client certificates with no common name: create one (openssl req -subj /O=copy)"
     : 'expected the JSON API of etcd 3.4 or later: use the client URL, and set enable-grpc-gateway: true if etcd uses --config-file';
-  throw new EngineError('refused', `${said}: ${advice}`, { reason: reasonOfHttpRefusal(status, text) });
+  throw new EngineError('refused', `${description}: ${advice}`, { reason: reasonOfHttpRefusal(status, text) });
 }
 
-/** Empty for whatever is none. */
-function objectIn(text: string): Told & { readonly error?: unknown } {
+/** Returns an empty object for anything that is not JSON. */
+function objectIn(text: string): ErrorBody & { readonly error?: unknown } {
   try {
-    return Object(JSON.parse(text)) as Told;
+    return Object(JSON.parse(text)) as ErrorBody;
   } catch {
     return {};
   }
 }
 
-/** Of a load balancer that finds no member, has too much to do, or has waited too long for the request. Some say that they know no such page, or have one for that case. */
-const isOfProxy = (status: number, hasAnswered: boolean): boolean =>
-  status >= 500 || status === 408 || status === 429 || (hasAnswered && (status === 404 || status < 400));
+/**
+ * Whether the status suggests a load balancer that finds no member, is overloaded or has timed out. Some return 404 or
+ * a maintenance page.
+ */
+const isOfProxy = (status: number, hasResponded: boolean): boolean =>
+  status >= 500 || status === 408 || status === 429 || (hasResponded && (status === 404 || status < 400));
 
-/** At a glance, for the choice of an address. */
-const looksOwn = ({ status, text }: Answer): boolean =>
+/** A quick test that the response comes from a serving member, used to choose an endpoint. */
+const looksOwn = ({ status, text }: HttpResponse): boolean =>
   (!isOfProxy(status, true) || /"(?:header|result)"\s*:|code"\s*:\s*(?:\d|1[0-6])\b/.test(text)) && !LEARNER.test(text);
 
-interface Told {
+interface ErrorBody {
   readonly code?: number;
   readonly grpc_code?: number;
   readonly message?: string;
 }
 
-/** As callers are told. */
+/** Translates a refusal into the error for the caller. */
 export function translated(error: Refusal): EngineError {
   const { grpcCode, message } = error;
   const details = { cause: error };
@@ -213,11 +228,11 @@ export function translated(error: Refusal): EngineError {
     return new EngineError('unavailable', `etcd: ${message}`, { ...details, outcome: 'not-applied' });
   if (/space exceeded/.test(message)) {
     const advice = 'compact and defragment etcd, then run etcdctl alarm disarm';
-    // The write that meets the quota is applied all the same.
+    // The write that reaches the quota is still applied.
     return new EngineError('unavailable', `etcd: ${message}: ${advice}`, details);
   }
   if (/lease TTL/.test(message)) return new EngineError('refused', `etcd: ${message}: use a shorter ttlMs`, details);
-  // gRPC refuses what is very large with the code of a server that has too much to do.
+  // gRPC refuses an oversized message with the code of an overloaded server.
   if (/too large|larger than max/.test(message))
     return new EngineError(
       'refused',
@@ -227,10 +242,10 @@ export function translated(error: Refusal): EngineError {
         reason: 'too-large',
       },
     );
-  if (PASSING.includes(grpcCode) || STOPPING.test(message))
+  if (TRANSIENT_CODES.includes(grpcCode) || STOPPING.test(message))
     return new EngineError('unavailable', `etcd: ${message}`, details);
   const isLogin = /user name is empty|invalid user ID or password|auth/.test(message);
-  // Whatever goes wrong between a member's gateway and itself, before or after a write.
+  // A failure between a member's gateway and the member, before or after the write.
   if (!isLogin && (grpcCode === Code.unknown || grpcCode === Code.internal))
     return new EngineError('unavailable', `etcd: ${message}`, details);
   const advice =

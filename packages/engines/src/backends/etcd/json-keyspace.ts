@@ -1,6 +1,6 @@
 /**
- * etcd over HTTP and JSON, which every member since version 3.4 speaks beside gRPC. Numbers of 64 bits are strings there, bytes are base64, and what is 0, false or
- * empty is left out.
+ * etcd's JSON gateway, which every member since 3.4 serves beside gRPC. 64-bit numbers are strings, bytes are base64,
+ * and zero values are omitted.
  */
 import type { ConnectionOptions } from 'node:tls';
 import {
@@ -35,7 +35,7 @@ interface WireWatch {
   };
 }
 
-/** A watch without a word is begun again elsewhere: its connection may have ended without a sign. */
+/** A watch is restarted after this much silence, because its connection may have died unnoticed. */
 const QUIET_MS = 60_000;
 
 export class JsonKeyspace implements Keyspace {
@@ -54,7 +54,7 @@ export class JsonKeyspace implements Keyspace {
     conditions: readonly Condition[],
     then: readonly Step[],
     otherwise: readonly Step[] = [],
-    patienceMs?: number,
+    timeoutMs?: number,
   ): Promise<TxnAnswer> {
     const isRead = [...then, ...otherwise].every(({ kind }) => kind === 'range');
     const request = {
@@ -62,7 +62,7 @@ export class JsonKeyspace implements Keyspace {
       success: then.map(encoded),
       failure: otherwise.map(encoded),
     };
-    const answer = (await this.#calls.ask('/v3/kv/txn', request, { isRepeatable: isRead, patienceMs })) as WireTxn;
+    const answer = (await this.#calls.ask('/v3/kv/txn', request, { isRepeatable: isRead, timeoutMs })) as WireTxn;
     const ranges = (answer.responses ?? []).flatMap(({ response_range }) => (response_range ? [response_range] : []));
     return {
       succeeded: answer.succeeded === true,
@@ -77,8 +77,8 @@ export class JsonKeyspace implements Keyspace {
     return (await this.#calls.ask('/v3/lease/grant', request, {}, isThere)) !== undefined;
   }
 
-  async keepAlive(id: bigint, patienceMs: number): Promise<number> {
-    const answer = await this.#calls.ask('/v3/lease/keepalive', { ID: String(id) }, { patienceMs });
+  async keepAlive(id: bigint, timeoutMs: number): Promise<number> {
+    const answer = await this.#calls.ask('/v3/lease/keepalive', { ID: String(id) }, { timeoutMs });
     return Number((answer as { result?: { TTL?: string } }).result?.TTL ?? 0);
   }
 
@@ -100,12 +100,15 @@ export class JsonKeyspace implements Keyspace {
         key: text(kv.key),
         revision: type === 'DELETE' ? undefined : BigInt(kv.mod_revision),
       }));
-      // The header has the newest revision, also while older ones come, a thousand at a time.
+      // The header has the latest revision, even while older events arrive in batches of a thousand.
       if (changes.length > 0) yield { revision: BigInt(events.at(-1)!.kv.mod_revision), changes };
     }
   }
 
-  /** Only an ordinary call finds another member, and logs in anew: so a watch that could not begin reads `key`, for the sake of the next. */
+  /**
+   * Only an ordinary request fails over and logs in again. So a watch that cannot start reads `key`, to prepare the
+   * next watch.
+   */
   async *#watch(request: object, key: string, signal: AbortSignal): AsyncGenerator<WireWatch> {
     let hasBegun = false;
     try {

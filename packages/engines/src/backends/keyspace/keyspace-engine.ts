@@ -9,7 +9,7 @@ import { KeyspaceLeases } from './keyspace-leases.ts';
 import { KeyspaceLogs, KeyspaceRecords } from './keyspace-store.ts';
 
 /** Delay before a watch that has ended is restarted. */
-const WATCH_AGAIN_MS = 250;
+const WATCH_RETRY_MS = 250;
 
 /** Options shared by the etcd and Quorate backends. */
 export interface KeyspaceOptions extends BackendOptions {
@@ -39,8 +39,8 @@ export class KeyspaceEngine implements Backend {
     this.name = name;
     this.guarantees = { guard: 'same-store', afterFailover: 'kept', waiters: 'fair', watch: 'ordered', ttlMinMs };
     this.leases = new KeyspaceLeases(keyspace, prefix);
-    const place = { keyspace, leases: this.leases, expiries: new ExpiryLeases(keyspace, env), prefix };
-    this.records = new KeyspaceRecords(place, () => sleep(env, WATCH_AGAIN_MS));
-    this.logs = new KeyspaceLogs(place);
+    const parts = { keyspace, leases: this.leases, expiries: new ExpiryLeases(keyspace, env), prefix };
+    this.records = new KeyspaceRecords(parts, () => sleep(env, WATCH_RETRY_MS));
+    this.logs = new KeyspaceLogs(parts);
   }
 }

@@ -1,19 +1,18 @@
 /**
- * A name is a line of keys, one for each attempt, which live by leases. Who has the oldest one has the name, and its
- * create revision is the token. So places are
- * kept in order, and a key that is gone never comes back under the same token.
+ * A lock is a queue of keys, one per attempt, each attached to a lease. The oldest key holds the lock, and its create
+ * revision is the token. Waiters are therefore served in order, and a deleted key never returns with the same token.
  */
 import { createHash } from 'node:crypto';
 import { queuePosition, type RevisionEntry } from '@quorate/patterns/leases';
 import { LruMap } from '@quorate/patterns/resilience';
 import type { AcquireRequest, AcquireResult, Fence, HeldLease, LeaseStore } from '../../ports/backend.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { RENEWAL_PATIENCE } from '../support/renewal-timeout.ts';
+import { RENEWAL_TIMEOUT_FRACTION } from '../support/renewal-timeout.ts';
 import { type Keyspace, type KeyValue, NOTHING, one, type Range } from './keyspace.ts';
 
-/** A place is renewed as often as a lease. */
-const RENEW_PART = 3;
-const ASKED_MAX = 10_000;
+/** A queue entry is renewed as often as a held lease. */
+const RENEWALS_PER_TTL = 3;
+const ATTEMPTS_MAX = 10_000;
 
 interface Line {
   readonly mine?: KeyValue;
@@ -27,16 +26,16 @@ export class KeyspaceLeases implements LeaseStore {
   readonly #keyspace: Keyspace;
   readonly #prefix: string;
   /**
-   * The last lease of each key, also after its release: an attempt may come again. One that is forgotten here begins
-   * with its first id again.
+   * The last lease of each key. It is kept after a release, because an attempt may be retried. An attempt that is
+   * evicted here starts with its first lease id again.
    */
-  readonly #granted = new LruMap<bigint>(ASKED_MAX);
+  readonly #granted = new LruMap<bigint>(ATTEMPTS_MAX);
   #replaced = 0;
   /**
-   * Those who have lost a race and asked for the end of their lease, without an answer. It may still come, so they must
-   * not win any more.
+   * Attempts that lost a race and sent a revocation without getting a response. It may still take effect, so they must
+   * not acquire the lock.
    */
-  readonly #withdrawn = new LruMap<true>(ASKED_MAX);
+  readonly #withdrawn = new LruMap<true>(ATTEMPTS_MAX);
 
   constructor(keyspace: Keyspace, prefix: string) {
     this.#keyspace = keyspace;
@@ -46,9 +45,9 @@ export class KeyspaceLeases implements LeaseStore {
   async acquire({ name, attempt, ttlMs, waits }: AcquireRequest): Promise<AcquireResult> {
     const line = this.#line(name);
     const own = line + attempt;
-    const busy = { kind: 'busy', retryAfterMs: ttlMs / RENEW_PART } as const;
+    const busy = { kind: 'busy', retryAfterMs: ttlMs / RENEWALS_PER_TTL } as const;
     if (this.#withdrawn.get(own) === true) return this.#withdraw(name, attempt).then(() => busy);
-    // Who waits needs a place in any case.
+    // A waiter needs a queue entry anyway, so skip the read.
     let { mine, first }: Line = waits && this.#granted.get(own) === undefined ? {} : await this.#look(line, own);
     let fresh: bigint | undefined;
     if (mine === undefined) {
@@ -66,8 +65,8 @@ export class KeyspaceLeases implements LeaseStore {
   }
 
   /**
-   * One that has its whole time from now. An id that has ended is not granted again: a server that lags repeats its
-   * revocation, which would end the new one unseen.
+   * Returns a lease with its full TTL. The id of an ended lease is never reused: a lagging server may repeat the
+   * revocation, which would silently end the new lease.
    */
   async #freshLease(own: string, ttlMs: number): Promise<bigint | undefined> {
     const before = this.#granted.get(own);
@@ -85,7 +84,10 @@ export class KeyspaceLeases implements LeaseStore {
     this.#withdrawn.delete(own);
   }
 
-  /** The own key, and the oldest in the line. `lease`: puts the own one first, unless it is there. */
+  /**
+   * Reads the attempt's key and the oldest in the queue. With `lease`, first creates the attempt's key if it is
+   * missing.
+   */
   async #look(line: string, own: string, lease?: bigint): Promise<Line> {
     const look = [one(own), oldestOf(line)];
     const isNew = { key: own, target: 'create', result: 'equal', revision: 0n } as const;
@@ -98,7 +100,7 @@ export class KeyspaceLeases implements LeaseStore {
   }
 
   async renew(name: string, token: bigint, ttlMs: number, _mayShorten?: boolean, attempt?: string): Promise<boolean> {
-    const held = await this.#first(name, ttlMs * RENEWAL_PATIENCE);
+    const held = await this.#first(name, ttlMs * RENEWAL_TIMEOUT_FRACTION);
     if (attempt !== undefined && held?.key !== this.#line(name) + attempt) return false;
     return held?.createRevision === token && this.#keepAlive(held.lease, ttlMs);
   }
@@ -108,7 +110,7 @@ export class KeyspaceLeases implements LeaseStore {
     const [first, last] = [leaseOf(own), this.#granted.get(own)];
     const wasThere = await this.#keyspace.revoke(last ?? first);
     if (last === first) return wasThere;
-    // Of an attempt that has had several, or of another process: its key tells.
+    // The attempt had several leases, or belongs to another process. Its key says which lease is current.
     const [left] = (await this.#keyspace.txn([], [one(own)])).found[0]!;
     return (left !== undefined && (await this.#keyspace.revoke(left.lease))) || wasThere;
   }
@@ -152,12 +154,12 @@ export class KeyspaceLeases implements LeaseStore {
     return first?.createRevision === token ? first : undefined;
   }
 
-  async #first(name: string, patienceMs?: number): Promise<KeyValue | undefined> {
-    return (await this.#keyspace.txn([], [oldestOf(this.#line(name))], [], patienceMs)).found[0]?.[0];
+  async #first(name: string, timeoutMs?: number): Promise<KeyValue | undefined> {
+    return (await this.#keyspace.txn([], [oldestOf(this.#line(name))], [], timeoutMs)).found[0]?.[0];
   }
 
   async #keepAlive(lease: bigint, ttlMs: number): Promise<boolean> {
-    const seconds = await this.#keyspace.keepAlive(lease, ttlMs * RENEWAL_PATIENCE);
+    const seconds = await this.#keyspace.keepAlive(lease, ttlMs * RENEWAL_TIMEOUT_FRACTION);
     if (seconds === 0 || seconds * 1000 >= ttlMs) return seconds > 0;
     throw new EngineError(
       'unsupported',
@@ -180,7 +182,7 @@ const keysOf = (start: string): Range => ({
 
 const oldestOf = (line: string): Range => ({ kind: 'range', from: line, within: line, sortBy: 'create', limit: 1 });
 
-/** Chosen here, so that it can be given back without having heard of it, and a lost answer costs nothing. */
+/** Derives a lease id from a key. The client can then revoke the lease even if the response to its grant was lost. */
 export function leaseOf(key: string): bigint {
   return (createHash('sha256').update(key).digest().readBigUInt64BE() >> 12n) + 1n;
 }

@@ -1,4 +1,4 @@
-/** Records and logs. A write under a lease is one transaction with the question whether that lease's key is still there. */
+/** Records and logs. A fenced write is one transaction that also checks that the lease's key still exists. */
 
 import type { Fence, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
 import { type PutResult, putResult } from '../../ports/put-result.ts';
@@ -7,9 +7,9 @@ import type { ExpiryLeases } from './expiry-leases.ts';
 import { type Change, type Condition, type Keyspace, type KeyValue, one, type Step } from './keyspace.ts';
 import { type KeyspaceLeases, leaseOf } from './keyspace-leases.ts';
 
-/** Writes if all conditions hold. Gives what the key has otherwise. */
+/** Applies `step` if all conditions hold. Otherwise returns the key's current value. */
 async function write(
-  { keyspace, leases }: Place,
+  { keyspace, leases }: StoreParts,
   conditions: readonly Condition[],
   step: Step & { readonly key: string },
   under: Fence | undefined,
@@ -27,35 +27,35 @@ async function write(
   return { ...answer, present: found[0]?.[0] };
 }
 
-export interface Place {
+export interface StoreParts {
   readonly keyspace: Keyspace;
   readonly leases: KeyspaceLeases;
   readonly expiries: ExpiryLeases;
   readonly prefix: string;
 }
 
-/** Between two attempts to follow changes. */
+/** Waits before a watch is restarted. */
 type Pause = () => Promise<void>;
 
-/** So many of the longest keys fit into an answer of Quorate. */
+/** This many keys of the maximum length fit into one response of Quorate. */
 const PAGE = 8000;
 
-/** A shorter lease might be over before its write arrives. Such a record has this time until `expire` gives it its own. */
+/** A shorter lease could expire before its write arrives. Such a record gets this TTL until `expire` sets its own. */
 const BRIEF_MS = 10_000;
 
 export class KeyspaceRecords implements RecordStore {
-  readonly #place: Place;
+  readonly #parts: StoreParts;
   readonly #prefix: string;
   readonly #pause: Pause;
 
-  constructor(place: Place, pause: Pause) {
-    this.#place = place;
-    this.#prefix = `${place.prefix}/record/`;
+  constructor(parts: StoreParts, pause: Pause) {
+    this.#parts = parts;
+    this.#prefix = `${parts.prefix}/record/`;
     this.#pause = pause;
   }
 
   async get(key: string): Promise<StoredRecord | undefined> {
-    const { found } = await this.#place.keyspace.txn([], [one(this.#prefix + key)]);
+    const { found } = await this.#parts.keyspace.txn([], [one(this.#prefix + key)]);
     const [stored] = found[0]!;
     return stored && { value: stored.value, revision: stored.modRevision };
   }
@@ -71,20 +71,20 @@ export class KeyspaceRecords implements RecordStore {
     const condition = { key: own, target: 'mod', result: 'equal', revision: ifRevision } as const;
     const put = { kind: 'put', key: own, keepsLease: expiry === 'kept' && ifRevision !== 0n } as const;
     const end = typeof expiry === 'number' &&
-      value !== undefined && { lease: await this.#place.expiries.ending(Math.max(expiry, BRIEF_MS)) };
+      value !== undefined && { lease: await this.#parts.expiries.ending(Math.max(expiry, BRIEF_MS)) };
     const step = value === undefined ? ({ kind: 'delete', key: own } as const) : { ...put, ...end, value };
-    const { succeeded, revision, present } = await write(this.#place, [condition], step, under);
+    const { succeeded, revision, present } = await write(this.#parts, [condition], step, under);
     const exact = Number(expiry) >= BRIEF_MS ? expiry : undefined;
     if (succeeded) return putResult(true, value === undefined ? 0n : revision, exact);
     return putResult(false, present?.modRevision ?? 0n, exact);
   }
 
-  /** By a lease. The record gets another revision by that. */
+  /** Attaches the record to a lease, which changes its revision. */
   async expire(key: string, afterMs: number): Promise<void> {
-    const { keyspace, expiries } = this.#place;
+    const { keyspace, expiries } = this.#parts;
     const own = this.#prefix + key;
     const [present] = (await keyspace.txn([], [one(own)])).found[0]!;
-    // Whoever has written it since says himself how long it is to stay.
+    // If the record is written meanwhile, that writer sets its expiry.
     if (present === undefined) return;
     const { value, modRevision } = present;
     const lease = await expiries.ending(afterMs, leaseOf(`${own} ${modRevision}`));
@@ -94,7 +94,7 @@ export class KeyspaceRecords implements RecordStore {
 
   async firstKey(from: string): Promise<string | undefined> {
     const range = { kind: 'range', from: this.#prefix + from, within: this.#prefix, keysOnly: true, limit: 1 } as const;
-    const [first] = (await this.#place.keyspace.txn([], [range])).found[0]!;
+    const [first] = (await this.#parts.keyspace.txn([], [range])).found[0]!;
     return first && this.#nameOf(first.key);
   }
 
@@ -103,17 +103,17 @@ export class KeyspaceRecords implements RecordStore {
     const records: { key: string; revision: bigint }[] = [];
     for (let from = within; ; ) {
       const range = { kind: 'range', from, within, keysOnly: true, limit: PAGE } as const;
-      const page = (await this.#place.keyspace.txn([], [range])).found[0]!;
+      const page = (await this.#parts.keyspace.txn([], [range])).found[0]!;
       for (const { key, modRevision } of page) records.push({ key: this.#nameOf(key), revision: modRevision });
       if (page.length < PAGE) return records;
       from = `${page.at(-1)!.key}\0`;
     }
   }
 
-  /** As of one revision. */
+  /** Lists the records at a single revision. */
   async #list(prefix: string): Promise<{ records: readonly { key: string; revision: bigint }[]; revision: bigint }> {
     const from = this.#prefix + prefix;
-    const { found, revision } = await this.#place.keyspace.txn(
+    const { found, revision } = await this.#parts.keyspace.txn(
       [],
       [{ kind: 'range', from, within: from, keysOnly: true }],
     );
@@ -124,17 +124,17 @@ export class KeyspaceRecords implements RecordStore {
   async *watch(prefix: string, signal: AbortSignal, need?: 'latest'): AsyncGenerator<Change, void> {
     const known = new Map<string, bigint>();
     const within = this.#prefix + prefix;
-    /** Everything up to there has been told; undefined: that is not known. */
+    /** All changes up to this revision have been yielded. Undefined if that is unknown. */
     let seen: bigint | undefined;
     while (!signal.aborted) {
       try {
-        // For a watch that begins in the past, etcd reads all that anybody has written since, while writes wait.
+        // For a watch that starts in the past, etcd reads every write since then, and blocks writes meanwhile.
         if (seen === undefined || need === 'latest') {
           const { records, revision } = await this.#list(prefix);
           yield* differences(known, records);
           seen = revision;
         }
-        for await (const batch of this.#place.keyspace.changes(within, seen + 1n, signal)) {
+        for await (const batch of this.#parts.keyspace.changes(within, seen + 1n, signal)) {
           seen = batch?.revision;
           for (const change of batch?.changes ?? []) yield noted(known, { ...change, key: this.#nameOf(change.key) });
           if (batch === undefined) break;
@@ -157,7 +157,7 @@ function noted(known: Map<string, bigint>, change: Change): Change {
   return change;
 }
 
-/** What has changed since, each key once. */
+/** Yields the differences between `known` and `present`, once per key. */
 function* differences(
   known: Map<string, bigint>,
   present: readonly { key: string; revision: bigint }[],
@@ -169,10 +169,10 @@ function* differences(
 }
 
 export class KeyspaceLogs implements LogStore {
-  readonly #place: Place;
+  readonly #parts: StoreParts;
 
-  constructor(place: Place) {
-    this.#place = place;
+  constructor(parts: StoreParts) {
+    this.#parts = parts;
   }
 
   async append(log: string, position: bigint, entry: Uint8Array, under?: Fence): Promise<boolean> {
@@ -185,16 +185,16 @@ export class KeyspaceLogs implements LogStore {
         result: 'greater',
         revision: 0n,
       });
-    return (await write(this.#place, conditions, { kind: 'put', key: own, value: entry }, under)).succeeded;
+    return (await write(this.#parts, conditions, { kind: 'put', key: own, value: entry }, under)).succeeded;
   }
 
   async read(log: string, from: bigint, limit: number): Promise<readonly Uint8Array[]> {
-    // To the server, 0 is no limit.
+    // To the server, 0 means unlimited.
     if (limit < 1) return [];
     const within = this.#log(log);
     const range = { kind: 'range', from: within + digits(from), within, limit } as const;
     try {
-      return (await this.#place.keyspace.txn([], [range])).found[0]!.map(({ value }) => value);
+      return (await this.#parts.keyspace.txn([], [range])).found[0]!.map(({ value }) => value);
     } catch (error) {
       if (limit === 1 || !isTooLarge(error)) throw error;
     }
@@ -205,17 +205,17 @@ export class KeyspaceLogs implements LogStore {
 
   async remove(log: string, under?: Fence): Promise<void> {
     const within = this.#log(log);
-    await write(this.#place, [], { kind: 'delete', key: within, within }, under);
+    await write(this.#parts, [], { kind: 'delete', key: within, within }, under);
   }
 
   #log(name: string): string {
-    return `${this.#place.prefix}/log/${encodeURIComponent(name)}/`;
+    return `${this.#parts.prefix}/log/${encodeURIComponent(name)}/`;
   }
 }
 
-/** Quorate bounds its answers. */
+/** Quorate limits the size of its responses. */
 const isTooLarge = (error: unknown): boolean =>
   (error as { cause?: { code?: unknown } }).cause?.code === 'request-too-large';
 
-/** So that keys are in the order of their numbers. */
+/** Zero-pads a position, so that keys sort in log order. */
 const digits = (position: bigint): string => String(position).padStart(20, '0');

@@ -66,15 +66,15 @@ export interface Keyspace {
     conditions: readonly Condition[],
     then: readonly Step[],
     otherwise?: readonly Step[],
-    patienceMs?: number,
+    timeoutMs?: number,
   ): Promise<TxnAnswer>;
   /** Grants a lease with an `id` below 2^53. Returns false, and does nothing, if that id exists. */
   grant(id: bigint, ttlSeconds: number): Promise<boolean>;
   /**
-   * Renews a lease and returns its granted TTL, or 0 if it does not exist. A response after `patienceMs` is useless to
+   * Renews a lease and returns its granted TTL, or 0 if it does not exist. A response after `timeoutMs` is useless to
    * the caller.
    */
-  keepAlive(id: bigint, patienceMs: number): Promise<number>;
+  keepAlive(id: bigint, timeoutMs: number): Promise<number>;
   /** Revokes a lease and deletes its keys. Returns false if it does not exist. */
   revoke(id: bigint): Promise<boolean>;
   /**

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
-import { electionInTrouble, readWriteLockInTrouble, semaphoreInTrouble } from '../../features/lock/spans.fixture.ts';
+import { electionUnderFaults, readWriteLockUnderFaults, semaphoreUnderFaults } from '../../features/lock/spans.fixture.ts';
 import { onceInTrouble } from '../../features/once/answers.fixture.ts';
 import { quotaInTrouble, rateInTrouble } from '../../features/rate-limit/calls.fixture.ts';
 
 // The last number is what some run must reach: one in which nothing happens keeps every promise.
 test.each([
-  ['a semaphore has no more holders than permits', semaphoreInTrouble, 2],
-  ['a writer is alone', readWriteLockInTrouble, 2],
-  ['one leads at a time', electionInTrouble, 10],
+  ['a semaphore has no more holders than permits', semaphoreUnderFaults, 2],
+  ['a writer is alone', readWriteLockUnderFaults, 2],
+  ['one leads at a time', electionUnderFaults, 10],
   ['a key has one answer', onceInTrouble, 1],
   ['a quota is kept', quotaInTrouble, 5],
   ['a rate is kept', rateInTrouble, 6],
@@ -22,5 +22,5 @@ test('a key has one answer also when that of a holder of before comes late', asy
 });
 
 test('a writer whose lease ends in a pause, while he waits for readers, begins anew', async () => {
-  expect(await readWriteLockInTrouble(11n)).toBeGreaterThan(0);
+  expect(await readWriteLockUnderFaults(11n)).toBeGreaterThan(0);
 });

@@ -11,10 +11,10 @@ interface Lease {
   until: number;
 }
 
-/** Below this no lease that has run out is looked for. */
+/** Expired leases are swept only when there are at least this many leases. */
 const SWEEP_MIN = 1024;
 
-/** Leases of one process, timed by its own clock. */
+/** Leases within one process, timed by its clock. */
 export class MemoryLeases implements LeaseStore {
   readonly #clock: Clock;
   readonly #bells = new Notifier();

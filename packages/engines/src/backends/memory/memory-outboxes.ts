@@ -11,11 +11,11 @@ import { countFitting, cutAt } from '../../ports/outbox-store.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { MemoryLeases } from './memory-leases.ts';
 
-/** Outboxes of one process. There are no transactions: what is sent is there at once. */
+/** Outboxes within one process. There are no transactions, so a message is visible as soon as it is sent. */
 export class MemoryOutboxes implements OutboxStore<never> {
   readonly #leases: MemoryLeases;
   readonly #outboxes = new Map<string, Outbox<OutboxMessage>>();
-  /** Messages that were set aside, by their ids; not those behind them. */
+  /** Dead letters by id, without the messages that they block. */
   readonly #aside = new Map<string, AsideMessage>();
 
   constructor(leases: MemoryLeases) {

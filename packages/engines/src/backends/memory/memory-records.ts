@@ -4,9 +4,9 @@ import { type PutResult, putResult } from '../../ports/put-result.ts';
 import type { MemoryLeases } from './memory-leases.ts';
 import { type RecordChange, RecordChanges } from './record-changes.ts';
 
-/** Below this nothing is looked for that may go. */
+/** Expired records are swept when at least this many have an expiry. */
 const SWEEP_MIN = 16;
-/** Or after so long: a burst may be followed by few. */
+/** They are also swept after this time, because a burst may be followed by few writes. */
 const SWEEP_MS = 60_000;
 
 export class MemoryRecords implements RecordStore {
@@ -14,7 +14,7 @@ export class MemoryRecords implements RecordStore {
   readonly #clock: Clock;
   readonly #leases: MemoryLeases;
   readonly #records = new Map<string, StoredRecord>();
-  /** When each may go. */
+  /** When each record expires. */
   readonly #ends = new Map<string, number>();
   #sweepAt = SWEEP_MIN;
   #sweptMs = 0;
@@ -74,10 +74,10 @@ export class MemoryRecords implements RecordStore {
       this.#delete(key);
       return putResult(true, 0n, expiry);
     }
-    // An end may have been noted after the record before was removed.
+    // An expiry may have been set after the previous record was deleted.
     if (present === 0n) this.#ends.delete(key);
     this.#revision += 1n;
-    // A copy, which `slice` of a Buffer is not.
+    // Copy the bytes. `slice` of a Buffer would share them.
     this.#records.set(key, { value: new Uint8Array(value), revision: this.#revision });
     this.#changes.add({ key, revision: this.#revision });
     if (typeof expiry === 'number') this.#setEnd(key, expiry);
@@ -95,7 +95,7 @@ export class MemoryRecords implements RecordStore {
   }
 }
 
-/** UTF-16 sorts characters beyond the first 65,536 before some of those within. */
+/** Compares by UTF-8 bytes. UTF-16 order differs for characters outside the Basic Multilingual Plane. */
 function compareBytes(a: string, b: string): number {
   const [left, right] = [encoder.encode(a), encoder.encode(b)];
   const at = left.findIndex((byte, index) => byte !== right[index]);

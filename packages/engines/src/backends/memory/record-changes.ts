@@ -4,7 +4,7 @@ import { RevisionLog, StateWatch, type WatchRange } from '@quorate/patterns/leas
 
 export interface RecordChange {
   readonly key: string;
-  /** Undefined: it was removed. */
+  /** Undefined if the record was deleted. */
   readonly revision: bigint | undefined;
 }
 
@@ -13,10 +13,10 @@ interface Logged {
   readonly change: RecordChange;
 }
 
-/** Tells those who follow records what changes, in order. Nothing is kept for anybody but who follows at that moment. */
+/** Delivers changes to the current watchers, in order. No history is kept. */
 export class RecordChanges {
   readonly log: RevisionLog<Logged> = new RevisionLog<Logged>();
-  /** Counts the changes. */
+  /** The number of changes so far. */
   revision = 0;
   readonly #watch: StateWatch<Logged> = new StateWatch<Logged>(this, { keyOf: ({ change }) => change.key });
 
@@ -31,7 +31,7 @@ export class RecordChanges {
     this.#tell();
   }
 
-  /** What is there, and then what changes below `prefix`, until `signal` aborts. */
+  /** Yields the existing records and then each change under `prefix`, until `signal` aborts. */
   follow(prefix: string, present: readonly RecordChange[], signal: AbortSignal): AsyncIterable<RecordChange> {
     const end = { handleEvent: () => feed.end() };
     const feed = new Feed<RecordChange>({
@@ -57,12 +57,12 @@ export class RecordChanges {
   }
 }
 
-/** All keys that begin so. */
+/** The range of all keys with a prefix. */
 function rangeOf(prefix: string): WatchRange {
   return { low: prefix, high: after(prefix), single: false };
 }
 
-/** The first text that comes after all that begin so; undefined when there is none. */
+/** The first string after all that have the prefix, or undefined if there is none. */
 function after(prefix: string): string | undefined {
   if (prefix === '') return undefined;
   const [start, last] = [prefix.slice(0, -1), prefix.charCodeAt(prefix.length - 1)];

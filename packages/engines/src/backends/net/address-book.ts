@@ -1,20 +1,25 @@
-/** Where the names of one service's servers lead. Its times are real ones, like those of sockets. */
+/** Resolves the host names of one service's servers. It uses real time, like the sockets. */
 import type { LookupAddress } from 'node:dns';
 import type { LookupFunction } from 'node:net';
 import { sharedLookup } from '@quorate/env/node';
 
-/** A part of the time that one address of several gets. */
+/** After this time the cached addresses are used. It is a fraction of the timeout for one of several endpoints. */
 const SLOW_MS = 500;
 const FAILED_MAX = 16;
 
-/** `KnownNames` of `env` keeps one address for datagrams; connections need all, in an order. */
+/**
+ * Unlike `KnownNames` in `env`, which keeps one address for datagrams, this keeps all addresses in order of preference.
+ */
 export class AddressBook {
-  /** By name, the last answer, however late it was. */
+  /** The last DNS response for each name, however late it arrived. */
   readonly #known = new Map<string, readonly LookupAddress[]>();
-  /** The latest last. */
+  /** Addresses that have failed, the most recent last. */
   #failed: readonly string[] = [];
 
-  /** For the option of sockets. A name is asked for each time; when the name server is slow or away, its last answer stands in. */
+  /**
+   * The `lookup` option for sockets. Every call queries DNS, and falls back to the last response if that is slow or
+   * fails.
+   */
   readonly lookup: LookupFunction = (host, options, done) => {
     let isDone = false;
     const give = (error: Error | null): void => {
@@ -33,7 +38,9 @@ export class AddressBook {
     });
   };
 
-  /** It has taken a connection, and not served. Node.js passes over only those that take none. */
+  /**
+   * Demotes an address that accepted a connection but did not serve. Node.js skips only those that refuse connections.
+   */
   failed(address: string | undefined): void {
     if (address === undefined) return;
     this.#failed = [...this.#failed.filter((each) => each !== address), address].slice(-FAILED_MAX);

@@ -1,4 +1,4 @@
-/** What goes wrong between two that speak TLS, in words that say which certificate it is and what to do. Node.js names none. */
+/** Translates TLS failures into errors that name the certificate and the remedy, which those of Node.js do not. */
 import { isIP } from 'node:net';
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
@@ -21,18 +21,24 @@ const UNFIT: ReadonlySet<unknown> = new Set([
   'PATH_LENGTH_EXCEEDED',
 ]);
 
-/** Some clients put a code of their own in place of these. */
+/** Some clients replace the error code, so the message is matched too. */
 const FOREIGN_TEXT =
   /self-signed certificate|unable to get (?:local )?issuer certificate|unable to verify the first certificate/i;
 
 interface TlsFailure {
   readonly code?: unknown;
   readonly message?: string;
-  /** Of a certificate for other names. */
+  /** Set if the certificate is for other host names. */
   readonly cert?: { readonly subjectaltname?: string; readonly subject?: { readonly CN?: string } };
 }
 
-/** Undefined for everything else. `server`: with its port, if that is known. `option`: what the client calls its settings of TLS. What the server can mend without this process, such as a certificate that has expired, is `unavailable`. */
+/**
+ * Returns undefined unless `error` is a TLS failure. One that can be fixed without restarting this process, such as an
+ * expired certificate, is `unavailable`.
+ *
+ * @param server The server's address, with its port if known.
+ * @param option The name of the client's TLS option.
+ */
 export function certificateFault(
   service: string,
   server: string,
@@ -62,7 +68,7 @@ export function certificateFault(
     return fault('refused', `${option}.key does not match ${option}.cert: check that both were renewed together`);
   if (/^ERR_OSSL_(?:PEM|X509|UNSUPPORTED)/.test(String(code)))
     return fault('refused', `${option}.cert and ${option}.key must be PEM contents, not file paths: ${message}`);
-  // The server ends the connection by saying so. Bun and Deno spell that in their ways.
+  // The server sends a TLS alert before it disconnects. Bun and Deno spell the alerts differently.
   if (/alert:?.(?:number 45|certificate.?expired)/i.test(message))
     return fault('unavailable', `${server} reports that the client certificate has expired: renew ${option}.cert`);
   if (
@@ -79,12 +85,15 @@ export function certificateFault(
   return undefined;
 }
 
-/** As a browser does it: an address of digits has no name to be asked for. */
+/** Sets the server name for SNI, as a browser does. An IP address has none. */
 export function namedFor(host: string, tls: ConnectionOptions): ConnectionOptions {
   return isIP(host) === 0 ? { servername: host, ...tls } : tls;
 }
 
-/** Node.js would parse all of `ca` anew for each connection. What cannot be parsed is left for the first call to tell. */
+/**
+ * Parses the certificates once, which Node.js would otherwise do for each connection. The first request reports any
+ * that are invalid.
+ */
 export function parsedOnce(tls: ConnectionOptions): ConnectionOptions {
   try {
     return { ...tls, secureContext: tls.secureContext ?? createSecureContext(tls) };

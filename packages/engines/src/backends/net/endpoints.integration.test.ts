@@ -70,7 +70,7 @@ test('a renewal waits behind no burst of other questions', async () => {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const endpoints = new Endpoints('it', [`127.0.0.1:${(server.address() as AddressInfo).port}`], '', undefined, 1);
   const burst = Array.from({ length: 20 }, () => endpoints.ask({ method: 'GET', path: '/' }));
-  const renewals = [1, 2].map(() => endpoints.ask({ method: 'GET', path: '/renew', patienceMs: 5000 }));
+  const renewals = [1, 2].map(() => endpoints.ask({ method: 'GET', path: '/renew', timeoutMs: 5000 }));
   await Promise.all([...burst, ...renewals]);
   expect(seen.slice(0, 4)).toEqual(['/', '/renew', '/', '/renew']);
 });
@@ -101,9 +101,9 @@ test('questions that wait do not go by the agent of the process, which may lead 
   const server = createServer((_request, response) => response.end('here\n')).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const endpoints = new Endpoints('it', [`127.0.0.1:${(server.address() as AddressInfo).port}`], 'example');
-  const question = { method: 'GET', path: '/', isRepeatable: true, signal: new AbortController().signal } as const;
-  await endpoints.ask(question);
-  expect((await endpoints.follow(question, 20_000, question.signal).next()).value).toBe('here');
+  const request = { method: 'GET', path: '/', isRepeatable: true, signal: new AbortController().signal } as const;
+  await endpoints.ask(request);
+  expect((await endpoints.follow(request, 20_000, request.signal).next()).value).toBe('here');
   expect(used).not.toHaveBeenCalled();
   server.close().closeAllConnections();
 });
@@ -156,7 +156,7 @@ test.each([
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const endpoints = new Endpoints('it', [`127.0.0.1:${(server.address() as AddressInfo).port}`], 'example');
-  const ask = (patienceMs?: number) => endpoints.ask({ method: 'GET', path: '/', isRepeatable: true, patienceMs });
+  const ask = (timeoutMs?: number) => endpoints.ask({ method: 'GET', path: '/', isRepeatable: true, timeoutMs });
   await Promise.all([ask(), ask(), ask(), ask()]);
   for (let i = 0; i < cost; i++) await expect(ask(50)).rejects.toThrow('no response');
   expect((await ask()).text).toBe('here');

@@ -1,4 +1,7 @@
-/** The addresses of one service that is spoken to over HTTP, such as the members of a cluster. One of them has to answer. Its times are real ones, like those of its sockets. */
+/**
+ * Sends HTTP requests to a service with several addresses, such as the members of a cluster, and fails over between
+ * them. It uses real time, like its sockets.
+ */
 import { constants } from 'node:buffer';
 import {
   type IncomingHttpHeaders,
@@ -14,37 +17,43 @@ import { AddressBook } from './address-book.ts';
 import { certificateFault, parsedOnce } from './certificates.ts';
 import { ConnectionQueue } from './connection-queue.ts';
 
-export interface Question {
+export interface HttpRequest {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
   readonly path: string;
   readonly body?: string | Uint8Array;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Asked twice it does no harm: what one address does not answer is asked of the next. */
+  /** Whether sending it twice is harmless, so that the next address can be tried after a timeout. */
   readonly isRepeatable?: boolean;
-  /** How long the answer may take, if that is less than usual. Such a question, as for a renewal, does not wait behind all others. */
-  readonly patienceMs?: number | undefined;
-  /** For an answer that comes when there is something to say: it has a connection of its own, and `patienceMs` is all of its time. */
+  /**
+   * A timeout shorter than the usual one. Such a request, for example a renewal, has its own lane in the connection
+   * queue.
+   */
+  readonly timeoutMs?: number | undefined;
+  /** Marks a long poll. It gets its own connection, and `timeoutMs` is its whole timeout. */
   readonly signal?: AbortSignal;
 }
 
-export interface Answer {
+export interface HttpResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly text: string;
 }
 
-type Timed = Answer & { readonly tookMs: number; readonly peer: string | undefined };
+type Timed = HttpResponse & { readonly tookMs: number; readonly peer: string | undefined };
 
-/** A thousand names at once are no reason for a thousand connections. */
+/** Bounds the connections to one address during a burst. */
 const SOCKETS_MAX = 32;
-const PATIENCE_MS = 5000;
-/** When another address may know better. */
-const PATIENCE_AMONG_MANY_MS = 1500;
+const TIMEOUT_MS = 5000;
+/** The timeout while another address remains to be tried. */
+const FAILOVER_TIMEOUT_MS = 1500;
 const SLOW_FOR_MS = 30_000;
 
-/** For questions that wait. As those of Node.js, which may lead to a proxy, where no other question goes, nor its token. */
-const KEEPING = { keepAlive: true, timeout: 5000 };
-const [plainAgent, tlsAgent] = [new PlainAgent(KEEPING), new TlsAgent(KEEPING)];
+/**
+ * Agents for long polls and streams, with the settings of the global agents. Those are not used, because they may lead
+ * to a proxy that must not see the token.
+ */
+const KEEP_ALIVE = { keepAlive: true, timeout: 5000 };
+const [plainAgent, tlsAgent] = [new PlainAgent(KEEP_ALIVE), new TlsAgent(KEEP_ALIVE)];
 const unboundedFor = ({ protocol }: URL): PlainAgent => (protocol === 'https:' ? tlsAgent : plainAgent);
 
 export class Endpoints {
@@ -54,14 +63,17 @@ export class Endpoints {
   readonly #agents: { readonly 'http:': PlainAgent; readonly 'https:': TlsAgent };
   readonly #queues = new Map<URL, ConnectionQueue>();
   readonly #book = new AddressBook();
-  /** The one that answered last. */
+  /** The index of the address that responded last. */
   #at = 0;
-  /** Until then each has the time of a single one: an answer has needed it, and no other knew better. */
+  /** Until then every address gets the full timeout, because a response needed it and no other address was faster. */
   #slowUntil = 0;
-  /** For each: until then it is not tried for being quicker, since it has failed. */
+  /** For each address: until when it is not tried as a faster alternative, because it has failed. */
   readonly #shunnedUntil: number[] = [];
 
-  /** `service`: for messages. `example`: an address as it usually is. */
+  /**
+   * @param service The service's name, for messages.
+   * @param example A typical address, for messages.
+   */
   constructor(
     service: string,
     endpoints: readonly string[],
@@ -90,54 +102,60 @@ export class Endpoints {
     this.#agents = { 'http:': new PlainAgent(options), 'https:': new TlsAgent({ ...options, ...tls }) };
   }
 
-  /** `isOwn`: whether an answer is of the service, and not of a proxy that has lost it: then another address may do better. */
-  async ask(question: Question, isOwn: (answer: Answer) => boolean = () => true): Promise<Answer> {
+  /**
+   * Sends a request. `isOwn` says whether a response comes from the service. If it comes from a proxy instead, the next
+   * address is tried.
+   */
+  async ask(call: HttpRequest, isOwn: (reply: HttpResponse) => boolean = () => true): Promise<HttpResponse> {
     const first = this.#at;
-    let answer: Answer | undefined;
+    let reply: HttpResponse | undefined;
     const failures: unknown[] = [];
     for (let i = 0; i < this.#urls.length; i++) {
       const at = (first + i) % this.#urls.length;
       const hasOthers = i < this.#urls.length - 1 && performance.now() >= this.#slowUntil;
-      const usual = question.isRepeatable === true && hasOthers ? PATIENCE_AMONG_MANY_MS : PATIENCE_MS;
+      const usual = call.isRepeatable === true && hasOthers ? FAILOVER_TIMEOUT_MS : TIMEOUT_MS;
       try {
-        const { tookMs, peer, ...given } = await this.#inTurn(this.#urls[at]!, question, usual);
-        answer = given;
-        // Alive, but perhaps without the rest of its cluster.
-        if (answer.status < 500 && isOwn(answer)) {
+        const { tookMs, peer, ...given } = await this.#inTurn(this.#urls[at]!, call, usual);
+        reply = given;
+        // A 5xx status means that the member is alive, but perhaps partitioned from its cluster.
+        if (reply.status < 500 && isOwn(reply)) {
           const isSlow =
-            tookMs > PATIENCE_AMONG_MANY_MS && question.isRepeatable === true && question.signal === undefined;
+            tookMs > FAILOVER_TIMEOUT_MS && call.isRepeatable === true && call.signal === undefined;
           if (isSlow) this.#slowUntil = performance.now() + SLOW_FOR_MS;
-          // The next may be quicker by now.
+          // After a slow response, try the next address, which may be faster.
           const next = (at + 1) % this.#urls.length;
           this.#at = isSlow && performance.now() >= (this.#shunnedUntil[next] ?? 0) ? next : at;
-          return answer;
+          return reply;
         }
         this.#leave(this.#urls[at]!, peer);
-        if (question.isRepeatable !== true) break;
+        if (call.isRepeatable !== true) break;
       } catch (error) {
-        // No fault of that address.
-        if (question.signal?.aborted === true) throw error;
+        // A cancellation is not the fault of this address.
+        if (call.signal?.aborted === true) throw error;
         failures.push(error);
         this.#shunnedUntil[at] = performance.now() + SLOW_FOR_MS;
-        if (question.isRepeatable !== true && (error as EngineError).outcome !== 'not-applied') break;
+        if (call.isRepeatable !== true && (error as EngineError).outcome !== 'not-applied') break;
       }
     }
-    // Another one begins next time.
+    // Start with another address next time.
     if (this.#at === first) this.#at = (first + 1) % this.#urls.length;
-    if (answer !== undefined) return answer;
+    if (reply !== undefined) return reply;
     throw this.#ofAll(failures);
   }
 
-  /** The last; but those that are silent now may have the right certificate. */
+  /**
+   * Chooses the error to report: the last one, but a transient one if at least half are, since those members may have
+   * the right certificate.
+   */
   #ofAll(failures: readonly unknown[]): unknown {
-    const passing = failures.filter((each) => each instanceof EngineError && each.retryable);
-    const failure = (2 * passing.length >= failures.length ? passing : failures).at(-1);
+    const transient = failures.filter((each) => each instanceof EngineError && each.retryable);
+    const failure = (2 * transient.length >= failures.length ? transient : failures).at(-1);
     return failure instanceof EngineError
       ? failure
       : (certificateFault(this.#service, 'the server', failure) ?? failure);
   }
 
-  /** Ends the connections that are idle: a server takes only so many from one address. */
+  /** Closes the idle connections. A server accepts only a limited number from one address. */
   disconnect(): void {
     for (const socket of this.#idle) socket?.destroy();
   }
@@ -146,16 +164,16 @@ export class Endpoints {
     return Object.values(this.#agents).flatMap(({ freeSockets }) => Object.values(freeSockets).flat());
   }
 
-  /** It answers, and cannot serve. Only a new connection finds out where else its name leads. */
+  /** Avoids a peer that responds but cannot serve. Only a new connection finds the other addresses of its host name. */
   #leave({ hostname }: URL, peer: string | undefined): void {
     if (hostname === peer) return;
     this.#book.failed(peer);
     for (const socket of this.#idle) if (socket?.remoteAddress === peer) socket?.destroy();
   }
 
-  /** The lines of an answer that goes on for as long as the server has something to say. Ends with the connection, and when nothing has come for `quietMs`. */
+  /** Yields the lines of a streaming response. Ends when the connection does, or after `quietMs` without data. */
   async *follow(
-    { method, path, body, headers }: Question,
+    { method, path, body, headers }: HttpRequest,
     quietMs: number,
     signal: AbortSignal,
   ): AsyncGenerator<string> {
@@ -186,11 +204,11 @@ export class Endpoints {
     }
   }
 
-  async #inTurn(url: URL, question: Question, usual: number): Promise<Timed> {
-    if (question.signal !== undefined) return this.#send(url, question, usual);
+  async #inTurn(url: URL, call: HttpRequest, usual: number): Promise<Timed> {
+    if (call.signal !== undefined) return this.#send(url, call, usual);
     const queue = this.#queues.get(url)!;
-    await queue.enter(question.patienceMs === undefined ? 'other' : 'urgent');
-    return this.#send(url, question, usual).finally(() => queue.leave());
+    await queue.enter(call.timeoutMs === undefined ? 'other' : 'urgent');
+    return this.#send(url, call, usual).finally(() => queue.leave());
   }
 
   #failure(url: URL, cause: Error, outcome: 'unknown' | 'not-applied'): EngineError {
@@ -199,11 +217,11 @@ export class Endpoints {
     return fault ?? new EngineError('unavailable', message, { outcome, cause });
   }
 
-  #send(url: URL, question: Question, usual: number): Promise<Timed> {
-    const { method, path, body, headers, patienceMs, signal, isRepeatable } = question;
+  #send(url: URL, call: HttpRequest, usual: number): Promise<Timed> {
+    const { method, path, body, headers, timeoutMs, signal, isRepeatable } = call;
     const sentAt = performance.now();
     const isSecure = url.protocol === 'https:';
-    const timeout = signal === undefined ? Math.min(patienceMs ?? usual, usual) : (patienceMs ?? usual);
+    const timeout = signal === undefined ? Math.min(timeoutMs ?? usual, usual) : (timeoutMs ?? usual);
     const connection =
       signal === undefined
         ? { agent: this.#agents[isSecure ? 'https:' : 'http:'] }
@@ -217,7 +235,7 @@ export class Endpoints {
         if (signal?.aborted !== true) this.#book.failed(peer);
         reject(this.#failure(url, error, isSent ? 'unknown' : 'not-applied'));
       };
-      // With each request: global-agent puts its own agent in the place of ours.
+      // The TLS options are repeated in each request, because global-agent replaces our agent with its own.
       const options = { method, headers: { ...headers }, ...connection, ...this.#tls, timeout };
       const request = (isSecure ? secureRequest : plainRequest)(new URL(path, url), options, (response) => {
         queue.answers += 1;
@@ -241,7 +259,8 @@ export class Endpoints {
         });
       });
       request.on('socket', (socket) => {
-        // After an answer that came before all was written, Node.js listens no more, and the rest may fail.
+        // After a response that precedes the end of the request, Node.js removes its error listener, and the remaining
+        // writes may fail.
         socket.off('error', ignore).on('error', ignore);
         const reached = (): void => {
           peer = socket.remoteAddress;
@@ -253,24 +272,24 @@ export class Endpoints {
         };
         if (socket.connecting) socket.once(isSecure ? 'secureConnect' : 'connect', connected);
         else connected();
-        // Node.js lets the first time-out pass while a write waits for the handshake.
+        // Node.js ignores the first timeout while a write waits for the handshake.
         if (isSent || !isSecure) return;
         const timer = setTimeout(() => isSent || request.emit('timeout'), timeout);
         request.once('close', () => clearTimeout(timer));
       });
       request.on('timeout', () => {
         const silence = new Error(`no response within ${Math.round(timeout)} ms`);
-        // Nor to any other: those behind it would each wait as long, some at a time.
+        // No other request was answered either, so fail the queued ones instead of letting each time out in turn.
         if (timeout === usual && queue.answers === answersBefore)
           queue.giveUp(this.#failure(url, silence, 'not-applied'));
-        // A proxy that has forgotten this connection has forgotten those beside it.
+        // A proxy that has dropped this connection has dropped the other idle ones too.
         if (request.reusedSocket && queue.answers === answersBefore) this.disconnect();
         request.destroy(silence);
       });
       request.on('error', (error) => {
         const wasClosed = request.reusedSocket && ['ECONNRESET', 'EPIPE'].includes(Object(error).code);
         if (wasClosed) this.disconnect();
-        if (wasClosed && isRepeatable === true) resolve(this.#send(url, { ...question, isRepeatable: false }, usual));
+        if (wasClosed && isRepeatable === true) resolve(this.#send(url, { ...call, isRepeatable: false }, usual));
         else fail(error);
       });
       request.end(body);

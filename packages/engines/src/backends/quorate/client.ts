@@ -1,4 +1,6 @@
-/** The native client of Quorate's own cluster, by its shape: what `connect()` gives, and `node.client()`. Nothing of it is imported. */
+/**
+ * Adapts the native client of a Quorate cluster. It is described by its shape, so that none of its code is imported.
+ */
 import { certificateValidityReason } from '@quorate/env';
 import { EngineError, type EngineErrorReason, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import {
@@ -98,7 +100,7 @@ export class ClientKeyspace implements Keyspace {
     otherwise: readonly Step[] = [],
   ): Promise<TxnAnswer> {
     const reads = then.filter((step) => step.kind === 'range');
-    // A transaction is written to the log, whatever it does.
+    // Use plain reads, because every transaction is written to the log.
     if (conditions.length === 0 && reads.length === then.length) return this.#read(reads);
     const parts = { if: conditions.map(compared), then: then.map(operation), else: otherwise.map(operation) };
     const { revision, succeeded, responses } = await asked(() => this.#client.txn(parts));
@@ -123,7 +125,7 @@ export class ClientKeyspace implements Keyspace {
   async grant(id: bigint, ttlSeconds: number): Promise<boolean> {
     try {
       const lease = await asked(() => this.#client.lease(ttlSeconds, { id: Number(id) }));
-      // The client would renew it for ever. Whoever holds something says himself how long.
+      // Otherwise the client would renew the lease indefinitely. The lock's holder decides about renewals.
       lease.abandon('the lock holder renews this lease');
       return true;
     } catch (error) {
@@ -132,8 +134,8 @@ export class ClientKeyspace implements Keyspace {
     }
   }
 
-  keepAlive(id: bigint, patienceMs: number): Promise<number> {
-    return asked(() => this.#client.cluster.keepLeaseAlive(Number(id), { timeoutMs: patienceMs }));
+  keepAlive(id: bigint, timeoutMs: number): Promise<number> {
+    return asked(() => this.#client.cluster.keepLeaseAlive(Number(id), { timeoutMs: timeoutMs }));
   }
 
   async revoke(id: bigint): Promise<boolean> {
@@ -174,7 +176,7 @@ async function asked<T>(call: () => Promise<T>): Promise<T> {
 
 const codeOf = (error: unknown): unknown => ((error as Error).cause as { code?: unknown } | undefined)?.code;
 
-/** By the code of the client's error. */
+/** Maps the client's error codes to reasons. */
 const REASONS = new Map<unknown, EngineErrorReason>([
   ['permission-denied', 'permission-denied'],
   ['wrong-password', 'login-rejected'],
@@ -183,7 +185,7 @@ const REASONS = new Map<unknown, EngineErrorReason>([
   ['request-too-large', 'too-large'],
 ]);
 
-/** Its errors have the same three parts as ours. */
+/** The client's errors also have a code, `retryable` and `outcome`. */
 function translated(error: unknown): EngineError {
   const { code, message = String(error), retryable, outcome } = (error ?? {}) as Partial<EngineError>;
   const details = { reason: REASONS.get(code), cause: error, ...(outcome && { outcome }) };
@@ -192,10 +194,10 @@ function translated(error: unknown): EngineError {
   // An expired certificate is transient: it can be renewed, or a clock corrected, without restarting this process.
   const isOutOfDate = (code as string) === 'not-trusted' && certificateValidityReason(message) !== undefined;
   if (isOutOfDate) return new EngineError('unavailable', `Quorate: ${message}`, details);
-  // A lease may end between the grant and the key, and the client opens a new session by itself.
-  const isPassing =
+  // A lease can expire between its grant and the put, and the client opens a new session by itself.
+  const isTransient =
     retryable === true || ['timed-out', 'lease-not-found', 'no-space', 'session-expired'].includes(code as string);
-  return new EngineError(isPassing ? 'unavailable' : 'refused', `Quorate: ${message}`, details);
+  return new EngineError(isTransient ? 'unavailable' : 'refused', `Quorate: ${message}`, details);
 }
 
 const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);

@@ -7,7 +7,7 @@ import { ClientKeyspace, type QuorateClient } from './client.ts';
 
 const OPTIONS: Names<KeyspaceOptions> = { prefix: true, ...BACKEND_OPTIONS };
 
-/** Leases have whole seconds. */
+/** Lease durations are whole seconds. */
 const TTL_MIN_MS = 1000;
 
 /** The backend behind {@link quorate}. */
@@ -20,11 +20,11 @@ export class QuorateBackend extends KeyspaceEngine {
 }
 
 /**
- * Creates a coordinator on a Quorate cluster. `client` comes from `connect()`, or from `node.client()` in a process
- * with an embedded node. Closing the coordinator leaves the client open.
+ * Creates a coordinator on a Quorate cluster, from the result of `connect()`. Closing the coordinator leaves the client
+ * open. In a process with an embedded node, use `node.shared()` instead.
  *
  * @example
- * const shared = quorate(node.client());
+ * const shared = quorate(await connect());
  */
 export function quorate(client: QuorateClient, options: KeyspaceOptions = {}): Coordinator {
   return new Coordinator(new QuorateBackend(client, options), options.env ?? processEnv(), undefined, options);

@@ -1,4 +1,7 @@
-/** The application's own client, whichever it is, as one function. Recognised by its shape: nothing of `ioredis` or `redis` is imported. */
+/**
+ * Adapts the application's Redis client to one function. Clients are recognised by their shape, so neither `ioredis`
+ * nor `redis` is imported.
+ */
 import { createHash } from 'node:crypto';
 import {
   asUnknown,
@@ -9,7 +12,7 @@ import {
   shown,
 } from '../../runtime/errors/engine-error.ts';
 import { reasonInServerText } from '../support/server-refusals.ts';
-import { Faults } from './faults.ts';
+import { ConnectionFaults } from './connection-faults.ts';
 
 /** A `Redis` or `Cluster` of ioredis. */
 export interface IoredisClient {
@@ -27,26 +30,31 @@ export type RedisClient = IoredisClient | NodeRedisClient;
 
 export interface Script {
   readonly text: string;
-  /** Undefined: it is always sent as text. */
+  /** Undefined if the script is always sent as text. */
   readonly sha1: string | undefined;
 }
 
-/** Everything is a script: one step on the server, and both kinds of client send it to the right node of a cluster. */
+/**
+ * Runs a script. Every operation is one, so that it is atomic and both clients route it to the right node of a cluster.
+ */
 export type Run = (script: Script, keys: string[], args?: string[]) => Promise<unknown>;
 
 export function scriptOf(text: string): Script {
   return { text, sha1: createHash('sha1').update(text).digest('hex') };
 }
 
-/** One that keeps its place among the calls of its connection: a script that the server asks for again is overtaken by those that it knows. */
+/**
+ * A script that keeps its order on the connection. With EVALSHA, a script that has to be resent would be overtaken by
+ * cached ones.
+ */
 export function orderedScriptOf(text: string): Script {
   return { text, sha1: undefined };
 }
 
 export function runOf(client: RedisClient): Run {
   const sender = senderOf(client);
-  const faults = Faults.of(client);
-  const noteDatabase = followingDatabase(client);
+  const faults = ConnectionFaults.of(client);
+  const noteDatabase = databaseCheck(client);
   const send: Send = (...command) => {
     noteDatabase();
     return faults.during(() => sender(...command));
@@ -54,45 +62,48 @@ export function runOf(client: RedisClient): Run {
   const failure = (error: unknown, [key]: readonly string[], breaks: number): EngineError => {
     if (key !== undefined && /READONLY|non local key/.test(messageOf(error))) pointToMaster(client, key);
     const told = translated(error, isCluster(client));
-    // The Sentinel client of `redis` does not tell of its connections.
+    // The Sentinel client of `redis` does not report reconnections.
     const mayBeRepeated = breaks !== faults.breaks || ('getSentinelNode' in client && told.retryable);
-    // The client may have sent it again, and only that was refused.
+    // The client may have resent the command, and only the second copy was refused.
     return mayBeRepeated ? asUnknown(told) : told;
   };
   return async (asked, keys, args = []) => {
     const script = inDatabaseOf(client, asked);
     const { breaks } = faults;
     try {
-      if (script.sha1 !== undefined) return answerOf(await send('evalsha', script.sha1, keys, args));
+      if (script.sha1 !== undefined) return checkedReply(await send('evalsha', script.sha1, keys, args));
     } catch (error) {
       if (codeOf(error) !== 'NOSCRIPT') throw failure(error, keys, breaks);
     }
-    // The server has not seen it since its start, or since a failover.
+    // The server has not seen this script since its start or a failover.
     try {
-      return answerOf(await send('eval', script.text, keys, args));
+      return checkedReply(await send('eval', script.text, keys, args));
     } catch (error) {
       throw failure(error, keys, breaks);
     }
   };
 }
 
-/** By the number of a database. */
+/** The variants of a script, by database number. */
 const selecting = new WeakMap<Script, Script[]>();
 
-/** When the `SELECT` of a new connection fails, as at a server that is busy, ioredis goes on in database 0. One within a script counts for that script alone. */
+/**
+ * Makes a script select the client's database itself. If the `SELECT` of a new connection fails, for example on a busy
+ * server, ioredis continues in database 0. A `SELECT` within a script applies only to that script.
+ */
 function inDatabaseOf(client: object, script: Script): Script {
   const { condition, options } = client as { condition?: { select?: unknown }; options?: { db?: unknown } };
   const database = 'call' in client ? Number(condition?.select ?? options?.db) : 0;
   if (!(database > 0)) return script;
   if (!selecting.has(script)) selecting.set(script, []);
   const [known, make] = [selecting.get(script)!, script.sha1 === undefined ? orderedScriptOf : scriptOf];
-  // Servers that have only one refuse it, to all instances alike.
+  // A server with a single database refuses it, consistently for all instances.
   known[database] ??= make(`redis.pcall('select', '${database}') ${script.text}`);
   return known[database];
 }
 
-/** Gives what warns, once, when the client has selected another one since the last time. Only ioredis tells. */
-function followingDatabase(client: object): () => void {
+/** Returns a check that warns once if the client has selected another database. Only ioredis exposes this. */
+function databaseCheck(client: object): () => void {
   let first: number | undefined;
   let hasWarned = false;
   return () => {
@@ -107,8 +118,8 @@ function followingDatabase(client: object): () => void {
   };
 }
 
-/** No script gives that word: values are JSON, digits or base64. */
-function answerOf(said: unknown): unknown {
+/** Detects a reply from within MULTI. No script returns this word, since values are JSON, digits or base64. */
+function checkedReply(said: unknown): unknown {
   if (said !== 'QUEUED') return said;
   throw new EngineError(
     'unavailable',
@@ -117,8 +128,8 @@ function answerOf(said: unknown): unknown {
 }
 
 /**
- * A cluster of `redis` with `useReplicas` may take a replica for the master, on a connection that has said `READONLY`. Scripts are not sent on from there; a plain write
- * is, upon which the client asks who has which keys. This one changes nothing.
+ * Makes a cluster client of `redis` refresh its slot map. With `useReplicas`, it may mistake a replica for the master
+ * on a `READONLY` connection. Scripts are not redirected from there, but a plain write is. This one changes nothing.
  */
 function pointToMaster(client: RedisClient, key: string): void {
   const cluster = client as { masters?: unknown; renameNX?: (from: string, to: string) => Promise<unknown> };
@@ -128,19 +139,28 @@ function pointToMaster(client: RedisClient, key: string): void {
 const isCluster = (client: RedisClient): boolean =>
   (client as { isCluster?: unknown }).isCluster === true || 'masters' in client;
 
-/** Several: a cluster of ioredis or of `redis`, a pool, or the Sentinel client of `redis`, which repeats a command behind later ones. */
+/**
+ * Several connections: a cluster client, a pool, or the Sentinel client of `redis`, which may resend a command after
+ * later ones.
+ */
 export function connectionsOf(client: RedisClient): 'one' | 'several' {
   const isSeveral = isCluster(client) || ['totalClients', 'getSentinelNode'].some((sign) => sign in client);
   return isSeveral ? 'several' : 'one';
 }
 
-/** Commands keep their order that are sent while this gives the same. Undefined: none do. */
-export type Stretch = () => string | undefined;
+/**
+ * Commands keep their order if they are sent while this returns the same value. Undefined means that no order is
+ * guaranteed.
+ */
+export type ConnectionEpoch = () => string | undefined;
 
-/** ioredis keeps what was not answered apart from what was not sent, and mixes the two up when the next connection breaks at once. */
-export function stretchOf(client: RedisClient): Stretch {
+/**
+ * ioredis queues unanswered and unsent commands separately, and reorders them if the next connection breaks
+ * immediately.
+ */
+export function epochOf(client: RedisClient): ConnectionEpoch {
   if (connectionsOf(client) === 'several') return () => undefined;
-  const faults = Faults.of(client);
+  const faults = ConnectionFaults.of(client);
   const ioredis = client as { readonly status?: string; readonly stream?: { readonly writable?: boolean } };
   return () => `${faults.breaks} ${ioredis.status === 'ready' && ioredis.stream?.writable}`;
 }
@@ -148,19 +168,19 @@ export function stretchOf(client: RedisClient): Stretch {
 type Send = (command: 'eval' | 'evalsha', script: string, keys: string[], args: string[]) => Promise<unknown>;
 
 function senderOf(client: RedisClient): Send {
-  // Every function has a `call` too: classes, and the client of postgres.js.
+  // Functions also have a `call` method, including classes and the client of postgres.js.
   const shape = (typeof client === 'object' ? (client ?? {}) : {}) as Partial<IoredisClient & NodeRedisClient>;
   const { constructor, options } = shape as { constructor?: { name: string }; options?: { legacyMode?: unknown } };
   if (constructor?.name === 'RedisLegacyClient' || options?.legacyMode === true)
     throw invalid(
       'client is in legacy callback mode: pass the client that legacy() was called on, or one without legacyMode',
     );
-  // Both have `eval`, with different arguments.
+  // Both clients have `eval`, with different arguments, so test for `call` first.
   if (typeof shape.call === 'function') {
     const ioredis = besideAutoPipelines(client as IoredisClient);
     return (command, script, keys, args) => ioredis.call(command, script, keys.length, ...keys, ...args);
   }
-  // A cluster of `redis` 4 sends `eval` to any node.
+  // The cluster client of `redis` 4 sends `eval` to an arbitrary node.
   if ('getSlotMaster' in shape && !('withTypeMapping' in shape)) {
     const cluster = client as unknown as NodeRedisCluster;
     return (command, script, keys, args) =>
@@ -183,7 +203,10 @@ interface IoredisCluster extends IoredisClient {
   pipeline(): { call(command: string, ...args: (string | number)[]): { exec(): Promise<[unknown, unknown][]> } };
 }
 
-/** Before 5.11 a cluster gathers commands by their first argument, which is the script, and refuses those that are for several nodes. A pipeline of one goes by its keys. */
+/**
+ * Before 5.11, auto-pipelining in a cluster groups commands by their first argument, the script, and refuses a group
+ * that spans nodes. An explicit pipeline of one command is routed by its keys.
+ */
 function besideAutoPipelines(client: IoredisClient): IoredisClient {
   const cluster = client as IoredisCluster;
   if (cluster.isCluster !== true || cluster.options?.enableAutoPipelining !== true) return client;
@@ -197,30 +220,41 @@ function besideAutoPipelines(client: IoredisClient): IoredisClient {
   };
 }
 
-/** What a server says begins with a code, also when a command within a script said it. Anything else is an error of the client. */
+/**
+ * Returns the code at the start of a server's error reply, also from a command within a script. Errors of the client
+ * have none.
+ */
 export function codeOf(error: unknown): string | undefined {
   const { message } = (error ?? {}) as { message?: unknown };
-  // Before version 7: "ERR Error running script (…): @user_script:1: -OOM command not allowed".
+  // Before Redis 7: "ERR Error running script (…): @user_script:1: -OOM command not allowed".
   return /^(?:ERR .*: -)?([A-Z]+)(?: |$)/.exec(String(message))?.[1];
 }
 
-/** Of an error that `translated` has made. */
-export const saysFull = (error: unknown): boolean => error instanceof EngineError && codeOf(error.cause) === 'OOM';
+/** Whether a translated error says that the server is out of memory. */
+export const isOutOfMemory = (error: unknown): boolean => error instanceof EngineError && codeOf(error.cause) === 'OOM';
 
-/** Starting, busy with a script, full, without its disk, or in the middle of a failover. */
-const PASSING = new Set('LOADING BUSY OOM MISCONF MASTERDOWN CLUSTERDOWN TRYAGAIN NOREPLICAS'.split(' '));
+/** Transient codes: the server is starting, busy with a script, full, unable to write its disk, or failing over. */
+const TRANSIENT_CODES = new Set('LOADING BUSY OOM MISCONF MASTERDOWN CLUSTERDOWN TRYAGAIN NOREPLICAS'.split(' '));
 
-/** A script has begun, and then its slot has moved or lost its node, or the cluster is down and lets it read only. These have no code of their own. */
+/**
+ * Errors without a code of their own: the slot moved or lost its node during a script, or the cluster is down and
+ * read-only.
+ */
 const CLUSTER_CHANGED = /non local key|cluster is down|slot not served|rehashing of the slot/;
 
-/** twemproxy passes on what its system says of the way to the server. */
+/** twemproxy passes on the operating system's error for its connection to the server. */
 const LOST_BY_PROXY =
   /^ERR (?:(?:Connection|Operation) (?:refused|reset|timed out)|Broken pipe|Host is down|No route|Network is unreachable)/;
 
 const READ_ONLY =
   "if the master has moved, the client must reconnect: with ioredis, set { reconnectOnError: (error) => error.message.includes('READONLY') }; with redis, call destroy() and connect()";
 
-/** `followsSlots`: the client is one for clusters. It passes a redirection on after too many, or from a pipeline when it has not met that node yet. */
+/**
+ * Translates an error of the client.
+ *
+ * @param followsSlots True for a cluster client. It reports a redirection only after too many, or from a pipeline to an
+ * unknown node.
+ */
 export function translated(error: unknown, followsSlots: boolean = false): EngineError {
   if (error instanceof EngineError) return error;
   const { name, constructor } = (error ?? {}) as Partial<Error>;
@@ -239,7 +273,7 @@ export function translated(error: unknown, followsSlots: boolean = false): Engin
   if (code === 'READONLY')
     return new EngineError('unavailable', `Redis: ${message}: ${READ_ONLY}`, { ...details, outcome: 'not-applied' });
   const isMoving = code === 'ASK' || (code === 'MOVED' && followsSlots);
-  if (PASSING.has(code) || isMoving || message.startsWith('ERR max number of clients'))
+  if (TRANSIENT_CODES.has(code) || isMoving || message.startsWith('ERR max number of clients'))
     return new EngineError('unavailable', `Redis: ${message}`, { ...details, outcome: 'not-applied' });
   if (CLUSTER_CHANGED.test(message) || LOST_BY_PROXY.test(message))
     return new EngineError('unavailable', `Redis: ${message}`, details);
@@ -249,13 +283,13 @@ export function translated(error: unknown, followsSlots: boolean = false): Engin
       'Redis: this server does not run scripts: if it is a Sentinel, use the address of its master',
       { ...details, reason: 'scripts-unsupported' },
     );
-  // Redis 7.0 does not say which.
+  // Redis 7.0 does not name the command.
   if (message.includes("can't run this command"))
     return new EngineError('refused', `Redis: ${message}: grant the user +@read +@write +@pubsub +time`, {
       ...details,
       reason: 'permission-denied',
     });
-  // Clients of a cluster follow it by themselves.
+  // A cluster client would have followed the redirection.
   const advice = code === 'MOVED' ? ': this server is part of a Redis Cluster, so use a cluster client' : '';
   return new EngineError('refused', `Redis: ${message}${advice}`, { ...details, reason: reasonOfRefusal(message) });
 }

@@ -1,18 +1,18 @@
 /**
- * A server that is short of memory may throw away what it promised to keep. It says so itself; `CONFIG` is often
- * barred, `INFO` seldom.
+ * Checks whether the server may evict Quorate's keys when it is short of memory. It uses `INFO`, because `CONFIG` is
+ * often disabled.
  */
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { codeOf, type Run, scriptOf } from './client.ts';
 
-/** KEYS any: in a cluster, the node that has it. */
+/** KEYS: any key, which selects the node in a cluster. */
 const MEMORY = scriptOf(`return redis.call('info', 'memory')`);
 
 /**
- * What a full server does: `nothing` is lost, only `leases`, which have an end, or `everything`. Undefined when this
- * user may not ask, or is not told.
+ * Returns what a full server evicts: `nothing`, only `leases`, which have a TTL, or `everything`. Undefined if this
+ * user may not ask, or the reply is incomplete.
  */
-async function askEviction(
+async function readEviction(
   run: Run,
   keys: readonly string[],
 ): Promise<{ loses: 'nothing' | 'leases' | 'everything'; policy: string } | undefined> {
@@ -23,10 +23,10 @@ async function askEviction(
   } catch (error) {
     const { retryable, reason, cause } = error as EngineError;
     const code = codeOf(cause);
-    // Only a server that has let the client in says what its user may do.
+    // Only a server that has accepted the login can refuse because of this user's permissions.
     const isAdmitted = code !== undefined && !['WRONGPASS', 'NOAUTH', 'MOVED', 'DENIED'].includes(code);
     if (retryable || !isAdmitted || reason === 'scripts-unsupported') throw error;
-    return askEviction(run, keys.slice(1));
+    return readEviction(run, keys.slice(1));
   }
   const policy = /^maxmemory_policy:(\S+)/m.exec(memory)?.[1] ?? 'unknown';
   const bound = /^maxmemory:(\d+)/m.exec(memory)?.[1];
@@ -42,14 +42,14 @@ const UNCHECKED =
 /** What to do if the server's `maxmemory-policy` can evict keys. */
 export type OnEviction = 'refuse' | 'warn' | 'accept';
 
-/** Resolves when the server may be used. It is asked by the first of `keys` that this user may name. */
+/** Resolves if the server may be used. The check is routed by the first of `keys` that this user may access. */
 export async function checkEviction(
   run: Run,
   keys: readonly string[],
   reaction: OnEviction | undefined,
 ): Promise<void> {
   if (reaction === 'accept') return;
-  const told = await askEviction(run, keys);
+  const told = await readEviction(run, keys);
   if (told === undefined) return process.emitWarning(UNCHECKED, { code: 'QUORATE_REDIS_EVICTION' });
   const { loses, policy } = told;
   if (loses === 'nothing') return;
@@ -58,7 +58,7 @@ export async function checkEviction(
       ? 'held locks, which others can then acquire, and expiring values, whose keys stay listed until they expire'
       : 'locks, records and logs';
   const message = `Redis: when its memory is full, this server evicts ${what}: set its maxmemory-policy to noeviction, not ${policy}`;
-  // Who writes under a lease is safe still.
+  // Fenced writes stay safe if only leases are evicted.
   if ((reaction ?? (loses === 'leases' ? 'warn' : 'refuse')) === 'warn')
     return process.emitWarning(message, { code: 'QUORATE_REDIS_EVICTION' });
   throw new EngineError('refused', `${message}, or set { eviction: 'warn' }`);

@@ -1,17 +1,17 @@
-/** What the engine keeps, and under which keys. */
+/** The layout of Quorate's keys in Redis. */
 
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { checkName } from '../../runtime/validation/arguments.ts';
 
 export interface Keys {
-  /** The last token or revision that was given to anybody. One for all, so that names which nobody uses any more leave nothing behind. */
+  /** The last token or revision issued. One counter serves all names, so that an unused name leaves no key behind. */
   readonly last: string;
   readonly revisions: string;
   readonly values: string;
   readonly index: string;
-  /** When records may go. */
+  /** When each record expires. */
   readonly expiry: string;
-  /** No key, but the channel on which those who wait are told that it is their turn. */
+  /** The pub/sub channel that tells a waiter that it is its turn. */
   readonly turns: string;
   lease(name: string): string;
   waiting(name: string): string;
@@ -22,8 +22,9 @@ export interface Keys {
 }
 
 /**
- * A cluster looks at what stands in braces to choose a node. A record is written in one step with the judgement about its writer's lease, whatever the name of
- * that, so all of them share the node of the prefix. Only limits stand alone; their names, which may contain braces too, choose the node.
+ * Redis Cluster chooses a node by the hash tag in braces. A fenced write checks its lease atomically, whatever the
+ * lease's name, so all these keys share the prefix's node. Only rate limits are spread, by their names, which may
+ * contain braces too.
  */
 export function keysIn(prefix: string): Keys {
   if (checkName(prefix, 'prefix') === '' || /[{}]/.test(prefix))

@@ -1,26 +1,29 @@
-/** A proxy sends a script where its first key leads. One that does not go by the braces lets a record be written on one server, and sought on another. */
+/**
+ * A proxy routes a script by its first key. If it ignores hash tags, a record could be written on one server and read
+ * on another.
+ */
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import { type Run, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';
 
-/** KEYS any. */
+/** KEYS: any key. */
 const WHO = scriptOf(`return string.match(redis.call('info', 'server'), 'run_id:(%x+)')`);
 
-/** Of two servers, all would lead to the same with one prefix in 30,000. */
+/** With two servers, all probes reach the same one for one prefix in 30,000. */
 const PROBES = 16;
 
 const SPREAD =
   'Redis: keys with the same hash tag {…} are routed to different servers, so stored data would not be found again: configure the proxy to use hash tags (twemproxy: hash_tag: "{}", and not distribution: random)';
 
-/** Resolves also when the servers do not say who they are. */
+/** Rejects if keys with one hash tag reach several servers. Resolves if the servers do not identify themselves. */
 export async function checkOneServer(run: Run, keys: Keys): Promise<void> {
-  // Some hashes hardly tell keys apart that are alike.
+  // Use dissimilar keys, because some hash functions spread similar ones poorly.
   const probes = Array.from({ length: PROBES }, (_, i) => keys.lease(fingerprintOf([i])));
   const areSeveral = async (): Promise<boolean> => {
     const servers = await Promise.all(probes.map((key) => run(WHO, [key]).catch(() => undefined)));
     return new Set(servers.filter(Boolean).map(String)).size > 1;
   };
-  // Twice: one may just have taken the place of another.
+  // Check twice, because a failover may have happened during the first check.
   if ((await areSeveral()) && (await areSeveral())) throw new EngineError('refused', SPREAD);
 }

@@ -1,4 +1,4 @@
-/** A lease is a key that the server deletes when its time is up. */
+/** A lease is a hash with a TTL. */
 
 import { allHeld } from '../../ports/all-held.ts';
 import type { AcquireRequest, AcquireResult, HeldLease, LeaseStore } from '../../ports/backend.ts';
@@ -8,10 +8,10 @@ import { type Run, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';
 
 /**
- * The larger of the last one + 1 and the time in microseconds, so that it grows also on a server that has forgotten the last one. `tostring` would lose digits; as
- * written here it is exact until the year 2255.
+ * Lua that issues the next token: the last one plus 1, or the time in microseconds if that is greater, so tokens
+ * increase even after data loss. `tostring` would lose digits. This form is exact until the year 2255.
  */
-export const GROWN = `
+export const NEXT_TOKEN = `
 local function grown(key)
   local time = redis.call('time')
   local last = tonumber(redis.call('get', key) or '0')
@@ -22,10 +22,13 @@ end
 `;
 
 /**
- * KEYS lease, last, waiting; ARGV attempt, ttl, and '' when it will not ask again, 'told' when it hears of its turn. Gives the token, or the time that is left to another,
- * its token, and 1 when the attempt had no place in the line before.
+ * KEYS: lease, last, waiting. ARGV: attempt, TTL, and the mode: '' for a single try, 'asks' for a polling waiter,
+ * 'told' for a subscribed one.
+ *
+ * Returns the token. If the lease is held, returns its remaining time, its token, and 1 if the attempt has just joined
+ * the queue.
  */
-const TAKE = scriptOf(`${GROWN}
+const ACQUIRE = scriptOf(`${NEXT_TOKEN}
 local owner, token = unpack(redis.call('hmget', KEYS[1], 'owner', 'token'))
 if owner and owner ~= ARGV[1] then
   if ARGV[3] ~= '' then redis.call('hsetnx', KEYS[1], 'awaited', '1') end
@@ -49,16 +52,16 @@ end
 redis.call('pexpire', KEYS[1], ARGV[2])
 return {token, 0}`);
 
-/** KEYS lease; ARGV token, ttl. */
+/** KEYS: lease. ARGV: token, TTL. */
 const RENEW = scriptOf(`
 if redis.call('hget', KEYS[1], 'token') ~= ARGV[1] then return 0 end
 return redis.call('pexpire', KEYS[1], ARGV[2])`);
 
 /**
- * KEYS lease, waiting, last; ARGV attempt, channel, time in ms for the first in line, who has the lease from then on and is told so. Gives 2 when somebody waits who only asks
- * now and then.
+ * KEYS: lease, waiting, last. ARGV: attempt, channel, and the time in which the first waiter must claim the lease,
+ * which is handed to it. Returns 2 if only polling waiters remain.
  */
-const RELEASE = scriptOf(`${GROWN}
+const RELEASE = scriptOf(`${NEXT_TOKEN}
 local owner, awaited = unpack(redis.call('hmget', KEYS[1], 'owner', 'awaited'))
 if owner ~= ARGV[1] then return redis.call('zrem', KEYS[2], ARGV[1]) end
 redis.call('del', KEYS[1])
@@ -74,9 +77,11 @@ redis.call('pexpire', KEYS[1], ARGV[3])
 return 1`);
 
 /**
- * KEYS how all leases begin: the client may put something of its own before all keys, and before nothing else; and one that is there, so that a slot which moves is refused instead of
- * seen in part. ARGV cursor, how the names begin, as a pattern. Some of them at
- * a time, so that others are served in between. Gives the next cursor, and name, token, time left, …
+ * Scans one page of leases, so that other clients are served in between.
+ *
+ * KEYS: the prefix of all leases, passed as a key because the client may add its own key prefix; and an existing key,
+ * so that a migrating slot is refused instead of being read in part. ARGV: cursor, pattern of the name's prefix.
+ * Returns the next cursor, then the name, token and remaining time of each lease.
  */
 const HELD = scriptOf(`
 local start = string.gsub(KEYS[1], '[%*%?%[%]\\\\]', '\\\\%0')
@@ -92,7 +97,7 @@ for _, key in ipairs(answer[2]) do
 end
 return found`);
 
-/** KEYS lease. */
+/** KEYS: lease. */
 const HOLDER = scriptOf(`return redis.call('hget', KEYS[1], 'token') or ''`);
 
 const whole = (ms: number): string => String(Math.ceil(ms));
@@ -102,7 +107,7 @@ export class RedisLeases implements LeaseStore {
   readonly #run: Run;
   readonly #keys: Keys;
   readonly #hadWaiters = new Awaited();
-  /** Attempts that have been told to wait. */
+  /** Attempts that have been refused and are waiting. */
   readonly #standing = new Awaited();
   readonly #turns: Turns | undefined;
   readonly released?: NonNullable<LeaseStore['released']>;
@@ -118,12 +123,12 @@ export class RedisLeases implements LeaseStore {
     const keys = [this.#keys.lease(name), this.#keys.last, this.#keys.waiting(name)];
     const willNotify = this.#turns !== undefined;
     const willHear = waits && this.#turns?.isLive === true;
-    const answer = await this.#run(TAKE, keys, [attempt, whole(ttlMs), waits ? (willNotify ? 'told' : 'asks') : '']);
+    const answer = await this.#run(ACQUIRE, keys, [attempt, whole(ttlMs), waits ? (willNotify ? 'told' : 'asks') : '']);
     const [token, leftMs, holder, joined] = answer as unknown[];
     if (Number(joined) === 1 && this.#standing.has(attempt)) this.#turns?.missed();
     this.#standing.set(attempt, waits && token === null);
     if (token !== null) return { kind: 'taken', token: BigInt(String(token)) };
-    // Who does not wait is told all that is left: a cache goes by that.
+    // A caller that does not wait gets the whole remaining time, which the cache relies on.
     const mostMs = waits && willNotify ? this.#turns.pauseMaxMs : Number.POSITIVE_INFINITY;
     const retryAfterMs = Math.min(Math.max(0, Number(leftMs)), mostMs);
     return { kind: 'busy', retryAfterMs, holder: BigInt(String(holder)), willNotify: willHear };
@@ -160,7 +165,7 @@ export class RedisLeases implements LeaseStore {
     const held: HeldLease[] = [];
     for (let i = 0; i < found.length; i += 3) {
       const token = BigInt(found[i + 1]!);
-      // A token is the time at which it was given.
+      // A token is the time at which it was issued, in microseconds.
       held.push({ name: found[i]!, token, since: Number(token / 1000n), leftMs: Number(found[i + 2]) });
     }
     return { held, next: next === '0' ? undefined : next };

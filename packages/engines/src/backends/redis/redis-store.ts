@@ -1,20 +1,20 @@
 /**
- * Records and logs. Each write carries an id that is stored with it: ioredis sends a command again when the connection broke before the answer, and the
- * second run must not say that somebody else was faster.
+ * Records and logs. Each write stores a random id. ioredis resends a command if the connection broke before the reply,
+ * and the second execution must not report a conflict with the first.
  */
 
 import type { Fence, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
 import { type PutResult, putResult } from '../../ports/put-result.ts';
 import { leaseLost } from '../../runtime/errors/engine-error.ts';
-import { type Run, saysFull, scriptOf } from './client.ts';
+import { type Run, isOutOfMemory, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';
-import { GROWN } from './redis-leases.ts';
+import { NEXT_TOKEN } from './redis-leases.ts';
 import { fromText, toText } from './stored-bytes.ts';
 
-/** KEYS lease, …; ARGV its token, or '' when none is asked for. */
+/** A Lua condition: the fence is stale. KEYS[1] is the lease, and ARGV[1] its token, or '' for an unfenced write. */
 const LOST = `ARGV[1] ~= '' and redis.call('hget', KEYS[1], 'token') ~= ARGV[1]`;
 
-/** Gives `added`, if there is one, its end, and removes so many records at most whose time is up. */
+/** Lua that sets the expiry of `added`, if given, and deletes up to `most` expired records. */
 const SWEEP = `
 local function sweep(revisions, values, index, expiry, most, added, ms)
   local time = redis.call('time')
@@ -30,15 +30,18 @@ local function sweep(revisions, values, index, expiry, most, added, ms)
   return #over
 end`;
 
-/** Who adds one takes some away, so that there is never much to do. */
+/** Each write with an expiry deletes up to this many expired records, so no backlog builds up. */
 const SWEPT = 10;
 
 /**
- * KEYS lease, last, revisions, values, index, removal, expiry; ARGV token, key, expected revision, id, value or '' to remove, perhaps its time in ms. Gives {result, revision}. With a
- * record goes the id of its writer; that of who removed it is kept for longer than a client tries to send something. A new record has not the end of the one
- * before. A full server lets a script pass whose first write removes: so does a new record under a lease, which is the result of work that has been done.
+ * KEYS: lease, last, revisions, values, index, removal, expiry. ARGV: token, key, expected revision, write id, value or
+ * '' to delete, optional TTL. Returns {result, revision}.
+ *
+ * A deletion's id is kept in a separate key, for longer than a client resends. A new record does not inherit its
+ * predecessor's expiry. A full server accepts a script whose first write is a deletion, so a new fenced record starts
+ * with one: it is the result of work that has been done.
  */
-const PUT = scriptOf(`${GROWN}${SWEEP}
+const PUT = scriptOf(`${NEXT_TOKEN}${SWEEP}
 local present, id = string.match(redis.call('hget', KEYS[3], ARGV[2]) or '0 ', '^(%d+) (.*)$')
 if id == ARGV[4] then return {1, present} end
 if ARGV[5] == '' and redis.call('exists', KEYS[6]) == 1 then return {1, '0'} end
@@ -62,27 +65,30 @@ end
 if ARGV[6] then sweep(KEYS[3], KEYS[4], KEYS[5], KEYS[7], ${SWEPT}, ARGV[2], ARGV[6]) end
 return {1, revision}`);
 
-/** KEYS revisions, values, index, expiry; ARGV key, time in ms. */
+/** KEYS: revisions, values, index, expiry. ARGV: key, TTL. */
 const EXPIRE = scriptOf(`${SWEEP}
 return sweep(KEYS[1], KEYS[2], KEYS[3], KEYS[4], ${SWEPT}, ARGV[1], ARGV[2])`);
 const MAKE_ROOM = scriptOf(`${SWEEP}
 return sweep(KEYS[1], KEYS[2], KEYS[3], KEYS[4], 1000)`);
 
-/** A server that is full takes no new record, by which old ones would go; but it lets them be removed. What it has refused is asked once more if any were. */
-export function makingRoom(run: Run, { revisions, values, index, expiry }: Keys): Run {
+/**
+ * A full server refuses the writes that would sweep expired records, but accepts deletions. So sweep after such a
+ * refusal, and retry once if that freed anything.
+ */
+export function withSweepWhenFull(run: Run, { revisions, values, index, expiry }: Keys): Run {
   let making: Promise<unknown> | undefined;
-  return (...question) =>
-    run(...question).catch(async (error: unknown) => {
-      if (!saysFull(error)) throw error;
+  return (...request) =>
+    run(...request).catch(async (error: unknown) => {
+      if (!isOutOfMemory(error)) throw error;
       making ??= run(MAKE_ROOM, [revisions, values, index, expiry]).finally(() => {
         making = undefined;
       });
       if (Number(await making.catch(() => 0)) === 0) throw error;
-      return run(...question);
+      return run(...request);
     });
 }
 
-/** KEYS revisions, values, index, expiry; ARGV key. */
+/** KEYS: revisions, values, index, expiry. ARGV: key. */
 const REMOVE_IF_OVER = scriptOf(`
 local time = redis.call('time')
 local over = redis.call('zscore', KEYS[4], ARGV[1])
@@ -92,15 +98,18 @@ redis.call('zrem', KEYS[3], ARGV[1])
 redis.call('zrem', KEYS[4], ARGV[1])
 return redis.call('hdel', KEYS[1], ARGV[1])`);
 
-/** KEYS revisions, values; ARGV key. */
+/** KEYS: revisions, values. ARGV: key. */
 const GET = scriptOf(`
 local revision = redis.call('hget', KEYS[1], ARGV[1])
 return revision and {string.match(revision, '^%d+'), redis.call('hget', KEYS[2], ARGV[1])}`);
 
-/** The server does nothing else while a script runs. */
+/** Bounds a listing, because the server is blocked while a script runs. */
 const PAGE = 5000;
 
-/** KEYS revisions, index; ARGV prefix, lower bound. No UTF-8 contains the byte 255. Gives key, revision, key, revision, … */
+/**
+ * KEYS: revisions, index. ARGV: prefix, lower bound. Returns keys and revisions alternately. UTF-8 never contains the
+ * byte 255.
+ */
 const LIST = scriptOf(`
 local found = {}
 for _, key in ipairs(redis.call('zrangebylex', KEYS[2], ARGV[2], '(' .. ARGV[1] .. '\\255', 'limit', 0, ${PAGE})) do
@@ -109,10 +118,10 @@ for _, key in ipairs(redis.call('zrangebylex', KEYS[2], ARGV[2], '(' .. ARGV[1] 
 end
 return found`);
 
-/** KEYS index; ARGV key. */
+/** KEYS: index. ARGV: key. */
 const FIRST = scriptOf(`return redis.call('zrangebylex', KEYS[1], '[' .. ARGV[1], '+', 'limit', 0, 1)`);
 
-/** KEYS lease, log; ARGV token, position, id and entry. */
+/** KEYS: lease, log. ARGV: token, position, write id and entry. */
 const APPEND = scriptOf(`
 local length = redis.call('llen', KEYS[2])
 local position = tonumber(ARGV[2])
@@ -122,11 +131,11 @@ if position ~= length then return 0 end
 redis.call('rpush', KEYS[2], ARGV[3])
 return 1`);
 
-/** KEYS lease, log; ARGV token. */
+/** KEYS: lease, log. ARGV: token. */
 const REMOVE = scriptOf(`if ${LOST} then return -1 end
 return redis.call('del', KEYS[2])`);
 
-/** KEYS log; ARGV first, last. */
+/** KEYS: log. ARGV: first and last position. */
 const READ = scriptOf(`return redis.call('lrange', KEYS[1], ARGV[1], ARGV[2])`);
 
 function checkHeld(result: unknown, under: Fence | undefined): void {
@@ -135,7 +144,7 @@ function checkHeld(result: unknown, under: Fence | undefined): void {
 
 const tokenOf = (under: Fence | undefined): string => (under === undefined ? '' : String(under.token));
 
-/** New for each write. */
+/** Returns a new id for each write. */
 type DrawId = () => string;
 
 export class RedisRecords implements RecordStore {
@@ -224,7 +233,7 @@ export class RedisLogs implements LogStore {
   }
 
   async read(log: string, from: bigint, limit: number): Promise<readonly Uint8Array[]> {
-    // To the server, -1 is the end.
+    // To the server, -1 means the end of the list.
     if (limit < 1) return [];
     const range = [String(from), String(from + BigInt(limit) - 1n)];
     const entries = (await this.#run(READ, [this.#keys.log(log)], range)) as unknown[];

@@ -9,13 +9,13 @@ import { processEnv } from '../../runtime/process/process-env.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';
 import { hearErrors } from '../support/error-listener.ts';
-import { type RedisClient, type Run, runOf, scriptOf, stretchOf } from './client.ts';
+import { type RedisClient, type Run, runOf, scriptOf, epochOf } from './client.ts';
 import { checkEviction, type OnEviction } from './eviction.ts';
 import { type Keys, keysIn } from './keys.ts';
 import { checkOneServer } from './one-server.ts';
 import { RedisLeases } from './redis-leases.ts';
 import { RedisMeters } from './redis-meters.ts';
-import { makingRoom, RedisLogs, RedisRecords } from './redis-store.ts';
+import { withSweepWhenFull, RedisLogs, RedisRecords } from './redis-store.ts';
 import { RedisSharing } from './sharing/redis-sharing.ts';
 import { type RedisSubscriber, turnsOn } from './subscriber.ts';
 
@@ -40,7 +40,7 @@ export interface RedisOptions extends BackendOptions {
   readonly subscriber?: RedisSubscriber;
 }
 
-/** In milliseconds. KEYS any: in a cluster, the node that has it. */
+/** Returns the server's time in milliseconds. KEYS: any key, which selects the node in a cluster. */
 const NOW = scriptOf(`
 local time = redis.call('time')
 return string.format('%.0f', time[1] * 1000 + time[2] / 1000)`);
@@ -50,7 +50,7 @@ export class RedisBackend implements Backend {
   readonly name = 'redis';
   readonly guarantees: Guarantees = {
     guard: 'same-store',
-    // A replica takes over with what has reached it.
+    // A promoted replica has only the writes that reached it.
     afterFailover: 'may-forget',
     waiters: 'unfair',
     watch: 'hint',
@@ -74,22 +74,22 @@ export class RedisBackend implements Backend {
       throw invalid(`eviction must be 'refuse', 'warn' or 'accept', not ${shown(eviction)}`);
     const keys = keysIn(prefix);
     const ask = runOf(client);
-    // Who only shares data may have rights for the keys of stores alone.
-    this.#check = onceDone(() => checkEviction(ask, [keys.last, `{${prefix}/0}`], eviction));
-    const run: Run = async (...question) => {
+    // A user that only shares data may have access to the keys of stores alone.
+    this.#check = memoized(() => checkEviction(ask, [keys.last, `{${prefix}/0}`], eviction));
+    const run: Run = async (...request) => {
       await this.#check();
-      return ask(...question);
+      return ask(...request);
     };
     this.#asksInfo = eviction !== 'accept';
     this.#run = run;
     this.#keys = keys;
     const draw = (): string => randomId(env);
-    const write = makingRoom(run, keys);
+    const write = withSweepWhenFull(run, keys);
     this.leases = new RedisLeases(write, keys, subscriber && turnsOn(subscriber, keys.turns));
     this.records = new RedisRecords(write, keys, draw);
     this.logs = new RedisLogs(write, keys, draw);
     this.meters = new RedisMeters(write, keys);
-    this.sharing = new RedisSharing(env, run, prefix, subscriber, stretchOf(client));
+    this.sharing = new RedisSharing(env, run, prefix, subscriber, epochOf(client));
   }
 
   async now(): Promise<number> {
@@ -103,8 +103,8 @@ export class RedisBackend implements Backend {
   }
 }
 
-/** What several ask for at once is done once; after a failure the next one tries again. */
-function onceDone(work: () => Promise<void>): () => Promise<void> {
+/** Runs `work` once for all callers. After a failure, the next caller tries again. */
+function memoized(work: () => Promise<void>): () => Promise<void> {
   let done: Promise<void> | undefined;
   return () => {
     done ??= work().catch((error: unknown) => {
@@ -164,7 +164,7 @@ export class RedisCoordinator extends Coordinator implements Sharing {
  */
 export function redis(client: RedisClient, options: RedisOptions = {}): RedisCoordinator {
   const engine = new RedisBackend(client, options);
-  // Errors of ioredis that nobody hears end no process, and it prints them itself.
+  // An unhandled error event of ioredis does not end the process, and ioredis prints it itself.
   const clients = [client, options.subscriber].filter((each) => each && !('call' in each));
   return new RedisCoordinator(engine, options.env ?? processEnv(), hearErrors(...clients), options);
 }

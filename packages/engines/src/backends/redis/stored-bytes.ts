@@ -1,4 +1,4 @@
-/** Bytes as text: the clients give binary answers each in its own way, and only when asked. What is text stays legible in the store. */
+/** Encodes bytes as text, because each client returns binary replies differently. UTF-8 stays readable in Redis. */
 import { isUtf8 } from 'node:buffer';
 
 export function toText(value: Uint8Array): string {

@@ -1,8 +1,8 @@
-/** The connections over which waiters hear of their turn, by their shapes. */
+/** Subscriber connections, which tell lock waiters that it is their turn. They are recognised by their shape. */
 import { type EventEmitter, errorMonitor } from 'node:events';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { type Subscribe, Turns } from '../support/release-subscription.ts';
-import { Faults } from './faults.ts';
+import { ConnectionFaults } from './connection-faults.ts';
 
 /** A connection from `duplicate()` of ioredis. */
 export interface IoredisSubscriber {
@@ -23,13 +23,16 @@ export type RedisSubscriber = IoredisSubscriber | NodeRedisSubscriber;
 
 const warnedOf = new WeakSet<NodeRedisSubscriber>();
 
-/** One that nobody has connected keeps the question until somebody does: that may be never. */
+/**
+ * Subscribes with the `redis` package. A client that is not connected queues the request until it is, which may be
+ * never.
+ */
 export function listenBy(
   subscriber: NodeRedisSubscriber,
   channel: string,
   hear: (message: string) => void,
 ): Promise<unknown> {
-  // Only here: a program that never listens runs with it.
+  // Checked only here, so that a program that never subscribes keeps working.
   if (Object(subscriber).options?.legacyMode === true)
     return Promise.reject(
       invalid('subscriber is in legacy callback mode: pass its v4 property, or a client without legacyMode'),
@@ -46,10 +49,10 @@ export function listenBy(
   const client = subscriber as Partial<Connecting>;
   const isAway = client.isOpen === true && client.isReady === false && client.isPubSubActive === false;
   if (!isAway) return subscriber.subscribe(channel, hear);
-  return whenBack(client as Connecting).then(() => subscriber.subscribe(channel, hear));
+  return whenReconnected(client as Connecting).then(() => subscriber.subscribe(channel, hear));
 }
 
-/** A client of `redis` with one connection. */
+/** A single-connection client of `redis`. */
 interface Connecting extends EventEmitter {
   readonly isOpen: boolean;
   readonly isReady: boolean;
@@ -58,8 +61,11 @@ interface Connecting extends EventEmitter {
 
 const awaited = new WeakMap<Connecting, Promise<void>>();
 
-/** With RESP2, one that gets its first subscription while it connects anew loses messages, or throws where nobody can catch it. */
-function whenBack(client: Connecting): Promise<void> {
+/**
+ * Waits for a reconnect. With RESP2, a client that gets its first subscription while reconnecting loses messages, or
+ * throws an uncatchable error.
+ */
+function whenReconnected(client: Connecting): Promise<void> {
   const events = ['ready', 'end', errorMonitor];
   const back =
     awaited.get(client) ??
@@ -77,9 +83,12 @@ function whenBack(client: Connecting): Promise<void> {
   return back;
 }
 
-/** From 5.8 to 5.11, one that gets a subscription during its handshake fails at its own `INFO`, and drops all that it was asked. */
+/**
+ * Subscribes with ioredis. From 5.8 to 5.11, a subscription during the handshake fails the client's own `INFO` and
+ * drops all its commands.
+ */
 export function subscribeWith(subscriber: IoredisSubscriber, channel: string): Promise<unknown> {
-  const subscribe = (): Promise<unknown> => Faults.of(subscriber).during(() => subscriber.subscribe(channel));
+  const subscribe = (): Promise<unknown> => ConnectionFaults.of(subscriber).during(() => subscriber.subscribe(channel));
   const client = subscriber as unknown as EventEmitter & { readonly status?: string };
   if (client.status !== 'connect') return subscribe();
   const over =
@@ -99,7 +108,6 @@ export function subscribeWith(subscriber: IoredisSubscriber, channel: string): P
 const HANDSHAKE_ENDS = ['ready', 'close', 'end'];
 const handshakes = new WeakMap<object, Promise<void>>();
 
-/** By channel. Engines come and go, and must not each leave a listener. */
 const turnsBy = new WeakMap<RedisSubscriber, Map<string, Turns>>();
 const hearsBy = new WeakMap<IoredisSubscriber, Map<string, (attempt: string) => void>>();
 
@@ -107,12 +115,12 @@ export function turnsOn(subscriber: RedisSubscriber, channel: string): Turns {
   const all = turnsBy.get(subscriber) ?? new Map<string, Turns>();
   const turns = all.get(channel) ?? new Turns(subscribeBy(subscriber, channel));
   turnsBy.set(subscriber, all.set(channel, turns));
-  // The application may have closed and opened it since.
+  // The application may have closed and reopened the connection since.
   turns.doubt();
   return turns;
 }
 
-/** Both subscribe again by themselves when they have lost their connection. */
+/** Both clients resubscribe by themselves after a reconnect. */
 function subscribeBy(subscriber: RedisSubscriber, channel: string): Subscribe {
   const { subscribe, call } = (subscriber ?? {}) as Partial<IoredisSubscriber>;
   if (typeof subscribe !== 'function')

@@ -1,9 +1,9 @@
 import { LruMap } from '@quorate/patterns/resilience';
 
-/** Of more names than that the oldest are forgotten. */
+/** Beyond this number, the oldest names are evicted. */
 const NAMES_MAX = 10_000;
 
-/** Leases that others are known to wait for. */
+/** A bounded set of leases that other processes are known to wait for. */
 export class Awaited {
   readonly #names = new LruMap<true>(NAMES_MAX);
 

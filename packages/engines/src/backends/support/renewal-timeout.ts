@@ -1,2 +1,5 @@
-/** Of a lease's time. Just less than until the next renewal, which would else take another connection that is dead. */
-export const RENEWAL_PATIENCE = 0.32;
+/**
+ * The timeout of a renewal as a fraction of the TTL. It ends just before the next renewal, which might otherwise pick
+ * another dead connection.
+ */
+export const RENEWAL_TIMEOUT_FRACTION = 0.32;

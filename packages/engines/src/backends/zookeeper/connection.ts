@@ -1,4 +1,7 @@
-/** One connection to one server, for one session. Answers come in the order of the requests: one that does not ends it. */
+/**
+ * One connection to one server, for one session. Responses arrive in request order, and one that does not ends the
+ * connection.
+ */
 import { connect, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectSecurely } from 'node:tls';
 import { Notifier } from '../../runtime/async/notifier.ts';
@@ -15,22 +18,22 @@ export interface Address {
 export interface Access {
   readonly addresses: readonly Address[];
   readonly book: AddressBook;
-  /** `name:password`. */
+  /** Digest credentials as `name:password`. */
   readonly digest: string | undefined;
-  /** Undefined: in plain text. */
+  /** Undefined for a plain connection. */
   readonly tls: ConnectionOptions | undefined;
-  /** To more than their `jute.maxbuffer` servers say nothing, but cut the connection. */
+  /** Servers respond to a request above their `jute.maxbuffer` by closing the connection. */
   readonly requestMaxBytes: number;
 }
 
-/** What a session is known by. `id` 0n: a new one is wanted, or this one is over. */
-export interface Ticket {
+/** Identifies a session. An `id` of 0n requests a new session, or reports that this one has expired. */
+export interface SessionCredentials {
   readonly id: bigint;
   readonly password: Uint8Array;
   readonly timeoutMs: number;
 }
 
-/** What the server said no to. */
+/** An error code from the server. */
 export class ZooKeeperRefusal extends Error {
   readonly code: number;
 
@@ -41,7 +44,7 @@ export class ZooKeeperRefusal extends Error {
 }
 
 interface Waiting {
-  /** Of the request. */
+  /** The request's id. */
   readonly xid?: number;
   readonly bytes?: number;
   resolve(reader: WireReader, zxid: bigint): void;
@@ -55,18 +58,18 @@ const AUTH = -4;
 export const CONNECT_MS = 1500;
 
 export class Connection {
-  /** Rings with the path of a node whose watch was triggered, once. */
+  /** Notifies with the path of a node whose one-time watch has fired. */
   readonly events: Notifier = new Notifier();
   readonly #socket: Socket;
   readonly #waiting: Waiting[] = [];
-  /** Joined only when a frame is whole: a list of names may have many megabytes. */
+  /** Concatenated only when a frame is complete, because a list of names can have many megabytes. */
   #chunks: Buffer[] = [];
   #missingBytes = 0;
   #xid = 0;
   #failure: EngineError | undefined;
   readonly #fail: (why: string, fault?: EngineError, reason?: EngineErrorReason) => void;
   #silentMs = CONNECT_MS;
-  /** While an answer is waited for. Not the socket's own: each further question would put that off. */
+  /** Runs while a response is awaited. The socket's own timeout would be postponed by each further request. */
   #silence: NodeJS.Timeout | undefined;
 
   private constructor(address: Address, { tls, book, requestMaxBytes }: Access) {
@@ -80,12 +83,12 @@ export class Connection {
     this.#socket.once('connect', () => {
       peer = this.#socket.remoteAddress;
     });
-    // The hello leaves only then, and this process may have been busy before.
+    // The handshake is sent only after these steps, and this process may have been busy before them.
     for (const step of ['lookup', 'connect', 'secureConnect']) this.#socket.once(step, () => this.#awaitAnswer());
     const where = `${address.host}:${address.port}`;
     const fail = (why: string, fault?: EngineError, reason?: EngineErrorReason): void => {
       if (this.#waiting.length > 0) book.failed(peer);
-      // Whoever reads this did not ask yet, or does not know what became of it.
+      // Later requests were never sent. Those in flight get an unknown outcome below.
       this.#failure ??=
         fault ?? new EngineError('unavailable', `ZooKeeper: ${where}: ${why}`, { reason, outcome: 'not-applied' });
       this.#socket.destroy();
@@ -111,36 +114,36 @@ export class Connection {
     });
   }
 
-  /** `silentMs`: how long an answer may take before the connection is given up. */
+  /** Connects and opens or resumes a session. The connection is closed if a response takes longer than `silentMs`. */
   static async open(
     address: Address,
-    ticket: Ticket,
+    credentials: SessionCredentials,
     access: Access,
     silentMs: number,
-  ): Promise<{ readonly connection: Connection; readonly ticket: Ticket }> {
+  ): Promise<{ readonly connection: Connection; readonly credentials: SessionCredentials }> {
     const { digest } = access;
     const connection = new Connection(address, access);
-    const hello = new WireWriter().int(0).long(0n).int(ticket.timeoutMs).long(ticket.id).bytes(ticket.password);
+    const handshake = new WireWriter().int(0).long(0n).int(credentials.timeoutMs).long(credentials.id).bytes(credentials.password);
     const answered = new Promise<WireReader>((resolve, reject) => connection.#waiting.push({ resolve, reject }));
     connection.#awaitAnswer();
-    connection.#socket.write(hello.boolean(false).frame());
+    connection.#socket.write(handshake.boolean(false).frame());
     const answer = await answered;
     answer.int();
     const [timeoutMs, id, password] = [answer.int(), answer.long(), answer.bytes()];
     connection.#silentMs = silentMs;
-    // Any name is taken: whatever follows is refused if the name is not allowed to do it.
+    // The server accepts any credentials here, and refuses later requests that they do not permit.
     if (digest !== undefined && id !== 0n) {
       const auth = new WireWriter().int(AUTH).int(Op.auth).int(0).text('digest').text(digest);
       connection.#socket.write(auth.frame());
     }
-    return { connection, ticket: { id, password, timeoutMs } };
+    return { connection, credentials: { id, password, timeoutMs } };
   }
 
   get isClosed(): boolean {
     return this.#failure !== undefined;
   }
 
-  /** Open, and no answer is waited for. */
+  /** Open, with no request in flight. */
   get isIdle(): boolean {
     return !this.isClosed && this.#waiting.length === 0;
   }
@@ -155,7 +158,7 @@ export class Connection {
       this.#xid = nextXid(this.#xid);
       const writer = new WireWriter().int(this.#xid).int(type);
       write(writer);
-      // A process that waits for an answer must live on.
+      // Keep the process alive while it waits for a response.
       this.#socket.ref();
       const frame = writer.frame();
       this.#waiting.push({
@@ -171,7 +174,7 @@ export class Connection {
 
   #awaitAnswer(): void {
     clearTimeout(this.#silence);
-    // What came while this process stood still is read first.
+    // First read whatever arrived while this process was paused.
     const look = (): void =>
       void setImmediate(
         () =>
@@ -199,7 +202,7 @@ export class Connection {
 
   #receiveFrame(frame: Buffer): void {
     const reader = new WireReader(frame);
-    // The answer to the greeting has no header.
+    // The response to the handshake has no header.
     if (this.#xid === 0 && this.#waiting.length === 1) return this.#next()!.resolve(reader, 0n);
     const [xid, zxid, code] = [reader.int(), reader.long(), reader.int()];
     if (xid === NOTIFICATION) {
@@ -217,7 +220,7 @@ export class Connection {
     if (waiting?.xid !== xid) return this.#fail('a response arrived out of order');
     if (code === 0) waiting.resolve(reader, zxid);
     else waiting.reject(new ZooKeeperRefusal(code));
-    // Only now: if it cannot be read, its caller fails with the others.
+    // Dequeue it last, so that its caller fails with the others if the response cannot be parsed.
     this.#next();
   }
 

@@ -9,10 +9,10 @@ test('a server that has less than another session has seen is not believed witho
   const access = { addresses: [{ host: '127.0.0.1', port: 0 }], prefix: '/q', seen: { zxid: 0n } };
   const confirmationsAt = async (zxid: bigint): Promise<number> => {
     const ask = async (_type: number, _write: unknown, read: (reader: null, at: bigint) => unknown) => read(null, zxid);
-    open.mockResolvedValue({ connection: { isClosed: false, ask }, ticket: { id: 1n, timeoutMs: 1000 } } as never);
+    open.mockResolvedValue({ connection: { isClosed: false, ask }, credentials: { id: 1n, timeoutMs: 1000 } } as never);
     const session = new Session(access as never, 1000, {
       clock: { monotonic: () => 0 },
-      tellsMs: 100,
+      reportMs: 100,
       idlePart: 0.25,
     } as never);
     const confirm = vi.spyOn(session, 'confirm').mockResolvedValue(undefined);
@@ -30,11 +30,11 @@ test('a read after a slow sync goes over the same connection', async () => {
     return 1n;
   };
   const connection = { isClosed: false, isIdle: true, close() {}, ask };
-  open.mockResolvedValue({ connection, ticket: { id: 1n, timeoutMs: 1000 } } as never);
+  open.mockResolvedValue({ connection, credentials: { id: 1n, timeoutMs: 1000 } } as never);
   const access = { addresses: [{ host: '127.0.0.1', port: 0 }], prefix: '/q', seen: { zxid: 0n } };
   const session = new Session(access as never, 1000, {
     clock: { monotonic: () => now },
-    tellsMs: 100,
+    reportMs: 100,
     idlePart: 0.25,
   } as never);
   await session.sync();
@@ -46,7 +46,7 @@ test('a session that has moved reads nothing before its new server has caught up
   using open = vi.spyOn(Connection, 'open');
   const asked: number[] = [];
   const connection = { isClosed: true, ask: async (type: number) => asked.push(type) };
-  open.mockResolvedValue({ connection, ticket: { id: 1n, timeoutMs: 1000 } } as never);
+  open.mockResolvedValue({ connection, credentials: { id: 1n, timeoutMs: 1000 } } as never);
   const access = { addresses: [{ host: '127.0.0.1', port: 0 }] };
   const session = new Session(access as never, 1000, { clock: { monotonic: () => 0 }, idlePart: 1 } as never);
   await session.stat('/q');
@@ -64,7 +64,7 @@ test.each([
 ] as const)('a session whose hellos end with %s for all its time is left to end: %s', async (reason, isOver) => {
   using open = vi.spyOn(Connection, 'open');
   const connection = { isClosed: true, ask: async () => {} };
-  open.mockResolvedValueOnce({ connection, ticket: { id: 1n, timeoutMs: 4000 } } as never);
+  open.mockResolvedValueOnce({ connection, credentials: { id: 1n, timeoutMs: 4000 } } as never);
   open.mockRejectedValue(new EngineError('unavailable', 'cannot connect', { reason }));
   const access = { addresses: [{ host: '127.0.0.1', port: 0 }] };
   const session = new Session(access as never, 4000, { clock: { monotonic: () => 0 }, idlePart: 1 } as never);

@@ -1,12 +1,12 @@
 /**
- * A session outlives its connections, and ends when the servers have heard nothing of it for its time. Nobody pings: it lives for as long as somebody asks
- * something by it, which is what a lease needs.
+ * A session outlives its connections, and expires when the servers have not heard from it within its timeout. This
+ * client sends no pings: the session lives only while it is used, as a lease should.
  */
 
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { certificateFault } from '../net/certificates.ts';
-import { type Access, CONNECT_MS, Connection, type Ticket, ZooKeeperRefusal } from './connection.ts';
-import { Hearing, type Timing } from './hearing.ts';
+import { type Access, CONNECT_MS, Connection, type SessionCredentials, ZooKeeperRefusal } from './connection.ts';
+import { LeaderContact, type Timing } from './leader-contact.ts';
 import {
   type Acl,
   type Change,
@@ -24,19 +24,19 @@ import {
 
 const SILENT_MAX_MS = 5000;
 const NOTHING = new Uint8Array(0);
-/** What a follower cannot answer by itself, and leases ask. */
+/** The operations of leases that a follower forwards to the leader. */
 const BY_LEADER: readonly number[] = [Op.sync, Op.createWithStat, Op.multi];
 const CONFLICTS: readonly number[] = [Refused.noNode, Refused.nodeExists, Refused.badVersion, Refused.notEmpty];
 
-/** What the sessions of one engine have in common. */
+/** What the sessions of one backend share. */
 export interface Ensemble extends Access {
   readonly prefix: string;
-  /** The latest change that a server has told any of them of. */
+  /** The latest transaction id that any of them has seen. */
   readonly seen: { zxid: bigint };
 }
 
 export interface SessionTiming extends Timing {
-  /** A session connects anew when it has asked nothing for that part of its time. */
+  /** A session reconnects after being idle for this fraction of its timeout. */
   readonly idlePart: number;
 }
 
@@ -45,49 +45,51 @@ export class Session {
   readonly #acl: Acl;
   readonly #timeoutMs: number;
   readonly #idleMaxMs: number;
-  readonly #hearing: Hearing;
-  #ticket: Ticket;
+  readonly #hearing: LeaderContact;
+  #credentials: SessionCredentials;
   #connection: Connection | undefined;
   #confirming: Promise<unknown> = Promise.resolve();
   #nextConfirmation: Promise<unknown> | undefined;
   #opening: Promise<Connection> | undefined;
   #at = 0;
-  /** Connections in a row whose hello was not answered in time. */
+  /** Consecutive connections whose handshake timed out. */
   #unanswered = 0;
   #isOver = false;
 
   constructor(access: Ensemble, timeoutMs: number, timing: SessionTiming) {
     this.#access = access;
-    this.#hearing = new Hearing(timing);
-    // More has no place on the wire, and is more than any server grants.
+    this.#hearing = new LeaderContact(timing);
+    // A larger value does not fit on the wire, and no server would grant it.
     this.#timeoutMs = Math.min(Math.ceil(timeoutMs), 0x7fffffff);
     this.#idleMaxMs = this.#timeoutMs * timing.idlePart;
     this.#acl = access.digest === undefined ? { scheme: 'world', id: 'anyone' } : { scheme: 'auth', id: '' };
-    this.#ticket = { id: 0n, password: new Uint8Array(16), timeoutMs: this.#timeoutMs };
+    this.#credentials = { id: 0n, password: new Uint8Array(16), timeoutMs: this.#timeoutMs };
   }
 
-  /** The servers have forgotten it, or are left to, with everything that lived by it. */
+  /** Whether it has expired or been abandoned, with all its ephemeral nodes. */
   get isOver(): boolean {
     return this.#isOver;
   }
 
   get id(): bigint {
-    return this.#ticket.id;
+    return this.#credentials.id;
   }
 
-  /** How much of its time may have passed. */
+  /** An upper bound on how much of its timeout has passed. */
   get renewalLagMs(): number {
     return this.#hearing.renewalLagMs;
   }
 
-  /** Unless an answer is waited for. The next question connects to the same server again. */
+  /** Closes an idle connection. The next request reconnects to the same server. */
   disconnect(): void {
     if (this.#connection?.isIdle !== true) return;
     this.#connection.close();
     this.#connection = undefined;
   }
 
-  /** A server answers reads from its own copy, which may be behind. After this it has what the leader had committed when it was called. */
+  /**
+   * A server reads from its own copy, which may lag. After this call it has everything that the leader had committed.
+   */
   async sync(): Promise<void> {
     const { prefix, seen } = this.#access;
     const wanted = seen.zxid;
@@ -96,13 +98,16 @@ export class Session {
       (writer) => writer.text('/'),
       (_reader, at) => at,
     );
-    // Another session may have got a lock from the successor of this leader, and what is read under that must be its.
+    // Another session may have acquired a lock from this leader's successor, and reads under that lock must see the
+    // successor's state.
     if (zxid < wanted) await this.confirm(prefix);
   }
 
   /**
-   * Like `sync`, by a majority: a leader that has been replaced, and does not know yet, answers a `sync` by itself. It is a write, so all who ask while one is under way share the
-   * next. `path`: any that may be read, whether or not it is there.
+   * Like `sync`, but through a quorum, because a deposed leader answers a `sync` by itself. It is a write, so callers
+   * that arrive while one is in flight share the next.
+   *
+   * @param path Any readable path, which need not exist.
    */
   confirm(path: string): Promise<unknown> {
     this.#nextConfirmation ??= this.#confirming.then(() => {
@@ -126,7 +131,7 @@ export class Session {
     return this.#optional(Op.getData, path, (reader) => ({ data: reader.bytes(), stat: reader.stat() }));
   }
 
-  /** A node that goes with this session. The name that it gets begins as `path` does. */
+  /** Creates an ephemeral sequential node whose name starts with `path`. */
   async queue(path: string): Promise<{ readonly path: string; readonly stat: Stat }> {
     return this.#ask(
       Op.createWithStat,
@@ -135,7 +140,7 @@ export class Session {
     );
   }
 
-  /** With all above it. `container`: the servers remove it some time after its last child. */
+  /** Creates a node and its ancestors. The servers delete a `container` some time after its last child. */
   async ensure(path: string, kind: 'container' | 'persistent'): Promise<void> {
     const parent = path.slice(0, path.lastIndexOf('/'));
     const isContainer = kind === 'container';
@@ -157,7 +162,7 @@ export class Session {
     }
   }
 
-  /** False when it was not there. */
+  /** Returns false if the node did not exist. */
   async remove(path: string): Promise<boolean> {
     try {
       await this.#ask(
@@ -172,7 +177,10 @@ export class Session {
     }
   }
 
-  /** All in one step, or none: then `refused` says which could not be, as a node is not as it was expected. `zxid`: what the changed nodes are marked with. */
+  /**
+   * Applies all changes atomically. On a conflict, `refused` says which one failed. `zxid` is the transaction id of the
+   * changed nodes.
+   */
   async multi(
     changes: readonly Change[],
   ): Promise<{ refused: { at: number; code: number } | undefined; zxid: bigint }> {
@@ -185,7 +193,9 @@ export class Session {
     throw this.#translated(new ZooKeeperRefusal(answer.refused.code));
   }
 
-  /** Until a child of that node comes or goes, or it is gone itself. False when the connection or `signal` ends first. */
+  /**
+   * Waits until the node's children change or it is deleted. Returns false if the connection or `signal` ends first.
+   */
   async untilChanged(path: string, signal: AbortSignal): Promise<boolean> {
     const connection = await this.#connected();
     const rings = connection.events.listen(path, signal);
@@ -199,7 +209,7 @@ export class Session {
       return (await next).done !== true;
     } catch (error) {
       if (!(error instanceof ZooKeeperRefusal && error.code === Refused.noNode)) throw error;
-      // No watch was set that would.
+      // No watch was set, so end the listener by hand.
       connection.events.ring(path);
       return true;
     } finally {
@@ -222,9 +232,10 @@ export class Session {
     read: (reader: WireReader, zxid: bigint) => T,
   ): Promise<T> {
     const isByLeader = BY_LEADER.includes(type);
-    // A read stays with the server that has just caught up for it, however long that took.
+    // A read must stay on the server that has just been synced for it, however long that took.
     const idleMs = isByLeader ? this.#hearing.idleMs : this.#hearing.quietMs;
-    // One that was idle may be about to end, or have ended while this process stood still: of a new connection the leader hears at once.
+    // An idle session may be about to expire, or may have during a pause. A new connection reaches the leader
+    // immediately.
     if (idleMs > this.#idleMaxMs) this.disconnect();
     const connection = await this.#connected();
     const answered = this.#hearing.asks(isByLeader);
@@ -291,20 +302,20 @@ export class Session {
     const silentMs = Math.min(SILENT_MAX_MS, this.#timeoutMs / 3);
     let failure: unknown;
     const refusals: unknown[] = [];
-    // The one whose connection has ended is tried last.
+    // The server whose connection has ended is tried last.
     if (this.#connection !== undefined) this.#at += 1;
     for (let i = 0; i < addresses.length; i++) {
       const address = addresses[this.#at % addresses.length]!;
       const connected = this.#hearing.connects();
       try {
-        const { connection, ticket } = await Connection.open(address, this.#ticket, this.#access, silentMs);
-        this.#accept(connection, ticket);
+        const { connection, credentials } = await Connection.open(address, this.#credentials, this.#access, silentMs);
+        this.#accept(connection, credentials);
         connected();
         this.#unanswered = 0;
         return connection;
       } catch (error) {
         if (this.#isOver) throw error;
-        // The others may have the right certificate.
+        // The other servers may have the right certificate.
         const fault = error instanceof EngineError ? error : certificateFault('ZooKeeper', address.host, error);
         if (fault?.code === 'refused') refusals.push(fault);
         if (fault?.reason === 'no-response') this.#unanswered += 1;
@@ -312,7 +323,8 @@ export class Session {
         this.#at += 1;
       }
     }
-    // Each hello may have kept it alive, and with it leases that have ended here and cannot be given back.
+    // Each handshake may have kept the session alive, with leases that have ended here and cannot be released. Abandon
+    // it.
     if (this.id !== 0n && this.#unanswered * CONNECT_MS >= this.#timeoutMs) this.#isOver = true;
     if (2 * refusals.length > addresses.length) throw refusals[0];
     const { message, reason } = failure as EngineError;
@@ -324,28 +336,29 @@ export class Session {
     throw new EngineError('unavailable', message + hint, { reason, outcome: 'not-applied', cause: failure });
   }
 
-  #accept(connection: Connection, ticket: Ticket): void {
-    if (ticket.id === 0n) {
+  #accept(connection: Connection, credentials: SessionCredentials): void {
+    if (credentials.id === 0n) {
       this.#isOver = true;
       connection.close();
       throw ended();
     }
-    if (ticket.timeoutMs < this.#timeoutMs) {
+    if (credentials.timeoutMs < this.#timeoutMs) {
       connection.close();
-      const most = `its sessions last at most ${ticket.timeoutMs} ms`;
+      const most = `its sessions last at most ${credentials.timeoutMs} ms`;
       throw new EngineError(
         'refused',
-        `ZooKeeper: ${most}, not ${this.#timeoutMs}: set { ttlMs: ${ticket.timeoutMs} } or less, or raise maxSessionTimeout; records and lists need 10000`,
+        `ZooKeeper: ${most}, not ${this.#timeoutMs}: set { ttlMs: ${credentials.timeoutMs} } or less, or raise maxSessionTimeout; records and lists need 10000`,
       );
     }
-    // This server may lack what the session has done, and answers in order. To say `lastZxidSeen` instead would be refused for good after a restore.
-    if (this.#ticket.id !== 0n) connection.ask(Op.sync, (writer) => writer.text('/'), ignore).catch(ignore);
-    this.#ticket = { ...ticket, timeoutMs: this.#timeoutMs };
+    // This server may lack the session's writes, and it answers in order, so sync first. Sending `lastZxidSeen` instead
+    // would be refused permanently after a restore.
+    if (this.#credentials.id !== 0n) connection.ask(Op.sync, (writer) => writer.text('/'), ignore).catch(ignore);
+    this.#credentials = { ...credentials, timeoutMs: this.#timeoutMs };
     this.#connection = connection;
   }
 }
 
-/** The sessions of one purpose, by their time. */
+/** The sessions for one purpose, by timeout. */
 export class Sessions {
   readonly #access: Ensemble;
   readonly #timing: SessionTiming;
@@ -360,7 +373,7 @@ export class Sessions {
     for (const session of this.#sessions.values()) session.disconnect();
   }
 
-  /** One that ended while nobody needed it costs nothing but another attempt. */
+  /** Runs `work` on a session, and once more on a new one if that had expired while idle. */
   async on<T>(timeoutMs: number, work: (session: Session) => Promise<T>): Promise<T> {
     const session = this.#session(timeoutMs);
     try {

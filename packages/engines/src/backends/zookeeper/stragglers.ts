@@ -5,12 +5,13 @@ interface Straggler {
   readonly name: string;
   readonly session: { readonly isOver: boolean };
   readonly since: number;
-  lookAt: number;
+  checkAt: number;
 }
 
 /**
- * Attempts whose node was asked for without an answer. Servers do not always refuse that request once its session has moved on: one that has stood still takes the session
- * back by an old greeting, and observers count as the follower that they hang on. So the node may appear at any time, and is looked for ever more rarely.
+ * Attempts whose create request got no response. A server does not always refuse that request after the session has
+ * moved: one that was paused can take the session back through an old handshake, and observers count as the follower
+ * that they are attached to. So the node may appear at any time, and is checked for at growing intervals.
  */
 export class Stragglers {
   readonly #attempts = new Map<string, Straggler>();
@@ -20,15 +21,15 @@ export class Stragglers {
   }
 
   add(attempt: string, name: string, session: Straggler['session'], now: number): void {
-    this.#attempts.set(attempt, { name, session, since: now, lookAt: now + FIRST_MS });
+    this.#attempts.set(attempt, { name, session, since: now, checkAt: now + FIRST_MS });
   }
 
-  /** Those to look for now. One that still wants a node stays due. */
+  /** Yields the attempts to check now. One that still wants its node stays due. */
   *due(now: number, isWanted: (attempt: string) => boolean): Generator<[attempt: string, name: string]> {
     for (const [attempt, each] of this.#attempts) {
-      if (now < each.lookAt || isWanted(attempt)) continue;
+      if (now < each.checkAt || isWanted(attempt)) continue;
       const ageMs = now - each.since;
-      each.lookAt = now + ageMs;
+      each.checkAt = now + ageMs;
       if (each.session.isOver || ageMs > AGE_MAX_MS) this.#attempts.delete(attempt);
       if (!each.session.isOver) yield [attempt, each.name];
     }

@@ -1,4 +1,4 @@
-/** ZooKeeper's binary format, as far as it is needed: numbers are big-endian, text and bytes have their length before them. */
+/** The needed part of ZooKeeper's wire format. Numbers are big-endian, and strings and bytes are length-prefixed. */
 
 export const Op = {
   create: 1,
@@ -16,10 +16,10 @@ export const Op = {
   error: -1,
 } as const;
 
-/** The number of a request. 0 stands for the greeting, and those below it are the server's own. */
+/** The next request id. 0 is the handshake, and negative ids are reserved. */
 export const nextXid = (last: number): number => (last % 0x7fffffff) + 1;
 
-/** What the server refuses with. */
+/** The server's error codes. */
 export const Refused = {
   badArguments: -8,
   noNode: -101,
@@ -36,19 +36,19 @@ export const Refused = {
   throttled: -127,
 } as const;
 
-/** Create flags: gone with its session, and with a number after its name that grows within its parent. */
+/** Create flags: deleted with its session, and named with a sequence number that increases within its parent. */
 export const EPHEMERAL_SEQUENTIAL = 3;
 export const CONTAINER = 4;
 
 export interface Stat {
-  /** Of the transaction that created it: one count for the whole store. */
+  /** The id of the transaction that created it, from one counter for the whole store. */
   readonly createdBy: bigint;
   readonly changedBy: bigint;
-  /** Milliseconds since 1970. */
+  /** Milliseconds since the Unix epoch. */
   readonly createdAt: number;
-  /** Begins at 0 with each creation. */
+  /** Restarts at 0 when the node is recreated. */
   readonly version: number;
-  /** The session that it goes with; 0n for none. */
+  /** The session of an ephemeral node, or 0n. */
   readonly owner: bigint;
   readonly childCount: number;
 }
@@ -86,7 +86,7 @@ export class WireWriter {
     return this.bytes(Buffer.from(value));
   }
 
-  /** What was written, with its length before it. */
+  /** Returns the written bytes with their length prefix. */
   frame(): Buffer {
     const body = Buffer.concat(this.#parts);
     return Buffer.concat([new WireWriter().int(body.length).#parts[0]!, body]);
@@ -125,7 +125,7 @@ export class WireReader {
     return this.#bytes.readUInt8(this.#at - 1) !== 0;
   }
 
-  /** A copy. */
+  /** Returns a copy. */
   bytes(): Uint8Array {
     const length = Math.max(0, this.int());
     this.#at += length;
@@ -157,7 +157,7 @@ export class WireReader {
   }
 }
 
-/** A request that changes something, or must hold for others of the same transaction. `version` -1: any. */
+/** One operation of a transaction. A `version` of -1 matches any. */
 export type Change =
   | { readonly op: 'create'; readonly path: string; readonly data: Uint8Array }
   | { readonly op: 'setData'; readonly path: string; readonly data: Uint8Array; readonly version: number }
@@ -167,7 +167,7 @@ export function writeCreate(writer: WireWriter, path: string, data: Uint8Array, 
   writer.text(path).bytes(data).int(1).int(ALL_PERMISSIONS).text(acl.scheme).text(acl.id).int(flags);
 }
 
-/** All of them in one step, or none. */
+/** Writes an atomic transaction. */
 export function writeMulti(writer: WireWriter, changes: readonly Change[], acl: Acl): void {
   for (const change of changes) {
     writer.int(Op[change.op]).boolean(false).int(-1);
@@ -178,7 +178,7 @@ export function writeMulti(writer: WireWriter, changes: readonly Change[], acl: 
   writer.int(-1).boolean(true).int(-1);
 }
 
-/** Which was refused, and why; undefined when all were carried out. */
+/** Returns the failed operation and its code, or undefined if all were applied. */
 export function readMulti(reader: WireReader): { readonly at: number; readonly code: number } | undefined {
   for (let at = 0; !reader.isAtEnd; at++) {
     const type = reader.int();
@@ -188,7 +188,7 @@ export function readMulti(reader: WireReader): { readonly at: number; readonly c
     else if (type === Op.setData) reader.stat();
     else if (type === Op.error) {
       const code = reader.int();
-      // Those before the refused one have 0.
+      // The operations before the failed one have the code 0.
       if (code !== 0) return { at, code };
     }
   }

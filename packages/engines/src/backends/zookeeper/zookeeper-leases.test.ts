@@ -187,18 +187,18 @@ test('a node whose creation is committed only before the next write is removed',
 });
 
 async function afterUnansweredCreation() {
-  const line = waitingBehindOther();
-  const { queue } = line.session;
-  line.session.queue = () => Promise.reject(new Error('cut'));
-  await expect(line.acquire()).rejects.toThrow('cut');
-  line.session.queue = queue;
-  const pass = async (ms: number, meanwhile: () => unknown = line.sweep): Promise<void> => {
-    for (const end = line.state.nowMs + ms; line.state.nowMs < end; line.state.nowMs += 500) {
+  const queuePath = waitingBehindOther();
+  const { queue } = queuePath.session;
+  queuePath.session.queue = () => Promise.reject(new Error('cut'));
+  await expect(queuePath.acquire()).rejects.toThrow('cut');
+  queuePath.session.queue = queue;
+  const pass = async (ms: number, meanwhile: () => unknown = queuePath.sweep): Promise<void> => {
+    for (const end = queuePath.state.nowMs + ms; queuePath.state.nowMs < end; queuePath.state.nowMs += 500) {
       await meanwhile();
       await setImmediate();
     }
   };
-  return { ...line, pass };
+  return { ...queuePath, pass };
 }
 
 test('a node that is made a minute after its attempt has ended is removed, by few looks', async () => {

@@ -1,6 +1,6 @@
 /**
- * Records and logs. A node's version begins again when it was removed and created anew, so that a late write would pass. Hence each record has a child with a name of
- * its own, drawn when the record is created: a write asks for both.
+ * Records and logs. A node's version restarts when it is recreated, so a late write could pass its check. Each record
+ * therefore has a child with a random name, and a write checks both.
  */
 
 import type { Fence, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
@@ -11,32 +11,35 @@ import type { Session, Sessions } from './session.ts';
 import { type Change, Refused } from './wire.ts';
 import type { ZooKeeperLeases } from './zookeeper-leases.ts';
 
-export interface Place {
+export interface StoreParts {
   readonly sessions: Sessions;
-  /** For what a server may answer by cutting the connection, with all that is under way on it. */
+  /**
+   * Separate sessions for large requests, because a server may close the connection on one, failing everything in
+   * flight.
+   */
   readonly ofLarge: Sessions;
   readonly largeBytes: number;
   readonly leases: ZooKeeperLeases;
   readonly prefix: string;
-  /** 24 hex digits. */
+  /** Returns 24 random hexadecimal digits. */
   readonly drawId: () => string;
 }
 
-/** As locks have that say nothing else: so a server that gives those has records, too. */
+/** The default TTL of locks, so any server that supports those also supports records. */
 const SESSION_MS = 10_000;
-/** Renewals wait behind them. */
-const ASKED_AT_ONCE = 500;
+/** Bounded, because renewals wait behind these reads. */
+const CONCURRENT_READS = 500;
 const ID_BYTES = 12;
-/** Of one within a request, beside its path. */
+/** The size of one deletion in a request, without its path. */
 const DELETE_BYTES = 17;
 const NOTHING = new Uint8Array(0);
 
-const sessionsFor = ({ sessions, ofLarge, largeBytes }: Place, value: Uint8Array = NOTHING): Sessions =>
+const sessionsFor = ({ sessions, ofLarge, largeBytes }: StoreParts, value: Uint8Array = NOTHING): Sessions =>
   value.length > largeBytes ? ofLarge : sessions;
 
-/** Carries out all changes, or none: then it is undefined. `parent`: of what is created, made when it is missing. */
+/** Applies all changes atomically, and returns undefined on a conflict. `parent` is created if a new node needs it. */
 async function write(
-  { leases }: Place,
+  { leases }: StoreParts,
   session: Session,
   changes: readonly Change[],
   parent: string,
@@ -61,16 +64,16 @@ interface Found extends StoredRecord {
 }
 
 export class ZooKeeperRecords implements RecordStore {
-  readonly #place: Place;
+  readonly #parts: StoreParts;
   readonly #parent: string;
 
-  constructor(place: Place) {
-    this.#place = place;
-    this.#parent = `${place.prefix}/record`;
+  constructor(parts: StoreParts) {
+    this.#parts = parts;
+    this.#parent = `${parts.prefix}/record`;
   }
 
   async get(key: string): Promise<StoredRecord | undefined> {
-    const found = await this.#place.sessions.on(SESSION_MS, (session) => this.#find(session, key));
+    const found = await this.#parts.sessions.on(SESSION_MS, (session) => this.#find(session, key));
     return found && { value: found.value, revision: found.revision };
   }
 
@@ -89,20 +92,20 @@ export class ZooKeeperRecords implements RecordStore {
     ifRevision: bigint,
     under?: Fence,
   ): Promise<{ stored: boolean; revision: bigint }> {
-    return sessionsFor(this.#place, value).on(SESSION_MS, async (session) => {
+    return sessionsFor(this.#parts, value).on(SESSION_MS, async (session) => {
       const present = await this.#find(session, key);
       if ((present?.revision ?? 0n) === ifRevision) {
         const changes = this.#changes(this.#pathOf(key), value, present);
-        const revision = await write(this.#place, session, changes, this.#parent, under);
+        const revision = await write(this.#parts, session, changes, this.#parent, under);
         if (revision !== undefined) return { stored: true, revision: value === undefined ? 0n : revision };
-      } else if (under !== undefined && (await this.#place.leases.find(session, under)) === undefined)
+      } else if (under !== undefined && (await this.#parts.leases.find(session, under)) === undefined)
         throw leaseLost(under);
       return { stored: false, revision: (await this.#find(session, key))?.revision ?? 0n };
     });
   }
 
   #changes(path: string, value: Uint8Array | undefined, present: Found | undefined): Change[] {
-    const child = present?.child ?? this.#place.drawId();
+    const child = present?.child ?? this.#parts.drawId();
     const own = { path: `${path}/${child}`, version: -1 };
     if (value === undefined)
       return present === undefined
@@ -124,20 +127,20 @@ export class ZooKeeperRecords implements RecordStore {
   }
 
   async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
-    return this.#place.sessions.on(SESSION_MS, async (session) => {
+    return this.#parts.sessions.on(SESSION_MS, async (session) => {
       const keys = await this.#keys(session, prefix);
       const look = async (key: string): Promise<{ key: string; revision: bigint } | undefined> => {
         const stat = await session.stat(this.#pathOf(key));
-        // It may have been removed meanwhile.
+        // The record may have been deleted meanwhile.
         return stat && { key, revision: stat.changedBy };
       };
-      const found = await readEach(keys, look, ASKED_AT_ONCE);
+      const found = await readEach(keys, look, CONCURRENT_READS);
       return found.sort((a, b) => Buffer.compare(Buffer.from(a.key), Buffer.from(b.key)));
     });
   }
 
   keys(prefix: string): Promise<readonly string[]> {
-    return this.#place.sessions.on(SESSION_MS, (session) => this.#keys(session, prefix));
+    return this.#parts.sessions.on(SESSION_MS, (session) => this.#keys(session, prefix));
   }
 
   async #keys(session: Session, prefix: string): Promise<string[]> {
@@ -152,25 +155,25 @@ export class ZooKeeperRecords implements RecordStore {
 }
 
 export class ZooKeeperLogs implements LogStore {
-  readonly #place: Place;
+  readonly #parts: StoreParts;
 
-  constructor(place: Place) {
-    this.#place = place;
+  constructor(parts: StoreParts) {
+    this.#parts = parts;
   }
 
   append(log: string, position: bigint, entry: Uint8Array, under?: Fence): Promise<boolean> {
     const path = this.#pathOf(log);
     const changes: Change[] = [{ op: 'create', path: `${path}/${position}`, data: entry }];
     if (position > 0n) changes.unshift({ op: 'check', path: `${path}/${position - 1n}`, version: -1 });
-    return sessionsFor(this.#place, entry).on(
+    return sessionsFor(this.#parts, entry).on(
       SESSION_MS,
-      async (session) => (await write(this.#place, session, changes, path, under)) !== undefined,
+      async (session) => (await write(this.#parts, session, changes, path, under)) !== undefined,
     );
   }
 
   read(log: string, from: bigint, limit: number): Promise<readonly Uint8Array[]> {
     const path = this.#pathOf(log);
-    return this.#place.sessions.on(SESSION_MS, async (session) => {
+    return this.#parts.sessions.on(SESSION_MS, async (session) => {
       await session.sync();
       const count = (await session.stat(path))?.childCount ?? 0;
       const length = Math.max(0, Math.min(limit, count - Number(from)));
@@ -182,22 +185,22 @@ export class ZooKeeperLogs implements LogStore {
 
   remove(log: string, under?: Fence): Promise<void> {
     const path = this.#pathOf(log);
-    const { sessions, ofLarge, largeBytes } = this.#place;
+    const { sessions, ofLarge, largeBytes } = this.#parts;
     return sessions.on(SESSION_MS, async (session) => {
       for (let isGone = false; !isGone; ) {
         await session.sync();
         const entries = await session.children(path);
         const paths = entries === undefined ? [] : [...entries.map((entry) => `${path}/${entry}`), path];
         const changes = paths.map((each) => ({ op: 'delete', path: each, version: -1 }) as const);
-        const remove = (by: Session): Promise<bigint | undefined> => write(this.#place, by, changes, path, under);
+        const remove = (by: Session): Promise<bigint | undefined> => write(this.#parts, by, changes, path, under);
         const isLarge = paths.reduce((sum, each) => sum + each.length + DELETE_BYTES, 0) > largeBytes;
-        // Refused when something was appended meanwhile.
+        // The transaction fails if an entry was appended meanwhile.
         isGone = (await (isLarge ? ofLarge.on(SESSION_MS, remove) : remove(session))) !== undefined;
       }
     });
   }
 
   #pathOf(log: string): string {
-    return `${this.#place.prefix}/log/${pathPart(log)}`;
+    return `${this.#parts.prefix}/log/${pathPart(log)}`;
   }
 }

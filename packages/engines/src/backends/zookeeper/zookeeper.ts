@@ -12,12 +12,18 @@ import { Sessions } from './session.ts';
 import { ZooKeeperLeases } from './zookeeper-leases.ts';
 import { ZooKeeperLogs, ZooKeeperRecords } from './zookeeper-store.ts';
 
-/** Of the shortest session, which has two ticks: half a tick, and some time to spare. */
-const TELLS_PART = 0.3;
-/** A lease needs most of its session's time, a question only a moment. */
+/**
+ * The time within which a follower is pinged, as a fraction of the shortest session, which is two ticks: half a tick,
+ * plus a margin.
+ */
+const REPORT_FRACTION = 0.3;
+/**
+ * How long a session may be idle before it reconnects. A lease needs most of its session's timeout, and other requests
+ * only a moment.
+ */
 const [LEASES_IDLE_PART, DATA_IDLE_PART] = [0.25, 0.8];
 const USUAL_MAX_BYTES = 0xfffff;
-/** Of a request, for its paths. Leaves a million of the usual size. */
+/** Reserved in each request for its paths. With the default limit, a million bytes remain. */
 const SPARE_BYTES = USUAL_MAX_BYTES - 1_000_000;
 
 const OPTIONS: Names<ZooKeeperOptions> = {
@@ -77,9 +83,9 @@ export class ZooKeeperBackend implements Backend {
       prefix,
       seen: { zxid: 0n },
     };
-    const timing = { clock: env.clock, tellsMs: ttlMinMs * TELLS_PART };
+    const timing = { clock: env.clock, reportMs: ttlMinMs * REPORT_FRACTION };
     const sessions = (idlePart: number): Sessions => new Sessions(access, { ...timing, idlePart });
-    // What is written must not keep a lease alive that nobody renews.
+    // Separate sessions, so that writing data cannot keep an unrenewed lease alive.
     const [ofLeases, ofData, ofLarge] = [
       sessions(LEASES_IDLE_PART),
       sessions(DATA_IDLE_PART),

@@ -3,20 +3,20 @@ import { simulated } from '../../api/simulated.fixture.ts';
 import type { LeaseStore } from '../../ports/backend.ts';
 import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 
-/** One connection, on which each question takes so long. */
-function narrow(leases: LeaseStore, env: EngineEnv, questionMs = 20): void {
+/** Simulates one connection on which each request takes `requestMs`. */
+function narrow(leases: LeaseStore, env: EngineEnv, requestMs = 20): void {
   let last = Promise.resolve();
   Object.assign(leases, { maxConcurrentAcquires: 32 });
   for (const name of ['acquire', 'renew', 'release'] as const) {
     const ask = leases[name].bind(leases) as (...given: unknown[]) => Promise<never>;
     leases[name] = (...given: unknown[]): Promise<never> => {
-      last = last.then(() => sleep(env, questionMs));
+      last = last.then(() => sleep(env, requestMs));
       return last.then(() => ask(...given));
     };
   }
 }
 
-test('a thousand locks that are wanted together are all had, whoever gives up, and one of before is kept', () =>
+test('a burst of a thousand acquisitions succeeds despite cancellations, and costs no held lock', () =>
   simulated(async (shared, env, { leases }) => {
     narrow(leases, env);
     await using office = await shared.lock('leader').acquire();
@@ -28,7 +28,7 @@ test('a thousand locks that are wanted together are all had, whoever gives up, a
     expect(office.signal.aborted).toBe(false);
   }));
 
-test('each of them bears a silence for its own timeoutMs, and leaves its place', () =>
+test('during a silence each queued caller waits for its own timeoutMs, and then leaves the queue', () =>
   simulated(async (shared, env, { leases }) => {
     narrow(leases, env);
     const { acquire } = leases;
@@ -46,14 +46,14 @@ test('each of them bears a silence for its own timeoutMs, and leaves its place',
     expect(await shared.lock('next').run(() => 'served')).toBe('served');
   }));
 
-test('where even so many are more than the engine answers in time, elections are won all the same', () =>
+test('elections are won even if the backend cannot serve the usual concurrency in time', () =>
   simulated(async (shared, env, { leases }) => {
     narrow(leases, env, 250);
     const won = Array.from({ length: 300 }, (_, i) => shared.election(`tenant ${i}`).run(() => i));
     expect(await Promise.all(won)).toEqual([...won.keys()]);
   }, 600_000));
 
-test('many who wait, and ask again and again, cost no lock of their process', () =>
+test('hundreds of polling waiters do not cost their process a lock', () =>
   simulated(async (shared, env, { leases }) => {
     const names = Array.from({ length: 300 }, (_, i) => `customer ${i}`);
     for (const name of names) await leases.acquire({ name, attempt: 'other', ttlMs: 120_000, waits: false });
@@ -63,7 +63,7 @@ test('many who wait, and ask again and again, cost no lock of their process', ()
     expect(office.signal.aborted).toBe(false);
   }, 600_000));
 
-test('nor do they when they give up together', () =>
+test('hundreds of waiters that time out together do not cost their process a lock', () =>
   simulated(async (shared, env, { leases }) => {
     const names = Array.from({ length: 300 }, (_, i) => `customer ${i}`);
     for (const name of names) await leases.acquire({ name, attempt: 'other', ttlMs: 120_000, waits: false });
@@ -73,7 +73,7 @@ test('nor do they when they give up together', () =>
     expect([await shared.lock('free').run(() => 'had'), office.signal.aborted]).toEqual(['had', false]);
   }));
 
-test('nor do many that are given back together, behind which a free one does not wait', () =>
+test('a burst of releases costs no lock, and does not delay a free one', () =>
   simulated(async (shared, env, { leases }) => {
     narrow(leases, env, 50);
     await using office = await shared.lock('leader').acquire();

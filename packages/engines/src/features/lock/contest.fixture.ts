@@ -1,6 +1,6 @@
 /**
- * Processes that want one lock, in a simulated world in which they stand still, clocks go wrong, requests and answers are lost, and the engine forgets. What they write
- * under the lock is the history that is judged.
+ * Simulates processes that compete for one lock under pauses, clock errors, lost messages and data loss in the backend.
+ * Their writes under the lock form the history that is checked.
  */
 import { World } from '@quorate/sim/world';
 import { MemoryBackend } from '../../backends/memory/index.ts';
@@ -15,19 +15,19 @@ const TTL_MS = 1000;
 const TROUBLE_MS = 60_000;
 
 export interface Contest {
-  /** Tokens, in the order in which the engine took what was written under them. */
+  /** The token of each write, in the order in which the backend accepted them. */
   readonly written: readonly bigint[];
-  /** Writes of former holders, refused. */
+  /** The number of rejected writes by former holders. */
   readonly refused: number;
-  /** How often somebody acted under a signal that had not aborted while another had the lock, other than right after standing still. */
+  /** How often a process acted with a live signal while another held the lock, except right after a pause. */
   readonly overlaps: number;
-  /** Who had the lock once more after all troubles were over. */
+  /** The processes that acquired the lock again after the faults had ended. */
   readonly recovered: readonly string[];
 }
 
 export interface ContestOptions {
   readonly seed: bigint;
-  /** Whether the engine stops former holders. False to see that it matters. */
+  /** Whether writes are fenced. False shows that fencing matters. */
   readonly guarded: boolean;
 }
 
@@ -72,7 +72,7 @@ export async function contest({ seed, guarded }: ContestOptions): Promise<Contes
           for (let i = 0; i < 5 && !held.signal.aborted; i++) {
             await sleep(env, random.below(TTL_MS / 2));
             if (held.signal.aborted) break;
-            // What was due during a pause comes in a burst, the end of the lease among it.
+            // Timers that fell due during a pause fire in a burst, including the lease's expiry.
             if (present > held.token && world.nowMs > (pausedUntil.get(name) ?? 0) + 1) counts.overlaps += 1;
             await link.ask(() => append(held));
           }
@@ -104,13 +104,13 @@ export async function contest({ seed, guarded }: ContestOptions): Promise<Contes
   return { written, ...counts, recovered: [...recovered].sort() };
 }
 
-/** A run that must be right; throws with its seed otherwise. */
+/** Runs one seed, and throws with the seed if an invariant is violated. */
 export async function judged(seed: bigint): Promise<Contest> {
   const run = await contest({ seed, guarded: true });
   const wrong = (what: string): Error => new Error(`seed ${seed}: ${what}`);
   if (run.written.some((token, index) => token < (run.written[index - 1] ?? 0n))) throw wrong('a former holder wrote');
-  if (run.recovered.length < PROCESSES.length) throw wrong(`afterwards only ${run.recovered} had the lock again`);
-  // An engine that forgets gives the lock to another at once.
-  if (run.overlaps > 0 && seed % 2n === 1n) throw wrong('two acted at one time, and neither had stood still');
+  if (run.recovered.length < PROCESSES.length) throw wrong(`only ${run.recovered} acquired the lock after the faults`);
+  // A backend that loses its data grants the lock to another process immediately.
+  if (run.overlaps > 0 && seed % 2n === 1n) throw wrong('two holders overlapped, and neither had been paused');
   return run;
 }

@@ -18,7 +18,7 @@ async function simulated(work: (shared: Coordinator, env: Env) => Promise<void>)
 }
 
 describe('a lock', () => {
-  test('that is given after its caller has given up goes back, also when that answer is lost', () =>
+  test('that is granted after its caller has cancelled is released, even if that response is lost', () =>
     simulated(async (shared, env) => {
       const { leases } = shared.backend;
       const acquire = leases.acquire.bind(leases);
@@ -32,7 +32,7 @@ describe('a lock', () => {
       expect(await shared.locks()).toEqual([]);
     }));
 
-  test('gives what the work gives, and is free after it, also when that throws', () =>
+  test("returns the callback's result and is released afterwards, also if the callback throws", () =>
     simulated(async (shared) => {
       const lock = shared.lock('x');
       expect(await lock.run(({ name, token }) => `${name} ${token}`)).toBe('x 1');
@@ -42,12 +42,12 @@ describe('a lock', () => {
       expect(held.token).toBe(3n);
     }));
 
-  test('that the same code has already is refused, since it would wait for itself', () =>
+  test('refuses a nested acquisition, which would deadlock', () =>
     simulated(async (shared, env) => {
       const lock = shared.lock('x');
       const inner = (): Promise<string> => shared.lock('y').run(() => shared.lock('x').run(() => 'never'));
       await expect(lock.run(inner)).rejects.toThrow('this code already holds the lock x');
-      // Another name, another engine, and what runs on after the end are something else.
+      // Another name, another coordinator, and work that outlives the lock are not nested.
       expect(await lock.run(() => shared.lock('z').run(() => 'z'))).toBe('z');
       expect(
         await lock.run(() =>
@@ -72,7 +72,7 @@ describe('a lock', () => {
     release = resolve;
   });
 
-  test('that is not free in time is refused, and the error says who has it', () =>
+  test('times out after waitMaxMs, with an error that says which process holds it', () =>
     simulated(async (shared, env) => {
       const lock = shared.lock('x');
       const held = await lock.acquire({ waitMaxMs: 100 });
@@ -96,12 +96,12 @@ describe('a lock', () => {
     ['a permit of x', (shared) => shared.semaphore('x', { size: 2 })],
     ['x', (shared) => shared.readWriteLock('x', { readersMax: 2 }).read],
     ['x', (shared) => shared.readWriteLock('x', { readersMax: 2 }).write],
-  ])('is like a semaphore and a read-write lock: %s that is not free in time is refused', (what, accessOf) =>
+  ])('times out like a semaphore and a read-write lock: %s', (what, accessOf) =>
     simulated(async (shared, env) => {
       const other = new Coordinator(shared.backend, env);
       const held = [await accessOf(shared).acquire({ waitMaxMs: 100 })];
       if (what !== 'x') held.push(await accessOf(shared).acquire({ waitMaxMs: 100 }));
-      // Whoever reads lets others read, but nobody write.
+      // A reader admits other readers, but no writer.
       const wanted = (from: Coordinator): Access =>
         what === 'x' ? from.readWriteLock('x', { readersMax: 2 }).write : accessOf(from);
       const ours = `${what} was not free within 100 ms: this process already holds it`;
@@ -120,7 +120,7 @@ describe('a lock', () => {
     ['several', (shared) => shared.lockAll(['x', 'y'])],
     ['a semaphore', (shared) => shared.semaphore('x', { size: 2 })],
     ['a read-write lock', (shared) => shared.readWriteLock('x').write],
-  ])('is not said to be held when the engine is only slow, or full: %s', (_what, wanted) =>
+  ])('is not reported as held when the backend is only slow or full: %s', (_what, wanted) =>
     simulated(async (shared, env) => {
       const link = new PortLink();
       link.set('hold');
@@ -132,7 +132,7 @@ describe('a lock', () => {
     }),
   );
 
-  test('that the engine has forgotten is not blamed on its silence', () =>
+  test('that the backend has lost is not reported as a timeout', () =>
     simulated(async (shared, env) => {
       const { signal } = await shared.lock('x').acquire();
       shared.backend.leases.renew = async () => false;
@@ -140,7 +140,7 @@ describe('a lock', () => {
       expect(signal.reason.message).toContain('revoked or lost it');
     }));
 
-  test('is not taken by who gives up in the same moment, first in line or not', () =>
+  test('is not acquired by a caller that cancels at the same moment, wherever it is in the queue', () =>
     simulated(async (shared) => {
       for (const isFree of [true, false]) {
         const held = isFree ? undefined : await shared.lock('x').acquire();
@@ -154,7 +154,7 @@ describe('a lock', () => {
       }
     }));
 
-  test('is renewed for as long as the work takes, and aborts its signal with the release', () =>
+  test('is renewed while the work runs, and aborts its signal on release', () =>
     simulated(async (shared, env) => {
       const held = await shared.lock('x', { ttlMs: 300 }).acquire();
       await sleep(env, 60_000);
@@ -163,11 +163,11 @@ describe('a lock', () => {
       expect(held.signal.reason).toMatchObject({ code: 'lease-lost', message: 'x was released by its holder' });
     }));
 
-  test('that all want again at once goes round among them, also when the engine tells nobody that it is free', () =>
+  test('rotates among processes that all want it again, even without notifications', () =>
     simulated(async (_shared, env) => {
       const engine = new MemoryBackend(env);
       const { leases } = engine;
-      /** As over a network: half a millisecond there, and back. */
+      /** Adds half a millisecond of network delay each way. */
       const far =
         <A extends unknown[], T>(call: (...args: A) => Promise<T>) =>
         async (...args: A): Promise<T> => {
@@ -192,7 +192,7 @@ describe('a lock', () => {
       expect(Math.max(...waits)).toBeLessThan(1000);
     }));
 
-  test('that was lost for want of a free connection says so', () =>
+  test('that was lost for lack of a free connection says so', () =>
     simulated(async (_shared, env) => {
       const engine = new MemoryBackend(env);
       const { leases } = engine;
@@ -211,7 +211,7 @@ describe('a lock', () => {
     }));
 
   test.each([
-    ['a name that is none', (shared: Coordinator) => shared.lock(7 as never), 'name must be a string, not 7'],
+    ['a name that is not a string', (shared: Coordinator) => shared.lock(7 as never), 'name must be a string, not 7'],
     ['no time', (shared: Coordinator) => shared.lock('x', { ttlMs: Number.NaN }), 'ttlMs must be a number > 0'],
     ['a lease that is too short', (shared: Coordinator) => shared.lock('x', { ttlMs: 1 }), 'at least 10 on memory'],
     ['no work', (shared: Coordinator) => shared.lock('x').run('work' as never), "fn must be a function, not 'work'"],
@@ -221,14 +221,14 @@ describe('a lock', () => {
   });
 });
 
-describe('a lock that is entered by a token', () => {
-  test('is named to code that nests without one', () =>
+describe('a lock that is re-entered with a token', () => {
+  test('is suggested to code that nests without a token', () =>
     simulated(async (shared) => {
       const lock = shared.lock('x');
       await expect(lock.run(() => lock.acquire())).rejects.toThrow('{ token: held.token }');
     }));
 
-  test('ends with the outer hold: at once in its process, within a second in another', () =>
+  test('ends with the outer handle: immediately in its process, and within a second in another', () =>
     simulated(async (shared, env) => {
       const outer = await shared.lock('x').acquire();
       const { token } = outer;
@@ -256,7 +256,7 @@ describe('a lock that is entered by a token', () => {
       expect(far.signal.reason).toMatchObject({ code: 'lease-lost' });
     }));
 
-  test('refuses the token of another name, and what is no token', () =>
+  test('refuses the token of another lock, and a value that is not a token', () =>
     simulated(async (shared) => {
       const { token } = await shared.lock('xy').acquire();
       await expect(shared.lock('x').acquire({ token })).rejects.toMatchObject({ code: 'lease-lost' });
@@ -265,7 +265,7 @@ describe('a lock that is entered by a token', () => {
 });
 
 describe('an election', () => {
-  test('goes on while the engine is away, and ends with errors that will not pass', () =>
+  test('continues through an outage, and ends on a permanent error', () =>
     simulated(async (_shared, env) => {
       const link = new PortLink();
       const shared = new Coordinator(link.before(new MemoryBackend(env)), env);
@@ -279,7 +279,7 @@ describe('an election', () => {
       await expect(shared.election('x').run(() => 'never')).rejects.toMatchObject({ code: 'closed' });
     }));
 
-  test('is left by who is told to, as a candidate and in office', () =>
+  test('ends when its signal aborts, for a candidate and for the leader', () =>
     simulated(async (shared, env) => {
       const controller = new AbortController();
       const { signal } = controller;
@@ -299,7 +299,7 @@ describe('an election', () => {
     }));
 });
 
-test('closing sends waiters away, asks holders to stop, and gives back what they keep', () =>
+test('close rejects waiters, asks holders to stop, and releases the locks that remain', () =>
   simulated(async (shared, env) => {
     const seen: string[] = [];
     const running = shared.lock('a').run(async ({ signal }) => {

@@ -4,7 +4,7 @@ import { MemoryBackend } from '../../backends/memory/index.ts';
 import { Coordinator } from '../../coordinator.ts';
 import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 
-/** Two processes, whose engine is beside them. */
+/** Simulates two processes on one backend, without network delay. */
 async function simulated(work: (shared: readonly Coordinator[], env: EngineEnv) => Promise<void>): Promise<void> {
   const world = new World({ seed: 1n });
   const node = world.node('a');
@@ -16,8 +16,8 @@ async function simulated(work: (shared: readonly Coordinator[], env: EngineEnv) 
   await world.settle(run, 600_000);
 }
 
-describe('several names as one lock', () => {
-  test('are had by one at a time, and nobody waits for ever, whatever order they are given in', () =>
+describe('the locks of lockAll', () => {
+  test('have one holder at a time and never deadlock, in any order of names', () =>
     simulated(async ([first, second], env) => {
       const busy = new Set<string>();
       let runs = 0;
@@ -36,7 +36,7 @@ describe('several names as one lock', () => {
       expect(runs).toBe(12);
     }));
 
-  test('are not said to be those of another process when they go from hand to hand in this one', () =>
+  test('are not attributed to another process while they pass between callers in this one', () =>
     simulated(async ([first]) => {
       const both = first!.lockAll(['ann', 'bob']);
       const taking = both.acquire();
@@ -46,7 +46,7 @@ describe('several names as one lock', () => {
       await (await taking).release();
     }));
 
-  test('are none of them kept by who gives up waiting for one', () =>
+  test('are all released if the caller stops waiting for one', () =>
     simulated(async ([first, second]) => {
       const held = await second!.lock('bob').acquire();
       const both = first!.lockAll(['bob', 'ann']);
@@ -59,7 +59,7 @@ describe('several names as one lock', () => {
       expect(joint.signal.aborted).toBe(false);
     }));
 
-  test('tell their holder when one of them is lost, and are taken anew when that was before all were there', () =>
+  test('abort the signal when one is lost, and are acquired again if that happens before all are held', () =>
     simulated(async ([first, second], env) => {
       const { leases } = first!.backend;
       const lose = async (name: string): Promise<void> => {
@@ -84,7 +84,7 @@ describe('several names as one lock', () => {
       expect(await second!.lockAll(['ann', 'bob']).run(() => 'free')).toBe('free');
     }));
 
-  test('are refused at once within one of them, also while another is held by who waits for that one', () =>
+  test('are refused immediately when nested in one of them, even if another is held by a waiter for that one', () =>
     simulated(async ([first, second], env) => {
       let other: Promise<string> | undefined;
       const within = first!.lock('bob').run(async () => {
@@ -96,7 +96,7 @@ describe('several names as one lock', () => {
       expect(await other).toBe('done');
     }));
 
-  test('are refused within themselves, and when there are none', () =>
+  test('are refused when nested in themselves, and without names', () =>
     simulated(async ([shared]) => {
       const both = shared!.lockAll(['ann', 'bob']);
       const within = both.run(() => shared!.lock('bob').acquire());

@@ -5,8 +5,8 @@ import { Coordinator } from '../../coordinator.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 
-test.each(['asks for it again', 'renews another'])(
-  'a release that has met an outage is made up for when its process %s',
+test.each(['acquires it again', 'renews another'])(
+  'a release that failed in an outage is retried when the process %s',
   (how) =>
     simulated(async (shared, env, engine) => {
       const release = engine.leases.release.bind(engine.leases);
@@ -24,7 +24,7 @@ test.each(['asks for it again', 'renews another'])(
 );
 
 test.each([0, 60_000])(
-  'a lost lease that the engine still has is given back once its work has ended, %i ms later too',
+  'a lost lease that the backend still has is released after its work ends, even %i ms later',
   (awayMs) =>
     simulated(async (shared, env, { leases }) => {
       const acquire = leases.acquire.bind(leases);
@@ -45,10 +45,9 @@ test.each([0, 60_000])(
 test.each<[string, (shared: Coordinator) => Promise<unknown>]>([
   ['a lock', (shared) => shared.lock('x').run(({ signal }) => once(signal, 'abort'))],
   ['a registration', (shared) => shared.register('web', {}, { id: 'one' })],
-])('the lost lease of %s that the engine still has is given back by close()', (_what, hold) =>
+])('close() releases the lost lease of %s if the backend still has it', (_what, hold) =>
   simulated(async (_shared, env, engine) => {
-    // What is in memory is asked without the warnings of outages between.
-    const shared = new Coordinator<never>(Object.assign(engine, { name: 'server' }), env);
+    const shared = new Coordinator<never>(engine, env);
     const { leases } = engine;
     const acquire = leases.acquire.bind(leases);
     const away = (): Promise<never> => Promise.reject(new EngineError('unavailable', 'away'));
@@ -61,7 +60,7 @@ test.each<[string, (shared: Coordinator) => Promise<unknown>]>([
   }),
 );
 
-test('a lost number of ids that the engine still has is given back, so that it can be had again', () =>
+test('a lost worker id that the backend still has is released, so that it can be acquired again', () =>
   simulated(async (shared, env, { leases }) => {
     const [acquire, renew] = [leases.acquire.bind(leases), leases.renew.bind(leases)];
     const away = (): Promise<never> => Promise.reject(new EngineError('unavailable', 'away'));
@@ -74,7 +73,7 @@ test('a lost number of ids that the engine still has is given back, so that it c
     expect(ids.next()).toMatch(/^\d+$/);
   }));
 
-test.each(['unknown', 'not-applied'] as const)('a take whose first question was %s is so, whatever the last', (first) =>
+test.each(['unknown', 'not-applied'] as const)('an acquisition whose first request had the outcome %s reports that, whatever the last one had', (first) =>
   simulated(async (shared, _env, { leases }) => {
     let asked = 0;
     leases.acquire = () =>

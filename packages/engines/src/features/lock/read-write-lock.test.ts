@@ -11,7 +11,7 @@ interface Process {
   readonly link: PortLink;
 }
 
-/** Two processes around one engine, in simulated time. */
+/** Simulates two processes on one backend. */
 async function simulated(work: (env: Env, first: Process, second: Process) => Promise<void>): Promise<void> {
   const world = new World({ seed: 1n });
   const node = world.node('a');
@@ -28,7 +28,7 @@ async function simulated(work: (env: Env, first: Process, second: Process) => Pr
 }
 
 describe('a read-write lock', () => {
-  test('lets nobody in beside a writer who was cut off while entering', () =>
+  test('admits no one beside a writer that was partitioned while entering', () =>
     simulated(async (env, first, second) => {
       const options = { ttlMs: 1000, readersMax: 1 };
       const [cut, other] = [first, second].map(({ shared }) => shared.readWriteLock('x', options));
@@ -50,7 +50,7 @@ describe('a read-write lock', () => {
       expect(seen).toEqual(['write', 'written', 'read']);
     }));
 
-  test('is given to nobody who has lost it already, while places were given back', () =>
+  test('is not given to a caller that lost it while slots were being released', () =>
     simulated(async (env, { shared }) => {
       const engine = shared.backend;
       let silentUntil = 0;
@@ -76,7 +76,7 @@ describe('a read-write lock', () => {
     ['read', 'write', 'this code already holds the read lock x'],
     ['write', 'read', 'this code already holds the write lock x'],
     ['write', 'write', 'this code already holds the write lock x'],
-  ])('within %s refuses %s, which would wait for itself', (outer, inner, message) =>
+  ])('refuses, within %s, a nested %s that would deadlock', (outer, inner, message) =>
     simulated(async (_env, { shared }) => {
       const accessTo = (kind: 'read' | 'write'): Access => shared.readWriteLock('x')[kind];
       await expect(accessTo(outer).run(() => accessTo(inner).run(() => 'never'))).rejects.toThrow(message);
@@ -84,7 +84,7 @@ describe('a read-write lock', () => {
     }),
   );
 
-  test('may be read by who reads already, also while a writer waits, and is kept until both have ended', () =>
+  test('admits a nested reader even while a writer waits, and stays held until both have ended', () =>
     simulated(async (env, { shared }, second) => {
       const seen: string[] = [];
       const { read } = shared.readWriteLock('x', { readersMax: 1 });
@@ -109,7 +109,7 @@ describe('a read-write lock', () => {
 test.each([
   [1, 'this code already holds the only permit of x'],
   [2, 'this code already holds all 2 permits of x'],
-])('a semaphore of %i refuses who has all of its permits and wants another', (size, message) =>
+])('a semaphore of size %i refuses a nested acquisition by the holder of all its permits', (size, message) =>
   simulated(async (_env, { shared }) => {
     const semaphore = shared.semaphore('x', { size });
     const nest = (depth: number): Promise<unknown> => semaphore.run(() => (depth === 0 ? 'never' : nest(depth - 1)));
@@ -118,7 +118,7 @@ test.each([
   }),
 );
 
-test('who reads may take it again while a writer waits, and has it until he releases that', () =>
+test('a reader can acquire again while a writer waits, and holds the lock until it releases that handle', () =>
   simulated(async (env, { shared }, second) => {
     const { read } = shared.readWriteLock('x');
     let hasWritten = false;
@@ -137,7 +137,7 @@ test('who reads may take it again while a writer waits, and has it until he rele
     expect([await writing, inner.signal.aborted, await shared.locks()]).toEqual([true, true, []]);
   }));
 
-test('a leader who was asked to stop does not wait for himself', () =>
+test('a leader that was asked to stop still cannot deadlock on its own lock', () =>
   simulated(async (_env, { shared }) => {
     const stop = new AbortController();
     const lead = () => {
@@ -147,14 +147,14 @@ test('a leader who was asked to stop does not wait for himself', () =>
     await expect(shared.election('x').run(lead, { signal: stop.signal })).rejects.toThrow('already holds the lock x');
   }));
 
-test('nor does one who is stopped by the end of another hold, and his result counts', () =>
+test("a leader that is stopped by another lock's signal cannot either, and its result is returned", () =>
   simulated(async (_env, { shared }) => {
     const other = await shared.lock('other').acquire();
     const lead = () => other.release().then(() => shared.lock('x').acquire().catch(String));
     expect(await shared.election('x').run(lead, { signal: other.signal })).toContain('already holds the lock x');
   }));
 
-test('reads that a reader has planned pass no writer once he has ended', () =>
+test('reads that a reader scheduled do not overtake a writer once that reader has ended', () =>
   simulated(async (env, { shared }) => {
     const { read, write } = shared.readWriteLock('x');
     let hasWritten = false;
@@ -165,7 +165,7 @@ test('reads that a reader has planned pass no writer once he has ended', () =>
     expect(await write.run(() => (hasWritten = true), { waitMaxMs: 5000 })).toBe(true);
   }));
 
-test('who releases an inner read keeps the outer one', () =>
+test('releasing an inner read keeps the outer one', () =>
   simulated(async (_env, { shared }) => {
     const { read } = shared.readWriteLock('x');
     await read.run(async ({ signal }) => {

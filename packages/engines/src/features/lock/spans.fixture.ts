@@ -1,4 +1,7 @@
-/** Processes in a troubled world that hold something again and again. What is judged is when they believed that they held it. */
+/**
+ * Simulates processes that repeatedly hold a lock under faults, and checks the spans in which each believed that it
+ * did.
+ */
 import type { Env } from '@quorate/env';
 import { expect } from 'vitest';
 import { troubledWorld } from '../../backends/memory/troubled-world.fixture.ts';
@@ -9,7 +12,7 @@ import type { LockHandle } from './lock-handle.ts';
 
 const OPTIONS = { ttlMs: 1000 };
 
-/** `from`, `to`: in the order of all events. */
+/** `from` and `to` are positions in the global order of events. */
 interface Span {
   readonly role: string;
   readonly token: bigint;
@@ -19,7 +22,7 @@ interface Span {
 
 type Role = (shared: Coordinator, work: (held: LockHandle) => Promise<void>) => Promise<unknown>;
 
-/** Each process plays each role, all at once. Throws unless each of these has its turn again after the troubles. */
+/** Every process plays every role concurrently. Throws unless each of them succeeds again after the faults. */
 async function spansOf(seed: bigint, roles: Readonly<Record<string, Role>>): Promise<Span[]> {
   const spans = new Map<number, Span>();
   const recovered = new Set<string>();
@@ -28,7 +31,8 @@ async function spansOf(seed: bigint, roles: Readonly<Record<string, Role>>): Pro
   let isCalm = false;
   const hold = async (env: Env, role: string, { token, signal }: LockHandle): Promise<void> => {
     const from = ++events;
-    // A moment counts once the signal has outlived it: what was due while the process stood still comes in a burst, the end of the lease among it.
+    // A moment counts only once the signal has outlived it, because timers that fell due during a pause fire in a
+    // burst, including the lease's expiry.
     for (let i = 0, to = from; i < 4; i++, to = ++events) {
       await sleep(env, 1 + env.random.stream('work').below(300));
       if (signal.aborted) return;
@@ -55,11 +59,11 @@ async function spansOf(seed: bigint, roles: Readonly<Record<string, Role>>): Pro
       return recovered.size === all;
     },
   });
-  expect(recovered.size, `seed ${seed}: who had a turn afterwards`).toBe(all);
+  expect(recovered.size, `seed ${seed}: roles that succeeded after the faults`).toBe(all);
   return [...spans.values()].sort((a, b) => a.from - b.from);
 }
 
-/** For the beginning of each span, all that held then. */
+/** For the start of each span, the spans that were active then. */
 const crowdsOf = (spans: readonly Span[]): Span[][] =>
   spans.map(({ from: at }) => spans.filter(({ from, to }) => from <= at && at <= to));
 
@@ -67,11 +71,11 @@ const mostOf = (crowds: readonly Span[][]): number => Math.max(...crowds.map(({ 
 
 function expectGrowing(seed: bigint, spans: readonly Span[]): void {
   const stale = spans.filter(({ token }, i) => token <= (spans[i - 1]?.token ?? 0n));
-  expect(stale, `seed ${seed}: tokens that did not grow`).toEqual([]);
+  expect(stale, `seed ${seed}: tokens that did not increase`).toEqual([]);
 }
 
-/** Never more holders than permits. Gives the most that there were. */
-export async function semaphoreInTrouble(seed: bigint): Promise<number> {
+/** Checks that there are never more holders than permits. Returns the maximum. */
+export async function semaphoreUnderFaults(seed: bigint): Promise<number> {
   const kept = new WeakMap<Coordinator, ReturnType<Coordinator['semaphore']>>();
   const role: Role = (shared, work) => {
     if (!kept.has(shared)) kept.set(shared, shared.semaphore('x', { ...OPTIONS, size: 2 }));
@@ -82,8 +86,10 @@ export async function semaphoreInTrouble(seed: bigint): Promise<number> {
   return most;
 }
 
-/** A writer is alone, and has a larger token than the one before. Gives the most readers that there were. */
-export async function readWriteLockInTrouble(seed: bigint): Promise<number> {
+/**
+ * Checks that a writer is alone and has a greater token than the previous one. Returns the maximum number of readers.
+ */
+export async function readWriteLockUnderFaults(seed: bigint): Promise<number> {
   const options = { ...OPTIONS, readersMax: 2 };
   const spans = await spansOf(seed, {
     read: (shared, work) => shared.readWriteLock('x', options).read.run(work),
@@ -96,8 +102,8 @@ export async function readWriteLockInTrouble(seed: bigint): Promise<number> {
   return mostOf(crowds);
 }
 
-/** One leader at a time, each in a later term. Gives how many terms there were. */
-export async function electionInTrouble(seed: bigint): Promise<number> {
+/** Checks that there is one leader at a time, each in a later term. Returns the number of terms. */
+export async function electionUnderFaults(seed: bigint): Promise<number> {
   const spans = await spansOf(seed, { lead: (shared, work) => shared.election('x', OPTIONS).run(work) });
   expect(mostOf(crowdsOf(spans)), `seed ${seed}: leaders at a time`).toBe(1);
   expectGrowing(seed, spans);

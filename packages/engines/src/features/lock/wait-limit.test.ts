@@ -3,8 +3,9 @@ import { simulated } from '../../api/simulated.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { observe } from '../../runtime/tracing/observe.ts';
+import { type Coordinator } from '../../coordinator.ts';
 
-test('who gives up a lock of several parts does not wait for a slow engine to take them back', () =>
+test('cancelling a lock with several leases does not wait for a slow backend to release them', () =>
   simulated(async (shared, env, { leases }) => {
     const { read, write } = shared.readWriteLock('x');
     const held = [await read.acquire(), await shared.lock('b').acquire()];
@@ -21,7 +22,7 @@ test('who gives up a lock of several parts does not wait for a slow engine to ta
     expect(await shared.locks()).toEqual([]);
   }));
 
-test('who gives up was refused where another has the lock, and has failed where the engine is silent', () =>
+test('a timeout counts as refused if another process holds the lock, and as failed if the backend is silent', () =>
   simulated(async (shared, _env, { leases }) => {
     await shared.lock('taken').acquire();
     const outcomes: string[] = [];
@@ -32,7 +33,7 @@ test('who gives up was refused where another has the lock, and has failed where 
     expect(outcomes).toEqual(['refused', 'failed']);
   }));
 
-test('in an outage nobody is told of others before him, though another hold ends meanwhile', () =>
+test('in an outage, a timeout is not blamed on the local queue, even if another lock ends meanwhile', () =>
   simulated(async (shared, env, { leases }) => {
     const other = await shared.lock('other').acquire();
     leases.acquire = () => Promise.reject(new EngineError('unavailable', 'away'));
@@ -42,7 +43,7 @@ test('in an outage nobody is told of others before him, though another hold ends
     expect(await Promise.all(waits)).toEqual(Array(3).fill(expect.stringContaining('the backend did not respond')));
   }));
 
-test.each(['lock', 'write'])('a %s that more want than it can serve goes on serving, and blames no engine', (kind) =>
+test.each(['lock', 'write'])('an overloaded %s keeps serving callers, and does not blame the backend', (kind) =>
   simulated(async (shared, env, { leases }) => {
     const acquire = leases.acquire.bind(leases);
     leases.acquire = (request) => sleep(env, 10).then(() => acquire(request));
@@ -56,7 +57,7 @@ test.each(['lock', 'write'])('a %s that more want than it can serve goes on serv
   }),
 );
 
-test('one slow answer does not let those without a time limit pass the others for ever', () =>
+test('one slow response does not let callers without a deadline overtake the others indefinitely', () =>
   simulated(async (shared, env, { leases }) => {
     const [acquire, delays] = [leases.acquire.bind(leases), [1, 1, 300]];
     leases.acquire = (request) => sleep(env, delays.shift() ?? 1).then(() => acquire(request));
@@ -74,7 +75,7 @@ test('one slow answer does not let those without a time limit pass the others fo
     await Promise.all(working);
   }));
 
-test('who was told to wait and gives up in an outage hears of the outage', () =>
+test('a waiter that times out during an outage is told of the outage', () =>
   simulated(async (shared, env, { leases }) => {
     await leases.acquire({ name: 'x', attempt: 'other', ttlMs: 2000, waits: false });
     const waiting = shared.lock('x').acquire({ waitMaxMs: 9000 });
@@ -83,7 +84,7 @@ test('who was told to wait and gives up in an outage hears of the outage', () =>
     await expect(waiting).rejects.toThrow('another process held it, and then the backend failed: it is down');
   }));
 
-test('a lock of several parts says so when its lease is too short to get them all', () =>
+test('a lock with several leases reports a TTL that is too short to acquire them all', () =>
   simulated(async (shared, env, { leases }) => {
     const [acquire, renew] = [leases.acquire.bind(leases), leases.renew.bind(leases)];
     leases.acquire = (request) => acquire(request).finally(() => sleep(env, 300));
@@ -92,7 +93,7 @@ test('a lock of several parts says so when its lease is too short to get them al
       await expect(lock.acquire()).rejects.toThrow('use a longer ttlMs');
   }));
 
-test.each(['lockAll', 'write'])('%s waits on through outages, however many', (kind) =>
+test.each(['lockAll', 'write'])('%s keeps waiting through any number of outages', (kind) =>
   simulated(async (shared, env, { leases }) => {
     const name = kind === 'lockAll' ? 'b' : 'semaphore/0/readers/x';
     await leases.acquire({ name, attempt: 'other', ttlMs: 3_600_000, waits: false });
@@ -104,7 +105,7 @@ test.each(['lockAll', 'write'])('%s waits on through outages, however many', (ki
       leases.renew = () => Promise.reject(new EngineError('unavailable', 'it is down'));
       await sleep(env, 12_000);
       leases.renew = renew;
-      // It gets the last part, and begins anew behind somebody else.
+      // It acquires the last lease, and starts over behind another holder.
       const first = kind === 'lockAll' ? 'a' : 'read-write/x';
       await leases.acquire({ name: first, attempt: `third ${outage}`, ttlMs: 8000, waits: false });
       if (kind === 'lockAll') await leases.release(name, 'other');
@@ -115,3 +116,23 @@ test.each(['lockAll', 'write'])('%s waits on through outages, however many', (ki
     expect(await ending).toBe('had');
   }),
 );
+
+const refuse = (): Promise<never> => Promise.reject(new EngineError('refused', 'no right'));
+
+test.each<[string, (shared: Coordinator) => Promise<unknown>]>([
+  ['lockAll', (shared) => shared.lockAll(['ann', 'bob']).acquire()],
+  ['a reader', (shared) => shared.readWriteLock('stock').read.acquire()],
+])('%s that fails halfway reports not-applied only if every lease was released', async (_, takeParts) => {
+  for (const stays of [false, true])
+    await simulated(async (shared, _env, { leases }) => {
+      const acquire = leases.acquire.bind(leases);
+      leases.acquire = (asked) => {
+        leases.acquire = refuse;
+        return acquire(asked);
+      };
+      if (stays) leases.release = refuse;
+      const outcome = stays ? 'unknown' : 'not-applied';
+      await expect(takeParts(shared)).rejects.toMatchObject({ code: 'refused', outcome });
+      expect(await shared.locks()).toHaveLength(Number(stays));
+    });
+});

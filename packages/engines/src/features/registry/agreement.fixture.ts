@@ -6,7 +6,7 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Instances } from './instances.ts';
 import type { Settings } from './settings.ts';
 
-/** Again until the engine has taken it. */
+/** Retries until the backend accepts the call. */
 async function insist<T>(env: Env, call: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
@@ -18,8 +18,8 @@ async function insist<T>(env: Env, call: () => Promise<T>): Promise<T> {
   }
 }
 
-/** All have the same in the end, and no change is lost. */
-export async function settingsInTrouble(seed: bigint): Promise<void> {
+/** Checks that all instances converge, and that no change is lost. */
+export async function settingsUnderFaults(seed: bigint): Promise<void> {
   const present = new Map<string, Settings<Record<string, number>>>();
   const done = new Map<string, number>();
   const wanted = { a: 20, b: 20, c: 20 };
@@ -43,8 +43,8 @@ export async function settingsInTrouble(seed: bigint): Promise<void> {
   expect(isSame(), `seed ${seed}`).toBe(true);
 }
 
-/** In the end all know those who live, and nobody else. */
-export async function registryInTrouble(seed: bigint): Promise<void> {
+/** Checks that all observers end up with exactly the live instances. */
+export async function registryUnderFaults(seed: bigint): Promise<void> {
   const lists = new Map<string, Instances<string>>();
   const live = new Map<string, string>();
   const isRight = (): boolean => {

@@ -7,7 +7,7 @@ import { Coordinator } from '../../coordinator.ts';
 import type { RecordStore } from '../../ports/backend.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { registryInTrouble, settingsInTrouble } from './agreement.fixture.ts';
+import { registryUnderFaults, settingsUnderFaults } from './agreement.fixture.ts';
 import type { Instances } from './instances.ts';
 
 interface Process {
@@ -15,7 +15,7 @@ interface Process {
   readonly link: PortLink;
 }
 
-/** Two processes around one engine, simulated in one. */
+/** Simulates two processes on one backend. */
 async function simulated(
   run: (env: Env, first: Process, second: Process, engine: MemoryBackend) => Promise<void>,
 ): Promise<void> {
@@ -35,7 +35,7 @@ async function simulated(
   await world.settle(called, 3_600_000);
 }
 
-test('an instance that has lost its lease, and lives, does not remove itself', () =>
+test('a live instance that has lost its lease does not remove itself', () =>
   simulated(async (env, first, _second, engine) => {
     await first.shared.register('web', 1);
     const put = vi.spyOn(engine.records, 'put').mockImplementationOnce(async () => {
@@ -49,7 +49,7 @@ test('an instance that has lost its lease, and lives, does not remove itself', (
     for (const [, , , under] of removals) expect(under).toBeDefined();
   }));
 
-test('who waits for an id that a living instance has says so, and goes on when that has ended', () =>
+test('waiting for the id of a live instance raises a warning, and ends when that instance does', () =>
   simulated(async (env, first, second) => {
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const earlier = await first.shared.register('web', 1, { id: 'a' });
@@ -66,12 +66,12 @@ describe('an instance whose writes are refused', () => {
   test.each([
     ['refused', (value?: Uint8Array) => (value?.length ?? 0) > 100, ['small']],
     ['not-prepared', () => true, []],
-  ] as const)('says so once, and is seen again when that is over (%s)', (code, isRefused, meanwhile) =>
+  ] as const)('warns once, and is listed again afterwards (%s)', (code, isRefused, meanwhile) =>
     simulated(async (env, first, second, { records }) => {
       const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
       const put = records.put.bind(records);
       let isOver = true;
-      // The instance writes under its lease; who follows it has none.
+      // The instance writes under its lease, and observers without one.
       records.put = (key, value, revision, under) =>
         !isOver && under !== undefined && value !== undefined && isRefused(value)
           ? Promise.reject(new EngineError(code, 'no'))
@@ -93,7 +93,7 @@ describe('an instance whose writes are refused', () => {
 });
 
 describe('settings', () => {
-  test('are in the end what was set last, also by who does not wait for the end of each change', () =>
+  test('converge on the last change, even if the caller does not await each one', () =>
     simulated(async (env, first, second) => {
       const here = await first.shared.settings('slider', { at: 0, by: ['nobody'] });
       const there = await second.shared.settings('slider', { at: 0, by: ['nobody'] });
@@ -106,7 +106,7 @@ describe('settings', () => {
       await sleep(env, 1100);
       expect(there.values).toEqual(here.values);
       expect(['me', 'them']).toContain(here.values.by[0]);
-      // An error is told to those whom it concerns, and the next change is made.
+      // Only the calls concerned reject, and the next change succeeds.
       first.link.set('cut');
       const failed = here.set({ at: 21 });
       await expect(failed).rejects.toMatchObject({ code: 'unavailable' });
@@ -115,7 +115,7 @@ describe('settings', () => {
       expect(here.values.at).toBe(22);
     }));
 
-  test('are the same for all who share them, and follow every change', () =>
+  test('are the same on all instances, and follow every change', () =>
     simulated(async (env, first, second) => {
       const defaults = { color: 'green', discount: 0, days: ['mon'] };
       const told: unknown[] = [];
@@ -141,7 +141,7 @@ describe('settings', () => {
       expect(there.values.discount).toBe(0.1);
     }));
 
-  test('keep their defaults, and what was set, when somebody changes a list in the values', () =>
+  test('are unaffected when the application modifies an array in values', () =>
     simulated(async (_env, { shared }) => {
       const settings = await shared.settings('shop', { days: ['mon'], staff: ['ann'], size: 1 });
       await settings.set({ staff: ['ben'] });
@@ -150,7 +150,7 @@ describe('settings', () => {
       expect(settings.values).toEqual({ days: ['mon'], staff: ['ben'], size: 2 });
     }));
 
-  test('follow an engine that was put back to an older copy, and can be changed there', () =>
+  test('follow a backend that was restored from a backup, and can be changed there', () =>
     simulated(async (env, { shared }) => {
       const { records } = shared.backend;
       const copy = new MemoryBackend(env).records;
@@ -166,7 +166,7 @@ describe('settings', () => {
       expect(shop.values.discount).toBe(3);
     }));
 
-  test('are not taken back by an answer that the first change has overtaken', () =>
+  test('are not reverted by a response that the first change has overtaken', () =>
     simulated(async (env, { shared }) => {
       const { records } = shared.backend;
       const told: number[] = [];
@@ -179,7 +179,7 @@ describe('settings', () => {
       expect(told).toEqual([1]);
     }));
 
-  test('that there are not, or of another type, are refused by their names', async () => {
+  test('refuse an unknown name or a value of another type', async () => {
     const shared = memory();
     const shop = await shared.settings('shop', { color: 'green', discount: 0, since: null });
     const set = (changes: object): Promise<void> => shop.set(changes);
@@ -193,19 +193,19 @@ describe('settings', () => {
     await shared.close();
   });
 
-  test('whatever stands still, dies or is lost: all have the same in the end, and no change is lost', async () => {
-    for (let seed = 1n; seed <= 10n; seed++) await settingsInTrouble(seed);
+  test('converge without losing a change under pauses, crashes and lost messages', async () => {
+    for (let seed = 1n; seed <= 10n; seed++) await settingsUnderFaults(seed);
   });
 });
 
 describe('the registry', () => {
-  test('keeps an instance that shows itself at the moment at which it is removed', () =>
+  test('keeps an instance whose heartbeat arrives while it is being removed', () =>
     simulated(async (env, first, second) => {
       await first.shared.register('web', 'a', { ttlMs: 60_000 });
       const { records } = first.shared.backend;
       const [own, list] = [second.shared.backend.records, second.shared.backend.records.list];
       const signs = await records.list('instances/web/sign/');
-      // Until the observer has given it up, no sign of life is seen.
+      // Heartbeats are hidden until the observer has decided to remove the instance.
       let isBlind = true;
       const seen: RecordStore = {
         get: own.get,
@@ -221,7 +221,7 @@ describe('the registry', () => {
       expect([isBlind, instances.all.length]).toEqual([false, 1]);
     }));
 
-  test('knows who lives and what it says of itself', () =>
+  test('lists the live instances and their values', () =>
     simulated(async (env, first, second) => {
       const told: string[] = [];
       const shown = (all: Instances<string>['all']): string => all.map(({ id, value }) => `${id}:${value}`).join(' ');
@@ -247,7 +247,7 @@ describe('the registry', () => {
       expect(await second.shared.backend.records.list('instances/')).toEqual([]);
     }));
 
-  test('when the engine was away, nobody is gone for that', () =>
+  test('removes no instance because of an outage', () =>
     simulated(async (env, first, second) => {
       await first.shared.register('web', 1, { ttlMs: 3000 });
       let changes = 0;
@@ -260,7 +260,7 @@ describe('the registry', () => {
       expect([web.all.length, changes]).toEqual([1, 1]);
     }));
 
-  test('nor when it comes back with the leases that it had, and their full time, as etcd does', () =>
+  test('removes no instance if the backend returns with every TTL restarted, as etcd does', () =>
     simulated(async (env, first, second) => {
       await first.shared.register('web', 1, { ttlMs: 3000 });
       let changes = 0;
@@ -275,7 +275,7 @@ describe('the registry', () => {
       expect((await second.shared.locks())[0]!.token).toBeGreaterThan(held!.token!);
     }));
 
-  test('shows an update with the object of before, and nothing that is done to that without one', () =>
+  test('publishes an update that reuses its object, and no modification without an update', () =>
     simulated(async (env, first, second) => {
       const state = { load: 1 };
       const registration = await first.shared.register('web', state);
@@ -287,7 +287,7 @@ describe('the registry', () => {
       expect(web.all[0]!.value).toEqual({ load: 2 });
     }));
 
-  test('counts the time that an instance says, not that of who had its id before', () =>
+  test('uses the TTL of the current instance, not that of a predecessor with the same id', () =>
     simulated(async (env, first, second) => {
       const earlier = await first.shared.register('web', 1, { id: 'a', ttlMs: 1000 });
       const counts: number[] = [];
@@ -300,7 +300,7 @@ describe('the registry', () => {
       expect(counts).toEqual([1]);
     }));
 
-  test('one that is closed without any time to end is out of the list', () =>
+  test('drops an instance that is closed with a timeout of 0', () =>
     simulated(async (env, first, second) => {
       await first.shared.register('web', 1);
       await first.shared.close({ timeoutMs: 0 });
@@ -308,11 +308,11 @@ describe('the registry', () => {
       expect((await second.shared.instances('web')).all).toEqual([]);
     }));
 
-  test('whatever stands still, dies or is lost: in the end all know those who live, and nobody else', async () => {
-    for (let seed = 1n; seed <= 10n; seed++) await registryInTrouble(seed);
+  test('converges on the live instances under pauses, crashes and lost messages', async () => {
+    for (let seed = 1n; seed <= 10n; seed++) await registryUnderFaults(seed);
   });
 
-  test('bad arguments are refused by their names', async () => {
+  test('refuses invalid arguments by name', async () => {
     const shared = memory();
     await expect(shared.register('a/b', 1)).rejects.toThrow('service must not contain "/"');
     await expect(shared.register('a', 1n)).rejects.toThrow('value must be JSON-serialisable');

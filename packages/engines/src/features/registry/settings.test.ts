@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
 
-test('fifty instances may each change a setting at the same moment', () =>
+test('fifty instances can each change a setting concurrently', () =>
   simulated(async (shared, env) => {
     const names = Array.from({ length: 50 }, (_, i) => `flag${i}`);
     const defaults = Object.fromEntries(names.map((name) => [name, false]));
@@ -12,7 +12,7 @@ test('fifty instances may each change a setting at the same moment', () =>
     expect(Object.values(all[0]!.values)).not.toContain(false);
   }));
 
-test('a setting may be called as a part of every object is', () =>
+test('a setting can have the name of an Object.prototype property', () =>
   simulated(async (shared) => {
     const settings = await shared.settings('odd', { constructor: null, other: 0 });
     await settings.set({ other: 1 } as never);
@@ -26,7 +26,7 @@ test.each([Promise.resolve({ on: true }), new Map([['on', true]])])('changes in 
   }),
 );
 
-test('a record that has changed under the same revision is followed', () =>
+test('a record that changes without a new revision is picked up', () =>
   simulated(async (shared, env, { records }) => {
     const settings = await shared.settings('prices', { discount: 0 });
     await settings.set({ discount: 50 });
@@ -36,7 +36,7 @@ test('a record that has changed under the same revision is followed', () =>
     expect(settings.values.discount).toBe(5);
   }));
 
-test('such a change is not undone by who sets another before his next look', () =>
+test('such a change is not undone by a set() before the next poll', () =>
   simulated(async (shared, _env, { records }) => {
     const settings = await shared.settings('prices', { discount: 0, tax: 0 });
     await settings.set({ discount: 50 });

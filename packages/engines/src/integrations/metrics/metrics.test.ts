@@ -5,7 +5,7 @@ import { memory } from '../../backends/memory/index.ts';
 import { everything } from '../../runtime/tracing/everything.fixture.ts';
 import { measureOperations } from './metrics.ts';
 
-test('counts what was done, by its kind, outcome and the names that are few, and by no name of a lock or key', async () => {
+test('counts operations by kind and outcome, with names as labels except for locks and keys', async () => {
   const registry = new Registry();
   const measuring = measureOperations(registry);
   await everything();
@@ -25,7 +25,7 @@ test('counts what was done, by its kind, outcome and the names that are few, and
   expect(running.filter((line) => !line.endsWith(' 0'))).toEqual([]);
 });
 
-test('can be stopped and begun again with the same registry', async () => {
+test('can be stopped and restarted with the same registry', async () => {
   const registry = new Registry();
   measureOperations(registry)[Symbol.dispose]();
   await everything();
@@ -36,7 +36,7 @@ test('can be stopped and begun again with the same registry', async () => {
   expect(await registry.metrics()).toContain('quorate_engine_operation_seconds_count');
 });
 
-test('what ran when it was stopped does not count as running for ever', async () => {
+test('an operation that was running when it stopped does not count as running afterwards', async () => {
   const registry = new Registry();
   await using shared = memory();
   const first = measureOperations(registry);
@@ -56,7 +56,7 @@ test('counts again into a registry that was cleared', async () => {
 });
 
 test.each(['quorate_engine_operation_seconds', 'quorate_engine_operations_running'])(
-  'counts once after %s was removed and made again',
+  'counts once after %s was removed and recreated',
   async (name) => {
     const registry = new Registry();
     using _ = measureOperations(registry);
@@ -68,7 +68,7 @@ test.each(['quorate_engine_operation_seconds', 'quorate_engine_operations_runnin
   },
 );
 
-test('counts once what two parts of a program measure into the same registry, until both have ended', async () => {
+test('counts once for two callers with the same registry, until both have disposed', async () => {
   const registry = new Registry();
   const shared = memory();
   const counted = async (): Promise<string | undefined> => {
@@ -87,7 +87,7 @@ test('counts once what two parts of a program measure into the same registry, un
   expect(await counted()).toBe('2');
 });
 
-test('somebody who waited for a lock as long as he wanted to has not failed', async () => {
+test('a waitMaxMs that passes does not count as a failure', async () => {
   const registry = new Registry();
   using _ = measureOperations(registry);
   const lock = memory().lock('door');
@@ -96,7 +96,7 @@ test('somebody who waited for a lock as long as he wanted to has not failed', as
   expect(await registry.metrics()).toMatch(/_count{engine="memory",operation="lock.take",name="",outcome="refused"} 1/);
 });
 
-test.each([1, 7])('%i who wait for a semaphore are counted as so many', async (count) => {
+test.each([1, 7])('%i waiters for a semaphore are counted as that many', async (count) => {
   const registry = new Registry();
   using _ = measureOperations(registry);
   await using shared = memory();
@@ -108,7 +108,7 @@ test.each([1, 7])('%i who wait for a semaphore are counted as so many', async (c
   await Promise.all([...held.map((each) => each.release()), ...waiting]);
 });
 
-test('a job and a step that hand their signal on have not failed when they are cut off', async () => {
+test('a job or step that is interrupted through its signal has not failed', async () => {
   const registry = new Registry();
   using _ = measureOperations(registry);
   const shared = memory();
@@ -123,7 +123,7 @@ test('a job and a step that hand their signal on have not failed when they are c
   expect(text).toContain('_count{engine="memory",operation="saga.step",name="orders",outcome="refused"} 1');
 });
 
-test('a job that ends at a limit has failed', async () => {
+test('a job that ends on a rate limit has failed', async () => {
   const registry = new Registry();
   using _ = measureOperations(registry);
   await using shared = memory();
@@ -134,7 +134,7 @@ test('a job that ends at a limit has failed', async () => {
   await expect.poll(() => registry.metrics(), { timeout: 10_000 }).toContain(failed);
 });
 
-test('lost locks are counted from 0 on, also one whose holder gave it back before any timer had run', async () => {
+test('lost locks are counted from 0, including one that was released before any timer ran', async () => {
   const registry = new Registry();
   using _ = measureOperations(registry);
   const lost = async () => /_count.*"lock.hold".*"failed"} (\d+)/.exec(await registry.metrics())?.[1];
@@ -148,7 +148,7 @@ test('lost locks are counted from 0 on, also one whose holder gave it back befor
   expect(await lost()).toBe('1');
 });
 
-test('a lock that the engine has forgotten counts as lost, however short the work', async () => {
+test('a lock that the backend has lost counts as lost, however short the work', async () => {
   const registry = new Registry();
   using _ = measureOperations(registry);
   const shared = memory();
@@ -157,7 +157,7 @@ test('a lock that the engine has forgotten counts as lost, however short the wor
   expect(await registry.metrics()).toMatch(/_count.*"lock.hold".*"failed"} 1/);
 });
 
-test('no less than nothing runs after a reset', async () => {
+test('the gauge never goes negative after a reset', async () => {
   const registry = new Registry();
   using _ = measureOperations(registry);
   await memory()
@@ -166,6 +166,6 @@ test('no less than nothing runs after a reset', async () => {
   expect(await registry.metrics()).toMatch(/running.*"lock.hold".*} 0/);
 });
 
-test('what is no registry is refused', () => {
+test('refuses a value that is not a registry', () => {
   expect(() => measureOperations(undefined as never)).toThrow('a prom-client registry');
 });

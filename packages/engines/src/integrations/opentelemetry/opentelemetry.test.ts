@@ -9,7 +9,7 @@ import { traceOperations } from './opentelemetry.ts';
 beforeAll(() => void context.setGlobalContextManager(new AsyncLocalStorageContextManager().enable()));
 afterAll(() => context.disable());
 
-test('each operation is a span, and what the application does in its midst is within that', async () => {
+test("each operation is a span, and is the parent of the application's spans within it", async () => {
   const exporter = new InMemorySpanExporter();
   const provider = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] });
   const tracer = provider.getTracer('test');
@@ -37,7 +37,7 @@ test('each operation is a span, and what the application does in its midst is wi
   ]);
   expect(of('once')[0]?.parentSpanContext?.spanId).toBe(request.spanContext().spanId);
   expect(of('job.run')[0]?.parentSpanContext).toBe(undefined);
-  // Those that last for as long as the process are in nobody's request.
+  // Locks that last as long as the process belong to no request.
   const roots = of('lock.hold').filter(({ parentSpanContext }) => parentSpanContext === undefined);
   expect(new Set(roots.map(({ attributes }) => attributes['quorate.name']))).toEqual(
     new Set(['saga/orders/0', 'outbox/mail', 'job/report']),
@@ -47,11 +47,11 @@ test('each operation is a span, and what the application does in its midst is wi
   expect(of('limit.take').map(({ attributes }) => attributes['quorate.outcome'])).toEqual(['done', 'refused']);
 });
 
-test('what is no tracer is refused at once', () => {
+test('refuses a value that is not a tracer', () => {
   expect(() => traceOperations({ tracer: {} as never })).toThrow('getTracer()');
 });
 
-test('an error whose getter throws fails its span, and nothing else', async () => {
+test('an error with a throwing getter fails only its span', async () => {
   const exporter = new InMemorySpanExporter();
   const tracer = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).getTracer('test');
   using _ = traceOperations({ tracer });

@@ -3,7 +3,7 @@ import { simulated } from '../../api/simulated.fixture.ts';
 import { Coalescer } from './coalescer.ts';
 import { sleep } from './time.ts';
 
-test('who comes during a round shares the next, also after a failure', () =>
+test('callers that arrive during a run share the next one, also after a failure', () =>
   simulated(async (_shared, env) => {
     const rounds = new Coalescer<number>();
     let count = 0;

@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { EngineError } from '../errors/engine-error.ts';
 
-test('a release that fails is told, whatever shape the results of Promise.allSettled have', () =>
+test('a failed release is reported, whatever shape the results of Promise.allSettled have', () =>
   simulated(async (shared, _env, { leases }) => {
     const held = await shared.lockAll(['a', 'b']).acquire();
     const allSettled = Promise.allSettled.bind(Promise);

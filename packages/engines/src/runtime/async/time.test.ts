@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
 import { orAborted } from './or-aborted.ts';
 
-test('callers who give up do not pile up at a promise, and the others get its value', async () => {
+test('aborted callers do not accumulate on a promise, and the others get its value', async () => {
   const promise = setImmediate(7);
   const then = vi.spyOn(promise, 'then');
   for (let i = 0; i < 3; i++) {

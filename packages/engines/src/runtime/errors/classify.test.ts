@@ -5,11 +5,12 @@ import { certificateFault } from '../../backends/net/certificates.ts';
 import { translated as fromPostgres } from '../../backends/postgres/client.ts';
 import { reasonOfHttpRefusal } from '../../backends/support/server-refusals.ts';
 import { Coordinator } from '../../coordinator.ts';
-import type { Claim } from '../../features/once/claims.ts';
-import type { RecordStore } from '../../ports/backend.ts';
+import { type Claim } from '../../features/once/claims.ts';
+import { type RecordStore } from '../../ports/backend.ts';
 import { type EngineEnv, sleep } from '../async/time.ts';
-import { isDenied, isTooLarge, LARGE_BYTES } from './classify.ts';
+import { isDenied, isTooLarge, LARGE_BYTES, requestedDelayMs, isPermanent, isQuorateError } from './classify.ts';
 import { EngineError } from './engine-error.ts';
+import { readdirSync, readFileSync } from 'node:fs';
 
 const denied = new EngineError('refused', 'no privilege', { reason: 'permission-denied' });
 
@@ -21,7 +22,7 @@ function denyWrites(env: EngineEnv, records: RecordStore, forMs: number): void {
 test.each([
   [300, 'paid'],
   [20_000, 'refused, applied'],
-])('once keeps its answer when a right is away for %i ms', (forMs, first) =>
+])('once stores its result if a privilege is missing for %i ms', (forMs, first) =>
   simulated(async (shared, env, engine) => {
     const pay = (): string => {
       denyWrites(env, engine.records, forMs);
@@ -33,7 +34,7 @@ test.each([
   }),
 );
 
-test.each([300, 20_000])('so does a request, for %i ms', (forMs) =>
+test.each([300, 20_000])('a request stores its response if a privilege is missing for %i ms', (forMs) =>
   simulated(async (shared, env, { records }) => {
     const claim = () => shared.claim('k', 'f', undefined, undefined, 'broken off');
     const first = (await claim()) as Claim;
@@ -43,10 +44,10 @@ test.each([300, 20_000])('so does a request, for %i ms', (forMs) =>
   }),
 );
 
-test('a request that is refused before its handler leaves its key free', () =>
+test('a request that is refused before its handler runs leaves its key free', () =>
   simulated(async (shared, env, { records }) => {
     const claim = () => shared.claim('k', 'f', undefined, 60_000, 'broken off');
-    // As with tables that know no ends.
+    // As with a schema without the expiry table.
     const put = records.put.bind(records);
     records.put = (key, value, revision, under) => put(key, value, revision, under);
     vi.spyOn(records, 'expire').mockRejectedValueOnce(new EngineError('not-prepared', 'no table'));
@@ -55,7 +56,7 @@ test('a request that is refused before its handler leaves its key free', () =>
     expect(await claim()).toHaveProperty('keep');
   }));
 
-test('a job is not run again for a right that was away as it ended', () =>
+test('a job is not rerun because a privilege was missing when it ended', () =>
   simulated(async (shared, env, { records }) => {
     const job = await shared.job('x', { everyMs: 1e10 }, () => denyWrites(env, records, 3000));
     await job.runNow();
@@ -63,14 +64,14 @@ test('a job is not run again for a right that was away as it ended', () =>
     expect(await job.history()).toMatchObject([{ outcome: 'done', attempts: 1 }]);
   }));
 
-test('nor is the step of a saga', () =>
+test('a saga step is not rerun because a privilege was missing when it ended', () =>
   simulated(async (shared, _env, { logs }) => {
     const run = vi.fn(() => void vi.spyOn(logs, 'append').mockRejectedValueOnce(denied));
     const end = await shared.sagas('s', [{ name: 'a', run, compensate() {} }]).run('x', 1);
     expect([end.kind, run.mock.calls.length]).toEqual(['completed', 1]);
   }));
 
-test('a saga that is refused a question after it was begun may go on', () =>
+test('a saga can continue if a request is refused after its start', () =>
   simulated(async (shared, _env, { logs, records }) => {
     const append = logs.append.bind(logs);
     logs.append = (...given) => {
@@ -84,11 +85,11 @@ test('a saga that is refused a question after it was begun may go on', () =>
 test.each([
   ['quorate_record', true],
   ['quorate_expiry', false],
-])('that %s is not found may be for a right: %s', (table, mayBe) => {
+])('a missing table %s may mean a missing privilege: %s', (table, mayBe) => {
   expect(isDenied(fromPostgres({ code: '42P01', message: `relation "${table}" does not exist` }))).toBe(mayBe);
 });
 
-test('an expired password says nothing against what was to be written', () => {
+test('an expired password is a denial, whatever the size of the write', () => {
   expect(
     isDenied(fromMysql({ errno: 1820, sqlState: 'HY000', message: 'You must SET PASSWORD' }, []), LARGE_BYTES),
   ).toBe(true);
@@ -99,16 +100,16 @@ test.each([
   { code: 'ERR_TLS_CERT_ALTNAME_INVALID' },
   { message: 'alert bad certificate' },
   { message: 'wrong version number' },
-])('nor does %o of a new connection', (error) => {
+])('the TLS error %o is a denial, whatever the size of the write', (error) => {
   expect(isDenied(certificateFault('etcd', 'the server', error), LARGE_BYTES)).toBe(true);
 });
 
-const strange = new EngineError('refused', 'in words that nobody knows');
+const strange = new EngineError('refused', 'an unrecognised message');
 
 test.each([
   [10_000, 'completed'],
   [LARGE_BYTES, 'compensated'],
-])('a saga whose result of %i bytes meets an unknown refusal is %s', (bytes, kind) =>
+])('a saga whose result of %i bytes gets an unrecognised refusal is %s', (bytes, kind) =>
   simulated(async (shared, _env, { logs }) => {
     const run = vi.fn(() => {
       vi.spyOn(logs, 'append').mockRejectedValueOnce(strange);
@@ -122,7 +123,7 @@ test.each([
 test.each([
   [10_000, 10_000],
   [LARGE_BYTES, 'applied'],
-])('work whose answer of %i bytes meets an unknown refusal is not done again', (bytes, second) =>
+])('work whose result of %i bytes gets an unrecognised refusal is not rerun', (bytes, second) =>
   simulated(async (shared, _env, { records }) => {
     const work = vi.fn(() => {
       vi.spyOn(records, 'put').mockRejectedValueOnce(strange);
@@ -145,4 +146,34 @@ test.each([401, 403])('status %i from a proxy is a denial, whatever the size of 
 test('the reason of an error decides, not its message', () => {
   expect(isTooLarge(new EngineError('refused', 'permission denied', { reason: 'too-large' }), 1)).toBe(true);
   expect(isDenied(new EngineError('refused', 'too large', { reason: 'permission-denied' }), LARGE_BYTES)).toBe(true);
+});
+
+test('a requested delay is also found in the error of an exhausted retry()', () => {
+  expect(requestedDelayMs({ name: 'GaveUpError', cause: { retryAfterMs: 15_000 } }, 60_000)).toBe(15_000);
+});
+
+test('every error class with an outcome, in any package, is recognised as a Quorate error', () => {
+  const packages = new URL('../../../../', import.meta.url);
+  const names = readdirSync(packages)
+    .map((name) => new URL(`${name}/src/`, packages))
+    .flatMap((folder) =>
+      readdirSync(folder, { recursive: true, encoding: 'utf8' })
+        .filter((path) => /(?<!\.test)\.ts$/.test(path))
+        .flatMap((path) => [
+          ...readFileSync(new URL(path, folder), 'utf8').matchAll(/name = '(\w+Error)';[^{}]*readonly outcome/g),
+        ]),
+    )
+    .map(([, name]) => name);
+  expect(names).toContain('QueueFullError');
+  expect(names.filter((name) => !isQuorateError({ name }))).toEqual([]);
+});
+
+test.each([
+  ['GaveUpError', 'gave-up', false],
+  ['CoreError', 'lease-lost', false],
+  ['EngineError', 'closed', false],
+  ['EngineError', 'invalid-argument', true],
+  ['AccountError', 'closed', true],
+])('a non-retryable %s with the code %s is permanent: %s', (name, code, expected) => {
+  expect(isPermanent({ name, code, retryable: false })).toBe(expected);
 });

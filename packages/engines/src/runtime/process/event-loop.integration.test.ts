@@ -36,7 +36,7 @@ const block = (ms: number): void => void Atomics.wait(new Int32Array(new SharedA
 const compute = (): void => block(25);
 
 test.each(Object.entries({ deliveries, steps, jobs, locks, permits, writers, joints, onces }))(
-  'timers have a turn between %s that compute',
+  'timers run between CPU-bound %s',
   async (_what, begin) => {
     await using shared = onServer();
     using _uptime = vi.spyOn(process, 'uptime').mockReturnValue(3600);
@@ -49,13 +49,13 @@ test.each(Object.entries({ deliveries, steps, jobs, locks, permits, writers, joi
       compute();
     });
     await expect.poll(() => seen.length, { timeout: 60_000 }).toBe(KEYS.length);
-    // The first two may share one: a message can be heard in the turn in which it was sent.
+    // The first two may share an iteration, because a message can arrive in the iteration that sent it.
     expect(new Set(seen.slice(1)).size).toBe(KEYS.length - 1);
   },
 );
 
 test.each(Object.entries({ deliveries, steps, jobs, locks, onces }))(
-  '%s that wait for their turn at close do not begin',
+  '%s that have yielded do not start after close',
   async (_what, begin) => {
     const shared = onServer();
     let calls = 0;
@@ -70,7 +70,7 @@ test.each(Object.entries({ deliveries, steps, jobs, locks, onces }))(
   },
 );
 
-test('sendMs does not count the wait behind other deliveries', async () => {
+test('sendMs does not include the wait behind other deliveries', async () => {
   await using shared = onServer();
   await shared.outbox().send(undefined, ...KEYS.map((key) => ({ key, body: 0 })));
   const deliver = vi.fn(compute);
@@ -79,7 +79,7 @@ test('sendMs does not count the wait behind other deliveries', async () => {
   expect(deliver).toHaveBeenCalledTimes(KEYS.length);
 });
 
-test('work that has computed is followed by a rest', async () => {
+test('CPU-bound work is followed by an idle period', async () => {
   await using shared = onServer();
   const begunAt: number[] = [];
   const work = (): void => {
@@ -87,11 +87,11 @@ test('work that has computed is followed by a rest', async () => {
     block(300);
   };
   await Promise.all(['a', 'b'].map((name) => shared.lock(name).run(work)));
-  // No machine is too slow for that.
+  // A lower bound, so a slow machine cannot fail it.
   expect(begunAt[1]! - begunAt[0]!).toBeGreaterThan(325);
 });
 
-test('a delivery that takes a lock does not wait for all that have not begun', async () => {
+test('a delivery that acquires a lock does not wait for all the deliveries that have not started', async () => {
   await using shared = onServer();
   const begun = vi.fn(compute);
   const begunBefore = await new Promise<number>((resolve) => {
@@ -103,7 +103,7 @@ test('a delivery that takes a lock does not wait for all that have not begun', a
   expect(begunBefore).toBeLessThanOrEqual(3);
 });
 
-test('work whose caller gives up while it waits for its turn does not begin', async () => {
+test('work that is cancelled while it yields does not start', async () => {
   await using shared = onServer();
   const stop = new AbortController();
   const work = vi.fn(() => {
@@ -115,7 +115,7 @@ test('work whose caller gives up while it waits for its turn does not begin', as
   expect(await shared.locks()).toEqual([]);
 });
 
-test('work whose lease ends in a pause while it waits for its turn does not begin', async () => {
+test('work whose lease expires in a pause while it yields does not start', async () => {
   await using shared = onServer();
   const work = vi.fn(() => {
     setTimeout(() => block(1600), 1);
@@ -126,7 +126,7 @@ test('work whose lease ends in a pause while it waits for its turn does not begi
   expect(work).toHaveBeenCalledOnce();
 });
 
-test('who loses an office before its turn stands again', async () => {
+test('a leader that loses its lease while it yields campaigns again', async () => {
   await using shared = onServer();
   compute();
   const migration = shared.lock('tables').run(() => block(1100));
@@ -135,7 +135,7 @@ test('who loses an office before its turn stands again', async () => {
 });
 
 test.each(Object.entries({ locks, permits, writers, joints, onces }))(
-  '%s do not begin when the clock says that the lease is over, and no timer has yet',
+  '%s do not start if the lease has expired by the clock, even before the timer fires',
   async (_what, begin) => {
     await using shared = onServer();
     const { clock } = processEnv();
@@ -149,7 +149,7 @@ test.each(Object.entries({ locks, permits, writers, joints, onces }))(
   },
 );
 
-test('a once that gets its lease just before close does not stay in line', async () => {
+test('a once that acquires its lease just before close does not stay queued', async () => {
   const shared = onServer();
   const { records } = shared.backend;
   const get = records.get.bind(records);
@@ -161,11 +161,11 @@ test('a once that gets its lease just before close does not stay in line', async
   });
   const ends = await Promise.allSettled(KEYS.map((key) => shared.once(key, compute)));
   const closed = ends.filter((end) => end.status === 'rejected' && end.reason.code === 'closed');
-  // The first need not wait, and `close` waits for it.
+  // The first need not yield, and `close` waits for it.
   expect(closed.length).toBeGreaterThanOrEqual(KEYS.length - 1);
 });
 
-test('a holder that has computed and is asked to stop still enters by its token', async () => {
+test('a CPU-bound holder that is asked to stop can still re-enter with its token', async () => {
   const shared = onServer();
   const lock = shared.lock('a');
   const cleared = lock.run(async ({ token }) => {

@@ -1,4 +1,4 @@
-/** One of each operation, in simulated time, on an engine in memory. */
+/** Runs a test in virtual time, on a memory backend. */
 import type { Env } from '@quorate/env';
 import { SagaRefusal } from '@quorate/patterns/transactions';
 import { World } from '@quorate/sim/world';
@@ -7,7 +7,7 @@ import type { Coordinator } from '../../coordinator.ts';
 import { sleep } from '../async/time.ts';
 
 export async function simulated(run: (shared: Coordinator, env: Env) => Promise<void>): Promise<void> {
-  // Who looks on from outside has a clock of its own.
+  // Subscribers read the real clock, which the guard would refuse.
   const world = new World({ seed: 1n, guard: false });
   const node = world.node('a');
   node.start(() => {});
@@ -17,7 +17,7 @@ export async function simulated(run: (shared: Coordinator, env: Env) => Promise<
   );
 }
 
-/** `within` is called in the midst of each, with its name. */
+/** Runs one operation of each kind. `within` is called inside each, with its name. */
 export function everything(within: (what: string) => void = () => {}): Promise<void> {
   return simulated(async (shared, env) => {
     await shared.lock('door').run(async () => {

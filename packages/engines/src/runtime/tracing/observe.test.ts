@@ -7,7 +7,7 @@ import { observe } from './observe.ts';
 test.each([
   ['never ends', () => new Promise<void>(() => {})],
   ['rejects with nothing', () => Promise.reject()],
-  ['shares the refusal of a saga', () => Promise.reject(new SagaRefusal('no money'))],
+  ['throws a SagaRefusal', () => Promise.reject(new SagaRefusal('no money'))],
 ])('a delivery that %s has failed', async (_how, deliver) => {
   const outcomes: string[] = [];
   using _ = observe((kind) => (outcome) => kind === 'outbox.deliver' && outcomes.push(outcome));
@@ -21,7 +21,7 @@ test.each([
 test.each([
   [3, 'refused'],
   [1, 'failed'],
-])('a run that close() cuts off counts as in its history, with attemptsMax %i as %s', async (attemptsMax, outcome) => {
+])('a run that close() interrupts is counted as in its history: with attemptsMax %i, as %s', async (attemptsMax, outcome) => {
   const outcomes: string[] = [];
   using _ = observe((kind) => (outcome) => kind === 'job.run' && outcomes.push(outcome));
   const shared = memory();
@@ -40,7 +40,7 @@ test.each([
   expect(outcomes).toEqual([outcome, outcome]);
 });
 
-test('a once whose work finds a limit used up has failed', async () => {
+test('a once whose work hits a rate limit has failed', async () => {
   const outcomes: string[] = [];
   using _ = observe((kind) => (outcome) => kind === 'once' && outcomes.push(outcome));
   await using shared = memory();

@@ -5,7 +5,7 @@ import { everything, simulated } from './everything.fixture.ts';
 import { observe } from './observe.ts';
 import { OPERATION_KINDS, type OperationCall, type OperationKind } from './operation.ts';
 
-/** What was seen during `run`: kind, outcome, and what the operation says of itself. */
+/** Returns the kind, outcome and fields of each operation during `run`. */
 async function seenDuring(run: () => Promise<void>): Promise<[OperationKind, string, OperationCall][]> {
   const seen: [OperationKind, string, OperationCall][] = [];
   const observing = observe((kind, call) => (outcome) => void seen.push([kind, outcome, call]));
@@ -17,8 +17,8 @@ async function seenDuring(run: () => Promise<void>): Promise<[OperationKind, str
   return seen;
 }
 
-describe('who subscribes to the channels of operations', () => {
-  test('sees one of each kind, what it is about, and how it ended', async () => {
+describe('a subscriber to the tracing channels', () => {
+  test('sees each kind of operation, with its fields and outcome', async () => {
     const seen = await seenDuring(() => everything());
     const told = (kind: OperationKind): unknown[] =>
       seen.filter(([each]) => each === kind).map(([, outcome, { name }]) => [name, outcome]);
@@ -52,7 +52,7 @@ describe('who subscribes to the channels of operations', () => {
     ]);
   });
 
-  test('is told that a lock was lost, at the moment at which its holder is', async () => {
+  test('learns of a lost lock at the same moment as its holder', async () => {
     const seen = await seenDuring(() =>
       simulated(async (shared, env) => {
         const held = await shared.lock('door', { ttlMs: 1000 }).acquire();
@@ -68,7 +68,7 @@ describe('who subscribes to the channels of operations', () => {
     ]);
   });
 
-  test('needs no more than the name of a channel', async () => {
+  test('needs only the name of a channel', async () => {
     const names: unknown[] = [];
     const look = (message: unknown): void => void names.push((message as OperationCall).name);
     subscribe('tracing:quorate:cache.fill:start', look);

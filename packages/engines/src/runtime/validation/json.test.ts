@@ -5,7 +5,7 @@ afterEach(() => void vi.restoreAllMocks());
 
 const prices = new Map([['tea', 3]]);
 
-test('what is handed over is refused where JSON would keep nothing of a part, which is named', async () => {
+test('an input is refused if JSON would lose a part of it, and the error names that part', async () => {
   await using shared = memory();
   const settings = await shared.settings<{ shop: object; any: unknown }>('x', { shop: {}, any: null });
   const refused = (done: Promise<unknown>, message: string): Promise<void> =>
@@ -24,7 +24,7 @@ test('what is handed over is refused where JSON would keep nothing of a part, wh
   await refused(shared.sagas('x', [{ name: 'a', run() {} }]).run('1', { prices }), 'prices in input is a Map');
 });
 
-test('dates, objects of classes, and what says how it is written are kept as JSON has them', async () => {
+test('dates, class instances and objects with toJSON are stored as JSON writes them', async () => {
   class Price {
     readonly cents = 300;
   }
@@ -36,7 +36,7 @@ test('dates, objects of classes, and what says how it is written are kept as JSO
   expect(settings.values.shop).toEqual({ at, price: { cents: 300 }, own: [['tea', 3]], empty: {} });
 });
 
-test('work that gives such a part has been done all the same: that is one warning', async () => {
+test('a result with such a part raises one warning, because the work has been done', async () => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   await using shared = memory();
   const cache = shared.cache('x', () => ({ prices }), { freshMs: 1000 });
@@ -53,13 +53,13 @@ test('work that gives such a part has been done all the same: that is one warnin
   ]);
 });
 
-test('a Set in what toJSON gives is refused', async () => {
+test('a Set in the result of toJSON is refused', async () => {
   await using shared = memory();
   const body = { order: { toJSON: () => ({ items: new Set(['tea']) }) } };
   await expect(shared.outbox().send(undefined as never, { key: 'a', body })).rejects.toThrow(/order.items .* is a Set/);
 });
 
-test('an answer whose toJSON works only once is kept', async () => {
+test('a result whose toJSON works only once is stored', async () => {
   await using shared = memory();
   const parts = [{ fields: {} }];
   await shared.once('x', () => ({ toJSON: () => parts.pop()!.fields }));

@@ -5,7 +5,7 @@ import { memory } from '../../backends/memory/index.ts';
 import { sleep } from '../async/time.ts';
 import { warnIfUnfinished } from './results.ts';
 
-test('work that gives an Observable or a failed Response is a warning, once', async () => {
+test('work that returns an Observable or a failed Response raises one warning', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   await using shared = memory();
   await shared.once('fine', () => new Response());
@@ -18,32 +18,32 @@ test('work that gives an Observable or a failed Response is a warning, once', as
   ]);
 });
 
-test('so is a generator', () => {
+test('work that returns a generator raises a warning', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   warnIfUnfinished('a job', (async function* () {})());
   expect(warn.mock.calls[0]?.[0]).toMatch(/a generator that is never iterated/);
 });
 
-test('and a function', () => {
+test('work that returns a function raises a warning', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   warnIfUnfinished('a delivery', () => {});
   expect(warn.mock.calls[0]?.[0]).toMatch(/a function that is never called/);
 });
 
-test.each([Symbol.for('effect/Effect'), '~effect/Effect'])('and an Effect, but not its Exit: %s', (mark) => {
+test.each([Symbol.for('effect/Effect'), '~effect/Effect'])('work that returns an Effect raises a warning, and its Exit does not: %s', (mark) => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   for (const _id of ['Exit', 'Effect'])
     warnIfUnfinished(`${_id} ${typeof mark}`, { [mark]: {}, toJSON: () => ({ _id }) });
   expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringMatching(/^Effect .*runPromise/)]);
 });
 
-test('and a process that still runs', () => {
+test('work that returns a running child process raises a warning', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   warnIfUnfinished('a backup', { exitCode: null, kill() {} });
   expect(warn.mock.calls[0]?.[0]).toMatch(/await its exit/);
 });
 
-test('queries that are sent only when they are awaited are sent, also in a list', () =>
+test('lazy queries are executed, also in an array', () =>
   simulated(async (shared, env) => {
     const sent = new Set<string>();
     const query = (name: string) => ({ then: (done: () => void) => sent.add(name) && done() });
@@ -57,7 +57,7 @@ test('queries that are sent only when they are awaited are sent, also in a list'
     expect([...sent].sort()).toEqual(['delivery', 'job', 'onError', 'step']);
   }));
 
-test('work that gives a list of which one fails has ended when all of it has', () =>
+test('work that returns an array with a rejection ends only when every element has settled', () =>
   simulated(async (shared, env) => {
     const ended = vi.fn();
     const failing = shared.once('k', () => [sleep(env, 100).then(ended), Promise.reject(new Error('no'))]);
@@ -65,7 +65,7 @@ test('work that gives a list of which one fails has ended when all of it has', (
     expect(ended).toHaveBeenCalled();
   }));
 
-test('a list of promises from a lock and a Response from a load are warnings, and bytes no key', async () => {
+test('an array of promises from a lock and a Response from a loader raise warnings, and bytes are not a key', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   await using shared = memory();
   await shared.lock('k').run(() => [Promise.resolve()]);
@@ -75,7 +75,7 @@ test('a list of promises from a lock and a Response from a load are warnings, an
   await expect(cache.get(Buffer.of(200) as never)).rejects.toThrow('not bytes');
 });
 
-test('a step that gives a saga which was undone is a warning', () =>
+test('a step that returns a compensated saga raises a warning', () =>
   simulated(async (shared) => {
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const payments = shared.sagas('payments', [{ name: 'charge', run: () => Promise.reject(new SagaRefusal('no')) }]);
@@ -83,7 +83,7 @@ test('a step that gives a saga which was undone is a warning', () =>
     expect(warn.mock.calls.join()).toContain('a saga that was compensated');
   }));
 
-test('a generator would run after its lock was given back', async () => {
+test('a generator returned under a lock raises a warning, because it would run after the release', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   await memory()
     .lock('x')

@@ -1,31 +1,31 @@
-/** Messages to all who listen, by Redis's own channels. */
+/** A pub/sub channel, on a channel of Redis. */
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import type { SharedChannel } from '../../../ports/sharing.ts';
-import type { Ears } from './ears.ts';
-import type { Places } from './places.ts';
+import type { Feeds } from './feeds.ts';
+import type { StoreKeys } from './store-keys.ts';
 import type { Publisher } from './publisher.ts';
 
 export class RedisChannel<T = Json> implements SharedChannel<T> {
   readonly name: string;
-  readonly #places: Places;
-  readonly #ears: Ears;
+  readonly #storeKeys: StoreKeys;
+  readonly #feeds: Feeds;
   readonly #publisher: Publisher;
 
-  constructor(name: string, places: Places, ears: Ears, publisher: Publisher) {
+  constructor(name: string, storeKeys: StoreKeys, feeds: Feeds, publisher: Publisher) {
     this.name = name;
-    this.#places = places;
-    this.#ears = ears;
+    this.#storeKeys = storeKeys;
+    this.#feeds = feeds;
     this.#publisher = publisher;
   }
 
   async publish(message: T): Promise<void> {
-    await this.#publisher.publish(this.#places, this.name, JSON.stringify(frozenJson(message, 'a message')));
+    await this.#publisher.publish(this.#storeKeys, this.name, JSON.stringify(frozenJson(message, 'a message')));
   }
 
   [Symbol.asyncIterator](): AsyncIterableIterator<T> {
-    return this.#ears.feed(`channel "${this.name}"`, (feed) =>
-      this.#ears.listen(
-        this.#places.channel,
+    return this.#feeds.feed(`channel "${this.name}"`, (feed) =>
+      this.#feeds.listen(
+        this.#storeKeys.channel,
         (text) => feed.push(messageIn(text) as T, text.length),
         (error) => feed.fail(error),
       ),
@@ -33,7 +33,7 @@ export class RedisChannel<T = Json> implements SharedChannel<T> {
   }
 }
 
-/** Whoever publishes by hand, or in another language, may send any text. */
+/** Another publisher may send text that is not JSON. */
 function messageIn(text: string): Json {
   try {
     return JSON.parse(text) as Json;

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { simulated } from '../../../api/simulated.fixture.ts';
 import { type EngineEnv, sleep } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import { Ears } from './ears.ts';
+import { Feeds } from './feeds.ts';
 import { FollowedRooms } from './followed-rooms.ts';
 
 test('a room that cannot be read for ten seconds is one warning, and another only after it was read', () =>
@@ -11,7 +11,7 @@ test('a room that cannot be read for ten seconds is one warning, and another onl
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     onTestFinished(() => warn.mockRestore());
     let isRefused = false;
-    const rooms = new FollowedRooms(env, new Ears(undefined), 'rooms', async () => {
+    const rooms = new FollowedRooms(env, new Feeds(undefined), 'rooms', async () => {
       if (isRefused) throw new EngineError('refused', 'NOPERM');
       return new Map();
     });
@@ -34,7 +34,7 @@ test.each(['silent', 'refusing'])('after a %s server, only who does not come bac
     const roomOf = (ids: string) => new Map([...ids].map((id) => [id, null]));
     const read = vi.fn(async () => roomOf('ab'));
     const seen = new Set<string>();
-    using _following = new FollowedRooms(env, new Ears(undefined), 'rooms', read).follow('lobby', (view) => {
+    using _following = new FollowedRooms(env, new Feeds(undefined), 'rooms', read).follow('lobby', (view) => {
       if (!(view instanceof EngineError)) seen.add([...view.keys()].join(''));
     });
     if (how === 'silent') read.mockImplementationOnce(() => sleep(env, 11_000).then(() => roomOf('')));
@@ -48,7 +48,7 @@ test.each(['silent', 'refusing'])('after a %s server, only who does not come bac
 test('a reading that gets no answer is warned of after ten seconds', () =>
   simulated(async (_shared, env) => {
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    const rooms = new FollowedRooms(env, new Ears(undefined), 'rooms', () => new Promise(() => {}));
+    const rooms = new FollowedRooms(env, new Feeds(undefined), 'rooms', () => new Promise(() => {}));
     using _following = rooms.follow('lobby', () => {});
     await sleep(env, 9000);
     expect(warn).not.toHaveBeenCalled();
@@ -65,7 +65,7 @@ test('a process that has slept hears its answer before it warns', () =>
     };
     const read = vi.fn(async () => new Map()).mockImplementationOnce(() => sleep(env, 60_010).then(() => new Map()));
     const see = vi.fn();
-    using _following = new FollowedRooms({ ...env, timers }, new Ears(undefined), 'rooms', read).follow('lobby', see);
+    using _following = new FollowedRooms({ ...env, timers }, new Feeds(undefined), 'rooms', read).follow('lobby', see);
     await sleep(env, 70_000);
     expect(see).toHaveBeenCalled();
     expect(warn).not.toHaveBeenCalled();

@@ -1,43 +1,46 @@
-/** Reads the rooms that this process follows. A reading is of the whole room, so there is one at a time, for all its loops and all that has changed meanwhile. */
+/**
+ * Reads the presence rooms that this process watches. A read covers a whole room, so one at a time serves all iterators
+ * and all changes since the last.
+ */
 import { Instant } from '@quorate/patterns/base';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import type { Ears } from './ears.ts';
-import { Spared, type View } from './spared.ts';
+import type { Feeds } from './feeds.ts';
+import { RejoinGrace, type View } from './rejoin-grace.ts';
 
-/** Nobody tells of an end that comes by itself, so who follows a room looks that often. */
-const LOOK_MS = 1000;
-/** After a reading, the server is left alone so many times as long as it took. */
-const REST_FACTOR = 2;
-/** Loops outlast readings that fail. After so long, what they have told may all be wrong, and that is said once. */
+/** The polling interval. No notification reports an expired entry. */
+const POLL_MS = 1000;
+/** After a read, the next one waits this multiple of its duration. */
+const IDLE_FACTOR = 2;
+/** Iterators survive failed reads. After this time their state may be stale, which raises one warning. */
 const FAILING_MS = 10_000;
-const HEARING_MS = 5000;
+const RESPONSE_MS = 5000;
 
 type See = (view: View | EngineError) => void;
 
 export class FollowedRooms {
   readonly #env: EngineEnv;
-  readonly #ears: Ears;
+  readonly #feeds: Feeds;
   readonly #channel: string;
   readonly #read: (room: string) => Promise<View>;
   readonly #rooms: Map<string, FollowedRoom> = new Map();
   #hints: Disposable | undefined;
 
-  /** `channel`: where the names of rooms that have changed are told. */
-  constructor(env: EngineEnv, ears: Ears, channel: string, read: (room: string) => Promise<View>) {
+  /** @param channel The channel that announces the names of changed rooms. */
+  constructor(env: EngineEnv, feeds: Feeds, channel: string, read: (room: string) => Promise<View>) {
     this.#env = env;
-    this.#ears = ears;
+    this.#feeds = feeds;
     this.#channel = channel;
     this.#read = read;
   }
 
-  /** `see` gets only what is read after this call. */
+  /** Watches a room. `see` receives only reads that start after this call. */
   follow(name: string, see: See): Disposable {
     const room = this.#rooms.get(name) ?? new FollowedRoom(this.#env, name, () => this.#read(name));
     this.#rooms.set(name, room);
     room.followers.add(see);
-    room.look();
-    if (this.#ears.canHear) this.#hints ??= this.#listen();
+    room.poll();
+    if (this.#feeds.hasSubscriber) this.#hints ??= this.#listen();
     return {
       [Symbol.dispose]: () => {
         if (!room.followers.delete(see) || room.followers.size > 0) return;
@@ -48,26 +51,26 @@ export class FollowedRooms {
     };
   }
 
-  /** Who is missing there now need not have left. */
+  /** Notes that members missing from the room may not really have left. */
   doubt(name: string): void {
-    this.#rooms.get(name)?.spared.failed();
+    this.#rooms.get(name)?.grace.failed();
   }
 
-  /** `history`: another one after each restart and each failover, however quick. */
+  /** Notes the server's replication id, which changes with every restart and failover, however brief. */
   readFrom(name: string, history: string): void {
     const room = this.#rooms.get(name);
     if (room === undefined || room.history === history) return;
     room.history = history;
-    room.spared.failed();
+    room.grace.failed();
   }
 
   #listen(): Disposable {
-    const lookAtAll = (): void => {
-      for (const room of this.#rooms.values()) room.look();
+    const pollAll = (): void => {
+      for (const room of this.#rooms.values()) room.poll();
     };
-    const hear = (name: string): void => this.#rooms.get(name)?.look();
-    // After a failure, the next loop tries again.
-    return this.#ears.listen(this.#channel, hear, () => this.#stopListening(), lookAtAll);
+    const receive = (name: string): void => this.#rooms.get(name)?.poll();
+    // After a failure, the next iterator subscribes again.
+    return this.#feeds.listen(this.#channel, receive, () => this.#stopListening(), pollAll);
   }
 
   #stopListening(): void {
@@ -81,12 +84,12 @@ class FollowedRoom {
   readonly #env: EngineEnv;
   readonly #name: string;
   readonly #read: () => Promise<View>;
-  readonly spared: Spared = new Spared();
+  readonly grace: RejoinGrace = new RejoinGrace();
   history: string | undefined;
-  /** Infinity: it has been said. */
+  /** Infinity once the warning has been emitted. */
   #failingSince: number | undefined;
   #timer: Disposable | undefined;
-  /** It is read, or has just been. */
+  /** A read is in flight, or has just ended. */
   #isBusy = false;
   #isDue = false;
 
@@ -96,7 +99,7 @@ class FollowedRoom {
     this.#read = read;
   }
 
-  look(): void {
+  poll(): void {
     this.#isDue = true;
     if (!this.#isBusy) void this.#readNow();
   }
@@ -110,12 +113,12 @@ class FollowedRoom {
     this.stop();
     const [followers, began] = [[...this.followers], this.#env.clock.monotonic()];
     const leftMs = (this.#failingSince ?? began) + FAILING_MS - began;
-    // In two steps: a process that wakes hears its timers before its answers.
-    const warnSoon = (): void => this.#after(HEARING_MS, () => this.#warn('the server is not responding'));
-    if (Number.isFinite(leftMs)) this.#after(Math.max(leftMs - HEARING_MS, 0), warnSoon);
-    // One that fails is made again a moment later.
+    // Two timers, because a process that resumes from a pause runs its timers before it reads its sockets.
+    const warnSoon = (): void => this.#after(RESPONSE_MS, () => this.#warn('the server is not responding'));
+    if (Number.isFinite(leftMs)) this.#after(Math.max(leftMs - RESPONSE_MS, 0), warnSoon);
+    // A failed read is repeated shortly.
     const view = await this.#read().then(
-      (read) => this.spared.around(read, this.#env.clock.monotonic()),
+      (read) => this.grace.around(read, this.#env.clock.monotonic()),
       (error: unknown) => (error instanceof EngineError ? error : undefined),
     );
     this.stop();
@@ -123,16 +126,16 @@ class FollowedRoom {
     if (this.followers.size === 0) return;
     if (view instanceof EngineError) this.#failed(view, began);
     else this.#failingSince = undefined;
-    const restMs = Math.min(LOOK_MS, REST_FACTOR * (this.#env.clock.monotonic() - began));
+    const restMs = Math.min(POLL_MS, IDLE_FACTOR * (this.#env.clock.monotonic() - began));
     this.#after(restMs, () => {
       this.#isBusy = false;
-      if (this.#isDue) this.look();
-      else this.#after(LOOK_MS - restMs, () => this.look());
+      if (this.#isDue) this.poll();
+      else this.#after(POLL_MS - restMs, () => this.poll());
     });
   }
 
   #failed({ message }: EngineError, began: number): void {
-    this.spared.failed();
+    this.grace.failed();
     this.#failingSince ??= began;
     if (this.#env.clock.monotonic() - this.#failingSince >= FAILING_MS) this.#warn(message);
   }

@@ -1,20 +1,21 @@
 /**
- * Calls of one process about one key count in their order. A connection alone does not see to that: a read that is sent again would find what later changes have done, and
- * clusters and pools let commands overtake each other. So calls that follow each other go together only when they are of one `group`; others wait until those have ended.
+ * Keeps the order of one process's calls on one key. A connection does not guarantee that: a resent read would see
+ * later writes, and clusters and pools reorder commands. So consecutive calls run concurrently only within one `group`,
+ * and others wait for them.
  */
 
 interface Batch {
   readonly group: string | undefined;
-  /** Undefined for the first. */
+  /** The end of the previous batch, if any. */
   readonly before: Promise<unknown> | undefined;
   readonly calls: Set<Promise<unknown>>;
 }
 
 export class KeyOrder {
-  /** Of keys with calls that have not ended. */
+  /** The last batch of each key that has pending calls. */
   readonly #last: Map<string, Batch> = new Map();
 
-  /** Without a `group` it goes alone. */
+  /** A call without a `group` runs alone. */
   async run<T>(key: string, group: string | undefined, call: () => Promise<T>): Promise<T> {
     const last = this.#last.get(key);
     const joins = group !== undefined && last?.group === group;
@@ -32,7 +33,7 @@ export class KeyOrder {
     }
   }
 
-  /** Resolves when all calls have ended that were made so far. Undefined when they have. */
+  /** Resolves when all calls so far have ended. Undefined if none is pending. */
   ended(): Promise<unknown> | undefined {
     return this.#last.size === 0
       ? undefined

@@ -1,22 +1,22 @@
-/** Who is here: entries that end unless the process that made them goes on saying so. */
+/** Presence: entries that expire unless the process that created them keeps renewing them. */
 import { Instant, wellFormedKey } from '@quorate/patterns/base';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import type { SharedPresence, SharedPresenceChange, SharedPresent } from '../../../ports/sharing.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import { orderedScriptOf, type Run, type Script, type Stretch } from '../client.ts';
-import type { Ears } from './ears.ts';
+import { orderedScriptOf, type Run, type Script, type ConnectionEpoch } from '../client.ts';
+import type { Feeds } from './feeds.ts';
 import { FollowedRooms } from './followed-rooms.ts';
 import { KeyOrder } from './key-order.ts';
-import type { Places } from './places.ts';
-import type { View } from './spared.ts';
+import type { StoreKeys } from './store-keys.ts';
+import type { View } from './rejoin-grace.ts';
 import type { StoreParts } from './stores.ts';
 import { onceOnly, type Writer } from './writer.ts';
 
-/** Without a sign of its process an entry ends. */
+/** An entry expires after this time without a renewal. */
 const TTL_MS = 10_000;
 const RENEW_MS = 3000;
-/** In place of the time of a join that may not have arrived. */
+/** Replaces the time of a join whose outcome is unknown. */
 const UNKNOWN = '?';
 
 const NOW = `
@@ -24,8 +24,11 @@ local time = redis.call('time')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)`;
 
 /**
- * KEYS data by entry, ends of entries, the writer's numbers; ARGV channel, room, ttl, entry, data, '1' when only its end is put off, and then when it was said, if that is
- * known. Gives when it was said, in milliseconds with three decimals: two joins may follow each other within one. After it `new`, if there was no such entry.
+ * KEYS: data by entry, expiry times, the writer's sequence numbers. ARGV: channel, room, TTL, entry, data, '1' for a
+ * renewal, and the time of the join if known.
+ *
+ * Returns the time of the join, followed by `new` if the entry did not exist. It has three decimals, because two joins
+ * can fall within one millisecond.
  */
 const JOIN = orderedScriptOf(`${NOW}
 local function join()${onceOnly(`
@@ -52,7 +55,7 @@ local was = redis.call('hget', KEYS[1], ARGV[4]) and '' or ' new'
 join()
 return string.match(redis.call('hget', KEYS[1], ARGV[4]) or '', '^%S*') .. was`);
 
-/** KEYS as above; ARGV channel, room, entry. */
+/** KEYS: as for JOIN. ARGV: channel, room, entry. */
 const LEAVE = orderedScriptOf(
   onceOnly(
     `redis.call('zrem', KEYS[2], ARGV[3])
@@ -61,7 +64,10 @@ if redis.call('hdel', KEYS[1], ARGV[3]) == 1 then redis.pcall('publish', ARGV[1]
   ),
 );
 
-/** KEYS data by entry, ends of entries. Gives entry, time and data, …; with any ARGV then the server's replication id, or '' where this user may not ask. */
+/**
+ * KEYS: data by entry, expiry times. Returns each entry with its time and data. With any ARGV, also returns the
+ * server's replication id, or '' if this user may not read it.
+ */
 const LIST = orderedScriptOf(`${NOW}
 local found = {}
 for _, entry in ipairs(redis.call('zrangebyscore', KEYS[2], '(' .. now, '+inf')) do
@@ -80,67 +86,69 @@ if ARGV[1] then
 end
 return found`);
 
-interface Said {
+interface OwnEntry {
   readonly data: string;
-  /** By the server's clock. An entry that was lost comes back with it, and so replaces nothing that was said later. */
+  /**
+   * The time of the join, by the server's clock. A lost entry is restored with it, and so cannot replace a later join.
+   */
   at?: string;
-  /** What counts if this is refused. */
-  before?: Said | undefined;
+  /** The entry that applies if this one is refused. */
+  before?: OwnEntry | undefined;
   isRefused?: boolean;
   isRenewing?: boolean;
-  /** Of the last renewal. */
+  /** The error of the last renewal. */
   failure?: unknown;
 }
 
 export class RedisPresences {
-  readonly ears: Ears;
+  readonly feeds: Feeds;
   readonly followed: FollowedRooms;
   readonly #env: EngineEnv;
   readonly #run: Run;
-  readonly #places: Places;
-  /** This process; others see its `actor`. */
+  readonly #storeKeys: StoreKeys;
+  /** This process, which others know by its `actor`. */
   readonly #writer: Writer;
-  /** Of what is said about one id in one room. */
+  /** Orders the changes to one id in one room. */
   readonly #order: KeyOrder = new KeyOrder();
-  readonly #stretch: Stretch;
-  /** What it has said, by room and id. */
-  readonly #own: Map<string, Map<string, Said>> = new Map();
+  readonly #epoch: ConnectionEpoch;
+  /** This process's entries, by room and id. */
+  readonly #own: Map<string, Map<string, OwnEntry>> = new Map();
   #timer: Disposable | undefined;
   #isClosed = false;
-  /** Each refusal would count in the server's log of them. */
+  /** Cleared after the first refusal, because each one is logged by the server. */
   #mayAskInfo = true;
 
-  constructor({ env, run, ears, writer, stretch }: StoreParts, places: Places) {
-    this.ears = ears;
-    this.followed = new FollowedRooms(env, ears, places.channel, (room) => this.view(room, this.#mayAskInfo));
+  constructor({ env, run, feeds, writer, epoch }: StoreParts, storeKeys: StoreKeys) {
+    this.feeds = feeds;
+    this.followed = new FollowedRooms(env, feeds, storeKeys.channel, (room) => this.view(room, this.#mayAskInfo));
     this.#env = env;
     this.#run = run;
-    this.#places = places;
+    this.#storeKeys = storeKeys;
     this.#writer = writer;
-    this.#stretch = stretch;
+    this.#epoch = epoch;
   }
 
   async join(room: string, id: string, data: string): Promise<void> {
     if (this.#isClosed) throw new EngineError('closed', 'the coordinator is closing or has been closed');
-    const own = this.#own.get(room) ?? new Map<string, Said>();
-    const said: Said = { data, before: own.get(id) };
-    this.#own.set(room, own.set(id, said));
+    const own = this.#own.get(room) ?? new Map<string, OwnEntry>();
+    const joining: OwnEntry = { data, before: own.get(id) };
+    this.#own.set(room, own.set(id, joining));
     this.#timer ??= this.#renewLater();
     try {
-      said.at = await this.#say(room, id, said, '');
+      joining.at = await this.#say(room, id, joining, '');
     } catch (error) {
-      // Else the next renewal would make it true, and nobody would take it back.
-      said.isRefused = error instanceof EngineError && error.outcome === 'not-applied';
-      if (!said.isRefused) said.at = UNKNOWN;
-      if (said.isRefused && own.get(id) === said) {
-        let { before } = said;
+      // Undo a refused join. Otherwise the next renewal would apply it, and the caller would never leave.
+      joining.isRefused = error instanceof EngineError && error.outcome === 'not-applied';
+      if (!joining.isRefused) joining.at = UNKNOWN;
+      if (joining.isRefused && own.get(id) === joining) {
+        let { before } = joining;
         while (before?.isRefused === true) before = before.before;
         if (before === undefined) this.#forget(room, id);
         else own.set(id, before);
       }
       throw error;
     } finally {
-      if (said.isRefused !== true) said.before = undefined;
+      if (joining.isRefused !== true) joining.before = undefined;
     }
   }
 
@@ -149,7 +157,7 @@ export class RedisPresences {
     await this.#change(LEAVE, room, id, [this.#entryOf(id)]);
   }
 
-  /** By id; where several processes have the same one, what came last. */
+  /** Returns the members by id. If several processes use one id, the latest join wins. */
   async view(room: string, asksHistory: boolean = false): Promise<Map<string, Json>> {
     const joined = [...(this.#own.get(room) ?? [])].filter(([, { at }]) => at !== undefined && at !== UNKNOWN);
     const found = (await this.#run(LIST, this.#keysOf(room), asksHistory ? ['1'] : [])) as unknown[];
@@ -163,14 +171,14 @@ export class RedisPresences {
       const at = Number(text.slice(0, text.indexOf(' ')));
       if (at >= (seen.get(id)?.at ?? 0)) seen.set(id, { at, data: JSON.parse(text.slice(text.indexOf(' ') + 1)) });
     }
-    const [, lost] = joined.find(([id, said]) => !seen.has(id) && this.#own.get(room)?.get(id) === said) ?? [];
-    // What has kept this process's own from staying has kept those of others too.
+    const [, lost] = joined.find(([id, joining]) => !seen.has(id) && this.#own.get(room)?.get(id) === joining) ?? [];
+    // Whatever made this process's entry expire has affected the others too.
     if (lost?.failure !== undefined) throw lost.failure;
     if (lost !== undefined) this.followed.doubt(room);
     return new Map([...seen].map(([id, { data }]) => [id, data]));
   }
 
-  /** Tells the others at once. When the server does not answer in time, the entries end by themselves. */
+  /** Leaves all rooms. If the server does not respond in time, the entries expire. */
   async close(timeoutMs: number): Promise<void> {
     this.#isClosed = true;
     this.#timer?.[Symbol.dispose]();
@@ -192,43 +200,46 @@ export class RedisPresences {
   #renewLater(): Disposable {
     return this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), RENEW_MS), () => {
       this.#timer = this.#renewLater();
-      for (const [room, own] of this.#own) for (const [id, said] of own) void this.#renew(room, id, said);
+      for (const [room, own] of this.#own) for (const [id, joining] of own) void this.#renew(room, id, joining);
     });
   }
 
-  /** One at a time, or they would pile up before a server that is slow. Should it be away, the next time does it. */
-  async #renew(room: string, id: string, said: Said): Promise<void> {
-    if (said.isRenewing === true) return;
-    said.isRenewing = true;
-    const wasUnknown = said.at === UNKNOWN;
-    said.failure = await this.#say(room, id, said, '1').then(
+  /**
+   * One renewal at a time per entry, so that they cannot pile up on a slow server. A failed one is repeated at the next
+   * interval.
+   */
+  async #renew(room: string, id: string, joining: OwnEntry): Promise<void> {
+    if (joining.isRenewing === true) return;
+    joining.isRenewing = true;
+    const wasUnknown = joining.at === UNKNOWN;
+    joining.failure = await this.#say(room, id, joining, '1').then(
       (at) => {
-        if (wasUnknown) said.at = at;
+        if (wasUnknown) joining.at = at;
       },
       (error: unknown) => error,
     );
-    if (said.failure !== undefined) this.followed.doubt(room);
-    said.isRenewing = false;
+    if (joining.failure !== undefined) this.followed.doubt(room);
+    joining.isRenewing = false;
   }
 
-  async #say(room: string, id: string, { data, at = '' }: Said, isRenewal: '' | '1'): Promise<string> {
+  async #say(room: string, id: string, { data, at = '' }: OwnEntry, isRenewal: '' | '1'): Promise<string> {
     const answer = await this.#change(JOIN, room, id, [String(TTL_MS), this.#entryOf(id), data, isRenewal, at]);
-    const [saidAt = '', isNew] = String(answer).split(' ');
+    const [joinedAt = '', isNew] = String(answer).split(' ');
     if (isNew && isRenewal) this.followed.doubt(room);
-    return saidAt;
+    return joinedAt;
   }
 
   #change(script: Script, room: string, id: string, args: readonly string[]): Promise<unknown> {
-    const keys = [...this.#keysOf(room), `${this.#places.of(room).index}/${this.#writer.actor}`];
+    const keys = [...this.#keysOf(room), `${this.#storeKeys.of(room).index}/${this.#writer.actor}`];
     const send = (numbers: readonly string[]): Promise<unknown> =>
-      this.#run(script, keys, [this.#places.channel, room, ...args, ...numbers]);
-    const group = this.#stretch();
+      this.#run(script, keys, [this.#storeKeys.channel, room, ...args, ...numbers]);
+    const group = this.#epoch();
     return this.#order.run(JSON.stringify([room, id]), group, () => this.#writer.numbered(send));
   }
 
   #keysOf(room: string): string[] {
-    const { value, index } = this.#places.of(room);
-    // Its first would be the second of another room.
+    const { value, index } = this.#storeKeys.of(room);
+    // The data key of such a room would collide with the expiry key of another.
     return room.endsWith(':ends') ? [`${index}/data:${room}`, `${index}/ends:${room}`] : [value, `${value}:ends`];
   }
 
@@ -260,11 +271,11 @@ export class RedisPresence<T = Json> implements SharedPresence<T> {
   }
 
   [Symbol.asyncIterator](): AsyncIterableIterator<SharedPresenceChange<T>> {
-    return this.#presences.ears.feed(`presence "${this.name}"`, (feed) => {
+    return this.#presences.feeds.feed(`presence "${this.name}"`, (feed) => {
       let told: View | undefined;
       return this.#presences.followed.follow(this.name, (now) => {
         if (now instanceof EngineError) {
-          // A loop that runs waits for better times, as when a password is being changed.
+          // An iterator that has started waits for the error to end, for example during a password change.
           if (told === undefined && now.code === 'refused') feed.fail(now);
           return;
         }
@@ -279,7 +290,7 @@ export class RedisPresence<T = Json> implements SharedPresence<T> {
 
 function changeOf<T>(before: View, now: View): SharedPresenceChange<T> {
   const of = (view: View, isMeant: (id: string) => boolean): SharedPresent<T>[] =>
-    // Copies: all loops have the same view.
+    // Copy the data, because all iterators share one view.
     [...view].flatMap(([id, data]) => (isMeant(id) ? [present<T>(id, structuredClone(data))] : []));
   const isOther = (id: string): boolean => JSON.stringify(before.get(id)) !== JSON.stringify(now.get(id));
   return {

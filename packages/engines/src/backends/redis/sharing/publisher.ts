@@ -1,10 +1,16 @@
-/** Sends the messages of one process, those of a channel in their order. Where commands may overtake each other, one is under way at a time, with all that came meanwhile. */
+/**
+ * Publishes the messages of one process, in order per channel. If the client may reorder commands, one is in flight at
+ * a time, and the next carries all messages that arrived meanwhile.
+ */
 import { orderedScriptOf } from '../client.ts';
-import type { Places } from './places.ts';
+import type { StoreKeys } from './store-keys.ts';
 import type { StoreParts } from './stores.ts';
 import { onceOnly } from './writer.ts';
 
-/** KEYS the writer's numbers, which choose, in a cluster, the node that tells the others. ARGV channel, messages. A replica would publish, to its own clients alone: only a write shows that it is one. */
+/**
+ * KEYS: the writer's sequence numbers, which select the node in a cluster. ARGV: channel, messages. A replica would
+ * publish only to its own clients, and only a write reveals that it is one.
+ */
 const PUBLISH = orderedScriptOf(
   onceOnly(
     `local tried = redis.pcall('zadd', KEYS[1], 'xx', 0, '')
@@ -14,11 +20,11 @@ for message = 2, #ARGV - 2 do redis.call('publish', ARGV[1], ARGV[message]) end`
   ),
 );
 
-/** A command takes no further message with so many, or with so many characters. */
+/** The limits of one command, in messages and in characters. */
 const MESSAGES_MAX = 1000;
 const LENGTH_MAX = 1024 * 1024;
 
-interface Parcel {
+interface Batch {
   readonly texts: string[];
   length: number;
   sent?: Promise<unknown>;
@@ -26,31 +32,31 @@ interface Parcel {
 
 export class Publisher {
   readonly #parts: StoreParts;
-  /** By channel: the last one, until it is sent. */
-  readonly #open: Map<string, Parcel> = new Map();
+  /** The unsent batch of each channel. */
+  readonly #open: Map<string, Batch> = new Map();
 
   constructor(parts: StoreParts) {
     this.#parts = parts;
   }
 
-  async publish(places: Places, name: string, text: string): Promise<void> {
-    const open = this.#open.get(places.channel);
+  async publish(storeKeys: StoreKeys, name: string, text: string): Promise<void> {
+    const open = this.#open.get(storeKeys.channel);
     const hasRoom = open !== undefined && open.texts.length < MESSAGES_MAX && open.length < LENGTH_MAX;
-    const parcel: Parcel = hasRoom ? open : { texts: [], length: 0 };
-    parcel.texts.push(text);
-    parcel.length += text.length;
-    parcel.sent ??= this.#send(places, name, parcel);
-    await parcel.sent;
+    const batch: Batch = hasRoom ? open : { texts: [], length: 0 };
+    batch.texts.push(text);
+    batch.length += text.length;
+    batch.sent ??= this.#send(storeKeys, name, batch);
+    await batch.sent;
   }
 
-  #send(places: Places, name: string, parcel: Parcel): Promise<unknown> {
-    const { run, order, writer, stretch } = this.#parts;
-    const { channel } = places;
-    const keys = [`${places.of(name).index}/${writer.actor}`];
-    this.#open.set(channel, parcel);
-    return order.run(channel, stretch(), () => {
-      if (this.#open.get(channel) === parcel) this.#open.delete(channel);
-      return writer.numbered((numbers) => run(PUBLISH, keys, [channel, ...parcel.texts, ...numbers]));
+  #send(storeKeys: StoreKeys, name: string, batch: Batch): Promise<unknown> {
+    const { run, order, writer, epoch } = this.#parts;
+    const { channel } = storeKeys;
+    const keys = [`${storeKeys.of(name).index}/${writer.actor}`];
+    this.#open.set(channel, batch);
+    return order.run(channel, epoch(), () => {
+      if (this.#open.get(channel) === batch) this.#open.delete(channel);
+      return writer.numbered((numbers) => run(PUBLISH, keys, [channel, ...batch.texts, ...numbers]));
     });
   }
 }

@@ -5,12 +5,12 @@ import { type EngineEnv, withTimeout } from '../../../runtime/async/time.ts';
 import { EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import { checkFrom } from '../../../runtime/validation/arguments.ts';
-import type { Run, Stretch } from '../client.ts';
+import type { Run, ConnectionEpoch } from '../client.ts';
 import type { RedisSubscriber } from '../subscriber.ts';
 import { RedisChannel } from './channel.ts';
-import { Ears } from './ears.ts';
+import { Feeds } from './feeds.ts';
 import { KeyOrder } from './key-order.ts';
-import { Places } from './places.ts';
+import { StoreKeys } from './store-keys.ts';
 import { RedisPresence, RedisPresences } from './presence.ts';
 import { Publisher } from './publisher.ts';
 import { RedisCounter, RedisExpiring, RedisMap, RedisRegister, RedisSet, type StoreParts } from './stores.ts';
@@ -26,29 +26,29 @@ const STORES = {
   expiring: RedisExpiring,
 } as const;
 
-/** Nothing is lost when that is not heard. */
+/** A short timeout, because nothing is lost if the unsubscription fails. */
 const UNSUBSCRIBE_MS = 1000;
 
 /** Shared data, presence and pub/sub with the API of `startNode({ core: false })`, stored in Redis. */
 export class RedisSharing implements Sharing {
   readonly #prefix: string;
-  readonly #ears: Ears;
+  readonly #feeds: Feeds;
   readonly #presences: RedisPresences;
   readonly #publisher: Publisher;
   readonly #parts: StoreParts;
 
-  constructor(env: EngineEnv, run: Run, prefix: string, subscriber: RedisSubscriber | undefined, stretch: Stretch) {
+  constructor(env: EngineEnv, run: Run, prefix: string, subscriber: RedisSubscriber | undefined, epoch: ConnectionEpoch) {
     this.#prefix = prefix;
-    this.#ears = new Ears(subscriber);
+    this.#feeds = new Feeds(subscriber);
     this.#parts = {
       env,
       run,
-      ears: this.#ears,
+      feeds: this.#feeds,
       writer: new Writer(randomId(env)),
       order: new KeyOrder(),
-      stretch,
+      epoch,
     };
-    this.#presences = new RedisPresences(this.#parts, new Places(prefix, 'room', ''));
+    this.#presences = new RedisPresences(this.#parts, new StoreKeys(prefix, 'room', ''));
     this.#publisher = new Publisher(this.#parts);
   }
 
@@ -67,8 +67,8 @@ export class RedisSharing implements Sharing {
           `store "${name}": ${option} is not supported on Redis, where type is the only option: configure replication in Redis`,
         );
     const checked = wellFormedKey(name, 'the name of a store');
-    const places = new Places(this.#prefix, type, checked);
-    return new Made(checked, places, this.#parts) as unknown as SharedTypes<T>[K];
+    const storeKeys = new StoreKeys(this.#prefix, type, checked);
+    return new Made(checked, storeKeys, this.#parts) as unknown as SharedTypes<T>[K];
   }
 
   session(): SharedSession {
@@ -81,14 +81,14 @@ export class RedisSharing implements Sharing {
 
   channel<T = Json>(name: string): SharedChannel<T> {
     const checked = wellFormedKey(name, 'the name of a channel');
-    return new RedisChannel(checked, new Places(this.#prefix, 'channel', checked), this.#ears, this.#publisher);
+    return new RedisChannel(checked, new StoreKeys(this.#prefix, 'channel', checked), this.#feeds, this.#publisher);
   }
 
   async close(timeoutMs: number = 10_000): Promise<void> {
     checkFrom('timeoutMs', timeoutMs, 0);
-    const deaf = this.#ears.close();
+    const deaf = this.#feeds.close();
     const { env, order } = this.#parts;
-    // The application may end its client next.
+    // Wait for pending writes, because the application may close its client next.
     const sent = withTimeout(env, timeoutMs, 'closing', async () => order.ended());
     const told = withTimeout(env, Math.min(timeoutMs, UNSUBSCRIBE_MS), 'closing', () => deaf);
     await Promise.all([Promise.allSettled([sent, told]), this.#presences.close(timeoutMs)]);

@@ -1,4 +1,4 @@
-/** Data that all processes find on one server: each key under one of Redis's own, and an index of those that there are. */
+/** Shared data on Redis. Each key of a store is one Redis key, and an index lists the keys that exist. */
 
 import { objectionToNames, textKey, wellFormedKey } from '@quorate/patterns/base';
 import { deleteMany, getMany, scan, setMany } from '@quorate/patterns/channels';
@@ -7,14 +7,17 @@ import type { ExpiryOptions, SessionOption, SharedCounter, SharedExpiring, Share
 import { type EngineEnv, withTimeout } from '../../../runtime/async/time.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { checkAbove } from '../../../runtime/validation/arguments.ts';
-import { orderedScriptOf, type Run, type Script, type Stretch } from '../client.ts';
-import type { Ears } from './ears.ts';
+import { orderedScriptOf, type Run, type Script, type ConnectionEpoch } from '../client.ts';
+import type { Feeds } from './feeds.ts';
 import type { KeyOrder } from './key-order.ts';
-import type { Places } from './places.ts';
-import { Sweep, tellEnded } from './sweep.ts';
+import type { StoreKeys } from './store-keys.ts';
+import { Sweep, announceExpired } from './sweep.ts';
 import { onceOnly, type Writer } from './writer.ts';
 
-/** KEYS value, index, the writer's numbers; ARGV channel, key, and what the change needs. Whoever may not publish gets an error, and the change stays. */
+/**
+ * Wraps a write. KEYS: value, index, the writer's sequence numbers. ARGV: channel, key, and the write's own arguments.
+ * The write stays applied if this user may not publish.
+ */
 export const changeOf = (change: string): Script =>
   orderedScriptOf(`
 local time = redis.call('time')
@@ -46,11 +49,11 @@ const MAP_SET = changeOf(`redis.call('hset', KEYS[1], ARGV[3], ARGV[4])
 kept()`);
 const MAP_REMOVE = changeOf(`redis.call('hdel', KEYS[1], ARGV[3])
 gone()`);
-/** Also tells of a value that has ended, of which no sweep will once its name is gone. */
+/** Also announces a value that had expired, since no sweep will find it once it is out of the index. */
 const DELETE = changeOf(`result = redis.call('del', KEYS[1])
 if redis.call('zrem', KEYS[2], ARGV[2]) > result then redis.pcall('publish', ARGV[1], ARGV[2]) end`);
-/** Redis takes away what has ended by itself, and this its name, of which it tells. */
-const SET_UNTIL = changeOf(`${tellEnded('KEYS[2]')}
+/** Redis deletes expired values itself. This also removes them from the index, and announces them. */
+const SET_UNTIL = changeOf(`${announceExpired('KEYS[2]')}
 if ARGV[4] == '' then
   redis.call('set', KEYS[1], ARGV[3])
   kept()
@@ -67,50 +70,50 @@ else
   keptFor(ARGV[3])
 end`);
 
-/** KEYS value. */
+/** KEYS: value. */
 export const GET: Script = orderedScriptOf(`return redis.call('get', KEYS[1])`);
 const SET_GET = orderedScriptOf(`return redis.call('smembers', KEYS[1])`);
 const SET_HAS = orderedScriptOf(`return redis.call('sismember', KEYS[1], ARGV[1])`);
 const MAP_GET = orderedScriptOf(`return redis.call('hgetall', KEYS[1])`);
-/** KEYS index. */
+/** KEYS: index. */
 const KEYS = orderedScriptOf(`
 local time = redis.call('time')
 return redis.call('zrangebyscore', KEYS[1], '(' .. (time[1] * 1000 + math.floor(time[2] / 1000)), '+inf')`);
 
-/** With those that mean something only in the processes themselves. */
+/** Includes the options that apply only to embedded stores. */
 const OPTIONS = ['timeoutMs', 'session', 'copies', 'answers', 'waitForDisk', 'waitForPeers'];
 const warned = new WeakSet<Writer>();
 
 const byText = (a: string, b: string): number => (a < b ? -1 : 1);
 
-/** What all stores of one process have in common. */
+/** What all the stores of one coordinator share. */
 export interface StoreParts {
   readonly env: EngineEnv;
   readonly run: Run;
-  readonly ears: Ears;
+  readonly feeds: Feeds;
   readonly writer: Writer;
   readonly order: KeyOrder;
-  readonly stretch: Stretch;
+  readonly epoch: ConnectionEpoch;
 }
 
 export abstract class RedisStore<V> implements WatchableStore<V> {
   readonly name: string;
   readonly #env: EngineEnv;
   readonly #run: Run;
-  readonly #places: Places;
-  readonly #ears: Ears;
+  readonly #storeKeys: StoreKeys;
+  readonly #feeds: Feeds;
   protected readonly order: KeyOrder;
-  readonly #stretch: Stretch;
+  readonly #epoch: ConnectionEpoch;
   protected readonly writer: Writer;
 
-  constructor(name: string, places: Places, { env, run, ears, writer, order, stretch }: StoreParts) {
+  constructor(name: string, storeKeys: StoreKeys, { env, run, feeds, writer, order, epoch }: StoreParts) {
     this.name = name;
     this.#env = env;
     this.#run = run;
-    this.#places = places;
-    this.#ears = ears;
+    this.#storeKeys = storeKeys;
+    this.#feeds = feeds;
     this.order = order;
-    this.#stretch = stretch;
+    this.#epoch = epoch;
     this.writer = writer;
   }
 
@@ -132,12 +135,12 @@ export abstract class RedisStore<V> implements WatchableStore<V> {
   }
 
   async keys(prefix: string = '', options?: SessionOption): Promise<string[]> {
-    return this.inTime(options, () => this.#keys(prefix));
+    return this.withinTimeout(options, () => this.#keys(prefix));
   }
 
   async #keys(prefix: string): Promise<string[]> {
     await this.order.ended();
-    const parts = await Promise.all(this.#places.indexes.map((index) => this.#run(KEYS, [index])));
+    const parts = await Promise.all(this.#storeKeys.indexes.map((index) => this.#run(KEYS, [index])));
     return (parts as unknown[][])
       .flat()
       .map(String)
@@ -150,13 +153,13 @@ export abstract class RedisStore<V> implements WatchableStore<V> {
   }
 
   changes(): AsyncIterableIterator<{ readonly key: string }> {
-    return this.#ears.feed(`changes of store "${this.name}"`, (feed) => {
-      const listening = this.#ears.listen(
-        this.#places.channel,
+    return this.#feeds.feed(`changes of store "${this.name}"`, (feed) => {
+      const listening = this.#feeds.listen(
+        this.#storeKeys.channel,
         (key) => feed.push({ key }, key.length),
         (error) => feed.fail(error),
       );
-      const sweep = this.hasEnds ? new Sweep(this.#env, this.#run, this.#places) : undefined;
+      const sweep = this.canExpire ? new Sweep(this.#env, this.#run, this.#storeKeys) : undefined;
       return {
         [Symbol.dispose]: () => {
           sweep?.[Symbol.dispose]();
@@ -166,7 +169,7 @@ export abstract class RedisStore<V> implements WatchableStore<V> {
     });
   }
 
-  /** What it promises, a sentence each. */
+  /** Describes the store's guarantees, one sentence each. */
   describe(): string[] {
     return [
       'Redis holds all data and serves every read: a read sees every acknowledged write, except after a failover to a replica.',
@@ -174,25 +177,25 @@ export abstract class RedisStore<V> implements WatchableStore<V> {
     ];
   }
 
-  /** Its values may end by themselves. */
-  protected get hasEnds(): boolean {
+  /** Whether its values can expire. */
+  protected get canExpire(): boolean {
     return false;
   }
 
-  /** What was asked for stays in its line, and may still be done. */
-  protected inTime<R>(options: SessionOption | undefined, call: () => Promise<R>): Promise<R> {
+  /** Applies `timeoutMs`. A call that times out stays queued, and may still take effect. */
+  protected withinTimeout<R>(options: SessionOption | undefined, call: () => Promise<R>): Promise<R> {
     if (options !== undefined) this.#warnOfUnused(options);
     const timeoutMs = options?.timeoutMs;
     if (timeoutMs === undefined) return call();
     return withTimeout(this.#env, checkAbove('timeoutMs', timeoutMs, 0), `store "${this.name}"`, call);
   }
 
-  /** A value with `{ ttl }` would stay for ever without a word. */
+  /** Without a warning, a value set with `{ ttl }` instead of `ttlMs` would silently never expire. */
   #warnOfUnused(options: object): void {
     if (warned.has(this.writer)) return;
     const objection =
       typeof options === 'object'
-        ? objectionToNames(Object.keys(options ?? {}), this.hasEnds ? [...OPTIONS, 'ttlMs'] : OPTIONS)
+        ? objectionToNames(Object.keys(options ?? {}), this.canExpire ? [...OPTIONS, 'ttlMs'] : OPTIONS)
         : `options must be an object, not ${shown(options)}`;
     if (objection === undefined) return;
     warned.add(this.writer);
@@ -205,8 +208,8 @@ export abstract class RedisStore<V> implements WatchableStore<V> {
     options: SessionOption | undefined,
     ...args: string[]
   ): Promise<unknown> {
-    const { value } = this.#places.of(wellFormedKey(key, 'a key'));
-    return this.inTime(options, () => this.order.run(value, 'reads', () => this.#run(script, [value], args)));
+    const { value } = this.#storeKeys.of(wellFormedKey(key, 'a key'));
+    return this.withinTimeout(options, () => this.order.run(value, 'reads', () => this.#run(script, [value], args)));
   }
 
   protected async change(
@@ -216,12 +219,12 @@ export abstract class RedisStore<V> implements WatchableStore<V> {
     ...args: string[]
   ): Promise<number> {
     const name = wellFormedKey(key, 'a key');
-    const { value, index } = this.#places.of(name);
+    const { value, index } = this.#storeKeys.of(name);
     const keys = [value, index, `${index}/${this.writer.actor}`];
     const send = (numbers: readonly string[]): Promise<unknown> =>
-      this.#run(script, keys, [this.#places.channel, name, ...args, ...numbers]);
-    const group = this.#stretch() ?? (script === ADD ? 'additions' : undefined);
-    return Number(await this.inTime(options, () => this.order.run(value, group, () => this.writer.numbered(send))));
+      this.#run(script, keys, [this.#storeKeys.channel, name, ...args, ...numbers]);
+    const group = this.#epoch() ?? (script === ADD ? 'additions' : undefined);
+    return Number(await this.withinTimeout(options, () => this.order.run(value, group, () => this.writer.numbered(send))));
   }
 }
 
@@ -259,7 +262,7 @@ export class RedisCounter extends RedisStore<number> implements SharedCounter {
   }
 }
 
-/** Half of a surrogate pair is never stored, and would be sent as another character. */
+/** An unpaired surrogate is never stored, and would be sent as another character. */
 const mayBeThere = (name: string, what: string): boolean => !/\p{Surrogate}/u.test(textKey(name, what));
 
 export class RedisSet extends RedisStore<string[]> implements SharedSet {
@@ -297,7 +300,7 @@ export class RedisMap<T = Json> extends RedisStore<Record<string, T>> implements
 }
 
 export class RedisExpiring<T = Json> extends RedisStore<T | undefined> implements SharedExpiring<T> {
-  protected override get hasEnds(): boolean {
+  protected override get canExpire(): boolean {
     return true;
   }
 
@@ -318,7 +321,7 @@ export class RedisExpiring<T = Json> extends RedisStore<T | undefined> implement
   }
 }
 
-/** What is longer than the server can count is for ever all the same. */
+/** Clamps a TTL to what the server can represent. */
 function leftOf({ ttlMs }: ExpiryOptions = {}): string {
   return ttlMs === undefined ? '' : String(Math.min(Math.ceil(checkAbove('ttlMs', ttlMs, 0)), Number.MAX_SAFE_INTEGER));
 }

@@ -38,14 +38,14 @@ test('a question that ioredis drops with its connection holds up no other channe
 test('a message is heard once where the end of an earlier subscription was lost', async () => {
   const tells: ((message: string) => void)[] = [];
   const unsubscribe = vi.fn(() => Promise.reject(new Error('Socket closed unexpectedly')));
-  const subscriptions = Subscriptions.of({ subscribe: async (_channel, tell) => tells.push(tell), unsubscribe });
-  const hear = vi.fn();
+  const subscriptions = Subscriptions.of({ subscribe: async (_channel, deliver) => tells.push(deliver), unsubscribe });
+  const receive = vi.fn();
   subscriptions.listen('a', vi.fn(), vi.fn())[Symbol.dispose]();
   await vi.waitFor(() => expect(unsubscribe).toHaveBeenCalled());
-  subscriptions.listen('a', hear, vi.fn());
+  subscriptions.listen('a', receive, vi.fn());
   await vi.waitFor(() => expect(tells).toHaveLength(2));
-  for (const tell of tells) tell('hello');
-  expect(hear.mock.calls).toEqual([['hello']]);
+  for (const deliver of tells) deliver('hello');
+  expect(receive.mock.calls).toEqual([['hello']]);
 });
 
 test('the end of a subscription that was lost is asked for again on the next connection', async () => {

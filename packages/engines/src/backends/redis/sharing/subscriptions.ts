@@ -1,56 +1,61 @@
-/** The channels of one connection that only listens. It has each for as long as somebody listens: a channel for each user must not pile up on the server. */
+/**
+ * The channels of one subscriber connection. A channel is subscribed only while it has a listener, so that per-user
+ * channels do not pile up on the server.
+ */
 
 import type { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import { messageOf } from '../../../runtime/errors/engine-error.ts';
 import { translated } from '../client.ts';
-import { Faults } from '../faults.ts';
+import { ConnectionFaults } from '../connection-faults.ts';
 import { type IoredisSubscriber, listenBy, type RedisSubscriber, subscribeWith } from '../subscriber.ts';
 
-export type Hear = (message: string) => void;
+export type Receive = (message: string) => void;
 
 interface Listener {
-  readonly hear: Hear;
+  readonly receive: Receive;
   readonly failed: (error: Error) => void;
   readonly begun: (() => void) | undefined;
 }
 
-/** Of either client. */
+/** Internal state of either client. */
 interface Inside {
   readonly status?: string;
   readonly isReady?: boolean;
   readonly stream?: Socket;
-  /** Of a `Cluster` of ioredis. */
+  /** Present on a `Cluster` of ioredis. */
   readonly subscriber?: { getInstance?(): Inside | null };
 }
 
-type Tell = (message: unknown) => void;
+type MessageListener = (message: unknown) => void;
 
-/** Proxies forget a connection on which nothing is said, most after a minute and more; and only by sending does its client find that out, and connect anew. */
+/**
+ * Proxies drop idle connections, usually after a minute or more. The client notices that and reconnects only when it
+ * sends something.
+ */
 const PROBE_MS = 15_000;
-/** More than one, before which this process may have stood still. */
+/** More than one, because the first may be due to a pause of this process. */
 const UNANSWERED_PROBES = 2;
 
-/** Several may have been given the same connection, and none may end what another listens to. */
 const known: WeakMap<RedisSubscriber, Subscriptions> = new WeakMap();
 
 export class Subscriptions {
   readonly #subscriber: RedisSubscriber;
-  /** Invariant: none is empty. */
+  /** Invariant: no set is empty. */
   readonly #listeners: Map<string, Set<Listener>> = new Map();
-  /** What the server was asked for. */
-  readonly #subscribed: Map<string, Tell> = new Map();
-  /** Channels in which the two may differ. */
+  /** The channels that have been requested from the server. */
+  readonly #subscribed: Map<string, MessageListener> = new Map();
+  /** Channels for which `#listeners` and `#subscribed` may differ. */
   readonly #changed: Set<string> = new Set();
-  /** Channels that ioredis could not end in an outage, and begins again afterwards. */
+  /** Channels that ioredis could not unsubscribe from during an outage, and will resubscribe to. */
   readonly #leftOver = new Set<string>();
-  /** Those whose end was lost with the connection: `redis` has them again on the next one. */
-  readonly #unended: Map<Tell, string> = new Map();
+  /** Listeners whose unsubscription was lost with the connection. `redis` restores them on the next one. */
+  readonly #unended: Map<MessageListener, string> = new Map();
   #hadEnded = false;
-  /** Times to probe since the server was asked what it has not answered. */
+  /** Probe intervals that have passed without a response. */
   #unanswered = 0;
   #settling: Promise<void> | undefined;
-  /** While somebody listens. It keeps no process from ending. */
+  /** Runs while there are listeners. It does not keep the process alive. */
   #probing: ReturnType<typeof setInterval> | undefined;
 
   private constructor(subscriber: RedisSubscriber) {
@@ -70,9 +75,12 @@ export class Subscriptions {
     return found;
   }
 
-  /** A subscription that fails is told to `failed`; `begun` is called when one takes effect that had not yet, so that something may have been missed. */
-  listen(channel: string, hear: Hear, failed: (error: Error) => void, begun?: () => void): Disposable {
-    const listener = { hear, failed, begun };
+  /**
+   * Subscribes. `failed` receives a subscription error. `begun` is called whenever the subscription becomes active,
+   * after which messages may have been missed.
+   */
+  listen(channel: string, receive: Receive, failed: (error: Error) => void, begun?: () => void): Disposable {
+    const listener = { receive, failed, begun };
     const listeners = this.#listeners.get(channel) ?? new Set();
     this.#listeners.set(channel, listeners.add(listener));
     this.#probing ??= setInterval(() => void this.#probe(), PROBE_MS).unref();
@@ -89,7 +97,7 @@ export class Subscriptions {
     };
   }
 
-  /** Clusters and sentinels would send a `PING` over another connection. */
+  /** Probes by subscribing, because cluster and Sentinel clients would send a `PING` over another connection. */
   async #probe(): Promise<void> {
     const [channel] = this.#subscribed.keys();
     if (this.#settling !== undefined) return this.#noteSilence();
@@ -113,7 +121,10 @@ export class Subscriptions {
     listening[Symbol.dispose]();
   }
 
-  /** A probe that is not acknowledged keeps TCP's keep-alive from ending a connection that a firewall has lost. Only ioredis lets that be done from outside. */
+  /**
+   * An unacknowledged probe stops TCP keep-alive from closing a connection that a firewall has dropped. Only ioredis
+   * lets us close it instead.
+   */
   #noteSilence(): void {
     const { status, isReady, subscriber, stream = subscriber?.getInstance?.()?.stream } = this.#subscriber as Inside;
     this.#unanswered = status === 'ready' || isReady === true ? this.#unanswered + 1 : 0;
@@ -131,7 +142,7 @@ export class Subscriptions {
     this.#unanswered = 0;
   }
 
-  /** Resolves when the server has been told all that has changed. Undefined when it has. */
+  /** Resolves when the server has processed all changes. Undefined if none is pending. */
   get settling(): Promise<void> | undefined {
     return this.#settling;
   }
@@ -141,7 +152,9 @@ export class Subscriptions {
     this.#settling ??= this.#settleAll();
   }
 
-  /** Never begins some while it ends others: a cluster client of `redis` closes its connection with the last channel. */
+  /**
+   * Subscribes before it unsubscribes, because a cluster client of `redis` closes its connection with the last channel.
+   */
   async #settleAll(): Promise<void> {
     while (this.#changed.size > 0) {
       const channels = [...this.#changed];
@@ -156,21 +169,21 @@ export class Subscriptions {
     if (!this.#listeners.has(channel) || this.#subscribed.has(channel)) return;
     const subscriber = this.#subscriber;
     const listeners = (): Listener[] => [...(this.#listeners.get(channel) ?? [])];
-    const tell: Tell = (message) => {
-      if (this.#subscribed.get(channel) !== tell) return;
-      for (const { hear } of listeners()) hear(String(message));
+    const deliver: MessageListener = (message) => {
+      if (this.#subscribed.get(channel) !== deliver) return;
+      for (const { receive } of listeners()) receive(String(message));
     };
-    this.#subscribed.set(channel, tell);
+    this.#subscribed.set(channel, deliver);
     try {
       if (isIoredis(subscriber)) await subscribeWith(subscriber, channel);
-      else await listenBy(subscriber, channel, tell);
+      else await listenBy(subscriber, channel, deliver);
       this.#tellBegun(channel);
     } catch (error) {
       this.#fail(channel, error);
     }
   }
 
-  /** On a new connection ioredis subscribes again by itself, unless it was told not to, and tells nobody when the server refuses. */
+  /** After a reconnect, ioredis resubscribes by itself unless configured not to, but does not report a refusal. */
   #confirm(subscriber: IoredisSubscriber): void {
     for (const channel of this.#leftOver) this.#settle(channel);
     for (const channel of this.#subscribed.keys())
@@ -193,20 +206,20 @@ export class Subscriptions {
   }
 
   async #end(channel: string): Promise<void> {
-    const [subscriber, tell] = [this.#subscriber, this.#subscribed.get(channel)];
+    const [subscriber, deliver] = [this.#subscriber, this.#subscribed.get(channel)];
     if (subscriber.unsubscribe === undefined) return;
-    const isOver = tell !== undefined && !this.#listeners.has(channel);
+    const isOver = deliver !== undefined && !this.#listeners.has(channel);
     if (isOver) this.#subscribed.delete(channel);
     if (isIoredis(subscriber)) {
-      if (!isOver && (tell !== undefined || !this.#leftOver.has(channel))) return;
+      if (!isOver && (deliver !== undefined || !this.#leftOver.has(channel))) return;
       this.#leftOver.add(channel);
-      await Faults.of(subscriber).during(async () => subscriber.unsubscribe?.(channel));
+      await ConnectionFaults.of(subscriber).during(async () => subscriber.unsubscribe?.(channel));
       this.#leftOver.delete(channel);
       this.#unanswered = 0;
       return;
     }
     const ending = [...this.#unended].flatMap(([each, of]) => (of === channel ? [each] : []));
-    for (const each of isOver ? [...ending, tell] : ending) {
+    for (const each of isOver ? [...ending, deliver] : ending) {
       this.#unended.delete(each);
       try {
         await subscriber.unsubscribe(channel, each);

@@ -1,4 +1,4 @@
-/** Texts that many edit at once. The server cannot merge them: an edit is worked out here, and stored if nobody else was faster. */
+/** Collaborative texts. The server cannot merge them, so an edit is computed here and stored by compare-and-set. */
 import { createHash } from 'node:crypto';
 import { wellFormedKey } from '@quorate/patterns/base';
 import { type ChangedPart, changedPart, decodeCrdt, encodeCrdt, type TextState, text } from '@quorate/patterns/crdt';
@@ -6,7 +6,7 @@ import type { SessionOption, SharedTexts } from '../../../ports/sharing.ts';
 import { invalid } from '../../../runtime/errors/engine-error.ts';
 import { changeOf, GET, RedisStore } from './stores.ts';
 
-/** ARGV: digest of what was there, what is to be, and 1 when that is an empty text: then it only remembers what was removed. */
+/** ARGV: the digest of the old state, the new state, and 1 if the new text is empty and only records deletions. */
 const REPLACE = changeOf(`if redis.sha1hex(redis.call('get', KEYS[1]) or '') ~= ARGV[3] then return 0 end
 -- First: a server that is full refuses nothing after it.
 if ARGV[5] == '1' then redis.call('zrem', KEYS[2], ARGV[2]) end
@@ -64,10 +64,13 @@ export class RedisTexts extends RedisStore<string> implements SharedTexts {
     return this.#inTurn(key, options, () => this.#replace(key, deltaOf));
   }
 
-  /** A call takes several rounds to the server, each of which stands in the line of its key: so this line has another name. */
+  /**
+   * A call takes several round trips, each of which is ordered by its key. The call as a whole is therefore ordered
+   * under another name.
+   */
   #inTurn<T>(key: string, options: SessionOption | undefined, call: () => Promise<T>): Promise<T> {
     const line = this.#idOf(key);
-    return this.inTime(options, () => this.order.run(line, undefined, call));
+    return this.withinTimeout(options, () => this.order.run(line, undefined, call));
   }
 
   async #replace(key: string, deltaOf: (state: TextState) => TextState): Promise<void> {

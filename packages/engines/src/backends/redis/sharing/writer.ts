@@ -1,15 +1,17 @@
 /**
- * ioredis sends a command again when the connection broke before the answer. So a change that must count once has a number, and the server keeps the numbers of those that
- * their writer still waits for.
+ * ioredis resends a command if the connection broke before the reply. So a write that must apply once has a sequence
+ * number, and the server keeps the numbers that their writer may still resend.
  */
 import { Authors } from './authors.ts';
 
-/** Longer than a client tries to send something. */
+/** Longer than a client keeps resending. */
 const KEPT_MS = 600_000;
 
 /**
- * A change that is made unless it has been, and then gives the same: `result`, 1 or 0. The last of KEYS has the writer's numbers; the last two ARGV are those of
- * `Writer.numbered`. `noting`: `pcall` for what must not fail on a server that takes no writes.
+ * Wraps Lua so that it is applied once, and a repetition returns the same `result`, 1 or 0. The last of KEYS holds the
+ * writer's sequence numbers, and the last two ARGV come from `Writer.numbered`.
+ *
+ * @param noting `pcall` for a script that must not fail on a server that accepts no writes.
  */
 export const onceOnly = (change: string, noting: 'call' | 'pcall' = 'call'): string => `
 local numbers, number, oldest = KEYS[#KEYS], ARGV[#ARGV - 1], ARGV[#ARGV]
@@ -25,12 +27,12 @@ if tonumber(oldest) > floor then
 end
 redis.${noting}('pexpire', numbers, ${KEPT_MS})`;
 
-/** One process, as it writes. */
+/** The identity and sequence numbers of one process. */
 export class Writer {
-  /** Also in what remembers its writers. */
+  /** Also used as the actor in values that record their writers. */
   readonly actor: string;
   readonly authors: Authors;
-  /** The oldest first. */
+  /** The numbers of unanswered writes, oldest first. */
   readonly #waiting: Set<number> = new Set();
   #last = 0;
 
@@ -39,7 +41,7 @@ export class Writer {
     this.authors = new Authors(actor);
   }
 
-  /** `send` gets the number of this change, and that of the oldest which is not answered yet. */
+  /** Calls `send` with this write's number, and that of the oldest unanswered write. */
   async numbered<T>(send: (numbers: readonly string[]) => Promise<T>): Promise<T> {
     const number = ++this.#last;
     const [oldest] = this.#waiting.add(number);

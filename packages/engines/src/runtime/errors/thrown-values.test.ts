@@ -14,13 +14,13 @@ const THROWING = {
 const ODDITIES: readonly (readonly [string, string, PropertyDescriptor])[] = [
   ...FIELDS.map((field) => [field, 'a getter that throws', THROWING] as const),
   ['name', 'a symbol', { value: Symbol('odd') }],
-  ['message', 'an object that is no text', { value: Object.create(null) }],
+  ['message', 'an object that cannot be converted to a string', { value: Object.create(null) }],
 ];
 
 const revoked = Proxy.revocable(new Error('away'), {});
 revoked.revoke();
 
-/** What it is, itself within a function, since a test's title would read it, and the reason that is told. */
+/** A description, the value, and the expected reason. The value is wrapped, because a test title would read it. */
 const THROWN: readonly (readonly [string, () => unknown, string])[] = [
   ...ODDITIES.map(([field, what, descriptor]) => {
     const error = Object.defineProperty(new Error('away'), field, descriptor);
@@ -29,13 +29,13 @@ const THROWN: readonly (readonly [string, () => unknown, string])[] = [
   ['that is a revoked proxy', () => revoked.proxy, 'an object that cannot be shown'],
 ];
 
-describe.each(THROWN)('an error of work %s', (_what, thrown, why) => {
+describe.each(THROWN)('an application error %s', (_what, thrown, why) => {
   const error = thrown();
   const fail = (): never => {
     throw error;
   };
 
-  test('ends no relay: the message is tried again, and parked', () =>
+  test('does not end a relay: the message is retried and dead-lettered', () =>
     simulated(async (shared, env) => {
       using _ = observe(() => () => {});
       const [outbox, deliver] = [shared.outbox(), vi.fn(async () => fail())];
@@ -54,14 +54,14 @@ describe.each(THROWN)('an error of work %s', (_what, thrown, why) => {
       expect(await Promise.all(calls.map((call) => call.catch((each) => each === error)))).toEqual([true, true, true]);
     }));
 
-  test('has its saga undone', () =>
+  test('makes its saga compensate', () =>
     simulated(async (shared) => {
       const compensate = vi.fn();
       const { kind } = await shared.sagas('orders', [{ name: 'pay', run: fail, compensate }]).run('a', 1);
       expect([kind, compensate.mock.calls.length]).toEqual(['compensated', 1]);
     }));
 
-  test.each([{}, { runMaxMs: 10 }])('is the end of its job: %o', (options) =>
+  test.each([{}, { runMaxMs: 10 }])('fails its job: %o', (options) =>
     simulated(async (shared, env) => {
       const onError = vi.fn();
       const work = (): Promise<never> => sleep(env, 20).then(fail);
@@ -75,7 +75,7 @@ describe.each(THROWN)('an error of work %s', (_what, thrown, why) => {
     }),
   );
 
-  test('reaches the caller of a cache, and at once those of other instances', () =>
+  test('reaches the callers of a cache, immediately on other instances too', () =>
     simulated(async (shared, env, engine) => {
       const load = vi.fn(() => sleep(env, 200).then(fail));
       const since = env.clock.monotonic();

@@ -1,11 +1,11 @@
 import { Instant } from '@quorate/patterns/base';
 import { expect, test } from 'vitest';
-import { Hearing } from './hearing.ts';
+import { LeaderContact } from './leader-contact.ts';
 
 /** Connected at 0. Each call begins at the time that it is given, takes 10 ms, and gives when the leader is known to have heard. */
 function session() {
   let now = 0;
-  const hearing = new Hearing({ clock: { monotonic: () => Instant.of(now) }, tellsMs: 1000 });
+  const hearing = new LeaderContact({ clock: { monotonic: () => Instant.of(now) }, reportMs: 1000 });
   const timed = (at: number, begin: () => () => void): number => {
     now = at;
     const end = begin();

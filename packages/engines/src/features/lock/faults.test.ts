@@ -3,7 +3,7 @@ import { contest, judged } from './contest.fixture.ts';
 
 const SEEDS = Array.from({ length: 20 }, (_, i) => BigInt(i + 1));
 
-test('whatever stands still, breaks, forgets or has the wrong time: no former holder writes, and all get their turn again', async () => {
+test('under pauses, partitions, data loss and clock errors, no former holder writes and every process recovers', async () => {
   const sums = { written: 0, refused: 0 };
   for (const seed of SEEDS) {
     const { written, refused } = await judged(seed);
@@ -13,7 +13,7 @@ test('whatever stands still, breaks, forgets or has the wrong time: no former ho
   expect(sums.refused).toBeGreaterThan(20);
 });
 
-test('without a guard former holders do write, in the same runs', async () => {
+test('without fencing, former holders do write in the same runs', async () => {
   let disorders = 0;
   for (const seed of SEEDS) {
     const { written } = await contest({ seed, guarded: false });

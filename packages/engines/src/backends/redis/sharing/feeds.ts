@@ -1,10 +1,10 @@
-/** Several listeners on one connection that only listens. */
+/** The feeds of one coordinator, which share its subscriber connection. */
 import { Feed } from '@quorate/patterns/channels';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { RedisSubscriber } from '../subscriber.ts';
-import { type Hear, Subscriptions } from './subscriptions.ts';
+import { type Receive, Subscriptions } from './subscriptions.ts';
 
-export class Ears {
+export class Feeds {
   readonly #subscriber: RedisSubscriber | undefined;
   readonly #feeds: Set<{ end(): void }> = new Set();
   #subscriptions: Subscriptions | undefined;
@@ -14,21 +14,21 @@ export class Ears {
     this.#subscriber = subscriber;
   }
 
-  get canHear(): boolean {
+  get hasSubscriber(): boolean {
     return this.#subscriber !== undefined;
   }
 
-  /** Throws without a subscriber. Otherwise as `listen` of `Subscriptions`. */
-  listen(channel: string, hear: Hear, failed: (error: Error) => void, begun?: () => void): Disposable {
+  /** See `Subscriptions.listen`. Throws if there is no subscriber. */
+  listen(channel: string, receive: Receive, failed: (error: Error) => void, begun?: () => void): Disposable {
     if (this.#subscriber === undefined) {
       const advice = 'redis(client, { subscriber: client.duplicate() })';
       throw new EngineError('unsupported', `listening on Redis needs a dedicated connection: use ${advice}`);
     }
     this.#subscriptions ??= Subscriptions.of(this.#subscriber);
-    return this.#subscriptions.listen(channel, hear, failed, begun);
+    return this.#subscriptions.listen(channel, receive, failed, begun);
   }
 
-  /** `begin` says how it hears of items, and what ends that. */
+  /** Creates a feed. `begin` connects it to its source, and returns what disconnects it. */
   feed<T>(what: string, begin: (feed: Feed<T>) => Disposable): Feed<T> {
     if (this.#isClosed) throw new EngineError('closed', `${what}: the coordinator is closed`);
     const feed: Feed<T> = new Feed<T>({
@@ -44,7 +44,7 @@ export class Ears {
     return feed;
   }
 
-  /** Ends all feeds at once. Resolves when the server has been told. */
+  /** Ends all feeds immediately. Resolves when the server has processed the unsubscriptions. */
   async close(): Promise<void> {
     this.#isClosed = true;
     for (const feed of [...this.#feeds]) feed.end();

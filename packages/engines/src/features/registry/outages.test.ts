@@ -8,18 +8,18 @@ import type { Backend } from '../../ports/backend.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 
-test('a question that is never answered ends in time, and settings and instances are followed again', async () => {
+test('an unanswered request times out, and polling of settings and instances resumes', async () => {
   const world = new World({ seed: 1n });
   const node = world.node('a');
   node.start(() => {});
   const called = node.call(async (env) => {
     let isSilent = false;
-    /** As through a connection that has died without a word. */
+    /** Simulates a connection that has died silently. */
     const through = <Port extends object>(port: Port): Port =>
       new Proxy(port, {
         get(_target, name) {
           const method = Reflect.get(port, name) as ((...parameters: unknown[]) => unknown) | undefined;
-          // Without hints.
+          // No notifications.
           if (method === undefined || name === 'watch' || name === 'released') return undefined;
           return (...parameters: unknown[]) => (isSilent ? new Promise(() => {}) : method.apply(port, parameters));
         },
@@ -75,10 +75,10 @@ test('a question that is never answered ends in time, and settings and instances
 });
 
 test.each([
-  ['each look takes longer than pollMs', 100, (): number => 60],
-  ['looks were quick at first, and are slow now', 100, (atMs: number): number => (atMs < 500 ? 0 : 3000)],
-  ['the engine stalls again and again', 1000, (atMs: number): number => Math.max(0, 2200 - (atMs % 8000))],
-])('an instance that has died is gone in time, and one that lives is not, where %s', (_why, pollMs, delayAt) =>
+  ['each poll takes longer than pollMs', 100, (): number => 60],
+  ['polls were fast at first and are slow now', 100, (atMs: number): number => (atMs < 500 ? 0 : 3000)],
+  ['the backend stalls repeatedly', 1000, (atMs: number): number => Math.max(0, 2200 - (atMs % 8000))],
+])('a dead instance is removed in time, and a live one is not, when %s', (_why, pollMs, delayAt) =>
   simulated(async (shared, env, engine) => {
     const list = engine.records.list.bind(engine.records);
     engine.records.list = (prefix) => sleep(env, delayAt(env.clock.monotonic())).then(() => list(prefix));
@@ -94,7 +94,7 @@ test.each([
   }),
 );
 
-/** Fails the writes of values for which `errorFor` gives an error; those of instances are under a lease. */
+/** Fails the writes for which `errorFor` returns an error. Writes by instances are those under a lease. */
 function failWrites({ records }: MemoryBackend, errorFor: (isOfInstance: boolean) => EngineError | undefined): void {
   const put = records.put.bind(records);
   records.put = (key, value, revision, under) => {
@@ -103,7 +103,7 @@ function failWrites({ records }: MemoryBackend, errorFor: (isOfInstance: boolean
   };
 }
 
-/** How many instances there were after each change. */
+/** Records the number of instances after each change. */
 async function countsOf(shared: Coordinator): Promise<number[]> {
   const counts: number[] = [];
   await shared.instances('web', { onChange: ({ length }) => counts.push(length) });
@@ -111,7 +111,7 @@ async function countsOf(shared: Coordinator): Promise<number[]> {
 }
 
 test.each(Array.from({ length: 12 }, (_, at) => 20_000 + 1000 * at))(
-  'an instance stays when a full engine removes records, and takes its signs again only 3 seconds after others, at %i ms',
+  'an instance stays if a full backend accepts its heartbeats 3 seconds later than other writes, at %i ms',
   (untilMs) =>
     simulated(async (shared, env, engine) => {
       await shared.register('web', 1);
@@ -128,7 +128,7 @@ test.each(Array.from({ length: 12 }, (_, at) => 20_000 + 1000 * at))(
     }),
 );
 
-test('who may only read sees an instance go, and come back', () =>
+test('a read-only observer sees an instance leave and return', () =>
   simulated(async (shared, env, engine) => {
     const link = new PortLink();
     const cut = new Coordinator(link.before<never>(engine), env);
@@ -145,7 +145,7 @@ test('who may only read sees an instance go, and come back', () =>
     await Promise.all([shared.close(), cut.close()]);
   }));
 
-test('an instance stays when all writes have waited, and that of who follows it comes first', () =>
+test("an instance stays if all writes were delayed and the observer's comes first", () =>
   simulated(async (shared, env, engine) => {
     await shared.register('web', 1);
     const counts = await countsOf(shared);
@@ -159,7 +159,7 @@ test('an instance stays when all writes have waited, and that of who follows it 
     await shared.close();
   }));
 
-test('many that die together are gone about as soon as one, also where writes take their time', () =>
+test('many instances that die together are removed about as fast as one, even with slow writes', () =>
   simulated(async (shared, env, engine) => {
     const link = new PortLink();
     const cut = new Coordinator(link.before<never>(engine), env);
@@ -173,7 +173,7 @@ test('many that die together are gone about as soon as one, also where writes ta
     await shared.close();
   }));
 
-test('close takes an instance out whose lease the engine has kept through an outage', () =>
+test('close removes an instance whose lease the backend kept through an outage', () =>
   simulated(async (shared, env, engine) => {
     const [acquire, put] = [engine.leases.acquire.bind(engine.leases), engine.records.put.bind(engine.records)];
     engine.leases.acquire = (request) => acquire({ ...request, ttlMs: 60_000 });
@@ -185,7 +185,7 @@ test('close takes an instance out whose lease the engine has kept through an out
     expect(await engine.records.list('instances/')).toEqual([]);
   }));
 
-test('an instance that ends before it has its id again is not left behind', () =>
+test('an instance that deregisters before it has regained its id is not left behind', () =>
   simulated(async (shared, env, engine) => {
     const me = await shared.register('web', 1, { id: 'a' });
     for (const call of ['renew', 'acquire'] as const)
@@ -196,7 +196,7 @@ test('an instance that ends before it has its id again is not left behind', () =
     expect((await shared.instances('web')).all).toEqual([]);
   }));
 
-test('hundreds that die together are gone together', () =>
+test('hundreds of instances that die together are removed together', () =>
   simulated(async (shared, env, engine) => {
     const link = new PortLink();
     const zone = new Coordinator(link.before<never>(engine), env);

@@ -1,29 +1,31 @@
 import { hashKey } from '@quorate/patterns/partitioning';
 
-/** Never changes: a key is found by it. In a cluster the keys of a store are spread over the nodes by it. */
+/** The number of hash tags over which a store's keys are spread in a cluster. It is part of the stored format. */
 const PARTS = 64;
 
-/** Where something is kept. */
-export interface Place {
+/** The Redis keys for one key of a store. */
+export interface KeyLocation {
   readonly value: string;
-  /** Which keys of this part hold something, and until when. */
+  /** The sorted set that lists this partition's keys and their expiry times. */
   readonly index: string;
 }
 
-/** The keys of one store, or of all rooms. `kind`: so that stores of the same name and another type have their own. */
-export class Places {
+/**
+ * The Redis keys of one store, or of all rooms. `kind` separates stores that have the same name but different types.
+ */
+export class StoreKeys {
   readonly channel: string;
   readonly #prefix: string;
   readonly #name: string;
 
   constructor(prefix: string, kind: string, name: string) {
     this.#prefix = prefix;
-    // The length tells where the name ends, whatever is in it.
+    // The length marks the end of the name, whatever it contains.
     this.#name = `${kind}:${name.length}:${name}`;
     this.channel = `${prefix}:changes:${this.#name}`;
   }
 
-  of(key: string): Place {
+  of(key: string): KeyLocation {
     const index = this.#index(hashKey(key) % PARTS);
     return { value: `${index}:${key}`, index };
   }
@@ -32,7 +34,7 @@ export class Places {
     return Array.from({ length: PARTS }, (_, part) => this.#index(part));
   }
 
-  /** A cluster looks at what stands in braces to choose a node. */
+  /** Redis Cluster chooses a node by the hash tag in braces. */
   #index(part: number): string {
     return `{${this.#prefix}/${part}}:${this.#name}`;
   }

@@ -1,11 +1,14 @@
-/** What keeps the application's client from its server: it tells that only to those who listen, and what is asked of it meanwhile ends late, with less to say. */
+/**
+ * Follows the connection state of the application's client. The client reports connection errors only as events, and
+ * commands sent meanwhile fail late and with less information.
+ */
 import { errorMonitor } from 'node:events';
 import { asUnknown, EngineError, messageOf } from '../../runtime/errors/engine-error.ts';
 import { certificateFault } from '../net/certificates.ts';
 
 interface Listening {
   on?(event: string | symbol, listener: (error: unknown) => void): unknown;
-  /** Of ioredis, and of `redis`. */
+  /** `status` is from ioredis, and `isReady` from `redis`. */
   readonly status?: string;
   readonly isReady?: boolean;
   readonly options?: Place &
@@ -15,7 +18,7 @@ interface Listening {
       readonly redisOptions?: Resending;
       readonly clusterNodeRetryStrategy?: unknown;
     };
-  /** Of a cluster of ioredis. */
+  /** Present on a cluster client of ioredis. */
   nodes?(): readonly Listening[];
 }
 interface Resending {
@@ -26,25 +29,24 @@ interface Place {
   readonly port?: number;
 }
 
-/** A client may be used by several engines. */
-const known = new WeakMap<object, Faults>();
+const known = new WeakMap<object, ConnectionFaults>();
 
 function warnOfDatabase(error: unknown): void {
   const message = `ioredis could not select its database and is using database 0, which has separate locks and keys: ${messageOf(error)}`;
   process.emitWarning(message, { code: 'QUORATE_POOL' });
 }
 
-export class Faults {
+export class ConnectionFaults {
   readonly #client: Listening;
   readonly #waiting = new Set<(fault: EngineError) => void>();
-  /** ioredis 5, when it is told not to send anything again, never ends the calls that a broken connection has not answered. */
+  /** With resending disabled, ioredis 5 never settles the commands that a broken connection left unanswered. */
   readonly #dropsCalls: boolean;
   #fault: EngineError | undefined;
-  /** How often a connection of ioredis has broken, which then sends again what was not answered. */
+  /** How often a connection of ioredis has broken. It then resends the unanswered commands. */
   breaks = 0;
 
-  static of(client: object): Faults {
-    const faults = known.get(client) ?? new Faults(client);
+  static of(client: object): ConnectionFaults {
+    const faults = known.get(client) ?? new ConnectionFaults(client);
     known.set(client, faults);
     return faults;
   }
@@ -52,10 +54,10 @@ export class Faults {
   private constructor(client: Listening) {
     this.#client = client;
     const { autoResendUnfulfilledCommands } = client.options?.redisOptions ?? client.options ?? {};
-    // A cluster that does not connect its servers anew sends their calls again by itself.
+    // A cluster client that does not reconnect to its nodes resends their commands itself.
     const connectsAnew = client.nodes === undefined || Boolean(client.options?.clusterNodeRetryStrategy);
     this.#dropsCalls = autoResendUnfulfilledCommands === false && connectsAnew;
-    // Only looks on: an error that nobody hears must go on being one.
+    // Only monitor errors: one without a listener must stay unhandled.
     client.on?.(errorMonitor, (error) => this.#told(error));
     client.on?.('ready', () => {
       this.#fault = undefined;
@@ -65,7 +67,7 @@ export class Faults {
     client.on?.('+node', (connection) => this.#watch(connection as Listening));
   }
 
-  /** What `call` gives, or what is wrong with a certificate, or that the client has dropped it. */
+  /** Runs `call`, but rejects early on a certificate error, or if the client has dropped the command. */
   async during<T>(call: () => Promise<T>): Promise<T> {
     const { status, isReady } = this.#client;
     if (!this.#dropsCalls && (status === 'ready' || isReady === true)) return call();
@@ -82,14 +84,14 @@ export class Faults {
     }
   }
 
-  /** In a cluster, calls to other servers end with it, of which then nobody knows the outcome either. */
+  /** In a cluster, a broken connection also fails the calls to other nodes, with an unknown outcome. */
   #watch(connection: Listening): void {
     let isConnected = connection.status === 'ready';
     connection.on?.('ready', () => {
       isConnected = true;
     });
     connection.on?.('close', () => {
-      // Also said of each attempt to connect, which loses nothing.
+      // `close` is also emitted for each failed attempt to connect, which loses nothing.
       if (!isConnected) return;
       isConnected = false;
       this.breaks += 1;
@@ -102,16 +104,16 @@ export class Faults {
   #told(error: unknown): void {
     if (Object(error).command?.name === 'select' && /^(NOPERM|ERR DB index) /.test(messageOf(error)))
       warnOfDatabase(error);
-    // A cluster has one of its servers' errors within its own.
+    // A cluster error wraps the error of one of its nodes.
     const { lastNodeError = error } = (error ?? {}) as { readonly lastNodeError?: unknown };
     const { status, isReady, options } = this.#client;
     const { host, port, socket = { host, port }, sentinels } = options ?? {};
     const server = socket.host === undefined || sentinels ? 'the server' : `${socket.host}:${socket.port}`;
     const fault = certificateFault('Redis', server, lastNodeError);
-    // Pools of `redis` never say that they are ready again.
+    // Pools of `redis` never report that they are ready again.
     if ((status ?? isReady) !== undefined) this.#fault = fault;
     if (fault === undefined) return;
-    // The client keeps what it was asked, and sends it once it gets through.
+    // The client keeps the commands, and sends them once it connects.
     for (const fail of this.#waiting) fail(asUnknown(fault));
   }
 }

@@ -1,18 +1,21 @@
-/** Entries end also while it is the server that is away. Whoever was there before has some time to say so again, before loops are told that he has left. */
+/**
+ * Presence entries also expire while the server is unreachable. Members get a grace period to rejoin after an outage,
+ * before iterators report that they have left.
+ */
 import type { Json } from '@quorate/patterns/crdt';
 
-/** Between two readings. Entries outlast less. */
+/** A longer gap between two reads counts as an outage. Entries survive shorter ones. */
 const GAP_MS = 5000;
-/** To connect again, and for a renewal. */
-const SPARED_MS = 10_000;
-/** Of a further outage: so that this time ends, however many there are. */
+/** Enough time to reconnect and renew. */
+const GRACE_MS = 10_000;
+/** Each further outage uses up this much of a grace period, so that it ends however many there are. */
 const COUNTED_MS = 1000;
 
-/** Data by id. */
+/** The members' data by id. */
 export type View = ReadonlyMap<string, Json>;
 
-export class Spared {
-  /** By id. */
+export class RejoinGrace {
+  /** The end of each member's grace period. */
   readonly #until = new Map<string, number>();
   #read: View = new Map();
   #told: View = new Map();
@@ -23,12 +26,12 @@ export class Spared {
     this.#hasFailed = true;
   }
 
-  /** What loops are to see. */
+  /** Returns the view for iterators: `read`, plus the members within their grace period. */
   around(read: View, now: number): View {
     const gapMs = now - this.#readAt;
     if (this.#hasFailed || gapMs > GAP_MS) {
       for (const [id, until] of this.#until) this.#until.set(id, until + Math.max(0, gapMs - COUNTED_MS));
-      for (const id of this.#read.keys()) this.#until.set(id, now + SPARED_MS);
+      for (const id of this.#read.keys()) this.#until.set(id, now + GRACE_MS);
     }
     this.#hasFailed = false;
     for (const [id, until] of this.#until) if (until <= now) this.#until.delete(id);

@@ -3,8 +3,8 @@ import { troubledWorld } from '../../backends/memory/troubled-world.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 
-/** No id is made twice, and all make ids again afterwards. Gives how many were made. */
-export async function idsInTrouble(seed: bigint): Promise<number> {
+/** Checks that no id is generated twice, and that every process recovers. Returns the number of ids. */
+export async function idsUnderFaults(seed: bigint): Promise<number> {
   const made = new Set<string>();
   const twice: string[] = [];
   const recovered = new Set<string>();

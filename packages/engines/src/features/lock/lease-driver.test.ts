@@ -5,7 +5,7 @@ import { Coordinator } from '../../coordinator.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 
-test.each([6000, 250])('a waiter whose questions end after %i ms without an answer lets others have the lease', (ms) =>
+test.each([6000, 250])('a waiter whose requests fail after %i ms without a response does not block others', (ms) =>
   simulated(async (shared, env, engine) => {
     let lateMs = 0;
     const lose = async (): Promise<void> => {
@@ -34,7 +34,7 @@ test.each([6000, 250])('a waiter whose questions end after %i ms without an answ
   }),
 );
 
-test('a job goes on where a write that is refused takes longer than is waited for', () =>
+test('a job continues if a refused write takes longer than its timeout', () =>
   simulated(async (shared, env, { records }) => {
     const work = vi.fn();
     const job = await shared.job('x', { everyMs: 60_000 }, work);
@@ -52,7 +52,7 @@ test('a job goes on where a write that is refused takes longer than is waited fo
     await job.stop();
   }));
 
-test('a saga ends where each entry of its journal takes longer than is waited for at first', () =>
+test('a saga ends even if every journal write outlasts the first timeout', () =>
   simulated(async (shared, env, { logs }) => {
     const append = logs.append.bind(logs);
     logs.append = (...given) => append(...given).finally(() => sleep(env, 7000));
@@ -61,7 +61,7 @@ test('a saga ends where each entry of its journal takes longer than is waited fo
     await shared.close();
   }));
 
-test('a waiter that wakes with two questions under way does not give back what the second has won', async () => {
+test('a waiter that resumes with two requests in flight does not release what the second acquired', async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   await using shared = memory();
@@ -71,13 +71,13 @@ test('a waiter that wakes with two questions under way does not give back what t
   acquire.mockImplementationOnce(silence).mockImplementationOnce(silence);
   const waiting = shared.lock('x').acquire();
   await vi.advanceTimersByTimeAsync(6000);
-  // No promise goes on between these timers.
+  // No promise callback runs between these timers.
   vi.advanceTimersByTime(10_000);
   await using held = await waiting;
   expect(await shared.locks()).toMatchObject([{ token: held.token }]);
 });
 
-test('who hears no answer in time leaves the last number of ids to another', () =>
+test('a process that never gets a timely response leaves the last worker id to another', () =>
   simulated(async (shared, env, engine) => {
     let lateMs = 6000;
     const leases = new Proxy(engine.leases, {
@@ -98,7 +98,7 @@ test('who hears no answer in time leaves the last number of ids to another', () 
     expect(ids.worker).toBe(0);
   }));
 
-test('ids do not wait for a lease that their own renewal has prolonged too late', () =>
+test('ids do not wait for a lease that their own late renewal has extended', () =>
   simulated(async (shared, env, { leases }) => {
     using _quiet = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     await using ids = await shared.ids('x', { processesMax: 1, ttlMs: 10_000 });
@@ -106,4 +106,33 @@ test('ids do not wait for a lease that their own renewal has prolonged too late'
     leases.renew = (...given) => renew(...given).finally(() => sleep(env, 9000));
     await sleep(env, 11_000);
     expect(ids.worker).toBe(0);
+  }));
+
+test.each([20_000, 21_500, 23_000])(
+  'a waiter whose subscription ends after %i ms polls soon, instead of finishing a long delay',
+  (endMs) =>
+    simulated(async (shared, env, engine) => {
+      const held = await shared.lock('x', { ttlMs: 60_000 }).acquire();
+      const cut = new AbortController();
+      const released = engine.leases.released.bind(engine.leases);
+      engine.leases.released = (name) => released(name, cut.signal);
+      const waiting = new Coordinator(engine, env).lock('x').run(() => env.clock.monotonic());
+      await sleep(env, endMs);
+      cut.abort();
+      await held.release();
+      const freeAt = env.clock.monotonic();
+      expect((await waiting) - freeAt).toBeLessThan(700);
+    }),
+);
+
+test('the default TTL rises to the minimum of the backend', () =>
+  simulated(async (shared, _, engine) => {
+    Object.assign(engine.guarantees, { ttlMinMs: 45_000 });
+    const orders = shared.sagas('orders', [{ name: 'pay', run: (_scope, { once }) => once(() => 'paid') }]);
+    expect(await orders.run('7', {})).toMatchObject({ kind: 'completed' });
+    await shared.register('web', 1);
+    const ids = await shared.ids('orders');
+    expect(() => shared.lock('x', { ttlMs: 10_000 })).toThrow('at least 45000');
+    await ids.close();
+    await shared.close();
   }));

@@ -1,11 +1,11 @@
 import { EventEmitter } from 'node:events';
 import { expect, test, vi } from 'vitest';
-import { Faults } from './faults.ts';
+import { ConnectionFaults } from './connection-faults.ts';
 
 test('a client that goes on without its database is warned of', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   const client = new EventEmitter().on('error', () => {});
-  Faults.of(client);
+  ConnectionFaults.of(client);
   for (const said of ['NOAUTH not at all', 'ERR max number of clients reached', 'NOPERM not this'])
     client.emit('error', Object.assign(new Error(said), { command: { name: 'select' } }));
   expect(warn.mock.calls).toEqual([[expect.stringMatching(/is using database 0.*NOPERM/), { code: 'QUORATE_POOL' }]]);
@@ -16,7 +16,7 @@ const expired = Object.assign(new Error('expired'), { code: 'CERT_HAS_EXPIRED' }
 test('what a client has been asked may be done after a certificate is renewed; not so what comes meanwhile', async () => {
   const options = { host: 'localhost', port: 6379, sentinels: [] };
   const client = Object.assign(new EventEmitter(), { status: 'reconnecting', options }).on('error', () => {});
-  const ask = () => Faults.of(client).during(() => new Promise(() => {}));
+  const ask = () => ConnectionFaults.of(client).during(() => new Promise(() => {}));
   const asked = ask();
   client.emit('error', expired);
   await expect(asked).rejects.toMatchObject({ outcome: 'unknown', message: expect.stringContaining('of the server') });
@@ -25,7 +25,7 @@ test('what a client has been asked may be done after a certificate is renewed; n
 
 test('a client that never says that it is ready is asked again after a fault', async () => {
   const client = new EventEmitter().on('error', () => {});
-  const faults = Faults.of(client);
+  const faults = ConnectionFaults.of(client);
   client.emit('error', expired);
   expect(await faults.during(async () => 'answer')).toBe('answer');
 });
