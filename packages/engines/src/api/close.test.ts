@@ -1,10 +1,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { expect, onTestFinished, test, vi, describe } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { memory } from '../backends/memory/index.ts';
+import { PortLink } from '../conformance/port-link.ts';
 import { Coordinator } from '../coordinator.ts';
 import { sleep } from '../runtime/async/time.ts';
 import { simulated as inSimulation } from './simulated.fixture.ts';
-import { PortLink } from '../conformance/port-link.ts';
 
 /** Collects the unhandled rejections during `act` and shortly after it. */
 async function unhandled(act: () => Promise<void>): Promise<unknown[]> {

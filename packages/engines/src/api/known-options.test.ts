@@ -3,7 +3,7 @@ import { consul } from '../backends/consul/index.ts';
 import { etcd } from '../backends/etcd/index.ts';
 import { memory } from '../backends/memory/index.ts';
 import { mysql } from '../backends/mysql/index.ts';
-import { postgres, type PostgresClient } from '../backends/postgres/index.ts';
+import { type PostgresClient, postgres } from '../backends/postgres/index.ts';
 import { quorate } from '../backends/quorate/index.ts';
 import { redis } from '../backends/redis/index.ts';
 import { zookeeper } from '../backends/zookeeper/index.ts';

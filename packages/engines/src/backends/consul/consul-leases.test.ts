@@ -6,7 +6,7 @@ import { ConsulLeases } from './consul-leases.ts';
 test.each([
   ['mine', 'taken'],
   ['another', 'busy'],
-])('a lock that attempt "%s" gets between the look and the write is %s', async (first, kind) => {
+])('a lock that attempt "%s" acquires between the read and the write is %s', async (first, kind) => {
   const client = {
     read: vi
       .fn()
@@ -33,7 +33,7 @@ test.each([
   expect(await leases.renew('x', 7n, 10_000, false, 'mine')).toBe(isAlive);
 });
 
-test('writes to other keys do not keep waking those who wait for an empty name', async () => {
+test('writes to other keys do not keep waking the waiters for a free lock', async () => {
   const change = () => new Promise((resolve) => setImmediate(resolve, { isThere: false, index: '1' }));
   const leases = new ConsulLeases({ change } as unknown as ConsulClient, 'quorate', processEnv());
   let woken = 0;
@@ -42,32 +42,35 @@ test('writes to other keys do not keep waking those who wait for an empty name',
   expect(woken).toBeLessThan(7);
 });
 
-test.each(['its time is over', 'its key is released'])('a wait that was given up counts until %s', async (end) => {
-  let [nowMs, blocked, leaving] = [0, 0, new AbortController()];
-  const client = {
-    async change(_key: string, index: string) {
-      if (index === '0') return { isThere: true, index: '1' };
-      blocked += 1;
-      leaving.abort();
-      throw leaving.signal.reason;
-    },
-    read: async () => ({ Session: 'a', Value: btoa('mine') }),
-    transact: async () => ({}),
-    destroySession: async () => {},
-  };
-  const leases = new ConsulLeases(client as never, 'quorate', { clock: { monotonic: () => nowMs } } as never);
-  for (const expected of [4, 8]) {
-    for (let i = 0; i < 20; i++) {
-      leaving = new AbortController();
-      await Promise.allSettled([leases.released('x', leaving.signal).next()]);
+test.each(['its time is over', 'its key is released'])(
+  'a cancelled blocking query counts as a connection until %s',
+  async (end) => {
+    let [nowMs, blocked, leaving] = [0, 0, new AbortController()];
+    const client = {
+      async change(_key: string, index: string) {
+        if (index === '0') return { isThere: true, index: '1' };
+        blocked += 1;
+        leaving.abort();
+        throw leaving.signal.reason;
+      },
+      read: async () => ({ Session: 'a', Value: btoa('mine') }),
+      transact: async () => ({}),
+      destroySession: async () => {},
+    };
+    const leases = new ConsulLeases(client as never, 'quorate', { clock: { monotonic: () => nowMs } } as never);
+    for (const expected of [4, 8]) {
+      for (let i = 0; i < 20; i++) {
+        leaving = new AbortController();
+        await Promise.allSettled([leases.released('x', leaving.signal).next()]);
+      }
+      expect(blocked).toBe(expected);
+      if (end === 'its time is over') nowMs += 3200;
+      else await leases.release('x', 'mine');
     }
-    expect(blocked).toBe(expected);
-    if (end === 'its time is over') nowMs += 3200;
-    else await leases.release('x', 'mine');
-  }
-});
+  },
+);
 
-test('who has won listens no more', async () => {
+test('a waiter stops listening once it holds the lock', async () => {
   const client = {
     change: async () => ({ isThere: false, index: '1' }),
     read: async () => ({ Session: 'a', Value: btoa('mine'), ModifyIndex: 7 }),

@@ -6,7 +6,7 @@ import type { ConsulClient } from './client.ts';
 import { ConsulLeases } from './consul-leases.ts';
 import { ConsulRecords } from './consul-store.ts';
 
-test('once begins no work on the word of a server that does not know its lease', async () => {
+test('once starts no work based on a read from a server that does not know its lease', async () => {
   const behind = { read: async () => undefined, transact: async () => ({ failed: 0, why: 'no such key' }) };
   const client = behind as unknown as ConsulClient;
   const records = new ConsulRecords({ client, leases: new ConsulLeases(client, 'q', processEnv()), prefix: 'q' });

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
 import { consul } from './index.ts';
 
-test('what cannot be used is refused with what to give instead', () => {
+test('invalid options are refused with advice', () => {
   expect(() => consul(undefined as never)).toThrow("consul({ endpoints: ['http://127.0.0.1:8500'] })");
   expect(() => consul({ endpoints: [] })).toThrow(
     'endpoints must be an array of addresses such as http://127.0.0.1:8500',
@@ -25,7 +25,7 @@ test.each([
   [409, '<p>Conflict', 'refused', 'check that this is the HTTP address of Consul'],
   [413, 'Request body too large', 'refused', 'Request body too large: store less data per record'],
   [500, 'No cluster leader', 'unavailable', 'No cluster leader'],
-])('an answer of %i is %s', async (status, text, code, message) => {
+])('a response with status %i is %s', async (status, text, code, message) => {
   const server = createServer((_request, response) => response.writeHead(status).end(text));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const { port } = server.address() as AddressInfo;
@@ -40,7 +40,7 @@ test.each([
   [204, ''],
   [302, '<p>Back soon'],
   [404, '<p>No session here'],
-])('%i with %s where Consul has answered before is an outage', async (status, text) => {
+])('status %i with %s is an outage if Consul has responded before', async (status, text) => {
   const answers: [number, string][] = [
     [200, '{"Results":[{"KV":{"Key":"x","ModifyIndex":1}}]}'],
     [status, text],
@@ -53,7 +53,7 @@ test.each([
   server.close();
 });
 
-test('words of a key that Consul quotes are not its own', async () => {
+test('a key name that Consul quotes is not mistaken for its message', async () => {
   const text = JSON.stringify({ Errors: [{ OpIndex: 0, What: `key "permission denied" doesn't exist` }] });
   const server = createServer((_request, response) => response.writeHead(409).end(text));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -62,7 +62,7 @@ test('words of a key that Consul quotes are not its own', async () => {
   server.close();
 });
 
-test('keys that were hidden just before the right to read them came back are listed', async () => {
+test('keys that were hidden until a permission was just restored are listed', async () => {
   const answers = ['[]', 'null', '[{"KV":{"Key":"quorate/record/x","ModifyIndex":1}}]'];
   await using server = createServer((_request, response) => response.end(`{"Results":${answers.shift()}}`));
   await once(server.listen(0, '127.0.0.1'), 'listening');

@@ -7,7 +7,7 @@ import { EtcdData } from './etcd-data.ts';
 test.each([
   ['3.4', { grpc_code: 14, http_code: 503 }],
   ['3.6', { code: 14 }],
-])('a watch that etcd %s ends with an outage may be begun again', async (_version, codes) => {
+])('a watch that etcd %s ends with an outage can be restarted', async (_version, codes) => {
   const lines = [{ result: { header: {}, created: true } }, { error: { ...codes, message: 'going down' } }];
   await using server = createServer((_request, response) => {
     response.end(lines.map((line) => `${JSON.stringify(line)}\n`).join(''));

@@ -13,7 +13,7 @@ const messageOf = (call: () => unknown): string => {
   return 'no error';
 };
 
-test('what cannot be used is refused with what to give instead', () => {
+test('invalid options are refused with advice', () => {
   const said = [
     () => etcd(undefined as never),
     () => etcd({ endpoints: 'http://127.0.0.1:2379' as never }),
@@ -44,14 +44,14 @@ test('another kind of server is recognised', async () => {
   server.close();
 });
 
-test('a load balancer that finds no member is no other kind of server', async () => {
+test('a load balancer without members is not mistaken for another kind of server', async () => {
   const server = createServer((_request, response) => response.writeHead(503).end('<h1>Service Unavailable</h1>'));
   const { leases } = etcd({ endpoints: [`127.0.0.1:${await listen(server)}`] }).backend;
   await expect(leases.held!('')).rejects.toMatchObject({ code: 'unavailable', retryable: true });
   server.close();
 });
 
-test('a watch that is cut while it catches up goes on behind the last change that it got', async () => {
+test('a watch that is disconnected while catching up resumes after the last change it received', async () => {
   const starts: string[] = [];
   const server = createServer(async (request, response) => {
     const { create_request: watch } = (await json(request)) as { create_request?: { start_revision: string } };
@@ -68,7 +68,7 @@ test('a watch that is cut while it catches up goes on behind the last change tha
 });
 
 test.each(['grpc: received message larger than max (15000008 vs. 2097152)', 'etcdserver: request is too large'])(
-  'a value that is too large is refused, and not tried for ever: %s',
+  'an oversized value is refused and not retried: %s',
   async (error) => {
     const server = createServer((_request, response) =>
       response.writeHead(429).end(JSON.stringify({ error, code: 8 })),
@@ -82,7 +82,7 @@ test.each(['grpc: received message larger than max (15000008 vs. 2097152)', 'etc
   },
 );
 
-test('an etcd that takes no JSON from a certificate with a name is told from another kind of server', async () => {
+test('the refusal of a client certificate with a common name is told apart from another kind of server', async () => {
   const words = 'CommonName of client sending a request against gateway will be ignored and not used as expected';
   const server = createServer((_request, response) => response.writeHead(400).end(`${words}\n`));
   const port = await listen(server);
@@ -96,7 +96,7 @@ test('an etcd that takes no JSON from a certificate with a name is told from ano
 
 describe('with users', () => {
   const old = { code: 3, message: 'etcdserver: revision of auth store is old' };
-  /** Gives tokens by number, and answers a call as it is told; undefined: well. */
+  /** Issues numbered tokens, and responds to each call with the given error, or succeeds if it is undefined. */
   async function asked(
     work: (shared: ReturnType<typeof etcd>) => Promise<unknown>,
     refusal: (token: number, path: string) => object | undefined,
@@ -116,15 +116,15 @@ describe('with users', () => {
   }
   const held = (shared: ReturnType<typeof etcd>): Promise<unknown> => shared.backend.leases.held!('');
 
-  test('a token that was signed before users changed is replaced, also when they go on changing', async () => {
+  test('a token issued before a change of users is replaced, even if they keep changing', async () => {
     expect(await asked(held, (token) => (token < 3 ? old : undefined))).toEqual([]);
   });
 
-  test('it is no wrong password when they do not stop', async () => {
+  test('users that never stop changing are not reported as a wrong password', async () => {
     expect(await asked(held, () => old)).toMatchObject({ code: 'unavailable', outcome: 'not-applied' });
   });
 
-  test('a keep-alive says what is wrong in its own way', async () => {
+  test('the nested error of a keep-alive is understood', async () => {
     const error = { grpc_code: 14, http_code: 503, message: 'etcdserver: no leader' };
     const acquire = (shared: ReturnType<typeof etcd>): Promise<unknown> =>
       shared.backend.leases.acquire({ name: 'x', attempt: 'y', ttlMs: 2000, waits: true });

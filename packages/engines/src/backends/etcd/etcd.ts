@@ -4,6 +4,7 @@ import { invalid } from '../../runtime/errors/engine-error.ts';
 import { BACKEND_OPTIONS } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
 import { checkKnown, type Names, warnIfInherited } from '../../runtime/validation/arguments.ts';
+import { Warnings } from '../../runtime/warnings.ts';
 import { KeyspaceEngine, type KeyspaceOptions } from '../keyspace/keyspace-engine.ts';
 import { JsonKeyspace } from './json-keyspace.ts';
 
@@ -44,7 +45,7 @@ export class EtcdBackend extends KeyspaceEngine {
     if ((username === undefined) !== (password === undefined))
       throw invalid('username and password must be set together');
     const credentials = username === undefined ? undefined : { username, password: password! };
-    const json = new JsonKeyspace(endpoints, credentials, tls);
+    const json = new JsonKeyspace(endpoints, credentials, tls, new Warnings(options));
     super('etcd', json, { ...keyspace, env }, TTL_MIN_MS);
     this.#keyspace = json;
   }

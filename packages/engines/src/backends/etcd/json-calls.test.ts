@@ -11,11 +11,11 @@ test.each([
   [2, 'context canceled', 'unavailable'],
   [15, 'etcdserver: corrupt cluster', 'unavailable'],
   [3, 'etcdserver: key is not provided', 'refused'],
-])('what etcd says with the code %i, "%s", is %s', (grpcCode, message, code) => {
+])('the code %i with the message "%s" is %s', (grpcCode, message, code) => {
   expect(translated(new Refusal(grpcCode, message))).toMatchObject({ code });
 });
 
-test('what a proxy says is an outage; that it knows no such page, only once etcd has answered', async () => {
+test('an error of a proxy is an outage, and a 404 only once etcd has responded', async () => {
   const answers: [number, string][] = [
     [404, 'no'],
     [408, 'too slow'],
@@ -47,7 +47,7 @@ test('what a proxy says is an outage; that it knows no such page, only once etcd
   server.close();
 });
 
-test.each([true, false])('a learner is passed over, also by a call that is repeatable: %s', async (isRepeatable) => {
+test.each([true, false])('a learner is skipped, whether or not the call is repeatable: %s', async (isRepeatable) => {
   const answers = [
     [400, '{"code":9,"message":"etcdserver: rpc not supported for learner"}'],
     [200, '{"header":{}}'],
@@ -59,7 +59,7 @@ test.each([true, false])('a learner is passed over, also by a call that is repea
   for (const server of servers) server.close();
 });
 
-test('users may be switched off, and on again, under a running application', async () => {
+test('authentication can be disabled and enabled again under a running application', async () => {
   let token: string | undefined = 'first';
   const server = createServer(({ url, headers: { authorization } }, response) => {
     const isLogin = url === '/v3/auth/authenticate';
@@ -79,11 +79,11 @@ test('users may be switched off, and on again, under a running application', asy
   server.close();
 });
 
-test('a write that meets the quota may have been applied', () => {
+test('a write that reaches the quota has an unknown outcome', () => {
   expect(translated(new Refusal(8, 'mvcc: database space exceeded')).outcome).toBe('unknown');
 });
 
-test('a token that gets no answer is replaced, but not after a short stall', async () => {
+test('a token that gets no response is replaced, but not after a short stall', async () => {
   let logins = 0;
   await using server = createServer(({ url, headers }, response) => {
     if (url === '/v3/auth/authenticate') logins += 1;

@@ -4,7 +4,7 @@ import type { AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
 import { JsonKeyspace } from './json-keyspace.ts';
 
-test('after a watch whose token had ended, the next has a new one', async () => {
+test('after a watch fails on an expired token, the next watch has a new one', async () => {
   let logins = 0;
   await using server = createServer(({ url, headers }, response) => {
     const say = (status: number, answer: object): unknown =>

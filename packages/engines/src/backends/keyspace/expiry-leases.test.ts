@@ -3,7 +3,7 @@ import { simulated } from '../../api/simulated.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { ExpiryLeases } from './expiry-leases.ts';
 
-test('records share a lease, and stay for their time and at most a hundredth more', () =>
+test('records share a lease, and stay for their TTL plus at most 1%', () =>
   simulated(async (_shared, env) => {
     const beganAt = new Map<bigint, number>();
     const grant = async (id: bigint) => beganAt.set(id, env.clock.monotonic());

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { KeyspaceRecords } from './keyspace-store.ts';
 
-test.each([8000, 16_001])('%i records are listed whole, in answers of a bounded size', async (count) => {
+test.each([8000, 16_001])('%i records are all listed, in responses of bounded size', async (count) => {
   const names = Array.from({ length: count }, (_, i) => `k${i}`).sort();
   const stored = names.map((name) => ({ key: `q/record/${name}`, modRevision: 1n }));
   const txn = async (_conditions: unknown, [{ from, limit }]: [{ from: string; limit: number }]) => {
@@ -15,26 +15,29 @@ test.each([8000, 16_001])('%i records are listed whole, in answers of a bounded 
 test.each([
   ['latest', [101n, 201n, 301n]],
   [undefined, [101n, 101n, 101n]],
-] as const)('a watch begins again at the present only for who needs no more: %s', async (need, expected) => {
-  const stop = new AbortController();
-  const starts: bigint[] = [];
-  const txn = async () => ({
-    revision: 100n * BigInt(starts.length + 1),
-    found: [[{ key: 'q/record/k', modRevision: 1n }]],
-  });
-  const changes = (_within: string, from: bigint): [] => {
-    if (starts.push(from) === 3) stop.abort();
-    return [];
-  };
-  const records = new KeyspaceRecords({ keyspace: { txn, changes }, prefix: 'q' } as never, async () => {});
-  for await (const change of records.watch('k', stop.signal, need)) expect(change.revision).toBe(1n);
-  expect(starts).toEqual(expected);
-});
+] as const)(
+  'a watch restarts at the current revision only if the caller needs just the latest state: %s',
+  async (need, expected) => {
+    const stop = new AbortController();
+    const starts: bigint[] = [];
+    const txn = async () => ({
+      revision: 100n * BigInt(starts.length + 1),
+      found: [[{ key: 'q/record/k', modRevision: 1n }]],
+    });
+    const changes = (_within: string, from: bigint): [] => {
+      if (starts.push(from) === 3) stop.abort();
+      return [];
+    };
+    const records = new KeyspaceRecords({ keyspace: { txn, changes }, prefix: 'q' } as never, async () => {});
+    for await (const change of records.watch('k', stop.signal, need)) expect(change.revision).toBe(1n);
+    expect(starts).toEqual(expected);
+  },
+);
 
 test.each([
   [1000, 10_000n, undefined],
   [60_000, 60_000n, true],
-])('a record for %i ms is written with a lease that outlasts a slow link', async (afterMs, lease, ttlApplied) => {
+])('a record with a TTL of %i ms gets a lease that outlasts a slow link', async (afterMs, lease, ttlApplied) => {
   const txn = async (_conditions: unknown, steps: unknown) => {
     expect(steps).toMatchObject([{ lease }]);
     return { succeeded: true, revision: 1n, found: [] };

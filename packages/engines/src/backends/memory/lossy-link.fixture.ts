@@ -5,7 +5,7 @@ import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { MemoryBackend } from './memory-engine.ts';
 
-/** Requests and answers take their time, each in the process that it reaches, and some never arrive. */
+/** A simulated link that delays requests and responses, and loses some. */
 export class LossyLink {
   readonly #env: Env;
   readonly #server: SimNode;
@@ -36,7 +36,10 @@ export class LossyLink {
     return answer.value;
   }
 
-  /** The engine, seen through this link. It gives no hints. `taken`: told of each lease that the server gives. */
+  /**
+   * Returns the backend as seen through this link, without notifications. `taken` is called for each lease that the
+   * server grants.
+   */
   before(engine: MemoryBackend, taken: (token: bigint) => void = () => {}): Backend {
     const { name, guarantees, leases } = engine;
     const ports = {

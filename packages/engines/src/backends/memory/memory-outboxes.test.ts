@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
 
-test('memory has room for any number of parked messages, as a table has', () =>
+test('memory holds any number of dead letters, like a table', () =>
   simulated(async (shared, env) => {
     const outbox = shared.outbox<number>('mail');
     for (let body = 0; body < 10_050; body++) await outbox.send(undefined as never, { key: `to ${body}`, body });

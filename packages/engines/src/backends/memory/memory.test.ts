@@ -6,7 +6,7 @@ import { sleep } from '../../runtime/async/time.ts';
 import { memory } from './index.ts';
 import { MemorySubject } from './subject.fixture.ts';
 
-describe('the engine in memory', () => {
+describe('the memory backend', () => {
   test.each(engineConformance.map((each) => [each.name, each] as const))('%s', async (_name, each) => {
     const world = new World({ seed: 1n });
     const node = world.node('a');
@@ -17,7 +17,7 @@ describe('the engine in memory', () => {
     );
   });
 
-  test('passes all cases at once that may run beside others: no two have a name in common', async () => {
+  test('passes the concurrent cases all together, so no two share a name', async () => {
     const world = new World({ seed: 1n });
     const node = world.node('a');
     node.start(() => {});
@@ -28,7 +28,7 @@ describe('the engine in memory', () => {
     await world.settle(all, 600_000);
   });
 
-  test('is shared by everything that uses one of it, in real time', async () => {
+  test('is shared by all coordinators that use the same instance, in real time', async () => {
     const shared = memory();
     const order: string[] = [];
     await Promise.all(
@@ -43,7 +43,7 @@ describe('the engine in memory', () => {
     expect(order).toEqual(['a in 1', 'a out', 'b in 2', 'b out', 'c in 3', 'c out']);
   });
 
-  test('keeps what it was given, also when that Buffer is written to afterwards', async () => {
+  test('stores a copy of a Buffer', async () => {
     const { records } = memory().backend;
     const given = Buffer.from('one');
     await records.put('a', given, 0n);
@@ -52,7 +52,7 @@ describe('the engine in memory', () => {
   });
 });
 
-test('what a burst has left is removed by one write, once it is over', () =>
+test('one write sweeps the expired records of a burst', () =>
   simulated(async (shared, env, { records }) => {
     for (let i = 0; i < 70; i++) await shared.once(`${i}`, () => i, { keepMs: 1000 });
     await sleep(env, 60_000);

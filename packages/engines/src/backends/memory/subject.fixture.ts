@@ -6,7 +6,7 @@ import type { Backend } from '../../ports/backend.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { MemoryBackend } from './index.ts';
 
-/** The engine in memory as a server that all clients reach over links. `seen`: as one of them sees it. */
+/** The memory backend as a server that clients reach over links. `seen` wraps one client's view of it. */
 export class MemorySubject implements EngineSubject {
   readonly env: Env;
   readonly ttlMs: number;

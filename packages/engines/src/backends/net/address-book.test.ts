@@ -27,7 +27,7 @@ function answerWith(addresses: () => Promise<string[]>): void {
   });
 }
 
-test('the last answer stands in for a slow one, which counts for the next', async () => {
+test('the cached response replaces a slow one, which is then cached for the next lookup', async () => {
   let answer!: (addresses: string[]) => void;
   answerWith(() => new Promise((resolve) => (answer = resolve)));
   const lookup = promisify(new AddressBook().lookup);
@@ -39,9 +39,9 @@ test('the last answer stands in for a slow one, which counts for the next', asyn
   expect(await lookup('slow.test', {})).toBe('127.0.0.2');
 });
 
-// Only Linux has 127.0.0.2 without being told.
+// Only Linux has 127.0.0.2 without configuration.
 test.runIf(process.platform === 'linux').each(Object.entries({ consul, etcd, zookeeper }))(
-  '%s goes on to the next address of a name when one hangs up',
+  '%s tries the next address of a name when one closes the connection',
   async (_name, open) => {
     const [hosts, reached] = [['127.0.0.1', '127.0.0.2'], new Set<string>()];
     let port = 0;
@@ -64,7 +64,7 @@ test.runIf(process.platform === 'linux').each(Object.entries({ consul, etcd, zoo
 test.each([
   ['EAI_AGAIN', '127.0.0.1'],
   ['ENOTFOUND', 'ENOTFOUND'],
-])('a known name that fails with %s gives %s', async (code, expected) => {
+])('a cached name whose lookup fails with %s gives %s', async (code, expected) => {
   answerWith(vi.fn().mockResolvedValueOnce(['127.0.0.1']).mockRejectedValue({ code }));
   const lookup = promisify(new AddressBook().lookup);
   await lookup('known.test', {});
@@ -72,7 +72,7 @@ test.each([
 });
 
 test.each(Object.entries({ consul, etcd }))(
-  '%s looks a name up again whose server answers, and cannot serve',
+  '%s resolves a name again if its server responds but cannot serve',
   async (_name, open) => {
     const server = createHttpServer((_request, response) => response.writeHead(503).end());
     await once(server.listen(0, '127.0.0.1'), 'listening');

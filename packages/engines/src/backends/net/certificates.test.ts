@@ -5,7 +5,7 @@ import { etcd } from '../etcd/index.ts';
 import { zookeeper } from '../zookeeper/index.ts';
 import { certificateFault, parsedOnce } from './certificates.ts';
 
-test('a server that does not speak TLS is told from one whose certificate is wrong', async () => {
+test('a server without TLS is told apart from one with a wrong certificate', async () => {
   const server = createServer((_request, response) => response.end('{}'));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -25,7 +25,7 @@ test('a server that does not speak TLS is told from one whose certificate is wro
   await new Promise((resolve) => server.close(resolve));
 });
 
-test('what the server can mend alone may pass, and what has nothing to do with certificates is left as it is', () => {
+test('a fault that can be fixed on the server is transient, and other errors are left unchanged', () => {
   const faultOf = (code: string): unknown => certificateFault('etcd', 'a:1', Object.assign(new Error(code), { code }));
   expect(faultOf('CERT_HAS_EXPIRED')).toMatchObject({
     retryable: true,
@@ -47,7 +47,7 @@ test.each([
   [{ message: 'received fatal alert: CertificateRequired' }, 'set or renew tls.cert'],
   [{ message: 'mac verify failure' }, 'tls.passphrase'],
   [{ message: 'sslv3 alert certificate expired' }, 'renew tls.cert'],
-])('%o is laid to %s', (error, advice) => {
+])('%o gives the advice: %s', (error, advice) => {
   expect(certificateFault('etcd', 'a:1', error)?.message).toContain(advice);
 });
 

@@ -1,43 +1,26 @@
-interface Waiter {
-  resolve(): void;
-  reject(reason: Error): void;
-}
+import type { EngineEnv } from '../../runtime/async/time.ts';
+import { ConcurrencyLimiter } from '../../runtime/limiter/concurrency-limiter.ts';
 
-/** What waits for a connection to one address. Urgent questions and others take turns, so that no burst of either keeps the rest waiting. */
+const LANES = { other: 0, urgent: 1 } as const;
+
+/** The requests that wait for a connection to one address. Urgent ones have their own lane. */
 export class ConnectionQueue {
-  /** From that address, so far. */
-  answers = 0;
-  readonly #urgent = new Set<Waiter>();
-  readonly #others = new Set<Waiter>();
-  #free: number;
-  #wasUrgent = false;
+  /** The number of responses from this address so far. */
+  responses = 0;
+  readonly #limiter: ConcurrencyLimiter;
+  #failing = new AbortController();
 
-  constructor(connections: number) {
-    this.#free = connections;
+  constructor(env: EngineEnv, connections: number) {
+    this.#limiter = new ConcurrencyLimiter(env, { limit: connections, lanes: Object.keys(LANES).length });
   }
 
-  /** Undefined when one is free. Who has got it must `leave`. */
-  enter(kind: 'urgent' | 'other'): Promise<void> | undefined {
-    if (this.#free === 0)
-      return new Promise((resolve, reject) =>
-        (kind === 'urgent' ? this.#urgent : this.#others).add({ resolve, reject }),
-      );
-    this.#free -= 1;
-    return undefined;
+  run<T>(lane: keyof typeof LANES, send: () => Promise<T>): Promise<T> {
+    return this.#limiter.run(send, { lane: LANES[lane], signals: [this.#failing.signal] });
   }
 
-  leave(): void {
-    this.#wasUrgent = this.#urgent.size > 0 && (!this.#wasUrgent || this.#others.size === 0);
-    const waiting = this.#wasUrgent ? this.#urgent : this.#others;
-    const [next] = waiting;
-    if (next === undefined) this.#free += 1;
-    else if (waiting.delete(next)) next.resolve();
-  }
-
-  giveUp(reason: Error): void {
-    for (const waiting of [this.#urgent, this.#others]) {
-      for (const waiter of waiting) waiter.reject(reason);
-      waiting.clear();
-    }
+  /** Rejects the requests that are waiting now. */
+  failWaiting(reason: Error): void {
+    this.#failing.abort(reason);
+    this.#failing = new AbortController();
   }
 }

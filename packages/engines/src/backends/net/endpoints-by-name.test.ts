@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { expect, onTestFinished, test } from 'vitest';
 import { Endpoints } from './endpoints.ts';
 
-test('connections that are made together look their name up once, and later ones anew', async () => {
+test('concurrent connections share one DNS lookup, and later ones make a new one', async () => {
   const [own, names] = [dns.lookup, [] as string[]];
   const replace = (lookup: unknown): void => {
     dns.lookup = lookup as typeof own;

@@ -11,13 +11,13 @@ async function endpointsOf(server: Server): Promise<Endpoints> {
   return new Endpoints('it', [`127.0.0.1:${(server.address() as AddressInfo).port}`], 'example');
 }
 
-test('an answer that is larger than a text can be is an error of its question', async () => {
+test('a response above the maximum string length fails only its request', async () => {
   const megabytes = Readable.from(Array(513).fill(Buffer.alloc(2 ** 20)));
   const endpoints = await endpointsOf(createServer((_request, response) => megabytes.pipe(response)));
   await expect(endpoints.ask({ method: 'GET', path: '/' })).rejects.toThrow('exceeds the maximum string length');
 });
 
-test('a proxy that refuses a body before it is written, and hangs up, does not end the process', async () => {
+test('a proxy that refuses a body early and disconnects does not end the process', async () => {
   const proxy = createServer(({ socket }) => {
     socket.pause();
     socket.write('HTTP/1.1 413 Too Large\r\ncontent-length: 0\r\n\r\n');
@@ -26,7 +26,7 @@ test('a proxy that refuses a body before it is written, and hangs up, does not e
   const endpoints = await endpointsOf(proxy);
   const hungUp = once(proxy, 'connection').then(([socket]) => once(socket, 'close'));
   const end = await endpoints.ask({ method: 'PUT', path: '/', body: new Uint8Array(32e6) }).catch((error) => error);
-  // The write may fail before the answer is read.
+  // The write may fail before the response is read.
   expect(end.status ?? end.code).toBeOneOf([413, 'unavailable']);
   await hungUp;
   expect((await endpoints.ask({ method: 'PUT', path: '/', isRepeatable: true })).status).toBe(413);

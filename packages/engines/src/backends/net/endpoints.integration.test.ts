@@ -9,7 +9,7 @@ import { etcd } from '../etcd/etcd.ts';
 import { JsonCalls } from '../etcd/json-calls.ts';
 import { Endpoints } from './endpoints.ts';
 
-test('what waits for a connection to a silent address goes to the next one, and is not sent there later', async () => {
+test('requests queued for a silent address move to the next one, and are not sent to the first later', async () => {
   let unanswered = 0;
   const servers = [createServer(() => (unanswered += 1)), createServer((_request, response) => response.end('here'))];
   await Promise.all(servers.map((server) => once(server.listen(0, '127.0.0.1'), 'listening')));
@@ -21,7 +21,7 @@ test('what waits for a connection to a silent address goes to the next one, and 
   for (const server of servers) server.close().closeAllConnections();
 });
 
-test.each([200, 404, 408, 429])('an address whose proxy answers %i is passed over', async (status) => {
+test.each([200, 404, 408, 429])('an address whose proxy responds with %i is skipped', async (status) => {
   const servers = [
     createServer((_request, response) => response.writeHead(status).end(`{"code":${status}}`)),
     createServer((_request, response) => response.end('{"Results":[],"header":{}}')),
@@ -46,25 +46,25 @@ test.each([consul, etcd])('close() of $name leaves none of its own connections o
   server.close();
 });
 
-test('tls with an address that does not use it is a warning', () => {
+test('the tls option with a plain address raises a warning', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   for (const address of ['https://a:1', 'b:2']) new Endpoints('it', [address], 'example', {});
   expect(warn.mock.calls).toEqual([[expect.stringContaining('use https://b:2'), { code: 'QUORATE_WITHOUT_TLS' }]]);
 });
 
-test('an address with a path is a warning, unless that is where requests go anyway', () => {
+test('an address with a path raises a warning, unless requests go there anyway', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   for (const address of ['a:1', 'a:1/', 'a:1/v3', 'http://b:2/staging']) new Endpoints('it', [address], 'example');
   expect(warn.mock.calls).toEqual([[expect.stringContaining('path /staging'), { code: 'QUORATE_PATH_NOT_USED' }]]);
 });
 
-test('an address with a query is a warning, which does not show it', () => {
+test('an address with a query raises a warning that does not contain it', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   new Endpoints('it', ['a:1?token=secret'], 'example');
   expect(warn.mock.calls[0]?.[0]).toContain('/?… is ignored');
 });
 
-test('a renewal waits behind no burst of other questions', async () => {
+test('a renewal does not wait behind a burst of other requests', async () => {
   const seen: unknown[] = [];
   await using server = createServer(({ url }, response) => response.end(String(seen.push(url))));
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -75,7 +75,7 @@ test('a renewal waits behind no burst of other questions', async () => {
   expect(seen.slice(0, 4)).toEqual(['/', '/renew', '/', '/renew']);
 });
 
-test('a token of Consul may end with a new line', async () => {
+test('a Consul token may end with a newline', async () => {
   const seen: unknown[] = [];
   await using server = createServer(({ headers }, response) => {
     seen.push(headers['x-consul-token']);
@@ -84,11 +84,11 @@ test('a token of Consul may end with a new line', async () => {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const endpoints = [`127.0.0.1:${(server.address() as AddressInfo).port}`];
   await new ConsulClient({ endpoints, token: 'made-up\n' }).readAll('a');
-  // An empty list is followed by a check of the right to read it, and read again.
+  // An empty list is followed by a permission check and a second read.
   expect(seen).toEqual(['made-up', 'made-up', 'made-up']);
 });
 
-test('where all addresses are slow, the last gets the time that a single one has', async () => {
+test('if all addresses are slow, the last one gets the full timeout', async () => {
   await using server = createServer((_request, response) => void setTimeout(() => response.end('late'), 2500));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const address = `127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -96,7 +96,7 @@ test('where all addresses are slow, the last gets the time that a single one has
   expect((await endpoints.ask({ method: 'GET', path: '/', isRepeatable: true })).text).toBe('late');
 });
 
-test('questions that wait do not go by the agent of the process, which may lead to a proxy', async () => {
+test('long polls do not use the global agent, which may lead to a proxy', async () => {
   using used = vi.spyOn(globalAgent as unknown as { addRequest(): void }, 'addRequest');
   const server = createServer((_request, response) => response.end('here\n')).listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -108,7 +108,7 @@ test('questions that wait do not go by the agent of the process, which may lead 
   server.close().closeAllConnections();
 });
 
-test('who gives up waiting leaves the others at their address', async () => {
+test('cancelling a long poll does not move other requests to another address', async () => {
   const waiting = new AbortController();
   const servers = ['first', 'second'].map((name) =>
     createServer(({ url }, response) => (url === '/wait' ? waiting.abort() : response.end(name))),
@@ -121,7 +121,7 @@ test('who gives up waiting leaves the others at their address', async () => {
   for (const server of servers) server.close().closeAllConnections();
 });
 
-test('a slow answer does not lead back to an address that has just failed', async () => {
+test('a slow response does not switch to an address that has just failed', async () => {
   let failures = 0;
   const delaysMs = [1600, 0];
   await using dead = createServer(({ socket }) => socket.destroy() && failures++);
@@ -133,7 +133,7 @@ test('a slow answer does not lead back to an address that has just failed', asyn
   expect(failures).toBe(1);
 });
 
-test('one address that is refused for good, among two that are away, is an outage', async () => {
+test('one permanent refusal among two unreachable addresses is an outage', async () => {
   const servers = [1, 2, 3].map(() => createServer(({ socket }) => socket.destroy()));
   await Promise.all(servers.map((server) => once(server.listen(0, '127.0.0.1'), 'listening')));
   const [a, b, c] = servers.map((server) => `127.0.0.1:${(server.address() as AddressInfo).port}`);
@@ -147,7 +147,7 @@ test('one address that is refused for good, among two that are away, is an outag
 test.each([
   ['forgotten', 1],
   ['reset', 0],
-])('idle connections that a proxy has %s cost %i questions', async (how, cost) => {
+])('idle connections that a proxy has %s cost %i requests', async (how, cost) => {
   const used = new Set<unknown>();
   await using server = createServer(({ socket }, response) => {
     if (!used.has(socket)) response.end('here');

@@ -13,6 +13,8 @@ import { request as secureRequest, Agent as TlsAgent } from 'node:https';
 import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
 import { EngineError, invalid, messageOf, shownAddress } from '../../runtime/errors/engine-error.ts';
+import { processEnv } from '../../runtime/process/process-env.ts';
+import { Warnings } from '../../runtime/warnings.ts';
 import { AddressBook } from './address-book.ts';
 import { certificateFault, parsedOnce } from './certificates.ts';
 import { ConnectionQueue } from './connection-queue.ts';
@@ -80,6 +82,7 @@ export class Endpoints {
     example: string,
     tls?: ConnectionOptions,
     socketsMax: number = SOCKETS_MAX,
+    warnings: Warnings = new Warnings(),
   ) {
     this.#service = service;
     this.#tls = tls && parsedOnce(tls);
@@ -87,16 +90,16 @@ export class Endpoints {
     if (!isList)
       throw invalid(`endpoints must be an array of addresses such as ${example}, not ${shownAddress(endpoints)}`);
     this.#urls = endpoints.map((endpoint) => parsed(endpoint, example));
-    for (const url of this.#urls) this.#queues.set(url, new ConnectionQueue(socketsMax));
+    for (const url of this.#urls) this.#queues.set(url, new ConnectionQueue(processEnv(), socketsMax));
     const plain = this.#urls.find(({ protocol }) => protocol === 'http:');
     if (tls !== undefined && plain !== undefined) {
       const warning = `${service}: the connection to ${plain.host} does not use TLS, although tls is set: use https://${plain.host}`;
-      process.emitWarning(warning, { code: 'QUORATE_WITHOUT_TLS' });
+      warnings.emit('QUORATE_WITHOUT_TLS', warning);
     }
     const nested = this.#urls.find(({ pathname, search }) => !/^\/(v\d+\/?)?$/.test(pathname + search));
     if (nested !== undefined) {
       const warning = `${service}: the path ${nested.pathname}${nested.search && '?…'} is ignored, and requests go to the root of ${nested.host}: use the prefix option to separate applications`;
-      process.emitWarning(warning, { code: 'QUORATE_PATH_NOT_USED' });
+      warnings.emit('QUORATE_PATH_NOT_USED', warning);
     }
     const options = { keepAlive: true, maxSockets: socketsMax, lookup: this.#book.lookup };
     this.#agents = { 'http:': new PlainAgent(options), 'https:': new TlsAgent({ ...options, ...tls }) };
@@ -119,8 +122,7 @@ export class Endpoints {
         reply = given;
         // A 5xx status means that the member is alive, but perhaps partitioned from its cluster.
         if (reply.status < 500 && isOwn(reply)) {
-          const isSlow =
-            tookMs > FAILOVER_TIMEOUT_MS && call.isRepeatable === true && call.signal === undefined;
+          const isSlow = tookMs > FAILOVER_TIMEOUT_MS && call.isRepeatable === true && call.signal === undefined;
           if (isSlow) this.#slowUntil = performance.now() + SLOW_FOR_MS;
           // After a slow response, try the next address, which may be faster.
           const next = (at + 1) % this.#urls.length;
@@ -206,9 +208,9 @@ export class Endpoints {
 
   async #inTurn(url: URL, call: HttpRequest, usual: number): Promise<Timed> {
     if (call.signal !== undefined) return this.#send(url, call, usual);
-    const queue = this.#queues.get(url)!;
-    await queue.enter(call.timeoutMs === undefined ? 'other' : 'urgent');
-    return this.#send(url, call, usual).finally(() => queue.leave());
+    return this.#queues
+      .get(url)!
+      .run(call.timeoutMs === undefined ? 'other' : 'urgent', () => this.#send(url, call, usual));
   }
 
   #failure(url: URL, cause: Error, outcome: 'unknown' | 'not-applied'): EngineError {
@@ -228,7 +230,7 @@ export class Endpoints {
         : { signal, agent: unboundedFor(url), lookup: this.#book.lookup };
     const queue = this.#queues.get(url)!;
     return new Promise((resolve, reject) => {
-      const answersBefore = queue.answers;
+      const responsesBefore = queue.responses;
       let isSent = false;
       let peer: string | undefined;
       const fail = (error: Error): void => {
@@ -238,7 +240,7 @@ export class Endpoints {
       // The TLS options are repeated in each request, because global-agent replaces our agent with its own.
       const options = { method, headers: { ...headers }, ...connection, ...this.#tls, timeout };
       const request = (isSecure ? secureRequest : plainRequest)(new URL(path, url), options, (response) => {
-        queue.answers += 1;
+        queue.responses += 1;
         const chunks: Buffer[] = [];
         let size = 0;
         response.on('data', (chunk: Buffer) => {
@@ -280,10 +282,10 @@ export class Endpoints {
       request.on('timeout', () => {
         const silence = new Error(`no response within ${Math.round(timeout)} ms`);
         // No other request was answered either, so fail the queued ones instead of letting each time out in turn.
-        if (timeout === usual && queue.answers === answersBefore)
-          queue.giveUp(this.#failure(url, silence, 'not-applied'));
+        if (timeout === usual && queue.responses === responsesBefore)
+          queue.failWaiting(this.#failure(url, silence, 'not-applied'));
         // A proxy that has dropped this connection has dropped the other idle ones too.
-        if (request.reusedSocket && queue.answers === answersBefore) this.disconnect();
+        if (request.reusedSocket && queue.responses === responsesBefore) this.disconnect();
         request.destroy(silence);
       });
       request.on('error', (error) => {

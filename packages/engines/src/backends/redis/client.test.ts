@@ -6,7 +6,7 @@ import { type NodeRedisClient, type RedisClient, redis } from './index.ts';
 
 const MEMORY = 'maxmemory:0\r\nmaxmemory_policy:noeviction\r\n';
 
-/** A client of `redis` whose server says that about its memory, and then answers as told. */
+/** A fake client of `redis` whose server reports this memory configuration, and then replies as instructed. */
 function clientOf(memory: string, answer: () => Promise<unknown> = async () => 1): NodeRedisClient {
   const evalSha = (_sha1: string, { arguments: args }: { arguments: string[] }) =>
     args.length === 0 ? Promise.resolve(memory) : answer();
@@ -14,7 +14,7 @@ function clientOf(memory: string, answer: () => Promise<unknown> = async () => 1
 }
 
 test.each(["READONLY You can't write against a read only replica.", 'ERR Script attempted to access a non local key'])(
-  'a cluster that has sent a script to a replica is made to look for the master: %s',
+  'a cluster client that sent a script to a replica is made to refresh its slots: %s',
   async (message) => {
     const renameNX = vi.fn(() => Promise.reject(new Error('ERR no such key')));
     const cluster = { ...clientOf(MEMORY, () => Promise.reject(new Error(message))), masters: [], renameNX };
@@ -28,19 +28,22 @@ test.each([
   ['nothing', undefined],
   ['an address', 'redis://localhost'],
   ['a function, which has a `call` of its own,', () => {}],
-  ['a client that knows no scripts by their digest', { eval: async () => 1 }],
-])('%s is no client, and the error says what is', (_what, client) => {
+  ['a client without evalSha', { eval: async () => 1 }],
+])('%s is refused, with a list of the supported clients', (_what, client) => {
   expect(() => redis(client as never)).toThrow('client must be a Redis or Cluster of ioredis');
 });
 
-test('a subscriber that cannot subscribe is none, and the error says what is', () => {
+test('a subscriber without subscribe() is refused with advice', () => {
   const subscriber = clientOf(MEMORY) as never;
   expect(() => redis(clientOf(MEMORY), { subscriber })).toThrow('subscriber must be a client from duplicate()');
 });
 
-test.each(['', 'a}', '{a'])('the prefix %j is refused: a cluster could not keep its keys together', (prefix) => {
-  expect(() => redis(clientOf(MEMORY), { prefix })).toThrow('prefix must be a non-empty string without braces');
-});
+test.each(['', 'a}', '{a'])(
+  'the prefix %j is refused, because a cluster could not keep its keys together',
+  (prefix) => {
+    expect(() => redis(clientOf(MEMORY), { prefix })).toThrow('prefix must be a non-empty string without braces');
+  },
+);
 
 test.each([
   ['READONLY You can’t write against a read only replica.', 'unavailable', 'not-applied'],
@@ -59,7 +62,7 @@ test.each([
 });
 
 test.each(['one server', 'a cluster'])(
-  'a call that ioredis drops ends, but not one that waits for a connection: %s',
+  'a call that ioredis drops is rejected, but not one that waits for a connection: %s',
   async (kind) => {
     const call = vi.fn(async (): Promise<unknown> => MEMORY);
     const options = { autoResendUnfulfilledCommands: false };
@@ -100,7 +103,7 @@ test('a script that the server does not know is sent in full', async () => {
   expect(sent).toEqual(['evalsha', 'eval']);
 });
 
-test('a server that deletes any key when it is full is refused, until that is changed or accepted', async () => {
+test('a server that may evict any key is refused, until that is changed or accepted', async () => {
   let policy = 'allkeys-lru';
   const client = clientOf('');
   const { evalSha } = client;
@@ -115,13 +118,13 @@ test('a server that deletes any key when it is full is refused, until that is ch
   expect(await renew()).toBe(true);
 });
 
-test('a server that deletes locks when it is full is used with a warning', async () => {
+test('a server that may evict locks is used with a warning', async () => {
   const warned = new Promise<Error>((resolve) => process.once('warning', resolve));
   await redis(clientOf('maxmemory:1000\r\nmaxmemory_policy:volatile-lru\r\n')).prepare();
   expect((await warned).message).toContain('evicts held locks');
 });
 
-test('a cluster of ioredis that gathers commands by itself gets each script in a pipeline of its own', async () => {
+test('an auto-pipelining ioredis cluster gets each script in its own pipeline', async () => {
   const outcomes: [unknown, unknown][] = [
     [null, 1],
     [new Error('WRONGTYPE'), null],
@@ -147,7 +150,7 @@ test.each([new (class RedisLegacyClient {})(), { options: { legacyMode: true } }
 );
 
 test.each([Object.assign(new Error('The client is closed'), { name: 'ClientClosedError' }), new Error('WRONGPASS no')])(
-  'a server that could not be asked what it deletes is asked again: %s',
+  'the eviction check is repeated if it could not reach the server: %s',
   async (error) => {
     const client = clientOf('maxmemory:1000\r\nmaxmemory_policy:allkeys-lru\r\n');
     const asking = vi.spyOn(client, 'evalSha').mockRejectedValue(error);
@@ -158,7 +161,7 @@ test.each([Object.assign(new Error('The client is closed'), { name: 'ClientClose
   },
 );
 
-test('a user who may not ask what the server deletes is warned, and served', async () => {
+test('a user that may not check the eviction policy gets a warning, and is served', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   const client = clientOf(MEMORY);
   vi.spyOn(client, 'evalSha').mockRejectedValue(new Error("NOPERM this user has no permissions to run 'info'"));
@@ -168,7 +171,7 @@ test('a user who may not ask what the server deletes is warned, and served', asy
   ]);
 });
 
-test('a cluster of redis 4 is told the key by which it finds the node', async () => {
+test('a cluster client of redis 4 is given the key to route by', async () => {
   const sendCommand = vi.fn(async (_key: string, _onlyReads: boolean, _command: string[]) => 1);
   await redis({ ...clientOf(MEMORY), getSlotMaster() {}, sendCommand } as RedisClient).backend.leases.renew('x', 1n, 1);
   expect(sendCommand).toHaveBeenLastCalledWith(
@@ -178,17 +181,17 @@ test('a cluster of redis 4 is told the key by which it finds the node', async ()
   );
 });
 
-test('what falls into a MULTI of the application has an unknown outcome', async () => {
+test('a command that lands in a MULTI of the application has an unknown outcome', async () => {
   const { leases } = redis(clientOf(MEMORY, async () => 'QUEUED')).backend;
   await expect(leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
 });
 
-test('an address in place of a client is shown without its password', () => {
+test('a URL passed instead of a client is shown without its password', () => {
   expect(() => redis('redis://app:secret@db' as never)).toThrow("not 'redis://…@db'");
   expect(() => redis('db?password=secret' as never)).toThrow("not 'db?password=…'");
 });
 
-test('a certificate that is refused is not taken for a missing right to ask about eviction', async () => {
+test('a refused certificate is not mistaken for a missing permission to check eviction', async () => {
   const client = clientOf('maxmemory:1\r\nmaxmemory_policy:allkeys-lru\r\n');
   const asked = vi
     .spyOn(client, 'evalSha')
@@ -204,7 +207,7 @@ test('the Sentinel client of redis is not trusted to keep the order of calls', (
   expect(clients.map(connectionsOf)).toEqual(['one', 'several']);
 });
 
-test('a client that selects another database is one warning', async () => {
+test('a client that selects another database raises one warning', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   const client = { ...clientOf(MEMORY, async () => 1), status: 'ready', condition: { select: 2 } };
   const { leases } = redis(client).backend;
@@ -217,7 +220,7 @@ test.each([
   ['ready', ['close', 'ready'], 'unknown'],
   ['connecting', ['close', 'ready'], 'not-applied'],
   ['connecting', ['ready', 'close', 'ready'], 'unknown'],
-])('what is asked when %s, and refused after %j, is %s', async (status, events, outcome) => {
+])('a command sent while %s, and refused after %j, is %s', async (status, events, outcome) => {
   for (const isCluster of [false, true]) {
     const refuse = async (): Promise<never> => {
       for (const event of events) server.emit(event);
@@ -229,11 +232,11 @@ test.each([
   }
 });
 
-test('close may be told not to wait', async () => {
+test('close accepts a timeout of 0', async () => {
   await expect(redis(clientOf(MEMORY)).close({ timeoutMs: 0 })).resolves.toBeUndefined();
 });
 
-test('a subscriber with callbacks is refused to who listens', async () => {
+test('a subscriber in callback mode is refused when it is first used', async () => {
   const subscriber = { async subscribe() {}, options: { legacyMode: true } };
   await using shared = redis(clientOf(MEMORY), { subscriber });
   await expect(shared.channel('news')[Symbol.asyncIterator]().next()).rejects.toThrow(
@@ -241,7 +244,10 @@ test('a subscriber with callbacks is refused to who listens', async () => {
   );
 });
 
-test.each(['ASK', 'MOVED'])('a cluster that gives up with %s while its slot moves is unavailable', async (code) => {
-  const cluster = { ...clientOf(MEMORY, () => Promise.reject(new Error(`${code} 1 127.0.0.1:1`))), masters: [] };
-  await expect(redis(cluster).backend.leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable' });
-});
+test.each(['ASK', 'MOVED'])(
+  'a cluster client that fails with %s during a slot migration is unavailable',
+  async (code) => {
+    const cluster = { ...clientOf(MEMORY, () => Promise.reject(new Error(`${code} 1 127.0.0.1:1`))), masters: [] };
+    await expect(redis(cluster).backend.leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable' });
+  },
+);

@@ -2,6 +2,7 @@
  * Adapts the application's Redis client to one function. Clients are recognised by their shape, so neither `ioredis`
  * nor `redis` is imported.
  */
+
 import { createHash } from 'node:crypto';
 import {
   asUnknown,
@@ -11,6 +12,7 @@ import {
   messageOf,
   shown,
 } from '../../runtime/errors/engine-error.ts';
+import { warningsAbout } from '../support/client-warnings.ts';
 import { reasonInServerText } from '../support/server-refusals.ts';
 import { ConnectionFaults } from './connection-faults.ts';
 
@@ -32,6 +34,8 @@ export interface Script {
   readonly text: string;
   /** Undefined if the script is always sent as text. */
   readonly sha1: string | undefined;
+  /** Cached variants that select a database first, by its number. */
+  readonly selecting: Script[];
 }
 
 /**
@@ -40,7 +44,7 @@ export interface Script {
 export type Run = (script: Script, keys: string[], args?: string[]) => Promise<unknown>;
 
 export function scriptOf(text: string): Script {
-  return { text, sha1: createHash('sha1').update(text).digest('hex') };
+  return { text, sha1: createHash('sha1').update(text).digest('hex'), selecting: [] };
 }
 
 /**
@@ -48,7 +52,7 @@ export function scriptOf(text: string): Script {
  * cached ones.
  */
 export function orderedScriptOf(text: string): Script {
-  return { text, sha1: undefined };
+  return { text, sha1: undefined, selecting: [] };
 }
 
 export function runOf(client: RedisClient): Run {
@@ -84,9 +88,6 @@ export function runOf(client: RedisClient): Run {
   };
 }
 
-/** The variants of a script, by database number. */
-const selecting = new WeakMap<Script, Script[]>();
-
 /**
  * Makes a script select the client's database itself. If the `SELECT` of a new connection fails, for example on a busy
  * server, ioredis continues in database 0. A `SELECT` within a script applies only to that script.
@@ -95,8 +96,7 @@ function inDatabaseOf(client: object, script: Script): Script {
   const { condition, options } = client as { condition?: { select?: unknown }; options?: { db?: unknown } };
   const database = 'call' in client ? Number(condition?.select ?? options?.db) : 0;
   if (!(database > 0)) return script;
-  if (!selecting.has(script)) selecting.set(script, []);
-  const [known, make] = [selecting.get(script)!, script.sha1 === undefined ? orderedScriptOf : scriptOf];
+  const [known, make] = [script.selecting, script.sha1 === undefined ? orderedScriptOf : scriptOf];
   // A server with a single database refuses it, consistently for all instances.
   known[database] ??= make(`redis.pcall('select', '${database}') ${script.text}`);
   return known[database];
@@ -114,7 +114,7 @@ function databaseCheck(client: object): () => void {
     hasWarned = present !== first;
     if (!hasWarned) return;
     const what = `the Redis client switched from database ${first} to ${present}, which has separate locks and keys`;
-    process.emitWarning(`${what}: pass a dedicated client to redis()`, { code: 'QUORATE_POOL' });
+    warningsAbout(client).emit('QUORATE_POOL', `${what}: pass a dedicated client to redis()`);
   };
 }
 

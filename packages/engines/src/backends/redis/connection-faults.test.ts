@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { expect, test, vi } from 'vitest';
 import { ConnectionFaults } from './connection-faults.ts';
 
-test('a client that goes on without its database is warned of', () => {
+test('a client that continues without its database raises a warning', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   const client = new EventEmitter().on('error', () => {});
   ConnectionFaults.of(client);
@@ -13,7 +13,7 @@ test('a client that goes on without its database is warned of', () => {
 
 const expired = Object.assign(new Error('expired'), { code: 'CERT_HAS_EXPIRED' });
 
-test('what a client has been asked may be done after a certificate is renewed; not so what comes meanwhile', async () => {
+test('a queued command may run after a certificate is renewed, but one sent meanwhile does not', async () => {
   const options = { host: 'localhost', port: 6379, sentinels: [] };
   const client = Object.assign(new EventEmitter(), { status: 'reconnecting', options }).on('error', () => {});
   const ask = () => ConnectionFaults.of(client).during(() => new Promise(() => {}));
@@ -23,7 +23,7 @@ test('what a client has been asked may be done after a certificate is renewed; n
   await expect(ask()).rejects.toMatchObject({ outcome: 'not-applied' });
 });
 
-test('a client that never says that it is ready is asked again after a fault', async () => {
+test('a client that never reports that it is ready is used again after a fault', async () => {
   const client = new EventEmitter().on('error', () => {});
   const faults = ConnectionFaults.of(client);
   client.emit('error', expired);

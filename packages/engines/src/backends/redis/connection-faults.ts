@@ -2,9 +2,12 @@
  * Follows the connection state of the application's client. The client reports connection errors only as events, and
  * commands sent meanwhile fail late and with less information.
  */
+
 import { errorMonitor } from 'node:events';
 import { asUnknown, EngineError, messageOf } from '../../runtime/errors/engine-error.ts';
+import { stateOf } from '../../runtime/process/shared-state.ts';
 import { certificateFault } from '../net/certificates.ts';
+import { warningsAbout } from '../support/client-warnings.ts';
 
 interface Listening {
   on?(event: string | symbol, listener: (error: unknown) => void): unknown;
@@ -29,11 +32,9 @@ interface Place {
   readonly port?: number;
 }
 
-const known = new WeakMap<object, ConnectionFaults>();
-
-function warnOfDatabase(error: unknown): void {
+function warnOfDatabase(client: object, error: unknown): void {
   const message = `ioredis could not select its database and is using database 0, which has separate locks and keys: ${messageOf(error)}`;
-  process.emitWarning(message, { code: 'QUORATE_POOL' });
+  warningsAbout(client).emit('QUORATE_POOL', message);
 }
 
 export class ConnectionFaults {
@@ -46,9 +47,7 @@ export class ConnectionFaults {
   breaks = 0;
 
   static of(client: object): ConnectionFaults {
-    const faults = known.get(client) ?? new ConnectionFaults(client);
-    known.set(client, faults);
-    return faults;
+    return stateOf(client, ConnectionFaults, () => new ConnectionFaults(client));
   }
 
   private constructor(client: Listening) {
@@ -103,7 +102,7 @@ export class ConnectionFaults {
 
   #told(error: unknown): void {
     if (Object(error).command?.name === 'select' && /^(NOPERM|ERR DB index) /.test(messageOf(error)))
-      warnOfDatabase(error);
+      warnOfDatabase(this.#client, error);
     // A cluster error wraps the error of one of its nodes.
     const { lastNodeError = error } = (error ?? {}) as { readonly lastNodeError?: unknown };
     const { status, isReady, options } = this.#client;

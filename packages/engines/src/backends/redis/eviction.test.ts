@@ -1,4 +1,5 @@
 import { expect, test, vi } from 'vitest';
+import { Warnings } from '../../runtime/warnings.ts';
 import { checkEviction } from './eviction.ts';
 
 test.each([
@@ -7,8 +8,8 @@ test.each([
   ['maxmemory_policy:allkeys-lru', 1],
   ['maxmemory:0', 0],
   ['maxmemory_policy:noeviction', 0],
-])('a server that says only %s is used with %i warnings', async (said, warnings) => {
+])('a server that reports only %s is used with %i warnings', async (said, warnings) => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  await checkEviction(async () => `# Memory\r\n${said}\r\n`, ['key'], undefined);
+  await checkEviction(async () => `# Memory\r\n${said}\r\n`, ['key'], undefined, new Warnings());
   expect(warn).toHaveBeenCalledTimes(warnings);
 });

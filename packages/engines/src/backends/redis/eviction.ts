@@ -2,7 +2,9 @@
  * Checks whether the server may evict Quorate's keys when it is short of memory. It uses `INFO`, because `CONFIG` is
  * often disabled.
  */
+
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import type { Warnings } from '../../runtime/warnings.ts';
 import { codeOf, type Run, scriptOf } from './client.ts';
 
 /** KEYS: any key, which selects the node in a cluster. */
@@ -47,11 +49,12 @@ export async function checkEviction(
   run: Run,
   keys: readonly string[],
   reaction: OnEviction | undefined,
+  warnings: Warnings,
 ): Promise<void> {
   if (reaction === 'accept') return;
-  const told = await readEviction(run, keys);
-  if (told === undefined) return process.emitWarning(UNCHECKED, { code: 'QUORATE_REDIS_EVICTION' });
-  const { loses, policy } = told;
+  const eviction = await readEviction(run, keys);
+  if (eviction === undefined) return warnings.emit('QUORATE_REDIS_EVICTION', UNCHECKED);
+  const { loses, policy } = eviction;
   if (loses === 'nothing') return;
   const what =
     loses === 'leases'
@@ -60,6 +63,6 @@ export async function checkEviction(
   const message = `Redis: when its memory is full, this server evicts ${what}: set its maxmemory-policy to noeviction, not ${policy}`;
   // Fenced writes stay safe if only leases are evicted.
   if ((reaction ?? (loses === 'leases' ? 'warn' : 'refuse')) === 'warn')
-    return process.emitWarning(message, { code: 'QUORATE_REDIS_EVICTION' });
+    return warnings.emit('QUORATE_REDIS_EVICTION', message);
   throw new EngineError('refused', `${message}, or set { eviction: 'warn' }`);
 }

@@ -7,11 +7,11 @@ function prepared(serverOf: (key: string) => string): Promise<void> {
   return redis({ call }).prepare();
 }
 
-test('a proxy that spreads the keys of one tag is refused', async () => {
+test('a proxy that spreads the keys of one hash tag is refused', async () => {
   await expect(prepared((key) => (/\d$/.test(key) ? 'a' : 'b'))).rejects.toThrow('hash_tag');
 });
 
-test('a server that takes over meanwhile is not', async () => {
+test('a failover during the check is not mistaken for such a proxy', async () => {
   let asked = 0;
   await expect(prepared(() => (asked++ < 5 ? 'a' : 'b'))).resolves.toBeUndefined();
 });

@@ -6,7 +6,7 @@
 import type { Fence, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
 import { type PutResult, putResult } from '../../ports/put-result.ts';
 import { leaseLost } from '../../runtime/errors/engine-error.ts';
-import { type Run, isOutOfMemory, scriptOf } from './client.ts';
+import { isOutOfMemory, type Run, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';
 import { NEXT_TOKEN } from './redis-leases.ts';
 import { fromText, toText } from './stored-bytes.ts';

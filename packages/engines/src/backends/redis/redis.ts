@@ -8,14 +8,16 @@ import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';
-import { hearErrors } from '../support/error-listener.ts';
-import { type RedisClient, type Run, runOf, scriptOf, epochOf } from './client.ts';
+import { Warnings } from '../../runtime/warnings.ts';
+import { routeWarnings } from '../support/client-warnings.ts';
+import { listenForErrors } from '../support/error-listener.ts';
+import { epochOf, type RedisClient, type Run, runOf, scriptOf } from './client.ts';
 import { checkEviction, type OnEviction } from './eviction.ts';
 import { type Keys, keysIn } from './keys.ts';
 import { checkOneServer } from './one-server.ts';
 import { RedisLeases } from './redis-leases.ts';
 import { RedisMeters } from './redis-meters.ts';
-import { withSweepWhenFull, RedisLogs, RedisRecords } from './redis-store.ts';
+import { RedisLogs, RedisRecords, withSweepWhenFull } from './redis-store.ts';
 import { RedisSharing } from './sharing/redis-sharing.ts';
 import { type RedisSubscriber, turnsOn } from './subscriber.ts';
 
@@ -73,9 +75,11 @@ export class RedisBackend implements Backend {
     if (eviction !== undefined && !['refuse', 'warn', 'accept'].includes(eviction))
       throw invalid(`eviction must be 'refuse', 'warn' or 'accept', not ${shown(eviction)}`);
     const keys = keysIn(prefix);
+    const warnings = new Warnings(options);
+    routeWarnings(options, client, subscriber);
     const ask = runOf(client);
     // A user that only shares data may have access to the keys of stores alone.
-    this.#check = memoized(() => checkEviction(ask, [keys.last, `{${prefix}/0}`], eviction));
+    this.#check = memoized(() => checkEviction(ask, [keys.last, `{${prefix}/0}`], eviction, warnings));
     const run: Run = async (...request) => {
       await this.#check();
       return ask(...request);
@@ -89,7 +93,7 @@ export class RedisBackend implements Backend {
     this.records = new RedisRecords(write, keys, draw);
     this.logs = new RedisLogs(write, keys, draw);
     this.meters = new RedisMeters(write, keys);
-    this.sharing = new RedisSharing(env, run, prefix, subscriber, epochOf(client));
+    this.sharing = new RedisSharing(env, run, prefix, subscriber, epochOf(client), warnings);
   }
 
   async now(): Promise<number> {
@@ -166,5 +170,5 @@ export function redis(client: RedisClient, options: RedisOptions = {}): RedisCoo
   const engine = new RedisBackend(client, options);
   // An unhandled error event of ioredis does not end the process, and ioredis prints it itself.
   const clients = [client, options.subscriber].filter((each) => each && !('call' in each));
-  return new RedisCoordinator(engine, options.env ?? processEnv(), hearErrors(...clients), options);
+  return new RedisCoordinator(engine, options.env ?? processEnv(), listenForErrors(...clients), options);
 }

@@ -2,7 +2,7 @@ import { EventEmitter } from 'node:events';
 import { expect, test, vi } from 'vitest';
 import { turnsOn } from './subscriber.ts';
 
-test('engines on one subscriber each subscribe and hear their own, by one listener', async () => {
+test('coordinators on one subscriber each receive their own notifications, through one listener', async () => {
   const client = Object.assign(new EventEmitter(), { subscribe: vi.fn(async () => {}), call: async () => {} });
   const { signal } = new AbortController();
   const channels = ['a', 'a', 'b'];

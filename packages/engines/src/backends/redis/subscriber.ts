@@ -1,6 +1,9 @@
 /** Subscriber connections, which tell lock waiters that it is their turn. They are recognised by their shape. */
+
 import { type EventEmitter, errorMonitor } from 'node:events';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { stateOf } from '../../runtime/process/shared-state.ts';
+import { warningsAbout } from '../support/client-warnings.ts';
 import { type Subscribe, Turns } from '../support/release-subscription.ts';
 import { ConnectionFaults } from './connection-faults.ts';
 
@@ -21,7 +24,14 @@ export interface NodeRedisSubscriber {
 /** A dedicated pub/sub connection. */
 export type RedisSubscriber = IoredisSubscriber | NodeRedisSubscriber;
 
-const warnedOf = new WeakSet<NodeRedisSubscriber>();
+/** What this package keeps about a subscriber connection. Coordinators come and go, and must not each add listeners. */
+class SubscriberState {
+  reconnect: Promise<void> | undefined;
+  handshake: Promise<void> | undefined;
+  readonly subscriptions = new Map<string, Turns>();
+  /** The receiver of each channel's messages, with ioredis. */
+  readonly receivers = new Map<string, (attempt: string) => void>();
+}
 
 /**
  * Subscribes with the `redis` package. A client that is not connected queues the request until it is, which may be
@@ -30,26 +40,23 @@ const warnedOf = new WeakSet<NodeRedisSubscriber>();
 export function listenBy(
   subscriber: NodeRedisSubscriber,
   channel: string,
-  hear: (message: string) => void,
+  receive: (message: string) => void,
 ): Promise<unknown> {
   // Checked only here, so that a program that never subscribes keeps working.
   if (Object(subscriber).options?.legacyMode === true)
     return Promise.reject(
       invalid('subscriber is in legacy callback mode: pass its v4 property, or a client without legacyMode'),
     );
-  if ((subscriber as { isOpen?: unknown }).isOpen === false && !warnedOf.has(subscriber)) {
-    warnedOf.add(subscriber);
-    process.emitWarning(
+  if ((subscriber as { isOpen?: unknown }).isOpen === false) {
+    warningsAbout(subscriber).once(
+      'QUORATE_SUBSCRIBER',
       'the Redis subscriber receives no messages until it is connected: pass await client.duplicate().connect()',
-      {
-        code: 'QUORATE_SUBSCRIBER',
-      },
     );
   }
   const client = subscriber as Partial<Connecting>;
   const isAway = client.isOpen === true && client.isReady === false && client.isPubSubActive === false;
-  if (!isAway) return subscriber.subscribe(channel, hear);
-  return whenReconnected(client as Connecting).then(() => subscriber.subscribe(channel, hear));
+  if (!isAway) return subscriber.subscribe(channel, receive);
+  return whenReconnected(client as Connecting).then(() => subscriber.subscribe(channel, receive));
 }
 
 /** A single-connection client of `redis`. */
@@ -59,28 +66,24 @@ interface Connecting extends EventEmitter {
   readonly isPubSubActive: boolean;
 }
 
-const awaited = new WeakMap<Connecting, Promise<void>>();
-
 /**
  * Waits for a reconnect. With RESP2, a client that gets its first subscription while reconnecting loses messages, or
  * throws an uncatchable error.
  */
 function whenReconnected(client: Connecting): Promise<void> {
   const events = ['ready', 'end', errorMonitor];
-  const back =
-    awaited.get(client) ??
-    new Promise<void>((resolve, reject) => {
-      const look = (): void => {
-        if (client.isOpen && !client.isReady) return;
-        for (const event of events) client.off(event, look);
-        awaited.delete(client);
-        if (client.isReady) resolve();
-        else reject(new EngineError('unavailable', 'Redis: the subscriber was closed before it reconnected'));
-      };
-      for (const event of events) client.on(event, look);
-    });
-  awaited.set(client, back);
-  return back;
+  const state = stateOf(client, SubscriberState);
+  state.reconnect ??= new Promise<void>((resolve, reject) => {
+    const look = (): void => {
+      if (client.isOpen && !client.isReady) return;
+      for (const event of events) client.off(event, look);
+      state.reconnect = undefined;
+      if (client.isReady) resolve();
+      else reject(new EngineError('unavailable', 'Redis: the subscriber was closed before it reconnected'));
+    };
+    for (const event of events) client.on(event, look);
+  });
+  return state.reconnect;
 }
 
 /**
@@ -91,30 +94,25 @@ export function subscribeWith(subscriber: IoredisSubscriber, channel: string): P
   const subscribe = (): Promise<unknown> => ConnectionFaults.of(subscriber).during(() => subscriber.subscribe(channel));
   const client = subscriber as unknown as EventEmitter & { readonly status?: string };
   if (client.status !== 'connect') return subscribe();
-  const over =
-    handshakes.get(client) ??
-    new Promise<void>((resolve) => {
-      const end = (): void => {
-        for (const event of HANDSHAKE_ENDS) client.off(event, end);
-        handshakes.delete(client);
-        resolve();
-      };
-      for (const event of HANDSHAKE_ENDS) client.on(event, end);
-    });
-  handshakes.set(client, over);
-  return over.then(subscribe);
+  const state = stateOf(client, SubscriberState);
+  state.handshake ??= new Promise<void>((resolve) => {
+    const end = (): void => {
+      for (const event of HANDSHAKE_ENDS) client.off(event, end);
+      state.handshake = undefined;
+      resolve();
+    };
+    for (const event of HANDSHAKE_ENDS) client.on(event, end);
+  });
+  return state.handshake.then(subscribe);
 }
 
 const HANDSHAKE_ENDS = ['ready', 'close', 'end'];
-const handshakes = new WeakMap<object, Promise<void>>();
-
-const turnsBy = new WeakMap<RedisSubscriber, Map<string, Turns>>();
-const hearsBy = new WeakMap<IoredisSubscriber, Map<string, (attempt: string) => void>>();
 
 export function turnsOn(subscriber: RedisSubscriber, channel: string): Turns {
-  const all = turnsBy.get(subscriber) ?? new Map<string, Turns>();
-  const turns = all.get(channel) ?? new Turns(subscribeBy(subscriber, channel));
-  turnsBy.set(subscriber, all.set(channel, turns));
+  const subscribe = subscribeBy(subscriber, channel);
+  const all = stateOf(subscriber, SubscriberState).subscriptions;
+  const turns = all.get(channel) ?? new Turns(subscribe);
+  all.set(channel, turns);
   // The application may have closed and reopened the connection since.
   turns.doubt();
   return turns;
@@ -125,12 +123,12 @@ function subscribeBy(subscriber: RedisSubscriber, channel: string): Subscribe {
   const { subscribe, call } = (subscriber ?? {}) as Partial<IoredisSubscriber>;
   if (typeof subscribe !== 'function')
     throw invalid(`subscriber must be a client from duplicate(), not ${shown(subscriber)}`);
-  if (typeof call !== 'function') return (hear) => listenBy(subscriber as NodeRedisSubscriber, channel, hear);
+  if (typeof call !== 'function') return (receive) => listenBy(subscriber as NodeRedisSubscriber, channel, receive);
   const client = subscriber as IoredisSubscriber;
-  return (hear) => {
-    const hears = hearsBy.get(client) ?? new Map<string, typeof hear>();
-    if (hears.size === 0) client.on('message', (from, attempt) => hears.get(from)?.(attempt));
-    hearsBy.set(client, hears.set(channel, hear));
+  return (receive) => {
+    const receivers = stateOf(client, SubscriberState).receivers;
+    if (receivers.size === 0) client.on('message', (from, attempt) => receivers.get(from)?.(attempt));
+    receivers.set(channel, receive);
     return subscribeWith(client, channel);
   };
 }

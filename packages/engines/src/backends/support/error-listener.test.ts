@@ -44,7 +44,7 @@ const kinds: [string, () => { shared: () => Coordinator<never>; client: EventEmi
   ],
 ];
 
-test.each(kinds)('a %s may lose a connection while it is idle, until all who share it are closed', async (_, open) => {
+test.each(kinds)('a %s may lose an idle connection until every coordinator that uses it is closed', async (_, open) => {
   const { shared, client } = open();
   const warnings: string[] = [];
   const warned = (warning: Error): void => void warnings.push(warning.message);
@@ -64,7 +64,7 @@ test.each(kinds)('a %s may lose a connection while it is idle, until all who sha
   expect(() => client.emit('error', new Error('unheard'))).toThrow('unheard');
 });
 
-test('an application that listens itself is told as before, and without a warning', async () => {
+test('an application with its own listener gets the error, without a warning', async () => {
   const pool = pgPool();
   const told: unknown[] = [];
   pool.on('error', (error) => told.push(error));
@@ -78,7 +78,7 @@ test('an application that listens itself is told as before, and without a warnin
   expect([told, warnings]).toEqual([['broken'], []]);
 });
 
-test('a connection of a pool may break while the application has a transaction on it', async () => {
+test('a pooled connection may break during a transaction of the application', async () => {
   const pool = pgPool();
   await using _shared = postgres(pool);
   const connection = new EventEmitter();
@@ -87,13 +87,13 @@ test('a connection of a pool may break while the application has a transaction o
   connection.emit('error', new Error('terminated'));
 });
 
-test('the only connection of an application ends its process when it breaks, as it would without us', async () => {
+test('a single connection that breaks still ends the process, as it would without Quorate', async () => {
   const client = pgClient();
   await using _shared = postgres(client);
   expect(() => client.emit('error', new Error('for ever'))).toThrow('for ever');
 });
 
-test('a connection of a pool of mysql2 may tell of its end twice', async () => {
+test('a pooled mysql2 connection may report its end twice', async () => {
   const pool = Object.assign(new EventEmitter(), { query: async () => [[], []], getConnection: nothing });
   const [shared, connection] = [mysql(pool as never), new EventEmitter()];
   pool.emit('acquire', connection);
@@ -102,7 +102,7 @@ test('a connection of a pool of mysql2 may tell of its end twice', async () => {
   expect(pool.eventNames()).toEqual([]);
 });
 
-test('errors that come in turn are each one warning', async () => {
+test('alternating errors each raise one warning', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   const client = pgPool();
   await using _shared = postgres(client);

@@ -1,8 +1,10 @@
 /**
- * A connection that breaks while it is idle tells that by an `error` event of its pool or client, and such an event that nobody hears ends the process. What
- * opens another connection by itself is no reason for that: so somebody hears it here, as long as the client is used.
+ * An idle connection that breaks emits an `error` event on its pool or client, and an unhandled one ends the process.
+ * That is too harsh for a client that reconnects by itself, so Quorate listens for as long as it uses the client.
  */
 import { messageOf } from '../../runtime/errors/engine-error.ts';
+import { stateOf } from '../../runtime/process/shared-state.ts';
+import { warningsAbout } from './client-warnings.ts';
 
 interface Emitter {
   on(event: string, listener: (what: never) => void): unknown;
@@ -10,20 +12,17 @@ interface Emitter {
   listenerCount?(event: string): number;
 }
 
-/** By clients: several engines may share one, which gets no more than one listener. */
-const ears = new WeakMap<object, Ear>();
-
-/** Until that is disposed of. What emits no events is left out. */
-export function hearErrors(...clients: readonly unknown[]): Disposable {
-  const used = clients.filter(isEmitter).map((client) => {
-    const ear = ears.get(client) ?? new Ear(client);
-    ears.set(client, ear);
-    ear.open();
-    return ear;
+/** Listens until the result is disposed of. Values that are not event emitters are ignored. */
+export function listenForErrors(...clients: readonly unknown[]): Disposable {
+  const listeners = clients.filter(isEmitter).map((client) => {
+    // Coordinators that share a client also share one listener.
+    const listener = stateOf(client, ErrorListener, () => new ErrorListener(client));
+    listener.open();
+    return listener;
   });
   return {
     [Symbol.dispose]() {
-      for (const ear of used.splice(0)) ear.close();
+      for (const listener of listeners.splice(0)) listener.close();
     },
   };
 }
@@ -33,14 +32,10 @@ function isEmitter(client: unknown): client is Emitter {
   return typeof on === 'function' && typeof off === 'function';
 }
 
-const TOLD_MAX = 20;
-
-class Ear {
+class ErrorListener {
   readonly #client: Emitter;
   #users = 0;
-  /** The last few: a client may give several in turn, without end. */
-  #told: readonly string[] = [];
-  readonly #quiet = new WeakSet<Emitter>();
+  readonly #silenced = new WeakSet<Emitter>();
 
   constructor(client: Emitter) {
     this.#client = client;
@@ -49,32 +44,34 @@ class Ear {
   open(): void {
     this.#users += 1;
     if (this.#users > 1) return;
-    this.#client.on('error', this.#tell);
-    this.#client.on('acquire', this.#quieten);
+    this.#client.on('error', this.#report);
+    this.#client.on('acquire', this.#silence);
   }
 
   close(): void {
     this.#users -= 1;
     if (this.#users > 0) return;
-    this.#client.off('error', this.#tell);
-    this.#client.off('acquire', this.#quieten);
+    this.#client.off('error', this.#report);
+    this.#client.off('acquire', this.#silence);
   }
 
-  /** Only where the application does not listen itself, and not for each of many connections that break at once. */
-  readonly #tell = (error: unknown): void => {
-    const message = messageOf(error);
-    if (this.#told.includes(message) || (this.#client.listenerCount?.('error') ?? 1) > 1) return;
-    this.#told = [message, ...this.#told].slice(0, TOLD_MAX);
+  /** Warns once per message, unless the application has its own listener. */
+  readonly #report = (error: unknown): void => {
+    if ((this.#client.listenerCount?.('error') ?? 1) > 1) return;
     const advice = "the process continues; listen for the client's error event to see every such error";
-    process.emitWarning(`a connection of the application's client failed: ${message}: ${advice}`, {
-      code: 'QUORATE_CONNECTION',
-    });
+    const message = `a connection of the application's client failed: ${messageOf(error)}: ${advice}`;
+    warningsAbout(this.#client).once('QUORATE_CONNECTION', message, { scope: this });
   };
 
-  /** `pg.Pool` hears its connections only while they are idle, and `mysql2` only their first error. Of one that breaks within a transaction the next statement tells. */
-  readonly #quieten = (connection: Emitter): void => {
-    if (this.#quiet.has(connection)) return;
-    this.#quiet.add(connection);
+  /**
+   * `pg.Pool` listens to its connections only while they are idle, and `mysql2` only for their first error. If one
+   * breaks within a transaction, the next statement reports that.
+   */
+  readonly #silence = (connection: Emitter): void => {
+    if (this.#silenced.has(connection)) return;
+    this.#silenced.add(connection);
     connection.on('error', () => {});
   };
 }
+
+export const hearErrors: typeof listenForErrors = listenForErrors;

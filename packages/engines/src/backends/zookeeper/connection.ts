@@ -123,7 +123,12 @@ export class Connection {
   ): Promise<{ readonly connection: Connection; readonly credentials: SessionCredentials }> {
     const { digest } = access;
     const connection = new Connection(address, access);
-    const handshake = new WireWriter().int(0).long(0n).int(credentials.timeoutMs).long(credentials.id).bytes(credentials.password);
+    const handshake = new WireWriter()
+      .int(0)
+      .long(0n)
+      .int(credentials.timeoutMs)
+      .long(credentials.id)
+      .bytes(credentials.password);
     const answered = new Promise<WireReader>((resolve, reject) => connection.#waiting.push({ resolve, reject }));
     connection.#awaitAnswer();
     connection.#socket.write(handshake.boolean(false).frame());

@@ -2,7 +2,10 @@ import { Instant } from '@quorate/patterns/base';
 import { expect, test } from 'vitest';
 import { LeaderContact } from './leader-contact.ts';
 
-/** Connected at 0. Each call begins at the time that it is given, takes 10 ms, and gives when the leader is known to have heard. */
+/**
+ * Connects at time 0. Each call starts at the given time, takes 10 ms, and returns the last known contact with the
+ * leader.
+ */
 function session() {
   let now = 0;
   const hearing = new LeaderContact({ clock: { monotonic: () => Instant.of(now) }, reportMs: 1000 });
@@ -22,18 +25,18 @@ function session() {
   };
 }
 
-test('a request counts when a later one has been to the leader, after the follower was pinged', () => {
+test('a request counts once a later one has reached the leader, after the follower was pinged', () => {
   const { sync, read } = session();
   expect([sync(2000), sync(3005), read(3500), sync(3600), sync(5000)]).toEqual([0, 0, 0, 2000, 3600]);
 });
 
-test('a session that asks all the time is known to the leader since a ping before', () => {
+test('a busy session is known to the leader as of the previous ping', () => {
   const { sync, read } = session();
   for (let at = 10; at < 10_000; at += 10) read(at);
   expect(10_000 - sync(10_000)).toBeLessThan(1100);
 });
 
-test('a new connection counts at once', () => {
+test('a new connection counts immediately', () => {
   const { sync, connect } = session();
   expect([sync(500), connect(600), sync(3000)]).toEqual([0, 600, 600]);
 });

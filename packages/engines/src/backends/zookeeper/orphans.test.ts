@@ -6,7 +6,7 @@ import { ZooKeeperLeases } from './zookeeper-leases.ts';
 test.each([
   ['its own session is removed', 1n, [['/q/lock/=x/before-0000000001']]],
   ['another session stays', 2n, []],
-])('a node that no attempt of this process has, of %s', (_what, owner, removals) =>
+])('an orphaned node of %s', (_what, owner, removals) =>
   simulated(async (_shared, env) => {
     const queue = ['before-0000000001'];
     const remove = vi.fn(async () => true);

@@ -4,7 +4,7 @@ import { Connection } from './connection.ts';
 import { Session } from './session.ts';
 import { nextXid, Op } from './wire.ts';
 
-test('a server that has less than another session has seen is not believed without a majority', async () => {
+test('a server that lags behind what another session has seen is confirmed through a quorum', async () => {
   using open = vi.spyOn(Connection, 'open');
   const access = { addresses: [{ host: '127.0.0.1', port: 0 }], prefix: '/q', seen: { zxid: 0n } };
   const confirmationsAt = async (zxid: bigint): Promise<number> => {
@@ -22,7 +22,7 @@ test('a server that has less than another session has seen is not believed witho
   expect([await confirmationsAt(9n), await confirmationsAt(9n), await confirmationsAt(7n)]).toEqual([0, 0, 1]);
 });
 
-test('a read after a slow sync goes over the same connection', async () => {
+test('a read after a slow sync uses the same connection', async () => {
   using open = vi.spyOn(Connection, 'open');
   let now = 0;
   const ask = async (): Promise<bigint> => {
@@ -54,21 +54,24 @@ test('a session that has moved reads nothing before its new server has caught up
   expect(asked).toEqual([Op.exists, Op.sync, Op.getChildren]);
 });
 
-test('the numbers of requests begin again at 1', () => {
+test('request ids wrap around to 1', () => {
   expect([0, 2 ** 31 - 2, 2 ** 31 - 1].map(nextXid)).toEqual([1, 2 ** 31 - 1, 1]);
 });
 
 test.each([
   ['no-response', true],
   ['connection-closed', false],
-] as const)('a session whose hellos end with %s for all its time is left to end: %s', async (reason, isOver) => {
-  using open = vi.spyOn(Connection, 'open');
-  const connection = { isClosed: true, ask: async () => {} };
-  open.mockResolvedValueOnce({ connection, credentials: { id: 1n, timeoutMs: 4000 } } as never);
-  open.mockRejectedValue(new EngineError('unavailable', 'cannot connect', { reason }));
-  const access = { addresses: [{ host: '127.0.0.1', port: 0 }] };
-  const session = new Session(access as never, 4000, { clock: { monotonic: () => 0 }, idlePart: 1 } as never);
-  await session.stat('/q');
-  for (let i = 0; i < 5; i++) await expect(session.stat('/q')).rejects.toMatchObject({ code: 'unavailable' });
-  expect([session.isOver, open.mock.calls.length]).toEqual([isOver, isOver ? 4 : 6]);
-});
+] as const)(
+  'a session whose handshakes fail with %s for its whole timeout is abandoned: %s',
+  async (reason, isOver) => {
+    using open = vi.spyOn(Connection, 'open');
+    const connection = { isClosed: true, ask: async () => {} };
+    open.mockResolvedValueOnce({ connection, credentials: { id: 1n, timeoutMs: 4000 } } as never);
+    open.mockRejectedValue(new EngineError('unavailable', 'cannot connect', { reason }));
+    const access = { addresses: [{ host: '127.0.0.1', port: 0 }] };
+    const session = new Session(access as never, 4000, { clock: { monotonic: () => 0 }, idlePart: 1 } as never);
+    await session.stat('/q');
+    for (let i = 0; i < 5; i++) await expect(session.stat('/q')).rejects.toMatchObject({ code: 'unavailable' });
+    expect([session.isOver, open.mock.calls.length]).toEqual([isOver, isOver ? 4 : 6]);
+  },
+);

@@ -2,7 +2,10 @@ import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { ZooKeeperLeases } from './zookeeper-leases.ts';
 
-/** One queue, in which `other` is the first. Questions of the kind that is `slow` are carried out at once, but for removals, and answered when `letGo` is called. */
+/**
+ * A fake server with one queue, headed by `other`. Requests of the `slow` kind are answered when `letGo` is called.
+ * They take effect immediately, except for deletions.
+ */
 function waitingBehindOther() {
   const nodes = new Map([['other-0', 1n]]);
   const held: (() => void)[] = [];
@@ -33,12 +36,12 @@ function waitingBehindOther() {
     state,
     session,
     sessions,
-    /** The times of the sessions that were asked by. */
+    /** The timeouts of the sessions that were used. */
     used,
     release: () => leases.release('x', 'mine'),
     acquire: () => leases.acquire({ name: 'x', attempt: 'mine', ttlMs: 1000, waits: true }),
     renew: (token: bigint) => leases.renew('x', token, 1000),
-    /** Any call does. */
+    /** Any call will do. */
     sweep: () => leases.renew('y', 0n, 1000),
     async letGo() {
       await setImmediate();
@@ -49,7 +52,7 @@ function waitingBehindOther() {
   };
 }
 
-test('a place whose time runs out while its waiter asks is not removed under him', async () => {
+test('an entry that expires while its waiter has a request in flight is not deleted', async () => {
   const { nodes, state, acquire, sweep, letGo } = waitingBehindOther();
   expect((await acquire()).kind).toBe('busy');
   nodes.delete('other-0');
@@ -62,7 +65,7 @@ test('a place whose time runs out while its waiter asks is not removed under him
   expect([await taken, [...nodes.values()]]).toEqual([{ kind: 'taken', token: 2n }, [2n]]);
 });
 
-test('a place whose removal is on its way is not had: its waiter gets a new one', async () => {
+test('an entry whose deletion is in flight does not count as held, and its waiter gets a new one', async () => {
   const { nodes, state, acquire, sweep, letGo } = waitingBehindOther();
   await acquire();
   nodes.delete('other-0');
@@ -73,7 +76,7 @@ test('a place whose removal is on its way is not had: its waiter gets a new one'
   expect([await taken, [...nodes.values()]]).toEqual([{ kind: 'taken', token: 3n }, [3n]]);
 });
 
-test('a server that does not reach a majority neither gives a lease nor renews one', async () => {
+test('a server without a quorum neither grants nor renews a lease', async () => {
   const { nodes, state, acquire, renew, letGo } = waitingBehindOther();
   await acquire();
   nodes.delete('other-0');
@@ -89,7 +92,7 @@ test('a server that does not reach a majority neither gives a lease nor renews o
   }
 });
 
-test('a question and its repetition that both go on make one node', async () => {
+test('a request and its concurrent retry create one node', async () => {
   const { nodes, state, acquire, letGo } = waitingBehindOther();
   state.slow = 'children';
   const both = Promise.all([acquire(), acquire()]);
@@ -98,7 +101,7 @@ test('a question and its repetition that both go on make one node', async () => 
   expect([...nodes.keys()]).toEqual(['other-0', 'mine-1']);
 });
 
-test('a node that was asked for without an answer is looked for by the session that may still make it', async () => {
+test('a node whose create got no response is checked for by the session that may still create it', async () => {
   const { session, used, acquire, release } = waitingBehindOther();
   session.queue = () => Promise.reject(new Error('the connection has ended'));
   await expect(acquire()).rejects.toThrow('the connection has ended');
@@ -107,7 +110,7 @@ test('a node that was asked for without an answer is looked for by the session t
   expect(used).toEqual([1000, 1000, 10_000]);
 });
 
-test('a node that is made by the next session, after one has ended at that question, is not removed', async () => {
+test('a node created by the next session, after one expired during the request, is not deleted', async () => {
   const { nodes, state, session, sessions, acquire, sweep, letGo } = waitingBehindOther();
   const ended = { ...session, queue: () => Promise.reject(new Error('the session has ended')) };
   sessions.on = (_ms, work) => (work(ended) as Promise<unknown>).catch(() => work(session));
@@ -119,7 +122,7 @@ test('a node that is made by the next session, after one has ended at that quest
   expect([...nodes.keys()]).toEqual(['mine-1']);
 });
 
-test('a session gets no more paths than a server can read back when it has ended, and has room again after a release', async () => {
+test('a session gets no more paths than a server can read back at its expiry, and has room again after a release', async () => {
   const { sessions, state } = waitingBehindOther();
   // Ten digits, as a server writes them.
   state.count = 1e9;
@@ -137,7 +140,7 @@ test('a session gets no more paths than a server can read back when it has ended
   expect(await acquire(700)).toMatchObject({ kind: 'busy' });
 });
 
-test('who does not wait gets a lock of whose release a follower has not heard yet', async () => {
+test('tryAcquire gets a lock whose release a follower has not seen yet', async () => {
   const { nodes, session, sessions } = waitingBehindOther();
   session.sync = async () => void nodes.delete('other-0');
   const leases = new ZooKeeperLeases(sessions as never, '/q', { monotonic: () => 0 } as never, 1_000_000);
@@ -146,7 +149,7 @@ test('who does not wait gets a lock of whose release a follower has not heard ye
   });
 });
 
-test('who came first has it, also when the count of the queue has overflowed', async () => {
+test('the first waiter gets the lock even after the sequence has overflowed', async () => {
   const { nodes, state, acquire } = waitingBehindOther();
   nodes.clear();
   nodes.set('other--2147483648', 1n);
@@ -156,7 +159,7 @@ test('who came first has it, also when the count of the queue has overflowed', a
   expect(await acquire()).toMatchObject({ kind: 'taken' });
 });
 
-test('a waiter whose session has ended stands again, though his node is still listed', async () => {
+test('a waiter whose session has expired queues again, even while its node is still listed', async () => {
   const { nodes, session, sessions, acquire } = waitingBehindOther();
   await acquire();
   const next = { ...session, id: 8n };
@@ -166,7 +169,7 @@ test('a waiter whose session has ended stands again, though his node is still li
   expect([...nodes.keys()]).toEqual(['other-0']);
 });
 
-test('a release that is repeated at a server that is behind still removes its node', async () => {
+test('a release that is retried on a lagging server still deletes its node', async () => {
   const { nodes, session, acquire, release } = waitingBehindOther();
   await acquire();
   const well = { ...session };
@@ -201,7 +204,7 @@ async function afterUnansweredCreation() {
   return { ...queuePath, pass };
 }
 
-test('a node that is made a minute after its attempt has ended is removed, by few looks', async () => {
+test('a node created a minute after its attempt ended is deleted, with few checks', async () => {
   const { nodes, release, pass, used } = await afterUnansweredCreation();
   await release();
   await pass(60_000);
@@ -211,7 +214,7 @@ test('a node that is made a minute after its attempt has ended is removed, by fe
   expect(used.length).toBeLessThan(12);
 });
 
-test('an attempt with two nodes has the lock by the first, and leaves neither', async () => {
+test('an attempt with two nodes holds the lock through the first, and leaves neither behind', async () => {
   const { nodes, state, acquire, renew, release, pass } = await afterUnansweredCreation();
   state.count = 2;
   await acquire();

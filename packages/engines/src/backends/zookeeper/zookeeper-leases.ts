@@ -10,10 +10,10 @@ import { LruMap } from '@quorate/patterns/resilience';
 import type { AcquireRequest, AcquireResult, Fence, HeldLease, LeaseStore } from '../../ports/backend.ts';
 import { readEach } from '../../runtime/async/read-each.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { InFlight } from './in-flight.ts';
 import { nameOf, pathPart } from './path-segment.ts';
 import { codeOf, type Session, type Sessions } from './session.ts';
 import { Stragglers } from './stragglers.ts';
-import { InFlight } from './in-flight.ts';
 import { Refused } from './wire.ts';
 
 interface QueueEntry {
@@ -269,7 +269,8 @@ export class ZooKeeperLeases implements LeaseStore {
     const { session } = entry;
     const queuePath = this.#queuePath(name);
     if (attempt === undefined) {
-      while ((await session.children(queuePath)) !== undefined && (await session.untilChanged(queuePath, signal))) yield;
+      while ((await session.children(queuePath)) !== undefined && (await session.untilChanged(queuePath, signal)))
+        yield;
       return;
     }
     while (!signal.aborted) {

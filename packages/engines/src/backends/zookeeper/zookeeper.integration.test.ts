@@ -18,18 +18,18 @@ test.each([
     "prefix must be a path such as /quorate, of letters, digits, _ and -, not 'quorate'",
   ],
   [{ endpoints, digest: 'secret' }, 'digest must be name:password'],
-])('%j is refused with what to give instead', (options, message) => {
+])('%j is refused with advice', (options, message) => {
   expect(() => zookeeper(options as never)).toThrow(message);
 });
 
-/** Greets with a session of 40 seconds, and hands on what comes after that. */
+/** Completes the handshake with a 40-second session, and passes on later requests. */
 async function serve(
   hear: (socket: Socket, request: Buffer) => void,
   options: { digest?: string } = {},
 ): Promise<{ shared: Coordinator; end(): Promise<void> }> {
   const server = createServer((socket) => {
     socket.once('data', () => {
-      // With its number and password.
+      // Include the session id and password.
       const greeting = Buffer.alloc(41);
       greeting.writeInt32BE(37, 0);
       greeting.writeInt32BE(40_000, 8);
@@ -68,17 +68,17 @@ function refuse(socket: Socket, request: Buffer, code: number): void {
 }
 
 test.each([
-  ['a server that has too much to do', -127, 'unavailable', 'not-applied'],
-  ['a quota that is used up', -125, 'unavailable', 'not-applied'],
-  ['what was not done in time', -122, 'unavailable', 'unknown'],
-  ['what is not allowed', -102, 'refused', 'not-applied'],
+  ['an overloaded server', -127, 'unavailable', 'not-applied'],
+  ['an exceeded quota', -125, 'unavailable', 'not-applied'],
+  ['a request timeout', -122, 'unavailable', 'unknown'],
+  ['a missing permission', -102, 'refused', 'not-applied'],
 ])('%s is reported by its code', async (_what, refusal, code, outcome) => {
   const { shared, end } = await serve((socket, request) => refuse(socket, request, refusal));
   await expect(shared.backend.records.get('x')).rejects.toMatchObject({ code, outcome });
   await end();
 });
 
-test('a login that the server does not take is no outage', async () => {
+test('a rejected login is not an outage', async () => {
   const { shared, end } = await serve(
     (socket, request) => request.readInt32BE(8) === Op.auth && refuse(socket, request, -115),
     { digest: 'a:b' },
@@ -87,7 +87,7 @@ test('a login that the server does not take is no outage', async () => {
   await end();
 });
 
-test('a write that is not allowed is no race that was lost', async () => {
+test('a forbidden write is not reported as a conflict', async () => {
   const { shared, end } = await serve((socket, request) => {
     const op = request.readInt32BE(8);
     if (op !== Op.multi) return refuse(socket, request, op === Op.sync ? 0 : -101); // no such node
@@ -102,7 +102,7 @@ test('a write that is not allowed is no race that was lost', async () => {
   await end();
 });
 
-test('a value that is too large, at which servers cut the connection, is refused, and not tried for ever', async () => {
+test('an oversized value, on which servers disconnect, is refused and not retried', async () => {
   const { shared, end } = await serve((socket, request) => {
     if (request.readInt32BE(0) > 1_048_575) socket.destroy();
     else refuse(socket, request, request.readInt32BE(8) === Op.sync ? 0 : -101); // no such node
@@ -119,12 +119,12 @@ test.each<[string, (shared: Coordinator) => Promise<unknown>]>([
   ['the revision of a record', ({ backend: engine }) => engine.records.put('x', undefined, 5n)],
   ['a list of records', ({ backend: engine }) => engine.records.list('x')],
   ['a log', ({ backend: engine }) => engine.logs.read('x', 0n, 1)],
-  ['who has a lock', (shared) => shared.locks()],
+  ['the holder of a lock', (shared) => shared.locks()],
   [
     'a fence',
     ({ backend: engine }) => engine.logs.append('x', 0n, Buffer.of(1), { name: 'x', token: 5n }).catch(() => {}),
   ],
-])('a server that may be behind catches up before it is asked for %s', async (_what, ask) => {
+])('a server that may lag is synced before reading %s', async (_what, ask) => {
   const asked: number[] = [];
   const { shared, end } = await serve((socket, request) => {
     asked.push(request.readInt32BE(8));
@@ -135,7 +135,7 @@ test.each<[string, (shared: Coordinator) => Promise<unknown>]>([
   await end();
 });
 
-test('a server that is silent is left, however often it is asked meanwhile', async () => {
+test('a silent server is abandoned, however many requests are sent meanwhile', async () => {
   const sockets = new Set<Socket>();
   const { shared, end } = await serve((socket) => void sockets.add(socket));
   const asking = setInterval(() => void shared.backend.records.get('a').catch(() => {}), 100);
@@ -148,7 +148,7 @@ test('a server that is silent is left, however often it is asked meanwhile', asy
 test.each([
   ['out of order', 1],
   ['malformed response', 0],
-])('an answer that is not that of its request fails the call: %s', async (why, ahead) => {
+])('a response to another request fails the call: %s', async (why, ahead) => {
   const { shared, end } = await serve((socket, request) => {
     const header = Buffer.alloc(20);
     header.writeInt32BE(16, 0);
@@ -159,7 +159,7 @@ test.each([
   await end();
 });
 
-test('a connection that has ended while the process stood still is not asked', async () => {
+test('a connection that ended during a process pause is not used', async () => {
   const sockets = new Set<Socket>();
   const { shared, end } = await serve((socket, request) => {
     sockets.add(socket);
@@ -172,7 +172,7 @@ test('a connection that has ended while the process stood still is not asked', a
   await end();
 });
 
-test('a process that is busy before it has connected does not take the server for silent', async () => {
+test('a process that is busy before it connects does not consider the server silent', async () => {
   const { shared, end } = await serve((socket) => socket.destroy());
   await new Promise(setImmediate);
   const asked = shared.backend.records.get('k');

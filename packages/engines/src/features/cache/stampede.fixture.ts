@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { troubledWorld } from '../../backends/memory/troubled-world.fixture.ts';
+import { troubledWorld } from '../../backends/memory/faulty-world.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
 
 /** Readers in all processes, and few loads. */

@@ -73,13 +73,15 @@ test('a lost worker id that the backend still has is released, so that it can be
     expect(ids.next()).toMatch(/^\d+$/);
   }));
 
-test.each(['unknown', 'not-applied'] as const)('an acquisition whose first request had the outcome %s reports that, whatever the last one had', (first) =>
-  simulated(async (shared, _env, { leases }) => {
-    let asked = 0;
-    leases.acquire = () =>
-      Promise.reject(
-        asked++ === 0 ? new EngineError('unavailable', 'away', { outcome: first }) : new EngineError('refused', 'no'),
-      );
-    await expect(shared.lock('x').tryAcquire()).rejects.toMatchObject({ message: 'no', outcome: first });
-  }),
+test.each(['unknown', 'not-applied'] as const)(
+  'an acquisition whose first request had the outcome %s reports that, whatever the last one had',
+  (first) =>
+    simulated(async (shared, _env, { leases }) => {
+      let asked = 0;
+      leases.acquire = () =>
+        Promise.reject(
+          asked++ === 0 ? new EngineError('unavailable', 'away', { outcome: first }) : new EngineError('refused', 'no'),
+        );
+      await expect(shared.lock('x').tryAcquire()).rejects.toMatchObject({ message: 'no', outcome: first });
+    }),
 );

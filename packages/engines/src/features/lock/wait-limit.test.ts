@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
+import type { Coordinator } from '../../coordinator.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { observe } from '../../runtime/tracing/observe.ts';
-import { type Coordinator } from '../../coordinator.ts';
 
 test('cancelling a lock with several leases does not wait for a slow backend to release them', () =>
   simulated(async (shared, env, { leases }) => {

@@ -1,6 +1,6 @@
 /** Three processes that send and relay in a troubled world, to receivers that fail before and after they have taken a message. */
 import { expect } from 'vitest';
-import { troubledWorld } from '../../backends/memory/troubled-world.fixture.ts';
+import { troubledWorld } from '../../backends/memory/faulty-world.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 

@@ -1,5 +1,5 @@
 import { expect } from 'vitest';
-import { troubledWorld } from '../../backends/memory/troubled-world.fixture.ts';
+import { troubledWorld } from '../../backends/memory/faulty-world.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { RateLimiterOptions } from './limit.ts';

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { sleep } from '../../runtime/async/time.ts';
 import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 test('onChange receives earlier changes, and none after close', () =>

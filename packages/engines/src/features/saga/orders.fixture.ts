@@ -2,7 +2,7 @@
 import type { Env } from '@quorate/env';
 import { SagaRefusal } from '@quorate/patterns/transactions';
 import { expect } from 'vitest';
-import { troubledWorld } from '../../backends/memory/troubled-world.fixture.ts';
+import { troubledWorld } from '../../backends/memory/faulty-world.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Step } from './steps.ts';

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { sleep } from '../../runtime/async/time.ts';
 import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 test('separate semaphore objects with one name send no more requests than a shared one', async () => {
@@ -35,18 +35,22 @@ test('a permit whose request failed in an outage is requested again while the ot
     expect(await waiting).toBe('admitted');
   }));
 
-test.each(['read', 'write'] as const)('a caller waiting to %s behind the gate continues after a long outage', (access) =>
-  simulated(async (shared, env, engine) => {
-    const reader = await new Coordinator(engine, env)
-      .readWriteLock('x', { readersMax: 1, ttlMs: 600_000 })
-      .read.acquire();
-    const waiting = shared.readWriteLock('x', { readersMax: 1 })[access].run(() => 'admitted');
-    await sleep(env, 1000);
-    const away = new EngineError('unavailable', 'away');
-    const spies = (['acquire', 'renew'] as const).map((call) => vi.spyOn(engine.leases, call).mockRejectedValue(away));
-    await sleep(env, 30_000);
-    for (const spy of spies) spy.mockRestore();
-    await reader.release();
-    expect(await waiting).toBe('admitted');
-  }),
+test.each(['read', 'write'] as const)(
+  'a caller waiting to %s behind the gate continues after a long outage',
+  (access) =>
+    simulated(async (shared, env, engine) => {
+      const reader = await new Coordinator(engine, env)
+        .readWriteLock('x', { readersMax: 1, ttlMs: 600_000 })
+        .read.acquire();
+      const waiting = shared.readWriteLock('x', { readersMax: 1 })[access].run(() => 'admitted');
+      await sleep(env, 1000);
+      const away = new EngineError('unavailable', 'away');
+      const spies = (['acquire', 'renew'] as const).map((call) =>
+        vi.spyOn(engine.leases, call).mockRejectedValue(away),
+      );
+      await sleep(env, 30_000);
+      for (const spy of spies) spy.mockRestore();
+      await reader.release();
+      expect(await waiting).toBe('admitted');
+    }),
 );

@@ -1,3 +1,4 @@
+import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { translated as fromMysql } from '../../backends/mysql/client.ts';
@@ -5,12 +6,11 @@ import { certificateFault } from '../../backends/net/certificates.ts';
 import { translated as fromPostgres } from '../../backends/postgres/client.ts';
 import { reasonOfHttpRefusal } from '../../backends/support/server-refusals.ts';
 import { Coordinator } from '../../coordinator.ts';
-import { type Claim } from '../../features/once/claims.ts';
-import { type RecordStore } from '../../ports/backend.ts';
+import type { Claim } from '../../features/once/claims.ts';
+import type { RecordStore } from '../../ports/backend.ts';
 import { type EngineEnv, sleep } from '../async/time.ts';
-import { isDenied, isTooLarge, LARGE_BYTES, requestedDelayMs, isPermanent, isQuorateError } from './classify.ts';
+import { isDenied, isPermanent, isQuorateError, isTooLarge, LARGE_BYTES, requestedDelayMs } from './classify.ts';
 import { EngineError } from './engine-error.ts';
-import { readdirSync, readFileSync } from 'node:fs';
 
 const denied = new EngineError('refused', 'no privilege', { reason: 'permission-denied' });
 

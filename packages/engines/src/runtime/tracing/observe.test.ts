@@ -21,24 +21,27 @@ test.each([
 test.each([
   [3, 'refused'],
   [1, 'failed'],
-])('a run that close() interrupts is counted as in its history: with attemptsMax %i, as %s', async (attemptsMax, outcome) => {
-  const outcomes: string[] = [];
-  using _ = observe((kind) => (outcome) => kind === 'job.run' && outcomes.push(outcome));
-  const shared = memory();
-  const begun: string[] = [];
-  const works = {
-    plain: (signal: AbortSignal) => sleep(60_000, 0, { signal }),
-    wrapped: (signal: AbortSignal) => works.plain(signal).catch(() => Promise.reject(new Error('it has stopped'))),
-  };
-  for (const [name, work] of Object.entries(works))
-    await shared.job(name, { everyMs: 100, attemptsMax, onError() {} }, ({ signal }) => {
-      begun.push(name);
-      return work(signal);
-    });
-  await expect.poll(() => begun.length, { timeout: 20_000 }).toBe(2);
-  await shared.close();
-  expect(outcomes).toEqual([outcome, outcome]);
-});
+])(
+  'a run that close() interrupts is counted as in its history: with attemptsMax %i, as %s',
+  async (attemptsMax, outcome) => {
+    const outcomes: string[] = [];
+    using _ = observe((kind) => (outcome) => kind === 'job.run' && outcomes.push(outcome));
+    const shared = memory();
+    const begun: string[] = [];
+    const works = {
+      plain: (signal: AbortSignal) => sleep(60_000, 0, { signal }),
+      wrapped: (signal: AbortSignal) => works.plain(signal).catch(() => Promise.reject(new Error('it has stopped'))),
+    };
+    for (const [name, work] of Object.entries(works))
+      await shared.job(name, { everyMs: 100, attemptsMax, onError() {} }, ({ signal }) => {
+        begun.push(name);
+        return work(signal);
+      });
+    await expect.poll(() => begun.length, { timeout: 20_000 }).toBe(2);
+    await shared.close();
+    expect(outcomes).toEqual([outcome, outcome]);
+  },
+);
 
 test('a once whose work hits a rate limit has failed', async () => {
   const outcomes: string[] = [];

@@ -30,12 +30,15 @@ test('work that returns a function raises a warning', () => {
   expect(warn.mock.calls[0]?.[0]).toMatch(/a function that is never called/);
 });
 
-test.each([Symbol.for('effect/Effect'), '~effect/Effect'])('work that returns an Effect raises a warning, and its Exit does not: %s', (mark) => {
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  for (const _id of ['Exit', 'Effect'])
-    warnIfUnfinished(`${_id} ${typeof mark}`, { [mark]: {}, toJSON: () => ({ _id }) });
-  expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringMatching(/^Effect .*runPromise/)]);
-});
+test.each([Symbol.for('effect/Effect'), '~effect/Effect'])(
+  'work that returns an Effect raises a warning, and its Exit does not: %s',
+  (mark) => {
+    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    for (const _id of ['Exit', 'Effect'])
+      warnIfUnfinished(`${_id} ${typeof mark}`, { [mark]: {}, toJSON: () => ({ _id }) });
+    expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringMatching(/^Effect .*runPromise/)]);
+  },
+);
 
 test('work that returns a running child process raises a warning', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});

@@ -8,7 +8,7 @@ function typist(): (state: TextState, index: number, inserted: string, count?: n
     text.merge(state, authors.replace('notes', state, { index, count, inserted }));
 }
 
-test.each(['buy:', ''])('what is typed after Redis has gone back to "%s" stands beside what it has lost', (kept) => {
+test.each(['buy:', ''])('text typed after Redis has rolled back to "%s" merges with the text that it lost', (kept) => {
   const type = typist();
   const stored = type(text.empty, 0, kept);
   const browser = type(stored, 4, ' milk');
@@ -18,7 +18,7 @@ test.each(['buy:', ''])('what is typed after Redis has gone back to "%s" stands 
   expect(text.value(text.merge(browser, server))).toBe(merged);
 });
 
-test('while nothing is lost, all is typed under one name', () => {
+test('one author name is used while nothing is lost', () => {
   const type = typist();
   const state = type(type(type(type(text.empty, 0, 'abc😀'), 1, 'x', 1), 0, '', 9), 0, 'new');
   const names = new Set<string>();

@@ -2,8 +2,8 @@
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import type { SharedChannel } from '../../../ports/sharing.ts';
 import type { Feeds } from './feeds.ts';
-import type { StoreKeys } from './store-keys.ts';
 import type { Publisher } from './publisher.ts';
+import type { StoreKeys } from './store-keys.ts';
 
 export class RedisChannel<T = Json> implements SharedChannel<T> {
   readonly name: string;

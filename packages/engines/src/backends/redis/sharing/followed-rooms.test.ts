@@ -3,15 +3,18 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { simulated } from '../../../api/simulated.fixture.ts';
 import { type EngineEnv, sleep } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { Warnings } from '../../../runtime/warnings.ts';
 import { Feeds } from './feeds.ts';
 import { FollowedRooms } from './followed-rooms.ts';
 
-test('a room that cannot be read for ten seconds is one warning, and another only after it was read', () =>
+const toProcess = new Warnings();
+
+test('a room that cannot be read for ten seconds raises one warning, and another only after a successful read', () =>
   simulated(async (_shared, env) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     onTestFinished(() => warn.mockRestore());
     let isRefused = false;
-    const rooms = new FollowedRooms(env, new Feeds(undefined), 'rooms', async () => {
+    const rooms = new FollowedRooms({ env, warnings: toProcess }, new Feeds(undefined), 'rooms', async () => {
       if (isRefused) throw new EngineError('refused', 'NOPERM');
       return new Map();
     });
@@ -29,14 +32,17 @@ test('a room that cannot be read for ten seconds is one warning, and another onl
     expect(warn.mock.calls[0]![0]).toMatch(/"lobby" could not be read .*: NOPERM$/);
   }));
 
-test.each(['silent', 'refusing'])('after a %s server, only who does not come back has left', (how) =>
+test.each(['silent', 'refusing'])('after a %s server, only members that do not rejoin have left', (how) =>
   simulated(async (_shared, env) => {
     const roomOf = (ids: string) => new Map([...ids].map((id) => [id, null]));
     const read = vi.fn(async () => roomOf('ab'));
     const seen = new Set<string>();
-    using _following = new FollowedRooms(env, new Feeds(undefined), 'rooms', read).follow('lobby', (view) => {
-      if (!(view instanceof EngineError)) seen.add([...view.keys()].join(''));
-    });
+    using _following = new FollowedRooms({ env, warnings: toProcess }, new Feeds(undefined), 'rooms', read).follow(
+      'lobby',
+      (view) => {
+        if (!(view instanceof EngineError)) seen.add([...view.keys()].join(''));
+      },
+    );
     if (how === 'silent') read.mockImplementationOnce(() => sleep(env, 11_000).then(() => roomOf('')));
     else read.mockRejectedValueOnce(new EngineError('unavailable', 'MISCONF'));
     read.mockResolvedValueOnce(roomOf('')).mockResolvedValue(roomOf('a'));
@@ -45,10 +51,15 @@ test.each(['silent', 'refusing'])('after a %s server, only who does not come bac
   }),
 );
 
-test('a reading that gets no answer is warned of after ten seconds', () =>
+test('a read without a response raises a warning after ten seconds', () =>
   simulated(async (_shared, env) => {
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    const rooms = new FollowedRooms(env, new Feeds(undefined), 'rooms', () => new Promise(() => {}));
+    const rooms = new FollowedRooms(
+      { env, warnings: toProcess },
+      new Feeds(undefined),
+      'rooms',
+      () => new Promise(() => {}),
+    );
     using _following = rooms.follow('lobby', () => {});
     await sleep(env, 9000);
     expect(warn).not.toHaveBeenCalled();
@@ -56,7 +67,7 @@ test('a reading that gets no answer is warned of after ten seconds', () =>
     expect(warn).toHaveBeenCalledOnce();
   }));
 
-test('a process that has slept hears its answer before it warns', () =>
+test('a process that was paused reads its response before it warns', () =>
   simulated(async (_shared, env) => {
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const wakesAt = Instant.add(env.clock.monotonic(), 60_000);
@@ -65,7 +76,12 @@ test('a process that has slept hears its answer before it warns', () =>
     };
     const read = vi.fn(async () => new Map()).mockImplementationOnce(() => sleep(env, 60_010).then(() => new Map()));
     const see = vi.fn();
-    using _following = new FollowedRooms({ ...env, timers }, new Feeds(undefined), 'rooms', read).follow('lobby', see);
+    using _following = new FollowedRooms(
+      { env: { ...env, timers }, warnings: toProcess },
+      new Feeds(undefined),
+      'rooms',
+      read,
+    ).follow('lobby', see);
     await sleep(env, 70_000);
     expect(see).toHaveBeenCalled();
     expect(warn).not.toHaveBeenCalled();

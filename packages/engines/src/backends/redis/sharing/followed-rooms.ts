@@ -2,9 +2,11 @@
  * Reads the presence rooms that this process watches. A read covers a whole room, so one at a time serves all iterators
  * and all changes since the last.
  */
+
 import { Instant } from '@quorate/patterns/base';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import type { Warnings } from '../../../runtime/warnings.ts';
 import type { Feeds } from './feeds.ts';
 import { RejoinGrace, type View } from './rejoin-grace.ts';
 
@@ -18,8 +20,13 @@ const RESPONSE_MS = 5000;
 
 type See = (view: View | EngineError) => void;
 
+interface Runtime {
+  readonly env: EngineEnv;
+  readonly warnings: Warnings;
+}
+
 export class FollowedRooms {
-  readonly #env: EngineEnv;
+  readonly #runtime: Runtime;
   readonly #feeds: Feeds;
   readonly #channel: string;
   readonly #read: (room: string) => Promise<View>;
@@ -27,8 +34,8 @@ export class FollowedRooms {
   #hints: Disposable | undefined;
 
   /** @param channel The channel that announces the names of changed rooms. */
-  constructor(env: EngineEnv, feeds: Feeds, channel: string, read: (room: string) => Promise<View>) {
-    this.#env = env;
+  constructor(runtime: Runtime, feeds: Feeds, channel: string, read: (room: string) => Promise<View>) {
+    this.#runtime = runtime;
     this.#feeds = feeds;
     this.#channel = channel;
     this.#read = read;
@@ -36,7 +43,7 @@ export class FollowedRooms {
 
   /** Watches a room. `see` receives only reads that start after this call. */
   follow(name: string, see: See): Disposable {
-    const room = this.#rooms.get(name) ?? new FollowedRoom(this.#env, name, () => this.#read(name));
+    const room = this.#rooms.get(name) ?? new FollowedRoom(this.#runtime, name, () => this.#read(name));
     this.#rooms.set(name, room);
     room.followers.add(see);
     room.poll();
@@ -81,7 +88,7 @@ export class FollowedRooms {
 
 class FollowedRoom {
   readonly followers: Set<See> = new Set();
-  readonly #env: EngineEnv;
+  readonly #runtime: Runtime;
   readonly #name: string;
   readonly #read: () => Promise<View>;
   readonly grace: RejoinGrace = new RejoinGrace();
@@ -93,8 +100,8 @@ class FollowedRoom {
   #isBusy = false;
   #isDue = false;
 
-  constructor(env: EngineEnv, name: string, read: () => Promise<View>) {
-    this.#env = env;
+  constructor(runtime: Runtime, name: string, read: () => Promise<View>) {
+    this.#runtime = runtime;
     this.#name = name;
     this.#read = read;
   }
@@ -111,14 +118,14 @@ class FollowedRoom {
   async #readNow(): Promise<void> {
     [this.#isBusy, this.#isDue] = [true, false];
     this.stop();
-    const [followers, began] = [[...this.followers], this.#env.clock.monotonic()];
+    const [followers, began] = [[...this.followers], this.#runtime.env.clock.monotonic()];
     const leftMs = (this.#failingSince ?? began) + FAILING_MS - began;
     // Two timers, because a process that resumes from a pause runs its timers before it reads its sockets.
     const warnSoon = (): void => this.#after(RESPONSE_MS, () => this.#warn('the server is not responding'));
     if (Number.isFinite(leftMs)) this.#after(Math.max(leftMs - RESPONSE_MS, 0), warnSoon);
     // A failed read is repeated shortly.
     const view = await this.#read().then(
-      (read) => this.grace.around(read, this.#env.clock.monotonic()),
+      (read) => this.grace.around(read, this.#runtime.env.clock.monotonic()),
       (error: unknown) => (error instanceof EngineError ? error : undefined),
     );
     this.stop();
@@ -126,7 +133,7 @@ class FollowedRoom {
     if (this.followers.size === 0) return;
     if (view instanceof EngineError) this.#failed(view, began);
     else this.#failingSince = undefined;
-    const restMs = Math.min(POLL_MS, IDLE_FACTOR * (this.#env.clock.monotonic() - began));
+    const restMs = Math.min(POLL_MS, IDLE_FACTOR * (this.#runtime.env.clock.monotonic() - began));
     this.#after(restMs, () => {
       this.#isBusy = false;
       if (this.#isDue) this.poll();
@@ -137,16 +144,16 @@ class FollowedRoom {
   #failed({ message }: EngineError, began: number): void {
     this.grace.failed();
     this.#failingSince ??= began;
-    if (this.#env.clock.monotonic() - this.#failingSince >= FAILING_MS) this.#warn(message);
+    if (this.#runtime.env.clock.monotonic() - this.#failingSince >= FAILING_MS) this.#warn(message);
   }
 
   #warn(why: string): void {
     this.#failingSince = Number.POSITIVE_INFINITY;
     const what = `room "${this.#name}" could not be read for ${FAILING_MS / 1000} seconds, so its iterators are waiting`;
-    process.emitWarning(`${what}: ${why}`, { code: 'QUORATE_UNAVAILABLE' });
+    this.#runtime.warnings.emit('QUORATE_UNAVAILABLE', `${what}: ${why}`);
   }
 
   #after(ms: number, work: () => void): void {
-    this.#timer = this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), ms), work);
+    this.#timer = this.#runtime.env.timers.at(Instant.add(this.#runtime.env.clock.monotonic(), ms), work);
   }
 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { redis } from '../redis.ts';
 
-/** A client whose calls about the store are answered by `sent`, which gives how many there were. */
+/** A fake client whose store commands are answered by calling `sent`, which returns their number. */
 function opened(shape: object) {
   const answers: (() => void)[] = [];
   const call = async (...words: unknown[]): Promise<unknown> =>
@@ -17,7 +17,7 @@ test.each([
   ['one connection', {}, [3, 2, 1, 0]],
   ['a cluster', { isCluster: true }, [2, 1, 2, 1]],
   ['a pool', { totalClients: 1 }, [2, 1, 2, 1]],
-])('with %s, calls about one key go together only where they cannot be mixed up', async (_what, shape, rounds) => {
+])('with %s, calls on one key run concurrently only if they cannot be reordered', async (_what, shape, rounds) => {
   const { shared, sent } = opened(shape);
   const store = shared.store('states');
   const calls = [
@@ -32,7 +32,7 @@ test.each([
   await Promise.all(calls);
 });
 
-test('close waits for changes that stand in line', async () => {
+test('close waits for queued writes', async () => {
   const { shared, sent } = opened({ isCluster: true });
   const ended: unknown[] = [];
   for (const value of [1, 2, 3])
@@ -46,7 +46,7 @@ test('close waits for changes that stand in line', async () => {
   expect(ended).toEqual([1, 2, 3, 'closed']);
 });
 
-test('and for calls about a text', async () => {
+test('close waits for calls on a text', async () => {
   const { shared, sent } = opened({});
   const ended: unknown[] = [];
   const texts = shared.store('states', { type: 'text' });
@@ -57,7 +57,7 @@ test('and for calls about a text', async () => {
   expect(ended).toEqual([1, 2, 3, 'closed']);
 });
 
-test('a change that is made once the connection has broken waits for those that it has not answered', async () => {
+test('a write made after the connection broke waits for the unanswered ones', async () => {
   const stream = { writable: true };
   const { shared, sent } = opened({ status: 'ready', stream });
   const store = shared.store('states');

@@ -1,7 +1,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { redis } from '../index.ts';
 
-/** Ann has joined. Then the server has lost her, and refuses her. */
+/** Ann has joined. The server has then lost her entry, and refuses new ones. */
 async function refusing() {
   vi.useFakeTimers();
   const call = vi.fn(async (..._words: unknown[]): Promise<unknown> => '1.000');
@@ -17,14 +17,14 @@ async function refusing() {
   return { call, room };
 }
 
-test('after two joins at once that are refused, the one before goes on being renewed', async () => {
+test('after two concurrent joins are refused, the earlier entry is still renewed', async () => {
   const { call, room } = await refusing();
   await Promise.allSettled([room.join('ann', 'second'), room.join('ann', 'third')]);
   await vi.advanceTimersByTimeAsync(4000);
   expect(call.mock.lastCall).toContain('"first"');
 });
 
-test('a room in which those of this process cannot stay is not listed without them', async () => {
+test("a room is not listed without this process's members if their renewal fails", async () => {
   const { room } = await refusing();
   await vi.advanceTimersByTimeAsync(4000);
   await expect(room.list()).rejects.toMatchObject({ code: 'unavailable' });

@@ -4,12 +4,12 @@ import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import type { SharedPresence, SharedPresenceChange, SharedPresent } from '../../../ports/sharing.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import { orderedScriptOf, type Run, type Script, type ConnectionEpoch } from '../client.ts';
+import { type ConnectionEpoch, orderedScriptOf, type Run, type Script } from '../client.ts';
 import type { Feeds } from './feeds.ts';
 import { FollowedRooms } from './followed-rooms.ts';
 import { KeyOrder } from './key-order.ts';
-import type { StoreKeys } from './store-keys.ts';
 import type { View } from './rejoin-grace.ts';
+import type { StoreKeys } from './store-keys.ts';
 import type { StoreParts } from './stores.ts';
 import { onceOnly, type Writer } from './writer.ts';
 
@@ -118,9 +118,11 @@ export class RedisPresences {
   /** Cleared after the first refusal, because each one is logged by the server. */
   #mayAskInfo = true;
 
-  constructor({ env, run, feeds, writer, epoch }: StoreParts, storeKeys: StoreKeys) {
+  constructor({ env, run, warnings, feeds, writer, epoch }: StoreParts, storeKeys: StoreKeys) {
     this.feeds = feeds;
-    this.followed = new FollowedRooms(env, feeds, storeKeys.channel, (room) => this.view(room, this.#mayAskInfo));
+    this.followed = new FollowedRooms({ env, warnings }, feeds, storeKeys.channel, (room) =>
+      this.view(room, this.#mayAskInfo),
+    );
     this.#env = env;
     this.#run = run;
     this.#storeKeys = storeKeys;

@@ -5,14 +5,15 @@ import { type EngineEnv, withTimeout } from '../../../runtime/async/time.ts';
 import { EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import { checkFrom } from '../../../runtime/validation/arguments.ts';
-import type { Run, ConnectionEpoch } from '../client.ts';
+import type { Warnings } from '../../../runtime/warnings.ts';
+import type { ConnectionEpoch, Run } from '../client.ts';
 import type { RedisSubscriber } from '../subscriber.ts';
 import { RedisChannel } from './channel.ts';
 import { Feeds } from './feeds.ts';
 import { KeyOrder } from './key-order.ts';
-import { StoreKeys } from './store-keys.ts';
 import { RedisPresence, RedisPresences } from './presence.ts';
 import { Publisher } from './publisher.ts';
+import { StoreKeys } from './store-keys.ts';
 import { RedisCounter, RedisExpiring, RedisMap, RedisRegister, RedisSet, type StoreParts } from './stores.ts';
 import { RedisTexts } from './texts.ts';
 import { Writer } from './writer.ts';
@@ -37,12 +38,20 @@ export class RedisSharing implements Sharing {
   readonly #publisher: Publisher;
   readonly #parts: StoreParts;
 
-  constructor(env: EngineEnv, run: Run, prefix: string, subscriber: RedisSubscriber | undefined, epoch: ConnectionEpoch) {
+  constructor(
+    env: EngineEnv,
+    run: Run,
+    prefix: string,
+    subscriber: RedisSubscriber | undefined,
+    epoch: ConnectionEpoch,
+    warnings: Warnings,
+  ) {
     this.#prefix = prefix;
     this.#feeds = new Feeds(subscriber);
     this.#parts = {
       env,
       run,
+      warnings,
       feeds: this.#feeds,
       writer: new Writer(randomId(env)),
       order: new KeyOrder(),

@@ -5,14 +5,14 @@ test.each([
   [{ ttl: 5000 }, 1],
   [5000, 1],
   [{ ttlMs: 5000, copies: 2 }, 0],
-])('calls with the options %j are warned of %i times', async (options, times) => {
+])('calls with the options %j raise %i warnings', async (options, times) => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   const store = redis({ call: async () => 1 }, { eviction: 'accept' }).store('codes', { type: 'expiring' });
   for (const key of 'ab') await store.set(key, 1, options as never);
   expect(warn).toHaveBeenCalledTimes(times);
 });
 
-test('the server is given no time that it cannot count', async () => {
+test('a TTL is clamped to what the server can represent', async () => {
   const call = vi.fn(async (..._words: unknown[]) => 1);
   await redis({ call }).store('codes', { type: 'expiring' }).set('a', 1, { ttlMs: Number.MAX_VALUE });
   expect(call.mock.lastCall).toContain(String(Number.MAX_SAFE_INTEGER));

@@ -7,11 +7,12 @@ import type { ExpiryOptions, SessionOption, SharedCounter, SharedExpiring, Share
 import { type EngineEnv, withTimeout } from '../../../runtime/async/time.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { checkAbove } from '../../../runtime/validation/arguments.ts';
-import { orderedScriptOf, type Run, type Script, type ConnectionEpoch } from '../client.ts';
+import type { Warnings } from '../../../runtime/warnings.ts';
+import { type ConnectionEpoch, orderedScriptOf, type Run, type Script } from '../client.ts';
 import type { Feeds } from './feeds.ts';
 import type { KeyOrder } from './key-order.ts';
 import type { StoreKeys } from './store-keys.ts';
-import { Sweep, announceExpired } from './sweep.ts';
+import { announceExpired, Sweep } from './sweep.ts';
 import { onceOnly, type Writer } from './writer.ts';
 
 /**
@@ -82,7 +83,6 @@ return redis.call('zrangebyscore', KEYS[1], '(' .. (time[1] * 1000 + math.floor(
 
 /** Includes the options that apply only to embedded stores. */
 const OPTIONS = ['timeoutMs', 'session', 'copies', 'answers', 'waitForDisk', 'waitForPeers'];
-const warned = new WeakSet<Writer>();
 
 const byText = (a: string, b: string): number => (a < b ? -1 : 1);
 
@@ -90,6 +90,7 @@ const byText = (a: string, b: string): number => (a < b ? -1 : 1);
 export interface StoreParts {
   readonly env: EngineEnv;
   readonly run: Run;
+  readonly warnings: Warnings;
   readonly feeds: Feeds;
   readonly writer: Writer;
   readonly order: KeyOrder;
@@ -100,16 +101,18 @@ export abstract class RedisStore<V> implements WatchableStore<V> {
   readonly name: string;
   readonly #env: EngineEnv;
   readonly #run: Run;
+  readonly #warnings: Warnings;
   readonly #storeKeys: StoreKeys;
   readonly #feeds: Feeds;
   protected readonly order: KeyOrder;
   readonly #epoch: ConnectionEpoch;
   protected readonly writer: Writer;
 
-  constructor(name: string, storeKeys: StoreKeys, { env, run, feeds, writer, order, epoch }: StoreParts) {
+  constructor(name: string, storeKeys: StoreKeys, { env, run, warnings, feeds, writer, order, epoch }: StoreParts) {
     this.name = name;
     this.#env = env;
     this.#run = run;
+    this.#warnings = warnings;
     this.#storeKeys = storeKeys;
     this.#feeds = feeds;
     this.order = order;
@@ -192,14 +195,12 @@ export abstract class RedisStore<V> implements WatchableStore<V> {
 
   /** Without a warning, a value set with `{ ttl }` instead of `ttlMs` would silently never expire. */
   #warnOfUnused(options: object): void {
-    if (warned.has(this.writer)) return;
     const objection =
       typeof options === 'object'
         ? objectionToNames(Object.keys(options ?? {}), this.canExpire ? [...OPTIONS, 'ttlMs'] : OPTIONS)
         : `options must be an object, not ${shown(options)}`;
     if (objection === undefined) return;
-    warned.add(this.writer);
-    process.emitWarning(`store "${this.name}": ${objection}`, { code: 'QUORATE_OPTIONS' });
+    this.#warnings.once('QUORATE_OPTIONS', `store "${this.name}": ${objection}`, { key: 'store options' });
   }
 
   protected async ask(
@@ -224,7 +225,9 @@ export abstract class RedisStore<V> implements WatchableStore<V> {
     const send = (numbers: readonly string[]): Promise<unknown> =>
       this.#run(script, keys, [this.#storeKeys.channel, name, ...args, ...numbers]);
     const group = this.#epoch() ?? (script === ADD ? 'additions' : undefined);
-    return Number(await this.withinTimeout(options, () => this.order.run(value, group, () => this.writer.numbered(send))));
+    return Number(
+      await this.withinTimeout(options, () => this.order.run(value, group, () => this.writer.numbered(send))),
+    );
   }
 }
 

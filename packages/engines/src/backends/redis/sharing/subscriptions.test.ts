@@ -3,14 +3,14 @@ import { expect, onTestFinished, test, vi } from 'vitest';
 import { redis } from '../redis.ts';
 import { Subscriptions } from './subscriptions.ts';
 
-test('a subscriber that nobody has connected is one warning', () => {
+test('a subscriber that was never connected raises one warning', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   const subscriptions = Subscriptions.of({ isOpen: false, subscribe: () => new Promise(() => {}) } as never);
   for (const channel of ['a', 'b']) subscriptions.listen(channel, vi.fn(), vi.fn());
   expect(warn.mock.calls).toEqual([[expect.stringContaining('until it is connected'), { code: 'QUORATE_SUBSCRIBER' }]]);
 });
 
-test('listeners are told when the server refuses their channel on a new connection', async () => {
+test('listeners are notified if the server refuses their channel after a reconnect', async () => {
   const subscribe = vi.fn(async () => {});
   const subscriber = Object.assign(new EventEmitter(), { subscribe, call: async () => {} });
   const failed = vi.fn();
@@ -23,7 +23,7 @@ test('listeners are told when the server refuses their channel on a new connecti
   );
 });
 
-test('a question that ioredis drops with its connection holds up no other channel', async () => {
+test('a command that ioredis drops with its connection blocks no other channel', async () => {
   const subscribe = vi.fn(async () => {}).mockReturnValueOnce(new Promise(() => {}));
   const options = { autoResendUnfulfilledCommands: false };
   const subscriber = Object.assign(new EventEmitter(), { subscribe, call: async () => {}, status: 'ready', options });
@@ -35,7 +35,7 @@ test('a question that ioredis drops with its connection holds up no other channe
   expect(failed).toHaveBeenCalledWith(expect.objectContaining({ code: 'unavailable' }));
 });
 
-test('a message is heard once where the end of an earlier subscription was lost', async () => {
+test('a message is received once even if an earlier unsubscription was lost', async () => {
   const tells: ((message: string) => void)[] = [];
   const unsubscribe = vi.fn(() => Promise.reject(new Error('Socket closed unexpectedly')));
   const subscriptions = Subscriptions.of({ subscribe: async (_channel, deliver) => tells.push(deliver), unsubscribe });
@@ -48,7 +48,7 @@ test('a message is heard once where the end of an earlier subscription was lost'
   expect(receive.mock.calls).toEqual([['hello']]);
 });
 
-test('the end of a subscription that was lost is asked for again on the next connection', async () => {
+test('a lost unsubscription is repeated on the next connection', async () => {
   const unsubscribe = vi.fn(async () => {}).mockRejectedValue(new Error('Socket closed unexpectedly'));
   const subscriber = Object.assign(new EventEmitter(), { subscribe: async () => {}, unsubscribe });
   Subscriptions.of(subscriber).listen('a', vi.fn(), vi.fn())[Symbol.dispose]();
@@ -59,7 +59,7 @@ test('the end of a subscription that was lost is asked for again on the next con
   await vi.waitFor(() => expect(unsubscribe.mock.calls).toEqual([lost]));
 });
 
-test.each(['ready', 'end'])('a client of redis that connects anew is not asked before its %s', async (event) => {
+test.each(['ready', 'end'])('a reconnecting client of redis gets no command before its %s event', async (event) => {
   const subscribe = vi.fn(async () => {});
   const state = { isOpen: true, isReady: false, isPubSubActive: false };
   const subscriber = Object.assign(new EventEmitter(), { subscribe, ...state });
@@ -71,20 +71,17 @@ test.each(['ready', 'end'])('a client of redis that connects anew is not asked b
   await vi.waitFor(() => expect(event === 'ready' ? begun : failed).toHaveBeenCalledOnce());
 });
 
-test.each(['ioredis', 'redis'])(
-  'an idle connection of %s is used now and then, while somebody listens',
-  async (kind) => {
-    vi.useFakeTimers();
-    onTestFinished(() => void vi.useRealTimers());
-    const ask = vi.fn(async () => {});
-    const own = kind === 'ioredis' ? { call: async () => {} } : {};
-    const subscriber = Object.assign(new EventEmitter(), { subscribe: ask, unsubscribe: async () => {} }, own);
-    const listening = Subscriptions.of(subscriber).listen('a', vi.fn(), vi.fn());
-    await vi.advanceTimersByTimeAsync(31_000);
-    listening[Symbol.dispose]();
-    expect([ask.mock.calls.length, vi.getTimerCount()]).toEqual([3, 0]);
-  },
-);
+test.each(['ioredis', 'redis'])('an idle connection of %s is probed while it has listeners', async (kind) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const ask = vi.fn(async () => {});
+  const own = kind === 'ioredis' ? { call: async () => {} } : {};
+  const subscriber = Object.assign(new EventEmitter(), { subscribe: ask, unsubscribe: async () => {} }, own);
+  const listening = Subscriptions.of(subscriber).listen('a', vi.fn(), vi.fn());
+  await vi.advanceTimersByTimeAsync(31_000);
+  listening[Symbol.dispose]();
+  expect([ask.mock.calls.length, vi.getTimerCount()]).toEqual([3, 0]);
+});
 
 test('once close has resolved, nothing more is sent over the subscriber', async () => {
   const ended: string[] = [];
@@ -101,7 +98,7 @@ test('once close has resolved, nothing more is sent over the subscriber', async 
   expect(ended).toHaveLength(3);
 });
 
-test('ioredis is not asked during its handshake, and is one warning when it has given up', async () => {
+test('ioredis gets no command during its handshake, and raises one warning when it stops reconnecting', async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
@@ -122,7 +119,7 @@ test('ioredis is not asked during its handshake, and is one warning when it has 
 test.each([
   ['waits', () => new Promise<void>(() => {})],
   ['gives up', () => Promise.reject(new Error('Command timed out'))],
-])('a connection is ended when it answers no probe, and its client %s', async (_how, unanswered) => {
+])('a connection is closed if it answers no probe and its client %s', async (_how, unanswered) => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
@@ -136,7 +133,7 @@ test.each([
   expect([destroy.mock.calls.length, warn.mock.calls.length]).toEqual([1, 1]);
 });
 
-test('a channel that ioredis could not end in an outage is ended on its next connection', async () => {
+test('a channel that ioredis could not leave in an outage is left on its next connection', async () => {
   const unsubscribe = vi.fn(async () => {}).mockRejectedValueOnce(new Error('Reached the max retries'));
   const subscriber = Object.assign(new EventEmitter(), { subscribe: async () => {}, unsubscribe, call() {} });
   const listening = Subscriptions.of(subscriber as never).listen('a', vi.fn(), vi.fn());

@@ -6,6 +6,8 @@
 import type { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
 import { messageOf } from '../../../runtime/errors/engine-error.ts';
+import { stateOf } from '../../../runtime/process/shared-state.ts';
+import { warningsAbout } from '../../support/client-warnings.ts';
 import { translated } from '../client.ts';
 import { ConnectionFaults } from '../connection-faults.ts';
 import { type IoredisSubscriber, listenBy, type RedisSubscriber, subscribeWith } from '../subscriber.ts';
@@ -36,8 +38,6 @@ type MessageListener = (message: unknown) => void;
 const PROBE_MS = 15_000;
 /** More than one, because the first may be due to a pause of this process. */
 const UNANSWERED_PROBES = 2;
-
-const known: WeakMap<RedisSubscriber, Subscriptions> = new WeakMap();
 
 export class Subscriptions {
   readonly #subscriber: RedisSubscriber;
@@ -70,9 +70,8 @@ export class Subscriptions {
   }
 
   static of(subscriber: RedisSubscriber): Subscriptions {
-    const found = known.get(subscriber) ?? new Subscriptions(subscriber);
-    known.set(subscriber, found);
-    return found;
+    // Coordinators may share a connection, and none may unsubscribe from a channel that another still uses.
+    return stateOf(subscriber, Subscriptions, () => new Subscriptions(subscriber));
   }
 
   /**
@@ -104,11 +103,9 @@ export class Subscriptions {
     if (channel === undefined) return;
     const hasEnded = (this.#subscriber as { status?: unknown }).status === 'end';
     if (hasEnded && !this.#hadEnded)
-      process.emitWarning(
+      warningsAbout(this.#subscriber).emit(
+        'QUORATE_SUBSCRIBER',
         'the Redis subscriber has stopped reconnecting and receives no messages: call its connect()',
-        {
-          code: 'QUORATE_SUBSCRIBER',
-        },
       );
     this.#hadEnded = hasEnded;
     const failed = (error: Error): void => {
@@ -131,11 +128,9 @@ export class Subscriptions {
     if (this.#unanswered !== UNANSWERED_PROBES) return;
     const remedy =
       stream === undefined ? 'set its socketTimeout to 30000, and set a reconnectStrategy' : 'reconnecting';
-    process.emitWarning(
+    warningsAbout(this.#subscriber).emit(
+      'QUORATE_SUBSCRIBER',
       `the Redis subscriber has had no response for 30 seconds and may be missing messages: ${remedy}`,
-      {
-        code: 'QUORATE_SUBSCRIBER',
-      },
     );
     if (stream === undefined) return;
     stream.destroy();

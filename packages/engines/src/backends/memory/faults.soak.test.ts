@@ -1,7 +1,11 @@
 import { test } from 'vitest';
 import { cacheInTrouble } from '../../features/cache/stampede.fixture.ts';
 import { idsUnderFaults } from '../../features/ids/faults.fixture.ts';
-import { electionUnderFaults, readWriteLockUnderFaults, semaphoreUnderFaults } from '../../features/lock/spans.fixture.ts';
+import {
+  electionUnderFaults,
+  readWriteLockUnderFaults,
+  semaphoreUnderFaults,
+} from '../../features/lock/spans.fixture.ts';
 import { onceInTrouble } from '../../features/once/answers.fixture.ts';
 import { quotaInTrouble, rateInTrouble } from '../../features/rate-limit/calls.fixture.ts';
 import { registryUnderFaults, settingsUnderFaults } from '../../features/registry/agreement.fixture.ts';
@@ -9,14 +13,14 @@ import { registryUnderFaults, settingsUnderFaults } from '../../features/registr
 test.each<[string, (seed: bigint) => Promise<unknown>]>([
   ['a semaphore has no more holders than permits', semaphoreUnderFaults],
   ['a writer is alone', readWriteLockUnderFaults],
-  ['one leads at a time', electionUnderFaults],
-  ['a key has one answer', onceInTrouble],
-  ['a quota is kept', quotaInTrouble],
-  ['a rate is kept', rateInTrouble],
-  ['no id is made twice', idsUnderFaults],
+  ['there is one leader at a time', electionUnderFaults],
+  ['a key has one result', onceInTrouble],
+  ['a quota is never exceeded', quotaInTrouble],
+  ['a rate is never exceeded', rateInTrouble],
+  ['no id is generated twice', idsUnderFaults],
   ['a cache has no stampede', cacheInTrouble],
-  ['all have the same settings in the end', settingsUnderFaults],
-  ['all know in the end who lives', registryUnderFaults],
+  ['settings converge', settingsUnderFaults],
+  ['the registry converges on the live instances', registryUnderFaults],
 ])('a thousand seeds: %s', async (_promise, run) => {
   for (let seed = 1n; seed <= 1000n; seed++) await run(seed);
 });

@@ -1,6 +1,7 @@
 /**
- * The conformance suite in a simulated world. Its cases hold links for longer than a lease, swallow answers and restart the server by themselves; a seed adds, at any moment,
- * what an engine may not take as an excuse: late and overtaking requests, lost answers to who waits or renews, short pauses, and clocks that jump and drift.
+ * Runs the conformance suite in simulation. The cases themselves stall links, drop responses and restart the server. A
+ * seed adds further faults at any moment: late and reordered requests, lost responses to waiters and renewals, short
+ * pauses, and clocks that jump and drift.
  */
 import type { Env } from '@quorate/env';
 import { type SimNode, World } from '@quorate/sim/world';
@@ -12,10 +13,10 @@ import type { MemoryBackend } from './memory-engine.ts';
 import { MemorySubject } from './subject.fixture.ts';
 
 const TTL_MS = 3000;
-/** As long as tests on real servers may stand still and count. */
+/** The longest pause that the tests on real servers tolerate. */
 const PAUSE_MAX_MS = TTL_MS / 10;
 const DELAY_MAX_MS = 20;
-/** The most by which NTP lets a clock run fast or slow. Cases take their times from it. */
+/** The maximum clock drift under NTP, which the cases' timings allow for. */
 const DRIFT_PPM = 500;
 const CASE_MAX_MS = 600_000;
 
@@ -25,7 +26,7 @@ export interface Troubles {
   wrongClocks: number;
 }
 
-/** All clients of a run are equally far from the server. */
+/** All clients of a run have the same latency to the server. */
 interface Way {
   readonly client: Env;
   readonly server: Env;
@@ -35,7 +36,7 @@ interface Way {
 type Dice = ReturnType<World['stream']>;
 type Carry = (method: string, parameters: readonly unknown[], call: () => Promise<unknown>) => Promise<unknown>;
 
-/** Rejects, with the seed, when the case fails. Counts in `troubles` what it has met. */
+/** Rejects with the seed if the case fails. Counts the injected faults in `troubles`. */
 export async function runTroubled(each: EngineCase, seed: bigint, troubles: Troubles): Promise<void> {
   const world = new World({ seed });
   const dice = world.stream(`troubles of ${each.name}`);
@@ -56,7 +57,7 @@ export async function runTroubled(each: EngineCase, seed: bigint, troubles: Trou
   }
 }
 
-/** Now, and again and again. */
+/** Starts injecting faults, repeatedly. */
 function disturb(world: World, node: SimNode, dice: Dice, troubles: Troubles, afterMs: number = dice.below(100)): void {
   world.at(world.nowMs + afterMs, 'trouble', () => {
     const kind = dice.below(4);
@@ -68,7 +69,7 @@ function disturb(world: World, node: SimNode, dice: Dice, troubles: Troubles, af
   });
 }
 
-/** The way of one client. It loses only answers that are asked for again without the caller's knowing, and never two in a row. */
+/** One client's link. It loses only responses that are retried transparently, and never two in a row. */
 function carrier({ client, server, delayMaxMs }: Way, dice: Dice, troubles: Troubles): Carry {
   let wasLost = false;
   return async (method, [request], call) => {
@@ -82,7 +83,7 @@ function carrier({ client, server, delayMaxMs }: Way, dice: Dice, troubles: Trou
     wasLost = !wasLost && dice.below(6) === 0;
     if (!wasLost) return answer.value;
     troubles.lostAnswers += 1;
-    throw new EngineError('unavailable', 'the connection broke before the answer');
+    throw new EngineError('unavailable', 'the connection broke before the response');
   };
 }
 

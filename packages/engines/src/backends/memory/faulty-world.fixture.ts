@@ -1,6 +1,6 @@
 /**
- * Processes of an application around one engine, in a simulated world in which they stand still, are killed, have the wrong time, and lose requests and answers; for a
- * while, and then all is well.
+ * Simulates the processes of an application on one backend. For a while they are paused, killed, given wrong clocks and
+ * lose messages. Then the faults end.
  */
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
@@ -13,19 +13,19 @@ const PROCESSES = ['a', 'b', 'c'];
 export interface TroubledOptions {
   readonly seed: bigint;
   readonly troubleMs: number;
-  /** What each process does from its start on. `nowMs`: the true time, which no process has. */
+  /** The program of each process. `nowMs` is the true time, which no real process knows. */
   readonly main: (shared: Coordinator, env: Env, name: string, nowMs: () => number) => Promise<unknown>;
-  /** All is done. */
+  /** Whether the scenario has finished. */
   readonly until: () => boolean;
 }
 
 export interface TroubledWorld {
   readonly world: World;
-  /** As the server has it. */
+  /** The backend itself, without a link. */
   readonly shared: Coordinator;
 }
 
-/** Runs until all is done, or for ten minutes after the last trouble. */
+/** Runs until the scenario has finished, or for ten minutes after the last fault. */
 export async function troubledWorld({ seed, troubleMs, main, until }: TroubledOptions): Promise<TroubledWorld> {
   const world = new World({ seed });
   const random = world.stream('troubles');

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { engineConformance } from '../../conformance/index.ts';
-import { runTroubled } from './troubled-suite.fixture.ts';
+import { runTroubled } from './simulated-conformance.fixture.ts';
 
-test('the conformance suite holds with late and lost answers, pauses and wrong clocks', async () => {
+test('the conformance suite passes with late and lost responses, pauses and clock errors', async () => {
   const troubles = { lostAnswers: 0, pauses: 0, wrongClocks: 0 };
   for (let seed = 1n; seed <= 3n; seed++) for (const each of engineConformance) await runTroubled(each, seed, troubles);
-  // A run in which nothing happens keeps every promise.
+  // A run without faults would pass trivially.
   expect(Math.min(...Object.values(troubles))).toBeGreaterThan(50);
 });
