@@ -1,6 +1,8 @@
 /** A low-level store whose keys are maps from cell names to bytes. Gateways build their own value types on it. */
+
 import { dotsOf, latestFirst, listOf, type Page } from '@quorate/patterns/crdt';
 import { cellsType, cellType, mergeAll, type States } from '../records/kinds.ts';
+import { onlyCellIn } from '../records/packed-cell.ts';
 import type { CopyPlace } from '../replication/replicator.ts';
 import type { StoreHost } from '../store-host.ts';
 import { Store } from './store.ts';
@@ -210,6 +212,17 @@ export class CellStore extends Store<'cells'> {
   get(key: string): Cells {
     this.note('read', key);
     return this.read(key);
+  }
+
+  /**
+   * A fast path of {@link get} for a cold key that consists only of the cell `name`, which must be one ASCII character.
+   * Returns a view of its value that is valid until the next change, or undefined if the caller must use `get`.
+   */
+  getOnlyCell(key: string, name: string): Uint8Array | undefined {
+    const packed = this.packed(key);
+    const value = packed && onlyCellIn(packed, name);
+    if (value !== undefined) this.note('read', key);
+    return value;
   }
 
   /** Calls `listener` for each local or remote change of a key. */

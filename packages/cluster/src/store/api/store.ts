@@ -126,6 +126,11 @@ export abstract class Store<K extends KindName> {
     return this.#namespace.page(place, count);
   }
 
+  /** Returns a view of a key's packed form, valid until the next change. Undefined if it is missing or cached. */
+  protected packed(key: string): Uint8Array | undefined {
+    return this.#namespace.packed(this.#namespace.hashOf(key), key);
+  }
+
   /** Returns a key's local state. */
   protected state(key: string): States[K] {
     return this.#host.records.state(this.#namespace, wellFormedKey(key, 'a key'));

@@ -27,6 +27,9 @@ const NO_OWNERSHIP = `this command removes what it reads, which needs a majority
 /** `PING` is included because readiness probes use it. */
 const needsData = (name: string): boolean => keySpecOf(name) !== undefined || /^(FLUSH|PING)/.test(name);
 
+/** The longest name whose bytes fit into a safe integer. */
+const SHORT_NAME_BYTES = 6;
+
 export interface Request {
   /** The command name as the client sent it. */
   readonly rawName: string;
@@ -38,9 +41,27 @@ export interface Request {
 }
 
 export function toRequest(words: readonly Uint8Array[]): Request {
-  const rawName = toBinary(words[0]!);
-  return { rawName, name: rawName.toUpperCase(), args: words.slice(1), lacksOwnership: false };
+  const word = words[0]!;
+  const known = word.length > SHORT_NAME_BYTES ? undefined : SHORT_NAMES.get(packName(word));
+  const rawName = known?.[0] ?? toBinary(word);
+  return { rawName, name: known?.[1] ?? rawName.toUpperCase(), args: words.slice(1), lacksOwnership: false };
 }
+
+function packName(word: Uint8Array): number {
+  let packed = 1;
+  for (let at = 0; at < word.length; at++) packed = packed * 256 + word[at]!;
+  return packed;
+}
+
+/**
+ * Short command names in upper and lower case, by their bytes as a number. A new string for each command would have to
+ * be hashed and interned before it could be looked up.
+ */
+const SHORT_NAMES: ReadonlyMap<number, readonly [rawName: string, name: string]> = new Map(
+  Object.keys(commands)
+    .filter(({ length }) => length <= SHORT_NAME_BYTES)
+    .flatMap((name) => [name, name.toLowerCase()].map((raw) => [packName(Buffer.from(raw)), [raw, name]] as const)),
+);
 
 export class Dispatcher {
   readonly #client: ClientState;

@@ -48,6 +48,7 @@ export class TransactionView {
       read: (key) => this.#of(key),
       get: (key) => this.#of(key),
       edit: async (key, make) => void this.#cells.set(key, this.#of(key).changed(make)),
+      getOnlyCell: () => undefined,
       isOwn: () => true,
       onChange: () => NO_SUBSCRIPTION,
       atOneTime: (write) => write(),

@@ -18,7 +18,7 @@ type KeyListener = (key: string, value: Value) => void;
 /** The part of a `CellStore` that a keyspace uses. */
 export type KeyCells = Pick<
   CellStore,
-  'namesInBatches' | 'size' | 'page' | 'read' | 'get' | 'edit' | 'onChange' | 'atOneTime' | 'isOwn'
+  'namesInBatches' | 'size' | 'page' | 'read' | 'get' | 'getOnlyCell' | 'edit' | 'onChange' | 'atOneTime' | 'isOwn'
 >;
 
 interface KeyspaceOptions {
@@ -92,6 +92,15 @@ export class Keyspace implements Disposable {
 
   read(key: string): Value {
     return this.#valueOf(key, this.#store.get(key));
+  }
+
+  /** A fast path for a string without expiry or increments. Returns undefined if the caller must use `read`. */
+  readPlainString(key: string): Uint8Array | undefined {
+    const view = this.#store.getOnlyCell(key, 's');
+    if (view === undefined) return undefined;
+    const copy = Buffer.allocUnsafe(view.length);
+    copy.set(view);
+    return copy;
   }
 
   /** Applies `change` immediately and atomically. Resolves with its result once the write is durable. */

@@ -14,6 +14,7 @@ const ELEMENTS_PER_SLICE = 20_000;
 const BYTES_PER_SLICE = 8 * 1024 * 1024;
 const OK_CHUNKS: readonly Uint8Array[] = [Buffer.from('+OK\r\n')];
 const NO_BUFFER: Buffer = Buffer.alloc(0);
+const DOLLAR = 0x24;
 const CR = 13;
 const LF = 10;
 
@@ -22,10 +23,26 @@ type Aggregate = Push | readonly Reply[] | ReadonlyMap<string, Reply> | Readonly
 /** Returns the bytes of a reply as chunks. Throws `ErrorReply` if it exceeds the size limit. */
 export function encodeReply(reply: Reply, version: 2 | 3): readonly Uint8Array[] {
   if (reply === OK) return OK_CHUNKS;
+  if (reply instanceof Uint8Array && reply.length <= COPIED_BYTES_MAX) return [encodeShortString(reply)];
   if (reply instanceof Encoded) return reply.chunks;
   const encoder = new Encoder(version);
   encoder.write(reply);
   return encoder.finish();
+}
+
+/** A fast path for the most common reply. */
+function encodeShortString(value: Uint8Array): Uint8Array {
+  const digits = String(value.length);
+  const buffer = Buffer.allocUnsafe(digits.length + value.length + 5);
+  let at = 0;
+  buffer[at++] = DOLLAR;
+  for (let index = 0; index < digits.length; index++) buffer[at++] = digits.charCodeAt(index);
+  buffer[at++] = CR;
+  buffer[at++] = LF;
+  buffer.set(value, at);
+  buffer[buffer.length - 2] = CR;
+  buffer[buffer.length - 1] = LF;
+  return buffer;
 }
 
 /** Encodes a long array, set or map in slices. Other replies are returned unchanged. */

@@ -23,6 +23,9 @@ export class RequestReader {
   readonly #mustWait: () => boolean;
   #isHalted = false;
   #input: Uint8Array = new Uint8Array(0);
+  /** The buffer and offset of `#input`, whose getters are slow. */
+  #memory: ArrayBufferLike = this.#input.buffer;
+  #memoryOffset = 0;
   /** The read offset in `#input`. */
   #at = 0;
   /** Chunks that arrived while an argument was incomplete. */
@@ -65,6 +68,8 @@ export class RequestReader {
     this.#waitingBytes += chunk.length;
     if (this.#input.length - this.#at + this.#waitingBytes < this.#needed) return commands;
     this.#input = joined([this.#input.subarray(this.#at), ...this.#waiting]);
+    this.#memory = this.#input.buffer;
+    this.#memoryOffset = this.#input.byteOffset;
     this.#at = 0;
     this.#waiting = [];
     this.#waitingBytes = 0;
@@ -88,7 +93,7 @@ export class RequestReader {
       }
       const count = this.#number(ARRAY, ARGUMENTS_MAX, 'invalid multibulk length');
       if (count === undefined) return undefined;
-      this.#checkArity(count);
+      this.#checkCount(count);
       this.#missing = Math.max(0, count);
     }
     while (this.#missing > 0) {
@@ -98,7 +103,7 @@ export class RequestReader {
       this.#argumentBytes += argument.length;
       this.#missing -= 1;
       // Other clients may have used up the shared budget since the count was checked.
-      if (this.#missing > 0) this.#checkArity(this.#arguments.length);
+      if (this.#missing > 0) this.#checkCount(this.#arguments.length);
     }
     const command = this.#arguments;
     this.#arguments = [];
@@ -106,7 +111,7 @@ export class RequestReader {
     return command;
   }
 
-  #checkArity(count: number): void {
+  #checkCount(count: number): void {
     const max = Math.floor(this.#bytesMax() / ARGUMENT_BYTES);
     if (count > max) throw new ProtocolError(`the command exceeds ${max} arguments`);
   }
@@ -123,7 +128,8 @@ export class RequestReader {
       this.#at = start;
       return undefined;
     }
-    const argument = this.#input.subarray(this.#at, this.#at + length);
+    // `Buffer.prototype.subarray` is several times slower.
+    const argument = new Uint8Array(this.#memory, this.#memoryOffset + this.#at, length);
     this.#at = end;
     return argument;
   }

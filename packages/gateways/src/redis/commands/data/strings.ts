@@ -19,7 +19,13 @@ interface SetOptions {
 }
 
 export const strings: Commands = {
-  GET: { arity: 2, run: ([key], { keyspace }) => keyspace.read(toBinary(key!)).text ?? null },
+  GET: {
+    arity: 2,
+    run: (args, { keyspace }) => {
+      const key = toBinary(args[0]!);
+      return keyspace.readPlainString(key) ?? keyspace.read(key).text ?? null;
+    },
+  },
   SET: {
     arity: -3,
     needsCore: (args) => args.slice(2).some((option) => toBinary(option).toUpperCase() === 'NX'),
@@ -66,6 +72,8 @@ export const strings: Commands = {
       arity: -2,
       run: (keys, { keyspace }) =>
         keys.map((key) => {
+          const plain = keyspace.readPlainString(toBinary(key));
+          if (plain !== undefined) return plain;
           const value = keyspace.read(toBinary(key));
           return value.type === 'string' ? (value.text ?? null) : null;
         }),
