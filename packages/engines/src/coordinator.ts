@@ -1,4 +1,5 @@
 import { checkOptions } from './api/known-options.ts';
+import { Admin } from './features/admin/admin.ts';
 import { Cache } from './features/cache/cache.ts';
 import type { CacheLoader, CacheOptions } from './features/cache/options.ts';
 import { Job, type JobHandler, type JobOptions } from './features/cron/job.ts';
@@ -105,6 +106,11 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   /** What the backend guarantees about fencing, failover and fairness. */
   get guarantees(): Guarantees {
     return this.backend.guarantees;
+  }
+
+  /** Runs and pauses jobs, retries dead letters and resumes sagas by name, without the application's code. */
+  get admin(): Admin {
+    return this.#context.state(Admin);
   }
 
   /** The SQL that `prepare()` runs, for use with your own migration tool. Empty if the backend needs no schema. */

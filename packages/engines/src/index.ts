@@ -19,6 +19,7 @@ export type {
 } from './api/deprecated.ts';
 export type { TypedCoordinator } from './api/typed-coordinator.ts';
 export { type CloseOptions, Coordinator } from './coordinator.ts';
+export type { Admin, AdminOptions } from './features/admin/admin.ts';
 export type { Cache } from './features/cache/cache.ts';
 export type { CacheGetOptions, CacheLoader, CacheOptions } from './features/cache/options.ts';
 export type { ScheduleOptions } from './features/cron/calendar.ts';
@@ -68,7 +69,7 @@ export type {
   StuckSaga,
 } from './features/saga/sagas.ts';
 export type { Step, StepCall, StepTools, StepUndo } from './features/saga/steps.ts';
-export type { SagaResult } from './features/saga/worker.ts';
+export type { SagaResult } from './features/saga/results.ts';
 export type { Semaphore, SemaphoreOptions } from './features/semaphore/semaphore.ts';
 export { type IdempotencyMiddleware, idempotency } from './integrations/http/idempotency.ts';
 export type { IdempotencyOptions } from './integrations/http/requests.ts';

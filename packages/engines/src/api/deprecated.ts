@@ -8,7 +8,7 @@ import type { LockHandle } from '../features/lock/lock-handle.ts';
 import type { MultiLock, MultiLockHandle } from '../features/lock/multi-lock.ts';
 import type { DeadLetter } from '../features/outbox/outbox.ts';
 import type { ConsumeOptions, RateLimiter, RateLimiterOptions, RateLimitResult } from '../features/rate-limit/limit.ts';
-import type { SagaResult } from '../features/saga/worker.ts';
+import type { SagaResult } from '../features/saga/results.ts';
 import type { ExpiryOptions, WatchableStore } from '../ports/sharing.ts';
 
 /** @deprecated Use {@link LockHandle}. */

@@ -1,6 +1,6 @@
 /** Cases for sagas. */
 import type { Step } from '../features/saga/steps.ts';
-import type { SagaResult } from '../features/saga/worker.ts';
+import type { SagaResult } from '../features/saga/results.ts';
 import { sleep } from '../runtime/async/time.ts';
 import { expectEqual } from './expect.ts';
 import { type EngineCase, type EngineClient, withClients } from './subject.ts';

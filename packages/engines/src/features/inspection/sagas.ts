@@ -3,7 +3,8 @@ import type { Backend, RecordStore } from '../../ports/backend.ts';
 import { readEach } from '../../runtime/async/read-each.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
-import { type Begun, readJournal } from '../saga/journal.ts';
+import { type BegunEntry, readJournal } from '../saga/journal.ts';
+import { CRASHED, STEP_STALL_MS, unfinishedAttempts } from '../saga/saga-reporter.ts';
 
 /** An unfinished saga, as listed by `shared.openSagas()`. */
 export interface SagaStatus {
@@ -19,47 +20,54 @@ export interface SagaStatus {
   readonly step?: string;
   /** `forward` while steps run, and `back` while they are compensated. */
   readonly direction?: 'forward' | 'back';
+  /** How often that step has started since the saga reached it, or was last retried. */
+  readonly attempts?: number;
+  /** Set if the current attempt started more than `warnAfterMs` ago. */
+  readonly isStalled?: true;
   /** The most recent error. */
   readonly why?: string;
   /** When the saga started, by the clock of the process that started it. */
   readonly since?: Date;
 }
 
-const OPEN = /^saga\/([^/]*)\/(?:open\/\d+\/(.*)|stuck\/(.*))$/s;
+const UNFINISHED_KEY = /^saga\/([^/]*)\/(?:open\/\d+\/(.*)|stuck\/(.*))$/s;
 
-type Entry = SagaRecord<unknown, unknown> | Begun<unknown>;
+type Entry = SagaRecord<unknown, unknown> & { readonly at?: number };
 
 export async function listSagas(
   env: EngineEnv,
-  engine: Backend<never>,
+  backend: Backend<never>,
   only?: string,
   timeoutMs?: number,
 ): Promise<readonly SagaStatus[]> {
-  const [records, logs] = [withTimeouts(env, engine.records, timeoutMs), withTimeouts(env, engine.logs, timeoutMs)];
+  const [records, logs] = [withTimeouts(env, backend.records, timeoutMs), withTimeouts(env, backend.logs, timeoutMs)];
   const names = only === undefined ? await namesIn(records) : [only];
   const prefixes = names?.flatMap((name) => [`saga/${name}/open/`, `saga/${name}/stuck/`]) ?? ['saga/'];
   const keys = (await Promise.all(prefixes.map((prefix) => keysIn(records, prefix)))).flat();
   const ids = new Map<string, readonly [name: string, id: string]>();
   for (const key of keys) {
-    const [, name, open, stuck] = OPEN.exec(key) ?? [];
+    const [, name, open, stuck] = UNFINISHED_KEY.exec(key) ?? [];
     const id = open ?? stuck;
-    // One that goes on after it was stuck may stand in both places.
+    // A saga that was resumed may be listed as both open and stuck.
     if (name !== undefined && id !== undefined) ids.set(`${name}/${id}`, [name, id]);
   }
   return readEach([...ids.values()], async ([name, id]) => {
     const journal = await readJournal((from, limit) => logs.read(`saga/${name}/log/${id}`, from, limit));
-    // It has ended since, or its runner died before it had begun.
+    // It has ended since it was listed, or its process crashed before writing the first entry.
     if (journal.length === 0) return undefined;
-    return { name, id, ...progressOf(journal) };
+    return { name, id, ...progressOf(journal, env.clock.wall()) };
   });
 }
 
 async function keysIn(records: RecordStore, prefix: string): Promise<readonly string[]> {
   const keys = await records.keys?.(prefix);
-  return keys?.filter((key) => OPEN.test(key)).sort() ?? (await records.list(prefix)).map(({ key }) => key);
+  return keys?.filter((key) => UNFINISHED_KEY.test(key)).sort() ?? (await records.list(prefix)).map(({ key }) => key);
 }
 
-/** Undefined where only a list of all that have ended would tell. Names have no slash, and `0` is the sign after it. */
+/**
+ * Finds the names of all sagas by skipping from one to the next: a name contains no slash, and `0` is the character
+ * after the slash. Returns undefined if the backend cannot skip, so that the caller must list the finished sagas too.
+ */
 async function namesIn(records: RecordStore): Promise<string[] | undefined> {
   if (records.firstKey === undefined) return undefined;
   const names: string[] = [];
@@ -70,15 +78,22 @@ async function namesIn(records: RecordStore): Promise<string[] | undefined> {
   }
 }
 
-function progressOf(entries: readonly Entry[]): Omit<SagaStatus, 'name' | 'id'> {
-  const [begun] = entries;
+function progressOf(entries: readonly Entry[], now: number): Omit<SagaStatus, 'name' | 'id'> {
+  const { version, at, warnAfterMs = STEP_STALL_MS } = entries[0] as BegunEntry<unknown>;
+  const last = entries.at(-1)!;
   const started = entries.findLast((entry) => entry.kind === 'started');
-  const troubled = entries.findLast((entry) => 'why' in entry) as { readonly why: string } | undefined;
+  const sinceResumed = entries.slice(entries.findLastIndex(({ kind }) => kind === 'resumed') + 1);
+  const attempts = sinceResumed.filter(
+    (entry) => entry.kind === 'started' && entry.step === started?.step && entry.direction === started.direction,
+  ).length;
+  // The last attempt without an outcome may still be running, but the ones before it have crashed.
+  const why = unfinishedAttempts(entries) > 1 ? CRASHED : entries.findLast((entry) => 'why' in entry)?.why;
   return {
-    version: (begun as Begun<unknown>).version,
-    state: entries.at(-1)?.kind === 'stuck' ? 'stuck' : 'running',
-    ...(started !== undefined && { step: started.step, direction: started.direction }),
-    ...(troubled !== undefined && { why: troubled.why }),
-    ...(begun !== undefined && 'at' in begun && begun.at !== undefined && { since: new Date(begun.at) }),
+    version,
+    state: last.kind === 'stuck' ? 'stuck' : 'running',
+    ...(started !== undefined && { step: started.step, direction: started.direction, attempts }),
+    ...(last.kind === 'started' && now - (last.at ?? now) > warnAfterMs && { isStalled: true }),
+    ...(why !== undefined && { why }),
+    ...(at !== undefined && { since: new Date(at) }),
   };
 }

@@ -1,9 +1,9 @@
-import type { Backend } from '../../ports/backend.ts';
-import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
-import { Notifier } from '../../runtime/async/notifier.ts';
+import { offAbort, onAbort } from '@quorate/patterns/base';
+import { Declarations } from '../../runtime/declarations.ts';
+import type { OutboxStore } from '../../ports/outbox-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
-import { REQUEST_TIMEOUT_MS, withTimeouts } from '../../runtime/intercept.ts';
+import { withTimeouts } from '../../runtime/intercept.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import {
   checkAbove,
@@ -21,9 +21,11 @@ import { Lock } from '../lock/lock.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import type { Deliver, Message } from './delivery.ts';
-import { RelayTerm } from './relay-term.ts';
+import { outboxStoreOf, unblockKey } from './dead-letters.ts';
+import { Relay } from './relay.ts';
+import { NewMessages } from './relay-config.ts';
 
-const RELAY: Names<RelayOptions> = {
+const RELAY_OPTIONS: Names<RelayOptions> = {
   sendMs: true,
   sendingMax: true,
   attemptsMax: true,
@@ -33,7 +35,7 @@ const RELAY: Names<RelayOptions> = {
   pollMs: true,
   ttlMs: true,
 };
-const PARKED: Names<DeadLetterOptions> = { limit: true, timeoutMs: true };
+const DEAD_LETTER_OPTIONS: Names<DeadLetterOptions> = { limit: true, timeoutMs: true };
 
 export type { Deliver, Delivery, Message } from './delivery.ts';
 
@@ -84,9 +86,10 @@ export interface DeadLetter<M = unknown> extends Message<M> {
 /** The transaction argument of {@link Outbox.send}: the driver's transaction, or undefined on `memory()`. */
 export type TxOf<Tx> = [Tx] extends [never] ? undefined : Tx;
 
-const bells = new WeakMap<Backend<never>, Notifier>();
-/** Once for each engine. */
-const warned = new WeakSet<object>();
+/** Whether a coordinator has warned about unknown properties of a message. */
+class SendWarnings {
+  hasWarned = false;
+}
 
 /**
  * A transactional outbox. Messages are written in the application's transaction, and delivered only if it commits.
@@ -97,22 +100,12 @@ export class Outbox<Tx = never, M = unknown> {
   readonly name: string;
   readonly #context: Context<Tx>;
   readonly #store: OutboxStore<Tx>;
-  readonly #bells: Notifier;
 
   /** @internal */
   constructor(context: Context<Tx>, name: string) {
     this.name = checkName(name);
     this.#context = context;
-    const { backend } = context;
-    const { outboxes } = backend as OutboxEngine<Tx>;
-    if (outboxes === undefined) {
-      const message = `${backend.name} does not support outboxes, which need transactions: use the PostgreSQL or MySQL database that holds your data`;
-      throw new EngineError('unsupported', message);
-    }
-    this.#store = outboxes;
-    const key = backend as unknown as Backend<never>;
-    this.#bells = bells.get(key) ?? new Notifier();
-    bells.set(key, this.#bells);
+    this.#store = outboxStoreOf(context);
   }
 
   /**
@@ -122,17 +115,17 @@ export class Outbox<Tx = never, M = unknown> {
   async send(tx: TxOf<Tx>, ...messages: readonly Message<M>[]): Promise<void> {
     const written = messages.map((message) => {
       if (Array.isArray(message)) throw invalid('send() does not take an array: call send(tx, ...messages)');
-      const { key, body, ...surplus } = message ?? {};
-      if (body !== undefined && Object.keys(surplus).length > 0 && !warned.has(this.#bells)) {
-        warned.add(this.#bells);
-        warnOfIgnored(surplus, 'a message has only key and body');
+      const { key, body, ...unknown } = message ?? {};
+      if (body !== undefined && Object.keys(unknown).length > 0 && !this.#context.state(SendWarnings).hasWarned) {
+        this.#context.state(SendWarnings).hasWarned = true;
+        warnOfIgnored(unknown, 'a message has only key and body');
       }
       return { id: randomId(this.#context.env), key: checkName(key, 'key'), body: checkJson('body', body) };
     });
     if (written.length > 0) await this.#store.append(tx as Tx, this.name, written);
     else if (isMessage(tx)) throw invalid('send() needs the transaction first, then the message');
-    // A relay in this process looks again soon, which is when the transaction has committed.
-    this.#bells.ring(this.name);
+    // A relay in this process polls again after a short delay, by which time the transaction has usually committed.
+    this.#context.state(NewMessages).ring(this.name);
   }
 
   /**
@@ -141,28 +134,47 @@ export class Outbox<Tx = never, M = unknown> {
    */
   async relay(deliver: Deliver<M>, options: RelayOptions = {}): Promise<void> {
     checkFunction('deliver', deliver);
-    checkKnown('outbox.relay', options, RELAY);
-    const { signal, ttlMs, pollMs = 500, ...rest } = copyOf(options, RELAY);
+    checkKnown('outbox.relay', options, RELAY_OPTIONS);
+    const { signal, ttlMs, pollMs = 500, ...rest } = copyOf(options, RELAY_OPTIONS);
     checkAbove('pollMs', pollMs, 0);
-    checkAbove('sendMs', rest.sendMs ?? 1, 0);
+    const sendMs = checkAbove('sendMs', rest.sendMs ?? 30_000, 0);
     for (const name of ['sendingMax', 'attemptsMax'] as const) checkFrom(name, rest[name] ?? 1, 1);
     if (rest.delayMs !== undefined) checkFunction('delayMs', rest.delayMs);
     if (![undefined, 'hold-key', 'skip'].includes(rest.whenPoisoned))
       throw invalid(`whenPoisoned must be 'hold-key' or 'skip', not ${shown(rest.whenPoisoned)}`);
-    const { env, backend } = this.#context;
-    const lock = new Lock(this.#context, `outbox/${this.name}`, ttlMs === undefined ? {} : { ttlMs });
-    const own = { store: this.#store, outbox: this.name, bells: this.#bells };
-    const runCallback = <T>(callback: () => Promise<T>): Promise<T> => this.#context.runCallback(callback);
-    const parts = { ...own, env, runCallback, engine: backend.name, records: backend.records, deliver, pollMs };
-    const serve = async (term: LockHandle<Tx>): Promise<void> => {
-      for (let isOver = false; !isOver; ) isOver = await new RelayTerm(parts, rest, term).run();
+    const [context, name] = [this.#context, this.name];
+    const lock = new Lock(context, `outbox/${name}`, ttlMs === undefined ? {} : { ttlMs });
+    const config = { context, name, store: this.#store, deliver, pollMs, sendMs, options: rest };
+    const lead = async (lease: LockHandle<Tx>): Promise<void> => {
+      while ((await new Relay(config, lease).run()) === 'restart');
     };
+    const declaration = this.#declareRelay(deliver, signal);
     try {
-      await new Election(lock, env).run((term) => outsideAll(() => serve(term)), { signal });
+      await new Election(lock, context.env).run((lease) => outsideAll(() => lead(lease)), { signal });
     } catch (error) {
       const isClosed = error instanceof EngineError && error.code === 'closed';
       if (!isClosed && signal?.aborted !== true) throw error;
+    } finally {
+      declaration[Symbol.dispose]();
     }
+  }
+
+  /** Reports a second relay with another function. One whose signal has aborted no longer counts while it drains. */
+  #declareRelay(deliver: Deliver<M>, signal: AbortSignal | undefined): Disposable {
+    const declarations = this.#context.state(Declarations);
+    const declaration = declarations.add('outbox', this.name, [deliver]);
+    if (signal?.aborted !== true && declarations.isDuplicate('outbox', this.name)) {
+      const message = `outbox ${this.name} has two relays in this process, and each message goes to only one of them: use one outbox per receiver`;
+      declarations.reportDuplicate('outbox', this.name, message);
+    }
+    const listener = {
+      handleEvent(): void {
+        offAbort(signal, listener);
+        declaration[Symbol.dispose]();
+      },
+    };
+    onAbort(signal, listener);
+    return { [Symbol.dispose]: listener.handleEvent };
   }
 
   /**
@@ -170,11 +182,11 @@ export class Outbox<Tx = never, M = unknown> {
    * that is not valid JSON, after a manual edit, is returned as a string.
    */
   async deadLetters(options: DeadLetterOptions = {}): Promise<readonly DeadLetter<M>[]> {
-    checkKnown('outbox.deadLetters', options, PARKED);
+    checkKnown('outbox.deadLetters', options, DEAD_LETTER_OPTIONS);
     const { limit = 100, timeoutMs } = options;
     if (timeoutMs !== undefined) checkAbove('timeoutMs', timeoutMs, 0);
     if (!Number.isSafeInteger(checkAbove('limit', limit, 0))) throw invalid(`limit must be an integer, not ${limit}`);
-    const found = await this.#inTime(timeoutMs).parked(this.name, limit);
+    const found = await withTimeouts(this.#context.env, this.#store as OutboxStore<never>, timeoutMs).parked(this.name, limit);
     return found.map((each) => ({ ...each, body: parsedOrText(each.body) as M }));
   }
 
@@ -187,31 +199,16 @@ export class Outbox<Tx = never, M = unknown> {
    * Requeues the dead letters of `key`, followed by the messages that they block. Returns the number of dead letters.
    */
   retry(key: string): Promise<number> {
-    return this.#unpark(key, false);
+    return unblockKey(this.#context, this.name, key, 'retry');
   }
 
   /** Deletes the dead letters of `key` and unblocks the messages behind them. Returns the number of dead letters. */
   drop(key: string): Promise<number> {
-    return this.#unpark(key, true);
-  }
-
-  async #unpark(key: string, drops: boolean): Promise<number> {
-    checkName(key, 'key');
-    const unpark = (): Promise<number> => this.#inTime().unpark(this.name, key, drops);
-    const count = await this.#context.limiters
-      .calls('outbox')
-      .run(unpark, { what: `${key} of ${this.name}`, shedAfterMs: REQUEST_TIMEOUT_MS });
-    this.#bells.ring(this.name);
-    return count;
-  }
-
-  /** For questions; what is written in the caller's transaction takes its time. */
-  #inTime(timeoutMs?: number): OutboxStore<never> {
-    return withTimeouts(this.#context.env, this.#store as unknown as OutboxStore<never>, timeoutMs);
+    return unblockKey(this.#context, this.name, key, 'drop');
   }
 }
 
-/** Given without a transaction, it would not be sent, and nobody would know. */
+/** Detects a message in the place of the transaction, which would otherwise be dropped silently. */
 function isMessage(tx: unknown): boolean {
   const { key, body } = (tx ?? {}) as Partial<Message>;
   return typeof key === 'string' && body !== undefined;

@@ -40,6 +40,6 @@ test.each([
 test('reads grow also when a pool that was quick has become busy', () => {
   const size = new ReadSize();
   const full = [{ id: '', key: '', body: '', position: 1, isLastThatFits: true }] as const;
-  for (const tookMs of [5, ...Array(10).fill(900)]) size.answered(full, tookMs);
+  for (const tookMs of [5, ...Array(10).fill(900)]) size.succeeded(full, tookMs);
   expect(size.bytes).toBe(8 * 1024 * 1024);
 });

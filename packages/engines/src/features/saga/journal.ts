@@ -1,129 +1,164 @@
-/** What is kept of sagas in the engine: their journals, who runs them, and how they ended. All of it is written under the lease of who runs them. */
+/** The stored form of sagas, and the writes of the process that runs them. The property names are part of the format. */
 import type { SagaLog, SagaRecord } from '@quorate/patterns/transactions';
-import type { Backend } from '../../ports/backend.ts';
-import { type EngineEnv, sleep, withTimeout } from '../../runtime/async/time.ts';
-import { DENIED_MS, isDenied } from '../../runtime/errors/classify.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
+import type { StoredRecord } from '../../ports/backend.ts';
+import { retry } from '../../runtime/async/retry.ts';
+import { withTimeout } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { DENIED_MS, isDenied, isTransient } from '../../runtime/errors/classify.ts';
+import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import type { ConcurrencyLimiter } from '../../runtime/limiter/concurrency-limiter.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import type { Edition } from './steps.ts';
+
+/** The version and the step names that a saga started with. */
+export interface StepList {
+  readonly version: number;
+  readonly steps: readonly string[];
+}
 
 /**
- * `by`: the attempt to begin it, so that one whose answer was lost knows its own, and who takes over knows whose it is. `at`: by the clock of who began it, for people who look; earlier versions left it out.
+ * Ties a saga to one slot. The same random id is in its `open` record and in the journal entry that started or resumed
+ * it there. An `open` record whose id is not the journal's latest is obsolete. Older versions may have omitted it.
  */
-export type Begun<I> = {
-  readonly kind: 'begun';
-  readonly input: I;
-  readonly by: string;
-  readonly at?: number;
-} & Edition;
-
-/** Of the record that says that a saga is open at a place, and of those with which it was begun or let go on from there. Earlier versions left it out of all but the first. */
 export interface Claim {
   readonly by?: string | undefined;
 }
 
-const TIMEOUT_MS = 5000;
-const AGAIN_MS = 100;
-/** Entries in one answer. */
-const READ_MAX = 200;
+/** The first entry of a journal. */
+export interface BegunEntry<I> extends StepList {
+  readonly kind: 'begun';
+  readonly input: I;
+  /** See {@link Claim}. */
+  readonly by: string;
+  /** The writer's wall-clock time, for inspection only. Older versions omitted it. */
+  readonly at?: number;
+  /** The option of that name, if it was set. For inspection only. */
+  readonly warnAfterMs?: number | undefined;
+}
+
+const RETRY_MS = 100;
+const TIMEOUT_MAX_MS = 5 * REQUEST_TIMEOUT_MS;
+const ENTRIES_PER_READ = 200;
 
 export const encode = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value));
 export const decode = <T>(bytes: Uint8Array): T => JSON.parse(new TextDecoder().decode(bytes)) as T;
 
-/** All of a journal. `read`: gives at most `limit` entries. */
+/** Reads a whole journal, page by page. */
 export async function readJournal<I, R>(
-  read: (from: bigint, limit: number) => Promise<readonly Uint8Array[]>,
+  readPage: (from: bigint, limit: number) => Promise<readonly Uint8Array[]>,
 ): Promise<readonly SagaRecord<I, R>[]> {
-  const records: SagaRecord<I, R>[] = [];
+  const entries: SagaRecord<I, R>[] = [];
   for (;;) {
-    const entries = await read(BigInt(records.length), READ_MAX);
-    for (const entry of entries) records.push(decode(entry));
-    if (entries.length < READ_MAX) return records;
+    const page = await readPage(BigInt(entries.length), ENTRIES_PER_READ);
+    for (const entry of page) entries.push(decode(entry));
+    if (page.length < ENTRIES_PER_READ) return entries;
   }
 }
 
+/** Reads and writes journals and records under one lease. Writes are fenced, and requests are retried while it lasts. */
 export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
-  readonly #engine: Backend<Tx>;
-  readonly #env: EngineEnv;
-  readonly #held: LockHandle<Tx>;
-  readonly #pace: ConcurrencyLimiter;
+  readonly #context: Context<Tx>;
+  readonly #lease: LockHandle<Tx>;
+  readonly #limiter: ConcurrencyLimiter;
 
-  constructor(engine: Backend<Tx>, env: EngineEnv, held: LockHandle<Tx>, pace: ConcurrencyLimiter) {
-    this.#pace = pace;
-    this.#engine = engine;
-    this.#env = env;
-    this.#held = held;
+  constructor(context: Context<Tx>, lease: LockHandle<Tx>, limiter: ConcurrencyLimiter) {
+    this.#context = context;
+    this.#lease = lease;
+    this.#limiter = limiter;
   }
 
-  async read(log: string): Promise<readonly SagaRecord<I, R>[]> {
-    return readJournal((from, limit) => this.#insist(`reading ${log}`, () => this.#engine.logs.read(log, from, limit)));
+  read(log: string): Promise<readonly SagaRecord<I, R>[]> {
+    const { logs } = this.#context.backend;
+    return readJournal((from, limit) => this.#request(`reading ${log}`, () => logs.read(log, from, limit)));
   }
 
-  async append(log: string, position: number, record: (SagaRecord<I, R> & Claim) | Begun<I>): Promise<boolean> {
-    // What is under way may still say what came of it; nothing else is begun.
-    if (record.kind === 'started') this.#held.signal.throwIfAborted();
-    // Another runner may write the same record. No reader looks at the nonce, and earlier versions left it out.
-    const entry = encode({ ...record, nonce: randomId(this.#env) });
-    const { logs } = this.#engine;
+  async append(log: string, position: number, record: (SagaRecord<I, R> & Claim) | BegunEntry<I>): Promise<boolean> {
+    const { backend, env } = this.#context;
+    const isStart = record.kind === 'started';
+    // After the holder was asked to stop, a step in progress may still record its outcome, but no step starts.
+    if (isStart) this.#lease.signal.throwIfAborted();
+    // The nonce tells this entry from an equal one of another runner. `at` is for inspection. Readers need neither.
+    const entry = encode({ ...record, ...(isStart && { at: env.clock.wall() }), nonce: randomId(env) });
     const write = async (): Promise<boolean> => {
-      if (await logs.append(log, BigInt(position), entry, this.#held)) return true;
-      // It may be this one, whose answer was lost: also a proxy may have sent it twice.
-      const [present] = await logs.read(log, BigInt(position), 1);
+      if (await backend.logs.append(log, BigInt(position), entry, this.#lease)) return true;
+      // The entry at that position may be this one, if a response was lost or a proxy repeated the request.
+      const [present] = await backend.logs.read(log, BigInt(position), 1);
       return present !== undefined && present.length === entry.length && present.every((byte, i) => byte === entry[i]);
     };
-    return this.#insist(`writing ${log}`, write, entry.length);
+    return this.#request(`writing ${log}`, write, entry.length);
   }
 
-  /** Does nothing where engines cannot: then it stays. */
-  async remove(log: string): Promise<void> {
-    await this.#insist(`removing ${log}`, async () => this.#engine.logs.remove?.(log, this.#held));
+  /** Does nothing if the backend cannot delete logs. */
+  async deleteLog(log: string): Promise<void> {
+    await this.#request(`removing ${log}`, async () => this.#context.backend.logs.remove?.(log, this.#lease));
   }
 
+  getStored(key: string): Promise<StoredRecord | undefined> {
+    return this.#request(`reading ${key}`, () => this.#context.backend.records.get(key));
+  }
+
+  /** An empty record counts as absent, because some tools create empty keys to represent folders. */
   async get<T>(key: string): Promise<T | undefined> {
-    const stored = await this.#insist(`reading ${key}`, () => this.#engine.records.get(key));
-    // Empty: as the folders that tools make in Consul.
+    const stored = await this.getStored(key);
     return stored?.value.length ? decode<T>(stored.value) : undefined;
   }
 
-  /** What follows `prefix` in the keys that begin so. */
+  /** Returns the keys that start with `prefix`, without it. */
   async list(prefix: string): Promise<string[]> {
-    const found = await this.#insist(`listing ${prefix}`, () => this.#engine.records.list(prefix));
+    const found = await this.#request(`listing ${prefix}`, () => this.#context.backend.records.list(prefix));
     return found.map(({ key }) => key.slice(prefix.length));
   }
 
-  /** A record that is written once. False when there is one already. */
-  async note(key: string, value: unknown): Promise<boolean> {
-    const { records } = this.#engine;
+  /** Returns false if the record exists. */
+  async create(key: string, value: unknown): Promise<boolean> {
+    const { records } = this.#context.backend;
     const bytes = encode(value);
-    return (await this.#insist(`writing ${key}`, () => records.put(key, bytes, 0n, this.#held), bytes.length)).stored;
+    return (await this.#request(`writing ${key}`, () => records.put(key, bytes, 0n, this.#lease), bytes.length)).stored;
   }
 
-  /** One write in each attempt: one that was given up must not go on at its late answer, and remove what has been noted since. */
-  async forget(key: string): Promise<void> {
-    const { records } = this.#engine;
+  /**
+   * Deletes a record whatever its revision. Each request makes only one write, because a request that has timed out
+   * must not continue on its late response and delete a newer record.
+   */
+  async delete(key: string): Promise<void> {
+    const { records } = this.#context.backend;
     for (let revision = 0n; ; ) {
-      const answer = await this.#insist(`removing ${key}`, () => records.put(key, undefined, revision, this.#held));
-      if (answer.stored || answer.revision === 0n) return;
-      revision = answer.revision;
+      const result = await this.#request(`removing ${key}`, () => records.put(key, undefined, revision, this.#lease));
+      if (result.stored || result.revision === 0n) return;
+      revision = result.revision;
     }
   }
 
-  /** As long as the lease lasts nobody else goes on with a saga, so this one must not give up. */
-  async #insist<T>(what: string, call: () => Promise<T>, bytes: number = 0): Promise<T> {
-    for (let denials = 0, limitMs = TIMEOUT_MS; ; ) {
-      try {
-        return await this.#pace.run(() => withTimeout(this.#env, limitMs, what, call));
-      } catch (error) {
-        // It may take several round trips, on a link that is quick enough for the one which keeps the lease.
-        if (Object(error).code === 'timed-out') limitMs = Math.min(limitMs + TIMEOUT_MS, 5 * TIMEOUT_MS);
-        const mayPass = isDenied(error, bytes)
-          ? ++denials < DENIED_MS / AGAIN_MS
-          : error instanceof EngineError && error.retryable;
-        if (!mayPass || this.#held.hasEnded) throw error;
-      }
-      await sleep(this.#env, AGAIN_MS);
-    }
+  /** Writes the `open` record of a saga. If there is one already, returns its claim. */
+  async claim(openKey: string): Promise<Claim> {
+    const claim = { by: randomId(this.#context.env) };
+    return (await this.create(openKey, claim)) ? claim : ((await this.get<Claim>(openKey)) ?? claim);
+  }
+
+  /**
+   * Assigns a stuck saga to this lease's slot. `resume` writes the claim into the journal, and returns false if another
+   * process has resumed the saga first.
+   */
+  async reopen(openKey: string, resume: (claim: Claim) => Promise<boolean>): Promise<boolean> {
+    const earlier = await this.get<Claim>(openKey);
+    // A record that existed before is left for its runner to delete.
+    if (earlier !== undefined) return resume(earlier);
+    const isResumed = await resume(await this.claim(openKey));
+    if (!isResumed) await this.delete(openKey);
+    return isResumed;
+  }
+
+  /** No other process can continue a saga while this lease lasts, so a request is not given up before it ends. */
+  #request<T>(what: string, send: () => Promise<T>, bytes: number = 0): Promise<T> {
+    const { env } = this.#context;
+    let [denials, timeoutMs] = [0, REQUEST_TIMEOUT_MS];
+    const retryIf = (error: unknown): boolean => {
+      // A request may need several round trips on a connection that is just fast enough for a renewal's single one.
+      if (Object(error).code === 'timed-out') timeoutMs = Math.min(timeoutMs + REQUEST_TIMEOUT_MS, TIMEOUT_MAX_MS);
+      const mayRecover = isDenied(error, bytes) ? ++denials < DENIED_MS / RETRY_MS : isTransient(error);
+      return mayRecover && !this.#lease.hasEnded;
+    };
+    const attempt = (): Promise<T> => this.#limiter.run(() => withTimeout(env, timeoutMs, what, send));
+    return retry(env, attempt, { delayMs: RETRY_MS, retryIf });
   }
 }

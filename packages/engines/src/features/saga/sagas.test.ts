@@ -6,7 +6,7 @@ import { Coordinator } from '../../coordinator.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { ordered } from './orders.fixture.ts';
-import type { SagaResult } from './worker.ts';
+import type { SagaResult } from './results.ts';
 
 const shown = (end: SagaResult<unknown>): unknown => (end.kind === 'completed' ? [...end.results] : end);
 

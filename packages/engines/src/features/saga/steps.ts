@@ -1,12 +1,7 @@
-/** What an application says of its sagas, as a plan of the kernel. */
-import { fieldOf, reasonOf } from '@quorate/patterns/base';
+/** The steps of a saga as the application writes them, and their validation. */
 import { type SagaCall, SagaPlan, type SagaScope, type SagaStep, type SagaUndo } from '@quorate/patterns/transactions';
-import { isPermanent, isQuorateError } from '../../runtime/errors/classify.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
-import { Operation, type OperationCall } from '../../runtime/tracing/operation.ts';
 import { checkAbove, checkFunction, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
-import { checkResult } from '../../runtime/validation/json.ts';
-import { awaitAll, warnIfUnfinished } from '../../runtime/validation/results.ts';
 
 /** What a saga step receives from the coordinator. */
 export interface StepTools<Tx> {
@@ -49,154 +44,53 @@ export interface Step<Tx = never, I = unknown, R = unknown> {
   readonly attemptsMax?: number;
 }
 
-const STEP_KNOWN: Names<Step> = { name: true, run: true, compensate: true, kind: true, attemptsMax: true };
+const STEP_PROPERTIES: Names<Step> = { name: true, run: true, compensate: true, kind: true, attemptsMax: true };
 
-/** A `compensate` that is misspelt would make a step of it that is never undone. */
+/** Rejects unknown properties too, because a misspelt `compensate` would leave a step that is never undone. */
 export function checkSteps<Tx, I, R>(steps: readonly Step<Tx, I, R>[]): void {
   if (!Array.isArray(steps)) throw invalid(`steps must be an array, not ${shown(steps)}`);
   for (const step of steps) {
     if (typeof step !== 'object' || step === null) throw invalid(`a step must be an object, not ${shown(step)}`);
     const { name, run, compensate, kind, attemptsMax } = step as Step;
     const what = `step ${checkName(name, 'the name of a step')}`;
-    // What is made of a class may have more to itself.
-    if (Object.getPrototypeOf(step) === Object.prototype) checkKnown(what, step, STEP_KNOWN);
+    // An instance of a class may have properties of its own.
+    if (Object.getPrototypeOf(step) === Object.prototype) checkKnown(what, step, STEP_PROPERTIES);
     checkFunction(`run of ${what}`, run);
     if (compensate !== undefined) checkFunction(`compensate of ${what}`, compensate);
     if (attemptsMax !== undefined) checkAbove(`attemptsMax of ${what}`, attemptsMax, 0);
     if (![undefined, 'compensatable', 'pivot', 'retriable'].includes(kind))
       throw invalid(`kind of ${what} must be 'pivot' or 'retriable', not ${shown(kind)}`);
   }
+  // The kernel validates their names and order. This plan is never run.
+  planOf(steps, undefined as never);
 }
 
-/** Together with the pauses between them: whom a step calls may be away for an hour. */
-const INSIST_MAX = 20;
+/** The attempts of a step that cannot be compensated, and of a compensation. With their delays they span an hour. */
+const PERSISTENT_ATTEMPTS_MAX = 20;
 
-export interface CallTools<Tx> extends StepTools<Tx> {
-  /** Calls the step when it is its turn. */
-  begin<T>(work: () => T | Promise<T>): Promise<T>;
-  /** Its `once` is done, or under way. */
-  mayHaveWritten(): boolean;
-  /** Refuses further `once`, and waits for those under way: what they write must not come after the next attempt, or after the undoing. */
-  end(): Promise<unknown>;
-  /** Told what the call has failed with. */
-  failed(error: unknown): void;
+/** How the steps of a plan are called. */
+export interface StepCaller<Tx, I, R> {
+  run(step: Step<Tx, I, R>, scope: SagaScope<I, R>, call: SagaCall): Promise<R>;
+  compensate(step: Step<Tx, I, R>, scope: SagaScope<I, R>, call: SagaUndo): Promise<void>;
 }
 
-export type ToolsOf<Tx> = (key: string) => CallTools<Tx>;
-
-/** Whose steps they are, for those who look on. */
-export type SagasNamed = Pick<OperationCall<'saga.step'>, 'engine' | 'name'>;
-
-const OPERATION = new Operation('saga.step');
-
-/**
- * An error that says `not-applied` speaks of one call within the step, not of what the step has done before. Believed, it would let the next attempt do that again
- * under a new key, and nobody would undo it. So that of a lock, a limit or a breaker is never believed, and after `once` has written, only a refusal of the application's own.
- */
-function ofWholeStep(error: unknown): unknown {
-  const [outcome, retryable] = [fieldOf(error, 'outcome'), fieldOf(error, 'retryable')];
-  const isRefusal = retryable === false && !isQuorateError(error);
-  const mayPass = retryable === false && !isPermanent(error);
-  if (!mayPass && (outcome !== 'not-applied' || isRefusal)) return error;
-  return Object.assign(new Error(reasonOf(error), { cause: error }), {
-    outcome: 'unknown',
-    retryable: mayPass || retryable,
-  });
-}
-
-/** What a step gives, so that the journal can keep it. An error of one that is cut off says nothing of the step: it goes on elsewhere. */
-async function outcome<Tx, R>(
-  step: { readonly name: string },
-  { begin, mayHaveWritten, end, failed, ...tools }: CallTools<Tx>,
-  work: (tools: StepTools<Tx>) => R | Promise<R>,
-): Promise<R> {
-  let result: R;
-  try {
-    try {
-      result = await awaitAll(await begin(() => work(tools)));
-    } finally {
-      await end();
-    }
-  } catch (error) {
-    failed(error);
-    if (tools.signal.aborted)
-      throw Object.assign(new Error('the step was interrupted on this instance', { cause: tools.signal.reason }), {
-        name: 'AbortError',
-      });
-    throw isQuorateError(error) || mayHaveWritten() ? ofWholeStep(error) : error;
-  }
-  try {
-    warnIfUnfinished('a saga step', result, true);
-    // Later steps get it as they would after a crash, and all who ask for the end as those who come later.
-    return result === undefined
-      ? result
-      : (JSON.parse(checkResult(step, `the result of step ${step.name}`, result)) as R);
-  } catch (cause) {
-    // It has been done, and will not be better the next time.
-    throw new EngineError('invalid-argument', (cause as Error).message, { cause, outcome: 'unknown' });
-  }
-}
-
-/** What a step changes in it is in no journal: later ones would see it only unless there is a crash. */
-const ownCopy = <I, R>(scope: SagaScope<I, R>): SagaScope<I, R> => structuredClone(scope);
-
-export function planOf<Tx, I, R>(
-  steps: readonly Step<Tx, I, R>[],
-  toolsOf: ToolsOf<Tx>,
-  sagas: SagasNamed,
-): SagaPlan<I, R> {
-  const observed = <T>(
-    step: string,
-    direction: 'forward' | 'back',
-    { key, attempt }: SagaCall,
-    work: () => Promise<T>,
-  ): Promise<T> => (OPERATION.isObserved ? OPERATION.trace({ ...sagas, step, direction, key, attempt }, work) : work());
+/** Builds the kernel's plan, deriving the role of each step. Throws if the steps are in an impossible order. */
+export function planOf<Tx, I, R>(steps: readonly Step<Tx, I, R>[], caller: StepCaller<Tx, I, R>): SagaPlan<I, R> {
   const pivot = steps.findIndex(({ compensate }) => compensate === undefined);
   const planned = steps.map((step, index): SagaStep<I, R> => {
     const { name, attemptsMax } = step;
-    const shared = {
+    const common = {
       name,
-      run(scope: SagaScope<I, R>, call: SagaCall): Promise<R> {
-        const run = (): Promise<R> =>
-          outcome(step, toolsOf(call.key), (tools) => step.run(ownCopy(scope), { ...call, ...tools }));
-        return observed(name, 'forward', call, run);
-      },
-      ...(attemptsMax === undefined ? {} : { attemptsMax }),
+      run: (scope: SagaScope<I, R>, call: SagaCall) => caller.run(step, scope, call),
+      ...(attemptsMax !== undefined && { attemptsMax }),
     };
     if (step.compensate === undefined)
-      return { ...shared, kind: step.kind ?? (index === pivot ? 'pivot' : 'retriable') };
-    const compensate = async (scope: SagaScope<I, R>, call: SagaUndo): Promise<void> => {
-      const undo = async (tools: StepTools<Tx>): Promise<void> =>
-        warnIfUnfinished(
-          'a saga step',
-          await awaitAll(await step.compensate!(ownCopy(scope), { ...call, ...tools })),
-          true,
-        );
-      await observed(name, 'back', call, () => outcome(step, toolsOf(call.key), undo));
-    };
-    return { ...shared, kind: 'compensatable', compensate };
+      return { ...common, kind: step.kind ?? (index === pivot ? 'pivot' : 'retriable') };
+    return { ...common, kind: 'compensatable', compensate: (scope, call) => caller.compensate(step, scope, call) };
   });
   try {
-    return new SagaPlan(planned, { insistMax: INSIST_MAX });
+    return new SagaPlan(planned, { insistMax: PERSISTENT_ATTEMPTS_MAX });
   } catch (cause) {
     throw new EngineError('invalid-argument', (cause as Error).message, { cause });
-  }
-}
-
-/** The steps with which a saga was begun, for those that were changed since. */
-export interface Edition {
-  readonly version: number;
-  readonly steps: readonly string[];
-}
-
-/** Going on with other steps than it was begun with would leave some out, or do some twice. */
-export class StrangeEdition extends EngineError {
-  /** The same for all sagas that were begun with it. */
-  readonly edition: string;
-
-  constructor(name: string, id: string, { version, steps }: Edition) {
-    const message = `saga ${id} of ${name} was started with version ${version} and steps ${steps.join(', ')}, which this program does not define: pass those steps as before: { ${version}: [ … ] } until such sagas have finished, and use a version other than ${version} for the current steps`;
-    super('mismatch', message);
-    this.edition = JSON.stringify([version, steps]);
   }
 }

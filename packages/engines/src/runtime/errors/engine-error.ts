@@ -42,6 +42,8 @@ export type EngineErrorCode =
  * - `scripts-unsupported`: the Redis server cannot run Lua scripts.
  * - `schema-outdated`: the feature needs a table that a later migration adds.
  * - `nested-transaction`: work inside `once()` tried to begin or end a transaction.
+ * - `serialization-failure`: the database rolled back a transaction because it conflicted with another.
+ * - `not-found`: there is no job or saga with that name or id.
  * - `no-response`: the server did not respond in time.
  * - `connection-closed`: the connection was closed or reset.
  * - `overloaded`: the request waited too long behind others in this process. The server may be healthy.
@@ -56,6 +58,8 @@ export type EngineErrorReason =
   | 'scripts-unsupported'
   | 'schema-outdated'
   | 'nested-transaction'
+  | 'serialization-failure'
+  | 'not-found'
   | 'no-response'
   | 'overloaded'
   | 'connection-closed';

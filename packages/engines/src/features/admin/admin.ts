@@ -1,0 +1,110 @@
+import type { Context } from '../../runtime/context.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import { checkAbove, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { type ControlledJob, requestExtraRun, setPaused } from '../cron/job-control.ts';
+import { JOB_PREFIX, type JobRecord } from '../cron/job-record.ts';
+import { JobStore } from '../cron/job-store.ts';
+import { StoredRules } from '../cron/stored-rules.ts';
+import { Lock } from '../lock/lock.ts';
+import { unblockKey } from '../outbox/dead-letters.ts';
+import { resumeStuckSaga } from '../saga/resume-stuck.ts';
+
+/** Options of the methods of {@link Admin}. */
+export interface AdminOptions {
+  /** Timeout of each request, in milliseconds. A request that times out may still take effect. Default 5,000. */
+  readonly timeoutMs?: number;
+}
+
+const OPTIONS: Names<AdminOptions> = { timeoutMs: true };
+
+/**
+ * Controls jobs, dead letters and sagas by name, from a process that does not have the application's code, such as a
+ * dashboard. The application's instances do the actual work. Get it from `shared.admin`.
+ *
+ * An unknown name rejects with the code `invalid-argument` and the reason `not-found`.
+ *
+ * @example
+ * for (const { name, id, state } of await shared.openSagas()) {
+ *   if (state === 'stuck') await shared.admin.retrySaga(name, id);
+ * }
+ */
+export class Admin {
+  readonly #context: Context<unknown>;
+
+  /** @internal */
+  constructor(context: Context<unknown>) {
+    this.#context = context;
+  }
+
+  /**
+   * Requests an extra run of a job, like `job.runNow()`. An instance starts it within a minute. Returns false if the
+   * job is running.
+   */
+  async runJob(name: string, options?: AdminOptions): Promise<boolean> {
+    return requestExtraRun(await this.#job(name, timeoutOf('runJob', options)));
+  }
+
+  /** Pauses a job on all instances, like `job.pause()`. A run in progress continues. */
+  async pauseJob(name: string, options?: AdminOptions): Promise<void> {
+    await setPaused(await this.#job(name, timeoutOf('pauseJob', options)), true);
+  }
+
+  /** Resumes a paused job, like `job.resume()`. Instances notice within a minute. */
+  async resumeJob(name: string, options?: AdminOptions): Promise<void> {
+    await setPaused(await this.#job(name, timeoutOf('resumeJob', options)), false);
+  }
+
+  /**
+   * Deletes the history and state of a job that is no longer declared. An instance that still declares it recreates it,
+   * unpaused. Rejects with `in-progress` while the job is running.
+   */
+  async removeJob(name: string, options?: AdminOptions): Promise<void> {
+    const { store, lock } = await this.#job(name, timeoutOf('removeJob', options));
+    const held = await lock.tryAcquire();
+    if (held === undefined)
+      throw new EngineError('in-progress', `job ${name} is running: remove it when it has ended`, { outcome: 'not-applied' });
+    try {
+      while (!(await store.delete((await store.read()).revision)));
+    } finally {
+      await held[Symbol.asyncDispose]();
+    }
+  }
+
+  /**
+   * Requeues the dead letters of `key`, like `outbox.retry()`, and returns their number, which may be 0. List them with
+   * `shared.outbox(name).deadLetters()`.
+   */
+  async retryDeadLetters(outbox: string, key: string, options?: AdminOptions): Promise<number> {
+    return unblockKey(this.#context, checkName(outbox), key, 'retry', timeoutOf('retryDeadLetters', options));
+  }
+
+  /** Deletes the dead letters of `key`, like `outbox.drop()`, and returns their number, which may be 0. */
+  async dropDeadLetters(outbox: string, key: string, options?: AdminOptions): Promise<number> {
+    return unblockKey(this.#context, checkName(outbox), key, 'drop', timeoutOf('dropDeadLetters', options));
+  }
+
+  /**
+   * Gives the failed step of a stuck saga a new set of attempts, and does not wait for the result. An instance that
+   * calls `recover()` continues it within its `pollMs`. Returns false if the saga is running or has ended.
+   */
+  async retrySaga(name: string, id: string, options?: AdminOptions): Promise<boolean> {
+    return resumeStuckSaga(this.#context, name, id, timeoutOf('retrySaga', options));
+  }
+
+  async #job(name: string, timeoutMs: number): Promise<ControlledJob> {
+    const store = new JobStore(this.#context, checkName(name), timeoutMs);
+    const resolve = (record: JobRecord | undefined): JobRecord => {
+      if (record !== undefined) return record;
+      throw new EngineError('invalid-argument', `there is no job ${name}`, { reason: 'not-found' });
+    };
+    const rules = await new StoredRules().of(resolve((await store.read()).record));
+    const lock = new Lock(this.#context, JOB_PREFIX + name, { timeoutMs });
+    return { store, lock, rules, isRunningHere: false, resolve };
+  }
+}
+
+function timeoutOf(method: string, options: AdminOptions = {}): number {
+  checkKnown(`admin.${method}`, options, OPTIONS);
+  return checkAbove('timeoutMs', options.timeoutMs ?? REQUEST_TIMEOUT_MS, 0);
+}

@@ -1,0 +1,30 @@
+import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
+import type { Context } from '../../runtime/context.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { REQUEST_TIMEOUT_MS, withTimeouts } from '../../runtime/intercept.ts';
+import { checkName } from '../../runtime/validation/arguments.ts';
+import { NewMessages } from './relay-config.ts';
+
+/** Throws `unsupported` if the backend has no outboxes. */
+export function outboxStoreOf<Tx>({ backend }: Context<Tx>): OutboxStore<Tx> {
+  const { outboxes } = backend as OutboxEngine<Tx>;
+  if (outboxes !== undefined) return outboxes;
+  const message = `${backend.name} does not support outboxes, which need transactions: use the PostgreSQL or MySQL database that holds your data`;
+  throw new EngineError('unsupported', message);
+}
+
+/** Requeues or deletes the dead letters of `key`, and unblocks the messages behind them. Returns their number. */
+export async function unblockKey(
+  context: Context<unknown>,
+  outbox: string,
+  key: string,
+  action: 'retry' | 'drop',
+  timeoutMs: number = REQUEST_TIMEOUT_MS,
+): Promise<number> {
+  checkName(key, 'key');
+  const store = withTimeouts(context.env, outboxStoreOf(context), timeoutMs);
+  const unpark = (): Promise<number> => store.unpark(outbox, key, action === 'drop');
+  const count = await context.limiters.calls('outbox').run(unpark, { what: `${key} of ${outbox}`, shedAfterMs: timeoutMs });
+  context.state(NewMessages).ring(outbox);
+  return count;
+}

@@ -1,0 +1,117 @@
+import { Instant, OwnContext, reasonOf } from '@quorate/patterns/base';
+import type { OutboxRelayInput } from '@quorate/patterns/transactions';
+import type { NumberedMessage } from '../../ports/outbox-store.ts';
+import { orAborted } from '../../runtime/async/or-aborted.ts';
+import { isPermanent, requestedDelayMs } from '../../runtime/errors/classify.ts';
+import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
+import { Operation } from '../../runtime/tracing/operation.ts';
+import { awaitAll, warnIfUnfinished } from '../../runtime/validation/results.ts';
+import type { Delivery } from './delivery.ts';
+import { rejectFailedResponse } from './failed-response.ts';
+import type { RelayConfig } from './relay-config.ts';
+import type { RelayWarnings } from './relay-warnings.ts';
+
+const DELIVER = new Operation('outbox.deliver');
+
+/** A mistaken `Retry-After` must not block a key for longer than this. */
+const REQUESTED_DELAY_MAX_MS = 3_600_000;
+
+type Result = OutboxRelayInput<NumberedMessage> & { readonly kind: 'delivered' | 'failed' };
+
+/** Calls the application's delivery function, with a timeout, and keeps track of the calls in flight. */
+export class Deliveries<Tx, M> {
+  readonly #config: RelayConfig<Tx, M>;
+  readonly #warnings: RelayWarnings;
+  readonly #onResult: (result: Result, message: NumberedMessage) => void;
+  readonly #inFlight = new Set<AbortController>();
+  /** A timer can fire in the async context of unrelated code, whose locks and tenant a delivery must not inherit. */
+  readonly #asyncContext = new OwnContext();
+  #successes = 0;
+
+  /** @param onResult Called a second time for a delivery that ends after its timeout. */
+  constructor(
+    config: RelayConfig<Tx, M>,
+    warnings: RelayWarnings,
+    onResult: (result: Result, message: NumberedMessage) => void,
+  ) {
+    this.#config = config;
+    this.#warnings = warnings;
+    this.#onResult = onResult;
+  }
+
+  /** Deliveries that have timed out are not counted. */
+  get inFlight(): number {
+    return this.#inFlight.size;
+  }
+
+  /** Resolves with whether the message was delivered. `mayStart` is checked after any wait for the event loop. */
+  attempt(message: NumberedMessage, attempt: number, mayStart: () => boolean): Promise<boolean> {
+    const start = (): Promise<boolean> => (mayStart() ? this.#attempt(message, attempt) : Promise.resolve(false));
+    return this.#asyncContext.run(() => this.#config.context.runCallback(start));
+  }
+
+  /** Reports a permanent failure on behalf of earlier relays, which crashed before they could count it. */
+  failWithoutAttempt(message: NumberedMessage, attempt: number, why: string): void {
+    const { context, name } = this.#config;
+    const { id, key, position } = message;
+    if (DELIVER.isObserved) DELIVER.begin({ engine: context.backend.name, name, id, key, attempt })(new Error(why));
+    this.#onResult({ kind: 'failed', position, isPoison: true, why, attempt }, message);
+  }
+
+  abortAll(reason: unknown): void {
+    for (const controller of this.#inFlight) controller.abort(reason);
+  }
+
+  async #attempt(message: NumberedMessage, attempt: number): Promise<boolean> {
+    const { context, sendMs } = this.#config;
+    const { id, key, body, position } = message;
+    const controller = new AbortController();
+    const successesBefore = this.#successes;
+    this.#inFlight.add(controller);
+    const timer = context.env.timers.at(Instant.add(context.env.clock.monotonic(), sendMs), () => {
+      controller.abort(new EngineError('timed-out', `message ${id} was not delivered within ${sendMs} ms`));
+      const mayHaveQueued = this.#successes > successesBefore && this.inFlight > 1;
+      this.#warnings.timedOut(id, sendMs, mayHaveQueued ? this.inFlight : undefined);
+      // The function may never settle, so its slot is freed now.
+      this.#inFlight.delete(controller);
+      this.#onResult({ kind: 'failed', position, isPoison: false, why: 'the delivery timed out', attempt }, message);
+    });
+    let result: Result = { kind: 'delivered', position };
+    try {
+      await this.#call({ id, key, body: bodyOf(body) as M, position, attempt, signal: controller.signal });
+      this.#successes += 1;
+    } catch (error) {
+      const retryAfterMs = requestedDelayMs(error, REQUESTED_DELAY_MAX_MS);
+      result = { kind: 'failed', position, isPoison: isPermanent(error), why: reasonOf(error), attempt, retryAfterMs };
+    }
+    timer[Symbol.dispose]();
+    this.#inFlight.delete(controller);
+    this.#onResult(result, message);
+    return result.kind === 'delivered';
+  }
+
+  async #call(delivery: Delivery<M>): Promise<void> {
+    const { context, name, deliver } = this.#config;
+    const { id, key, attempt, signal } = delivery;
+    const call = async (): Promise<unknown> => rejectFailedResponse(context.env, await awaitAll(await deliver(delivery)));
+    let result: Promise<unknown> | undefined;
+    if (DELIVER.isObserved) {
+      const traced = (): Promise<unknown> => {
+        result = call();
+        // Observers see an aborted delivery as failed, even if the function never settles.
+        return orAborted(result, signal);
+      };
+      DELIVER.trace({ engine: context.backend.name, name, id, key, attempt }, traced).catch(() => {});
+    }
+    warnIfUnfinished('the delivery of a message', await (result ?? call()));
+  }
+}
+
+/** A body that a manual edit has corrupted fails permanently. */
+function bodyOf(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw invalid('the message body is not valid JSON: fix the row, then call retry()');
+  }
+}

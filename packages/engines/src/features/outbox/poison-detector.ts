@@ -1,0 +1,167 @@
+/**
+ * Finds a message whose delivery crashes the process, and would crash each later relay too. A relay writes a crash
+ * record before its first delivery, and deletes it once it has survived for a while. If the last two relays left their
+ * record behind, messages are delivered one at a time, and the record names the current one. The next crash then counts
+ * against that message. See docs/decisions/0020.
+ */
+import { Instant } from '@quorate/patterns/base';
+import { sleepUnlessAborted } from '../../runtime/async/time.ts';
+import { CrashWatch } from '../../runtime/process/crash-watch.ts';
+import type { LockHandle } from '../lock/lock-handle.ts';
+import { type CrashRecord, CrashRecordStore, INTERRUPTED } from './crash-record.ts';
+import type { RelayConfig } from './relay-config.ts';
+import type { RelayWarnings } from './relay-warnings.ts';
+
+export interface Candidate {
+  /** Identifies the message across relays. */
+  readonly id: string;
+  /** Resolves with whether the message was delivered. */
+  deliver(): Promise<boolean>;
+  deadLetter(why: string): void;
+}
+
+interface Queued extends Candidate {
+  /** Settles the `admit` call like its delivery, or immediately if there is none. */
+  resolve(delivery?: Promise<unknown>): void;
+}
+
+/** Isolation starts after this many consecutive crashes. A single one can have any cause. */
+const CRASHES_TOLERATED = 2;
+/** The crashes after which a message is dead-lettered, unless `attemptsMax` is set. */
+const CRASHES_MAX = 3;
+/** A relay has survived when it has been idle for `IDLE_MS`, and at the latest after `WATCH_MS`. */
+const IDLE_MS = 1000;
+const WATCH_MS = 60_000;
+/** It has also survived after this many isolated deliveries, because the culprit is among the oldest messages. */
+const TURNS_MAX = 128;
+/** After this time the next delivery starts anyway, since a receiver may hang. It doubles with each further crash. */
+const TURN_MS = 2500;
+/** A failed delivery keeps its turn for this fraction of that time, because what it left behind may throw soon after. */
+const LINGER_FRACTION = 0.1;
+/** The total of that for messages that were never blamed. Many failures must not keep the culprit from its turn. */
+const LINGER_TOTAL_MS = 3000;
+
+export class PoisonDetector<Tx> {
+  readonly #config: RelayConfig<Tx>;
+  readonly #warnings: RelayWarnings;
+  readonly #store: CrashRecordStore<Tx>;
+  readonly #crashWatch: CrashWatch;
+  /** Aborts when the watch is over. Deliveries then pass straight through. */
+  readonly #over = new AbortController();
+  /** Undefined before the first delivery. */
+  #record: Promise<CrashRecord | undefined> | undefined;
+  #lastWrite: Promise<void> | undefined;
+  readonly #queue: Queued[] = [];
+  #isDrainingQueue = false;
+  #turns = 0;
+  #lingeredMs = 0;
+  /** The deliveries that are queued or in flight. */
+  #admitted = 0;
+  #idleTimer: Disposable | undefined;
+  #watchTimer: Disposable | undefined;
+
+  constructor(config: RelayConfig<Tx>, lease: LockHandle<Tx>, warnings: RelayWarnings) {
+    this.#config = config;
+    this.#warnings = warnings;
+    this.#store = new CrashRecordStore(config.context, config.name, lease);
+    this.#crashWatch = new CrashWatch(config.context.env);
+  }
+
+  /** Delivers the message now or in its turn, or dead-letters it. */
+  admit(candidate: Candidate): Promise<unknown> {
+    return this.#over.signal.aborted ? candidate.deliver() : this.#watch(candidate);
+  }
+
+  /** Ends the watch because the relay stops. After an uncaught error, that counts as a crash. Never rejects. */
+  stop(): Promise<void> {
+    if (this.#crashWatch.recentError !== undefined) return this.#finish(async () => {});
+    const record = this.#admitted > 0 ? INTERRUPTED : undefined;
+    return this.#finish(() => this.#store.write(record));
+  }
+
+  readonly #survived = (): void => void this.#finish(() => this.#store.write(undefined));
+
+  #finish(write: () => Promise<void>): Promise<void> {
+    this.#over.abort();
+    this.#idleTimer?.[Symbol.dispose]();
+    this.#watchTimer?.[Symbol.dispose]();
+    this.#crashWatch[Symbol.dispose]();
+    this.#lastWrite ??= Promise.resolve(this.#record).then((record) => record && write());
+    return this.#lastWrite;
+  }
+
+  async #watch(candidate: Candidate): Promise<void> {
+    this.#admitted += 1;
+    this.#idleTimer?.[Symbol.dispose]();
+    this.#watchTimer ??= this.#surviveAfter(WATCH_MS);
+    try {
+      this.#record ??= this.#store.begin(() => !this.#over.signal.aborted && this.#crashWatch.includeRejections());
+      const record = await this.#record;
+      if (record === undefined || record.relays <= CRASHES_TOLERATED) return void (await candidate.deliver());
+      await new Promise((resolve) => {
+        this.#queue.push({ ...candidate, resolve });
+        if (!this.#isDrainingQueue) void this.#drainQueue(record);
+      });
+    } finally {
+      this.#admitted -= 1;
+      this.#surviveIfIdle();
+    }
+  }
+
+  async #drainQueue(record: CrashRecord): Promise<void> {
+    const { signal } = this.#over;
+    this.#isDrainingQueue = true;
+    if (this.#turns === 0 && !signal.aborted) this.#warnings.isolating(record.relays - 1);
+    const crashesOf = ({ id }: Candidate): number => record.blamed[id] ?? 0;
+    // Let the other messages of the same read join the queue.
+    await undefined;
+    while (this.#queue.length > 0 && !signal.aborted) {
+      // Suspects go first. One that was blamed for a late crash of its predecessor is then delivered before that recurs.
+      const next = this.#queue.reduce((first, each) => (crashesOf(each) > crashesOf(first) ? each : first));
+      this.#queue.splice(this.#queue.indexOf(next), 1);
+      await this.#deliverAlone(record, next, crashesOf(next));
+      if (++this.#turns >= TURNS_MAX && this.#admitted === this.#queue.length) this.#survived();
+    }
+    this.#isDrainingQueue = false;
+    for (const each of this.#queue.splice(0)) each.resolve(each.deliver());
+    this.#surviveIfIdle();
+  }
+
+  async #deliverAlone(record: CrashRecord, { id, deliver, deadLetter, resolve }: Queued, crashes: number): Promise<void> {
+    const { context, sendMs, options } = this.#config;
+    const { signal } = this.#over;
+    const turnMs = Math.min(sendMs, TURN_MS * 2 ** (record.relays - CRASHES_TOLERATED - 1));
+    const lingerMs = LINGER_FRACTION * turnMs;
+    if (crashes >= (options.attemptsMax ?? CRASHES_MAX)) {
+      deadLetter(`${crashes} relays crashed or lost their lease while delivering this message`);
+      resolve();
+      // Give that write time to complete before the next message can crash the process.
+      return sleepUnlessAborted(context.env, lingerMs, signal);
+    }
+    await this.#store.write({ ...record, turn: id });
+    const delivery = deliver();
+    resolve(delivery);
+    const turnOver = new AbortController();
+    const linger = async (isDelivered: boolean): Promise<void> => {
+      if (!isDelivered && (crashes > 0 || this.#lingeredMs < LINGER_TOTAL_MS)) {
+        if (crashes === 0) this.#lingeredMs += lingerMs;
+        await sleepUnlessAborted(context.env, lingerMs, signal);
+      }
+      turnOver.abort();
+    };
+    delivery.then(linger, () => turnOver.abort());
+    await sleepUnlessAborted(context.env, turnMs, turnOver.signal, signal);
+    // A delivery that is still in flight stays in the record until the next one replaces it.
+    if (turnOver.signal.aborted && !signal.aborted) await this.#store.write(record);
+  }
+
+  #surviveIfIdle(): void {
+    if (this.#admitted === 0 && !this.#isDrainingQueue && !this.#over.signal.aborted)
+      this.#idleTimer = this.#surviveAfter(IDLE_MS);
+  }
+
+  #surviveAfter(ms: number): Disposable {
+    const { timers, clock } = this.#config.context.env;
+    return timers.at(Instant.add(clock.monotonic(), ms), this.#survived);
+  }
+}

@@ -1,0 +1,66 @@
+import { reasonOf } from '@quorate/patterns/base';
+import type { OutboxRelay, OutboxRelayOptions } from '@quorate/patterns/transactions';
+import type { NumberedMessage, OutboxStore } from '../../ports/outbox-store.ts';
+import { Notifier } from '../../runtime/async/notifier.ts';
+import { backoffSeconds } from '../../runtime/async/retry.ts';
+import type { Context } from '../../runtime/context.ts';
+import type { Deliver } from './delivery.ts';
+import type { RelayWarnings } from './relay-warnings.ts';
+
+/** The arguments of one `relay()` call. */
+export interface RelayConfig<Tx, M = never> {
+  readonly context: Context<Tx>;
+  /** The name of the outbox. */
+  readonly name: string;
+  readonly store: OutboxStore<Tx>;
+  readonly deliver: Deliver<M>;
+  readonly pollMs: number;
+  readonly sendMs: number;
+  /** The options that the kernel interprets, without defaults. */
+  readonly options: Pick<Partial<OutboxRelayOptions>, 'sendingMax' | 'attemptsMax' | 'delayMs' | 'whenPoisoned'>;
+}
+
+/** Notifies a coordinator's relays, by the name of their outbox, that this process has added messages. */
+export class NewMessages extends Notifier {}
+
+/** The timeout of one request to the store. */
+export const STORE_TIMEOUT_MS = 10_000;
+
+/** With the default delays, the attempts of a message span about an hour. */
+const ATTEMPTS_MAX = 20;
+const DELAY_MAX_MS = 300_000;
+/** The bounds on messages that have been read but not delivered: their number, and the characters of their bodies. */
+const BUFFERED_MAX = 5000;
+const BUFFERED_SIZE = { max: 32_000_000, of: ({ body }: NumberedMessage): number => body.length };
+const KEYS_PER_READ = 1000;
+
+type KernelOptions = NonNullable<ConstructorParameters<typeof OutboxRelay<NumberedMessage>>[0]>;
+
+export function kernelOptionsOf<Tx>({ context, store, sendMs, options }: RelayConfig<Tx>, warnings: RelayWarnings): KernelOptions {
+  const { attemptsMax = ATTEMPTS_MAX, delayMs: customDelayMs } = options;
+  const defaultDelayMs = (attempt: number): number => backoffSeconds(context.env, attempt, DELAY_MAX_MS);
+  // A faulty function of the application must not stop deliveries. A negative delay means no delay.
+  const checkedDelayMs = (attempt: number): number => {
+    let why = 'it must return a number';
+    try {
+      const ms = customDelayMs!(attempt);
+      if (ms >= Number.NEGATIVE_INFINITY) return Math.min(Math.max(ms, 0), Number.MAX_SAFE_INTEGER);
+    } catch (error) {
+      why = reasonOf(error);
+    }
+    warnings.invalidDelay(why);
+    return defaultDelayMs(attempt);
+  };
+  return {
+    ...options,
+    sendMs,
+    readMs: 3 * STORE_TIMEOUT_MS,
+    timesSends: false,
+    attemptsMax,
+    delayMs: customDelayMs === undefined ? defaultDelayMs : checkedDelayMs,
+    aheadMax: BUFFERED_MAX,
+    aheadSize: BUFFERED_SIZE,
+    acknowledges: 'each',
+    keysMax: store.readOf === undefined ? 1 : KEYS_PER_READ,
+  };
+}

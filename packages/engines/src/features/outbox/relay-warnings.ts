@@ -1,0 +1,90 @@
+import type { Context } from '../../runtime/context.ts';
+
+/** With the default delays, the attempt after these starts a quarter of a minute after the first. */
+const FAILURES_TOLERATED = 4;
+/** Requests must fail for longer than one timeout before the outbox counts as stalled. */
+const STALLED_MS = 15_000;
+/** A problem that concerns single messages is reported again after this time. */
+const REPEAT_MS = 3_600_000;
+
+/** The warnings of one relay. No caller awaits a delivery, so these are the only sign of its failures. */
+export class RelayWarnings {
+  readonly #context: Context<unknown>;
+  readonly #outbox: string;
+  /** The failed deliveries since the last successful one. */
+  #streak = { failures: 0, isReported: false };
+  /** Since when each kind of request has been failing. Other kinds may succeed meanwhile. */
+  #stall: { readonly since: Map<string, number>; isReported: boolean } | undefined;
+  readonly #reportedAt = new Map<'dead letter' | 'timeout' | 'queued', number>();
+
+  constructor(context: Context<unknown>, outbox: string) {
+    this.#context = context;
+    this.#outbox = outbox;
+  }
+
+  delivered(): void {
+    if (this.#streak.failures > 0) this.#streak = { failures: 0, isReported: false };
+  }
+
+  /** Without this, a wrong address would be reported only an hour later, with the first dead letter. */
+  failed(attempt: number, why: string): void {
+    const streak = this.#streak;
+    streak.failures += 1;
+    if (streak.isReported || Math.min(attempt, streak.failures) <= FAILURES_TOLERATED) return;
+    streak.isReported = true;
+    this.#warn(`the last ${streak.failures} deliveries of outbox ${this.#outbox} have all failed: ${why}`);
+  }
+
+  /** @param inFlight Set if other deliveries succeeded meanwhile, so that this one may only have waited for its turn. */
+  timedOut(id: string, sendMs: number, inFlight: number | undefined): void {
+    if (!this.#isDue(inFlight === undefined ? 'timeout' : 'queued')) return;
+    const advice =
+      inFlight === undefined
+        ? `Message ${id} blocks its key meanwhile: check the receiver, and pass the delivery's signal to its requests`
+        : `Time spent waiting for a rate limit or a pool counts: lower sendingMax (${inFlight} are in flight), or raise sendMs`;
+    this.#warn(`a delivery of outbox ${this.#outbox} timed out after ${sendMs} ms and will be retried. ${advice}`);
+  }
+
+  deadLettered(why: string): void {
+    if (this.#isDue('dead letter'))
+      this.#warn(`outbox ${this.#outbox} dead-lettered a message (deadLetters() lists it and any later ones): ${why}`);
+  }
+
+  isolating(crashes: number): void {
+    this.#warn(
+      `the last ${crashes} relays of outbox ${this.#outbox} crashed or lost their lease soon after starting: to find a poison message, the oldest are delivered one at a time, for up to a minute`,
+    );
+  }
+
+  invalidDelay(why: string): void {
+    this.#warn(`delayMs of outbox ${this.#outbox} failed, so the default delay is used: ${why}`);
+  }
+
+  requestSucceeded(kind: string): void {
+    this.#stall?.since.delete(kind);
+    if (this.#stall?.since.size === 0) this.#stall = undefined;
+  }
+
+  /** The health monitor does not see this as an outage while the relay's lease is still being renewed. */
+  requestFailed(kind: string, sentAt: number, { message }: Error): void {
+    this.#stall ??= { since: new Map(), isReported: false };
+    const since = this.#stall.since.get(kind) ?? sentAt;
+    this.#stall.since.set(kind, since);
+    if (this.#stall.isReported || this.#context.env.clock.monotonic() - since < STALLED_MS) return;
+    this.#stall.isReported = true;
+    this.#warn(
+      `outbox ${this.#outbox} is stalled: ${message}. The table or a row may be locked, or a message may be too large for the connection; the relay keeps retrying`,
+    );
+  }
+
+  #isDue(problem: 'dead letter' | 'timeout' | 'queued'): boolean {
+    const now = this.#context.env.clock.monotonic();
+    if (now - (this.#reportedAt.get(problem) ?? Number.NEGATIVE_INFINITY) < REPEAT_MS) return false;
+    this.#reportedAt.set(problem, now);
+    return true;
+  }
+
+  #warn(message: string): void {
+    this.#context.warnings.emit('QUORATE_OUTBOX', message);
+  }
+}

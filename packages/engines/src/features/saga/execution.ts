@@ -1,0 +1,148 @@
+/** Runs one saga from its journal to its end, under the lease of a slot. */
+import { runSaga, type SagaRecord } from '@quorate/patterns/transactions';
+import { backoffSeconds } from '../../runtime/async/retry.ts';
+import { sleepUnlessAborted } from '../../runtime/async/time.ts';
+import { isTooLarge, requestedDelayMs } from '../../runtime/errors/classify.ts';
+import type { LockHandle } from '../lock/lock-handle.ts';
+import { type BegunEntry, type Claim, encode, type SagaJournal } from './journal.ts';
+import { planFor } from './plan.ts';
+import { type SagaResult, storeResult, storeStuck } from './results.ts';
+import { retain } from './retention.ts';
+import type { SagaDefinition } from './saga-definition.ts';
+import type { StepFindings } from './step-attempt.ts';
+
+const DELAY_MAX_MS = 300_000;
+
+/** A slot that this process holds. */
+export interface HeldSlot<Tx, I, R> {
+  readonly definition: SagaDefinition<Tx, I, R>;
+  readonly number: number;
+  readonly lease: LockHandle<Tx>;
+  readonly journal: SagaJournal<Tx, I, R>;
+}
+
+/**
+ * Returns undefined if the saga does not belong to this slot, or no longer does.
+ *
+ * @param inherited The claim in the `open` record, if the saga was left behind by an earlier holder of the slot.
+ */
+export async function execute<Tx, I, R>(
+  slot: HeldSlot<Tx, I, R>,
+  id: string,
+  inherited?: Claim,
+): Promise<SagaResult<R> | undefined> {
+  const { definition, journal } = slot;
+  const { keys, reporter } = definition;
+  const log = keys.log(id);
+  const entries = await journal.read(log);
+  if (!(await isOurs(slot, id, entries, inherited))) {
+    await journal.delete(keys.open(slot.number, id));
+    return undefined;
+  }
+  // The process that resumed it leaves this to the runner, so that it also happens if that process crashes.
+  if (entries.some(({ kind }) => kind === 'resumed')) await journal.delete(keys.stuck(id));
+  if (inherited !== undefined) reporter.takenOver(id, log, entries);
+  const findings: StepFindings = { onceKeys: new Set() };
+  const end = await runSteps(slot, id, entries, findings);
+  if (end.kind === 'reread') return execute(slot, id);
+  if (end.kind === 'stuck') {
+    if (inherited !== undefined && entries.at(-1)?.kind !== 'stuck') reporter.stuck(id, end);
+    await storeStuck(slot, id, end);
+  } else if (end.kind !== 'superseded') {
+    // It is unknown whether the attempts of earlier runners used `once`.
+    for (const entry of entries)
+      if (entry.kind === 'started') findings.onceKeys.add(`${log}/${entry.step}/${entry.direction}/${entry.attempt}`);
+    const needsJournal = !(await storeResult(slot, id, end));
+    await retain(slot, id, { onceKeys: [...findings.onceKeys], by: (entries[0] as Claim).by }, needsJournal);
+  }
+  await journal.delete(keys.open(slot.number, id));
+  return end.kind === 'superseded' ? undefined : end;
+}
+
+/** An `open` record can be obsolete, because its writer may have crashed just before the start or after the end. */
+async function isOurs<Tx, I, R>(
+  { definition: { keys }, journal }: HeldSlot<Tx, I, R>,
+  id: string,
+  entries: readonly SagaRecord<I, R>[],
+  inherited: Claim | undefined,
+): Promise<boolean> {
+  if (entries[0]?.kind !== 'begun') return false;
+  if (inherited === undefined) return true;
+  const latest = (entries as readonly Claim[]).findLast(({ by }) => by !== undefined);
+  if (inherited.by !== undefined && inherited.by !== latest?.by) return false;
+  // The writer of this first entry may have crashed before it saw that the saga had already ended.
+  const hasEnded = entries.length === 1 && (await journal.get(keys.ended(id))) !== undefined;
+  if (hasEnded) await journal.deleteLog(keys.log(id));
+  return !hasEnded;
+}
+
+/** `reread`: the journal differs from what the kernel has written, and this process must continue from it. */
+async function runSteps<Tx, I, R>(
+  { definition, lease, journal }: HeldSlot<Tx, I, R>,
+  id: string,
+  entries: readonly SagaRecord<I, R>[],
+  findings: StepFindings,
+): Promise<SagaResult<R> | { readonly kind: 'superseded' } | { readonly kind: 'reread' }> {
+  const { env, shutdown } = definition.context;
+  const [log, begun] = [definition.keys.log(id), entries[0] as BegunEntry<I>];
+  const endTurn = await definition.crashIsolation.waitForTurn(entries, lease.signal);
+  let last = entries.at(-1);
+  let mustReread = false;
+  findings.wasInterrupted = isInterruption(last) || last?.kind === 'started';
+
+  const append = async (_log: string, position: number, given: SagaRecord<I, R>): Promise<boolean> => {
+    // An interruption does not count as an attempt. After an uncaught error, leave the journal as a crash would.
+    if (isInterruption(given) && findings.hasCrashed === true) throw lease.signal.reason;
+    const entry = withRequestedDelay(given, findings.error);
+    [last, findings.error] = [entry, undefined];
+    if (entry.kind === 'done') findings.wasInterrupted = false;
+    try {
+      const isAppended = await journal.append(log, position, entry);
+      if (entry.kind !== 'started') endTurn();
+      if (isAppended) return true;
+    } catch (error) {
+      await journal.append(log, position, withoutOversizedResult(entry, error));
+      mustReread = true;
+    }
+    // If the position is not taken, as when a failover has lost the last entries, no other runner has the saga.
+    mustReread ||= (await journal.read(log)).length <= position;
+    return false;
+  };
+
+  // The kernel does not back off after an interruption, so a delay that the step asked for is observed here.
+  if (isInterruption(last) && 'retryAfterMs' in last!) {
+    await sleepUnlessAborted(env, requestedDelayMs(last, DELAY_MAX_MS), lease.signal);
+    last = undefined;
+  }
+  const delayMs = (starts: number): number =>
+    Math.max(backoffSeconds(env, starts, DELAY_MAX_MS), requestedDelayMs(last, DELAY_MAX_MS));
+  const kernelContext = {
+    log: { read: async () => entries, append },
+    pause: (starts: number) => sleepUnlessAborted(env, delayMs(starts), lease.signal),
+    isStopping: () => lease.signal.aborted && shutdown.closing.aborted,
+  };
+  const plan = planFor(definition, id, begun, lease, findings);
+  const end = await runSaga(plan, kernelContext, { id: log, input: begun.input });
+  return mustReread ? { kind: 'reread' } : end;
+}
+
+const isInterruption = (entry: SagaRecord<unknown, unknown> | undefined): boolean =>
+  entry?.kind === 'unknown' && entry.isInterrupted === true;
+
+/** Journals the error's `retryAfterMs`. A process that takes over waits for all of it, since its clock may differ. */
+function withRequestedDelay<I, R>(entry: SagaRecord<I, R>, error: unknown): SagaRecord<I, R> {
+  const retryAfterMs = entry.kind === 'failed' || entry.kind === 'unknown' ? requestedDelayMs(error, DELAY_MAX_MS) : 0;
+  return retryAfterMs > 0 ? Object.assign({ retryAfterMs }, entry) : entry;
+}
+
+/**
+ * Treats a result that is too large for the backend like one that is not JSON: the step has had its effect, and another
+ * attempt would fail in the same way. Rethrows any other error.
+ */
+function withoutOversizedResult<I, R>(entry: SagaRecord<I, R>, error: unknown): SagaRecord<I, R> {
+  const hasResult = entry.kind === 'done' && entry.direction === 'forward';
+  if (!(hasResult && isTooLarge(error, encode(entry).length))) throw error;
+  const { step, direction } = entry;
+  const why = `the result of step ${step} cannot be stored: ${error.message}`;
+  return { kind: 'unknown', step, direction, isFinal: true, why };
+}

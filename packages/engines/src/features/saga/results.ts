@@ -1,0 +1,80 @@
+/** Stores and reads how a saga has ended. */
+import type { SagaEnd, SagaRecord } from '@quorate/patterns/transactions';
+import { isTooLarge } from '../../runtime/errors/classify.ts';
+import { withTimeouts } from '../../runtime/intercept.ts';
+import type { HeldSlot } from './execution.ts';
+import { decode, encode, readJournal } from './journal.ts';
+import type { SagaDefinition } from './saga-definition.ts';
+
+/** How a saga ended: `completed`, `compensated` or `stuck`. */
+export type SagaResult<R> = Exclude<SagaEnd<R>, { readonly kind: 'superseded' }>;
+
+type Stuck = Extract<SagaResult<never>, { readonly kind: 'stuck' }>;
+
+/**
+ * The `ended` record. A step that returned undefined has only its name. `results` is missing if they are too large for
+ * one record, and the journal is then kept instead.
+ */
+type StoredResult<R> =
+  | Exclude<SagaResult<R>, { readonly kind: 'completed' }>
+  | { readonly kind: 'completed'; readonly results?: readonly (readonly [string, R?])[] };
+
+/** Returns false if the record lacks the results of the steps. */
+export async function storeResult<Tx, I, R>(slot: HeldSlot<Tx, I, R>, id: string, end: SagaResult<R>): Promise<boolean> {
+  const [journal, key] = [slot.journal, slot.definition.keys.ended(id)];
+  if (end.kind !== 'completed') return journal.create(key, end).then(() => true);
+  const results = [...end.results].map(([name, value]) => (value === undefined ? [name] : [name, value]));
+  try {
+    if (await journal.create(key, { ...end, results })) return true;
+  } catch (error) {
+    if (!isTooLarge(error, encode(results).length)) throw error;
+    await journal.create(key, { kind: end.kind });
+  }
+  // An earlier runner may have written either form.
+  const stored = await journal.get<StoredResult<R>>(key);
+  return stored?.kind === 'completed' && stored.results !== undefined;
+}
+
+/** Repeats until the index matches the journal, because the saga may be resumed, and get stuck again, meanwhile. */
+export async function storeStuck<Tx, I, R>(slot: HeldSlot<Tx, I, R>, id: string, end: Stuck): Promise<void> {
+  const [journal, { keys }] = [slot.journal, slot.definition];
+  await journal.create(keys.stuck(id), end);
+  for (;;) {
+    const indexed = await journal.get<Stuck>(keys.stuck(id));
+    const last = (await journal.read(keys.log(id))).at(-1);
+    const stuck = last?.kind === 'stuck' ? last : undefined;
+    if (indexed?.step === stuck?.step && indexed?.direction === stuck?.direction) return;
+    await (indexed === undefined ? journal.create(keys.stuck(id), stuck) : journal.delete(keys.stuck(id)));
+  }
+}
+
+/** Returns the result of a saga without a lease. Undefined if it is running or unknown. */
+export async function findResult<Tx, I, R>(
+  definition: SagaDefinition<Tx, I, R>,
+  id: string,
+): Promise<SagaResult<R> | undefined> {
+  const { context, keys } = definition;
+  const records = withTimeouts(context.env, context.backend.records);
+  const stored = await records.get(keys.ended(id));
+  if (stored === undefined) return (await records.get(keys.stuck(id))) && findStuck(definition, id);
+  const end = decode<StoredResult<R>>(stored.value);
+  if (end.kind !== 'completed') return end;
+  const results =
+    end.results ??
+    (await journalOf(definition, id)).flatMap((entry) =>
+      entry.kind === 'done' && entry.direction === 'forward' ? [[entry.step, entry.result] as const] : [],
+    );
+  return { ...end, results: new Map(results.map(([step, result]) => [step, result as R])) };
+}
+
+/** Reads the journal, because the index is outdated if a process crashed after resuming, or a write arrived late. */
+export async function findStuck<Tx, I, R>(definition: SagaDefinition<Tx, I, R>, id: string): Promise<Stuck | undefined> {
+  const last = (await journalOf(definition, id)).at(-1);
+  if (last?.kind !== 'stuck') return undefined;
+  return { kind: 'stuck', step: last.step, direction: last.direction, why: last.why };
+}
+
+function journalOf<Tx, I, R>({ context, keys }: SagaDefinition<Tx, I, R>, id: string): Promise<readonly SagaRecord<I, R>[]> {
+  const logs = withTimeouts(context.env, context.backend.logs);
+  return readJournal((from, limit) => logs.read(keys.log(id), from, limit));
+}
