@@ -125,6 +125,7 @@ async function untilDone<T>(ask: () => Promise<T>): Promise<T> {
         throw new EngineError('unavailable', `PostgreSQL: ${messageOf(error)}`, {
           cause: error,
           outcome: 'not-applied',
+          reason: codeOf(error) === '40001' ? 'serialization-failure' : undefined,
         });
     }
   }
@@ -354,8 +355,9 @@ export function translated(error: unknown): EngineError {
     // A pooler may have lost the server in the middle of a statement; and a session that is ended while it commits says so afterwards.
     const isCutOff = /^(?:08|XX|58|40003|57P0[12]|25P04)/.test(state ?? '') || isPanic(Object(error));
     const outcome = state === undefined || isCutOff ? 'unknown' : 'not-applied';
+    const reason = state === '40001' ? 'serialization-failure' : undefined;
     const advice = state === '53200' && /shared memory/.test(message) ? LOCK_TABLE : adviceAtEnd(message);
-    return new EngineError('unavailable', `PostgreSQL: ${message}${advice}`, { ...details, outcome });
+    return new EngineError('unavailable', `PostgreSQL: ${message}${advice}`, { ...details, outcome, reason });
   }
   return new EngineError('refused', `PostgreSQL: ${message} (${state})${ADVICE[state] ?? ''}`, {
     ...details,

@@ -1,0 +1,86 @@
+import { expect, test, vi } from 'vitest';
+import { simulated } from '../../api/simulated.fixture.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { sleep } from '../../runtime/async/time.ts';
+
+const NOT_FOUND = { code: 'invalid-argument', reason: 'not-found' };
+const DAY_MS = 86_400_000;
+
+test('lists the schedule and the next run of a job that has never run', () =>
+  simulated(async (shared, env) => {
+    await shared.job('report', { cron: '30 3 * * *', timeZone: 'Asia/Tokyo' }, () => {});
+    const [job] = await shared.jobs();
+    expect(job).toMatchObject({ runs: [], schedule: { cron: '30 3 * * *', timeZone: 'Asia/Tokyo' } });
+    expect(job?.nextRunAt?.toISOString()).toContain('T18:30:00');
+    expect(job!.nextRunAt!.getTime() - env.clock.wall()).toBeLessThanOrEqual(DAY_MS);
+    await shared.admin.pauseJob('report');
+    expect((await shared.jobs())[0]?.nextRunAt).toBeUndefined();
+    await shared.close();
+  }));
+
+test.each(['this', 'the previous'])('runs, pauses and resumes a job that %s release declared', (release) =>
+  simulated(async (shared, env, backend) => {
+    const { admin } = new Coordinator(backend, env);
+    const work = vi.fn(() => sleep(env, 5000));
+    await shared.job('report', { everyMs: 3_600_000 }, work);
+    if (release !== 'this') {
+      const record = { schedule: 'every 3600000 ms', doneUntil: env.clock.wall(), runs: [] };
+      const { revision } = (await backend.records.get('job/report'))!;
+      await backend.records.put('job/report', new TextEncoder().encode(JSON.stringify(record)), revision);
+    }
+    await admin.pauseJob('report');
+    await sleep(env, 2 * 3_600_000);
+    expect(work).not.toHaveBeenCalled();
+    expect(await admin.runJob('report')).toBe(true);
+    while (work.mock.calls.length === 0) await sleep(env, 1000);
+    expect(await admin.runJob('report')).toBe(false);
+    await expect(admin.removeJob('report')).rejects.toMatchObject({ code: 'in-progress' });
+    await admin.resumeJob('report');
+    await sleep(env, 70_000);
+    expect(work.mock.calls.length).toBeGreaterThanOrEqual(2);
+    await shared.close();
+  }),
+);
+
+test('removes a job that is no longer declared, and creates nothing for an unknown name', () =>
+  simulated(async (shared) => {
+    await (await shared.job('report', { everyMs: DAY_MS }, () => {})).stop();
+    await shared.admin.removeJob('report');
+    for (const method of ['runJob', 'pauseJob', 'resumeJob', 'removeJob'] as const)
+      await expect(shared.admin[method]('report')).rejects.toMatchObject(NOT_FOUND);
+    expect(await shared.jobs()).toEqual([]);
+  }));
+
+test('retries a stuck saga once, however many operators ask', () =>
+  simulated(async (shared, env, backend) => {
+    const { admin } = new Coordinator(backend, env);
+    const send = vi.fn<() => unknown>().mockRejectedValueOnce(new Error('no stamps'));
+    const sagas = shared.sagas('orders', [
+      { name: 'pay', run: () => {} },
+      { name: 'send', run: send, attemptsMax: 1 },
+    ]);
+    void sagas.recover();
+    expect((await sagas.run('a/7', {})).kind).toBe('stuck');
+    const results = await Promise.all([admin.retrySaga('orders', 'a/7'), admin.retrySaga('orders', 'a/7')]);
+    expect(results.sort()).toEqual([false, true]);
+    await sleep(env, 6000);
+    expect([send.mock.calls.length, await shared.openSagas()]).toEqual([2, []]);
+    expect(await admin.retrySaga('orders', 'a/7')).toBe(false);
+    await expect(admin.retrySaga('orders', '8')).rejects.toMatchObject(NOT_FOUND);
+    await shared.close();
+  }));
+
+test('retries and drops dead letters', () =>
+  simulated(async (shared, env) => {
+    const outbox = shared.outbox('mail');
+    await outbox.send(undefined, { key: 'ann', body: 1 }, { key: 'bob', body: 2 });
+    const deliver = vi.fn().mockRejectedValueOnce(new Error('down')).mockRejectedValueOnce(new Error('down'));
+    void outbox.relay(deliver, { attemptsMax: 1 });
+    await sleep(env, 1000);
+    expect(await shared.admin.dropDeadLetters('mail', 'ann')).toBe(1);
+    expect(await shared.admin.retryDeadLetters('mail', 'bob')).toBe(1);
+    expect(await shared.admin.retryDeadLetters('mail', 'eve')).toBe(0);
+    await sleep(env, 1000);
+    expect([deliver.mock.calls.slice(2).map(([{ key }]) => key), await shared.outboxes()]).toEqual([['bob'], []]);
+    await shared.close();
+  }));

@@ -1,0 +1,159 @@
+/** What the commands on an application's backend share: their flags, the connection, and their output. */
+import type { Coordinator, ListOptions } from '@quorate/engines';
+import { Command, Option } from 'commander';
+import { warnOfCommandLine } from '../../client/login.ts';
+import { SettingsError } from '../../config/settings-error.ts';
+import type { ClientTlsFlags } from '../../config/tls-settings.ts';
+import { columns } from '../support/columns.ts';
+import { withTlsOptions } from '../support/tls-flags.ts';
+import { print, timeoutOption, withExamples } from '../support/with-client.ts';
+import { namingFlags } from './engine-tls.ts';
+import { openEngine, parseEngineUrl, withoutSecrets } from './engine-url.ts';
+
+interface EngineFlags extends ClientTlsFlags {
+  readonly engine?: string;
+  readonly prefix?: string;
+  readonly json: boolean;
+  readonly all?: boolean;
+  readonly timeout: number;
+}
+
+type Cell = string | number | Date | undefined;
+
+interface Listed {
+  /** The table to print, starting with its header. */
+  readonly rows: readonly (readonly Cell[])[];
+  /** The records to print with `--json`. */
+  readonly objects: readonly object[];
+}
+
+export function listed<T extends object>(
+  head: readonly string[],
+  objects: readonly T[],
+  rowOf: (one: T) => readonly Cell[],
+): Listed {
+  return { rows: [head, ...objects.map(rowOf)], objects };
+}
+
+/** A change, invoked as `quorate COMMAND ACTION ARGUMENTS`. It throws if it has changed nothing. */
+export interface Action {
+  readonly name: string;
+  readonly arguments: readonly string[];
+  readonly description: string;
+  /** `args` lacks its last element with `--all`. Returns what to print, without and with `--json`. */
+  run(shared: Coordinator<never>, args: readonly string[], time: ListOptions): Promise<{ message: string; object: object }>;
+}
+
+type Work = (shared: Coordinator<never>, time: ListOptions) => Promise<{ text: string; objects: readonly object[] }>;
+
+export interface Listing {
+  readonly name: string;
+  readonly description: string;
+  readonly argument: readonly [name: string, description: string];
+  readonly examples: readonly string[];
+  readonly actions?: readonly Action[];
+  /** The description of `--all`, if that flag can replace the last argument of the actions. */
+  readonly allFlag?: string;
+  ask(shared: Coordinator<never>, argument: string | undefined, time: ListOptions): Promise<Listed>;
+}
+
+/** Formats a table cell. Times are shown to the second. */
+function shown(cell: Cell): string {
+  if (cell instanceof Date) return cell.toISOString().replace(/\.\d+Z$/, 'Z');
+  return cell === undefined ? '-' : String(cell);
+}
+
+const jsonOf = (value: unknown): string =>
+  JSON.stringify(value, (_key, each) => (typeof each === 'bigint' ? String(each) : each));
+
+async function within<T>(seconds: number, work: () => Promise<T>): Promise<T> {
+  let timer: NodeJS.Timeout | undefined;
+  const late = new Promise<never>((_, reject) => {
+    const error = new Error(
+      `no answer within ${seconds} s: check the address and whether a table is locked; a long list needs a longer --timeout`,
+    );
+    timer = setTimeout(() => reject(error), seconds * 1000);
+  });
+  try {
+    return await Promise.race([work(), late]);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+const CLOSING_MS = 1000;
+
+async function execute(work: Work, flags: EngineFlags): Promise<void> {
+  // Validated here rather than by commander, whose errors would quote the URL with its password.
+  if (flags.engine === undefined)
+    throw new SettingsError(
+      'no engine given: pass --engine or set QUORATE_ENGINE to a URL such as postgres://user@host/database',
+    );
+  const url = parseEngineUrl(flags.engine);
+  if (url.password !== '') warnOfCommandLine(flags.engine, 'QUORATE_ENGINE');
+  try {
+    const timeoutMs = flags.timeout * 1000;
+    const engine = await openEngine({ url, prefix: flags.prefix, timeoutMs, tlsFlags: flags });
+    try {
+      // Give the engine slightly longer, so that the timeout reported is the one that mentions --timeout.
+      const time = { timeoutMs: timeoutMs + 100 };
+      const { text, objects } = await within(flags.timeout, () => work(engine.shared, time));
+      if (flags.json) for (const one of objects) print(jsonOf(one));
+      else process.stdout.write(text);
+    } finally {
+      void Promise.allSettled([engine.close()]);
+      // A client may wait forever to disconnect from an unresponsive server. Force the exit once all output is flushed.
+      setInterval(() => process.stdout.writableLength === 0 && process.exit(), CLOSING_MS).unref();
+    }
+  } catch (error) {
+    if (error instanceof Error) error.message = withoutSecrets(error.message, url);
+    if (error instanceof Error && error.name === 'EngineError') error.message = namingFlags(error.message);
+    throw error;
+  }
+}
+
+/** Returns the work that the arguments ask for. A single argument is always a name to list, even if it is `run`. */
+function workOf(listing: Listing, args: readonly string[], flags: EngineFlags): Work {
+  const [first, ...rest] = args;
+  if (rest.length === 0 && flags.all !== true)
+    return async (shared, time) => {
+      const { rows, objects } = await listing.ask(shared, first, time);
+      return { objects, text: columns(rows.map((row) => row.map(shown))) };
+    };
+  const actions = listing.actions ?? [];
+  const action = actions.find(({ name }) => name === first);
+  if (action === undefined) {
+    const usages = [`[${listing.argument[0]}]`, ...actions.map(usageOf)];
+    throw new SettingsError(`usage: ${usages.map((usage) => `quorate ${listing.name} ${usage}`).join(', or ')}`);
+  }
+  if (rest.length !== action.arguments.length - (flags.all === true ? 1 : 0))
+    throw new SettingsError(`usage: quorate ${listing.name} ${usageOf(action)}`);
+  return async (shared, time) => {
+    const { message, object } = await action.run(shared, rest, time);
+    return { objects: [{ action: action.name, ...object }], text: `${message}\n` };
+  };
+}
+
+const usageOf = (action: Action): string => [action.name, ...action.arguments].join(' ');
+
+export function engineCommand(listing: Listing): Command {
+  const { name, description, argument, examples, actions = [], allFlag } = listing;
+  const engine = 'URL of the database, with the scheme postgres, redis, valkey, mysql, etcd, consul, zookeeper or quorate';
+  const command = new Command(name)
+    .description(description)
+    .argument(`[${argument[0]}]`, argument[1])
+    .addOption(new Option('--engine <url>', engine).env('QUORATE_ENGINE'))
+    .option('--prefix <text>', 'the schema, database or key prefix that the application uses, if it sets one')
+    .option('--json', 'print one JSON object per line', false)
+    .addOption(timeoutOption());
+  if (allFlag !== undefined) command.option('--all', allFlag);
+  if (actions.length > 0) {
+    // These are not subcommands, which would hide a job or an outbox that has the name of one.
+    const help = columns(actions.map((action) => [`  ${usageOf(action)}`, action.description]));
+    command.usage(`[options] [${argument[0]} | action arguments...]`).allowExcessArguments();
+    command.addHelpText('after', `\nActions:\n${help.trimEnd()}`);
+  }
+  return withTlsOptions(withExamples(command, examples), 'for a quorate:// engine also ').action(
+    (_first: string | undefined, flags: EngineFlags) => execute(workOf(listing, command.args, flags), flags),
+  );
+}

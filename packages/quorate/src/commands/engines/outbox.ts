@@ -1,0 +1,57 @@
+import type { Coordinator, DeadLetter, ListOptions } from '@quorate/engines';
+import { type Action, type Listing, listed } from './engine-command.ts';
+
+async function allDeadLetters(shared: Coordinator<never>, name: string, time: ListOptions): Promise<readonly DeadLetter[]> {
+  const count = (await shared.outboxes(time)).find((each) => each.name === name)?.parked ?? 0;
+  return shared.outbox(name).deadLetters({ limit: Math.max(1, count), ...time });
+}
+
+function action(name: 'retry' | 'drop', description: string, result: string): Action {
+  const method = name === 'retry' ? 'retryDeadLetters' : 'dropDeadLetters';
+  return {
+    name,
+    arguments: ['<name>', '<key | --all>'],
+    description,
+    async run(shared, args, time) {
+      const [outbox, key] = [args[0]!, args[1]];
+      const keys = key === undefined ? new Set((await allDeadLetters(shared, outbox, time)).map((each) => each.key)) : [key];
+      let count = 0;
+      for (const each of keys) count += await shared.admin[method](outbox, each, time);
+      if (count === 0) {
+        // An outbox exists only as the name of its messages.
+        if (!(await shared.outboxes(time)).some((each) => each.name === outbox))
+          throw new Error(`there is no outbox ${outbox}, or it is empty; quorate outbox lists the outboxes`);
+        throw new Error(`outbox ${outbox} has no dead letters${key === undefined ? '' : ` with the key ${key}`}`);
+      }
+      const message = `outbox ${outbox}: ${result} ${count} dead letter${count === 1 ? '' : 's'}`;
+      return { message, object: { name: outbox, key, count } };
+    },
+  };
+}
+
+export const outbox: Listing = {
+  name: 'outbox',
+  description: 'show the pending and dead-lettered messages of each outbox, or retry or drop dead letters',
+  argument: ['name', 'list the dead letters of this outbox, with their errors'],
+  examples: [
+    'quorate outbox --engine postgres://app@db.example/shop',
+    'quorate outbox webhooks',
+    'quorate outbox retry webhooks order-7',
+    'quorate outbox retry webhooks --all',
+  ],
+  allFlag: 'retry or drop the dead letters of every key',
+  actions: [
+    action('retry', 'deliver the dead letters of a key again, then the messages behind them', 'requeued'),
+    action('drop', 'delete the dead letters of a key, and deliver the messages behind them', 'dropped'),
+  ],
+  async ask(shared, only, time) {
+    if (only === undefined)
+      return listed(['NAME', 'PENDING', 'DEAD LETTERS', 'SINCE'], await shared.outboxes(time), (each) => {
+        const since = each.since === undefined ? undefined : new Date(each.since);
+        return [each.name, each.waiting, each.parked, since];
+      });
+    // Leave out the message bodies, which may be confidential.
+    const letters = (await allDeadLetters(shared, only, time)).map(({ id, key, why, holdsKey }) => ({ id, key, why, holdsKey }));
+    return listed(['ID', 'KEY', 'BLOCKS KEY', 'ERROR'], letters, ({ id, key, why, holdsKey }) => [id, key, holdsKey ? 'yes' : 'no', why]);
+  },
+};
