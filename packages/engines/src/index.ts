@@ -60,6 +60,7 @@ export { type Fetch, limitFetch } from './features/rate-limit/limit-fetch.ts';
 export type { Instance, Instances, InstancesOptions } from './features/registry/instances.ts';
 export type { RegisterOptions, Registration } from './features/registry/registration.ts';
 export type { Settings, SettingsOptions } from './features/registry/settings.ts';
+export type { SagaResult } from './features/saga/results.ts';
 export type {
   RecoverOptions,
   SagaOptions,
@@ -69,7 +70,6 @@ export type {
   StuckSaga,
 } from './features/saga/sagas.ts';
 export type { Step, StepCall, StepTools, StepUndo } from './features/saga/steps.ts';
-export type { SagaResult } from './features/saga/results.ts';
 export type { Semaphore, SemaphoreOptions } from './features/semaphore/semaphore.ts';
 export { type IdempotencyMiddleware, idempotency } from './integrations/http/idempotency.ts';
 export type { IdempotencyOptions } from './integrations/http/requests.ts';

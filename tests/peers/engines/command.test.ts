@@ -25,7 +25,7 @@ const objects = ({ out }: Ended): unknown[] =>
     .filter((line) => line !== '')
     .map((line) => JSON.parse(line) as unknown);
 
-describe.skipIf(programs === undefined)('the listing commands on PostgreSQL', () => {
+describe.skipIf(programs === undefined)('the database commands on PostgreSQL', () => {
   let server: PostgresServer;
   let pool: pg.Pool;
   let url: string;
@@ -163,6 +163,50 @@ describe.skipIf(programs === undefined)('the listing commands on PostgreSQL', ()
     while ((await hooks.deadLetters({ limit: 101 })).length < 101) await new Promise((wake) => setTimeout(wake, 50));
     expect(objects(await ask('outbox', 'hooks', '--json'))).toHaveLength(101);
     await shared.close({ timeoutMs: 1 });
+  });
+
+  test('run and pause a job, retry and drop dead letters, and retry a saga', async () => {
+    const shared = postgres(pool, { schema: 'acting', onWarning: () => {} });
+    await shared.prepare();
+    const act = (...args: string[]): Promise<Ended> => ask(...args, '--prefix', 'acting');
+    // A job may have the name of an action.
+    await (await shared.job('run', { cron: '0 3 1 1 *' }, () => {})).stop();
+    const [hooks, stop] = [shared.outbox('hooks'), new AbortController()];
+    await shared.once('hooks', (tx) => hooks.send(tx, ...['a', 'b', 'c'].map((key) => ({ key, body: 1 }))));
+    const relaying = hooks.relay(() => Promise.reject(new Error('gone')), { attemptsMax: 1, signal: stop.signal });
+    await expect.poll(() => hooks.deadLetters(), { timeout: 60_000 }).toHaveLength(3);
+    stop.abort();
+    await relaying;
+    await shared
+      .sagas('orders', [{ name: 'pay', run: () => Promise.reject(new Error('down')), attemptsMax: 1 }])
+      .run('7', {});
+
+    const [listed, dropped, retried, ...refused] = await Promise.all([
+      act('jobs', 'run'),
+      act('outbox', 'drop', 'hooks', 'a', '--json'),
+      act('sagas', 'retry', 'orders', '7'),
+      act('jobs', 'pause', 'unknown'),
+      act('outbox', 'retry', 'unknown', 'a'),
+      act('sagas', 'retry', 'orders', '8'),
+      act('outbox', 'drop', 'hooks'),
+    ]);
+    expect(listed.out).toMatch(/\nrun .* 0 3 1 1 \* UTC +\d{4}-01-01T03:00:00Z/);
+    expect(objects(dropped)).toEqual([{ action: 'drop', name: 'hooks', key: 'a', count: 1 }]);
+    expect([retried.status, await shared.openSagas()]).toMatchObject([0, [{ state: 'running' }]]);
+    expect(refused).toMatchObject([
+      { status: 1, err: expect.stringContaining('there is no job unknown') },
+      { status: 1, err: expect.stringContaining('there is no outbox unknown') },
+      { status: 1, err: expect.stringContaining('there is no saga 8 of orders') },
+      { status: 2, err: expect.stringContaining('usage: quorate outbox drop') },
+    ]);
+    const [all] = await Promise.all([
+      act('outbox', 'retry', 'hooks', '--all'),
+      act('jobs', 'pause', 'run'),
+      act('jobs', 'run', 'run'),
+    ]);
+    expect(all.out).toBe('outbox hooks: requeued 2 dead letters\n');
+    expect(await shared.jobs()).toMatchObject([{ isPaused: true, runs: [{ outcome: 'retrying', attempts: 0 }] }]);
+    await shared.close();
   });
 
   test('show a run as abandoned if no process holds its lease', async () => {

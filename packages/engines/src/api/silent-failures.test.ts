@@ -83,18 +83,21 @@ const DECLARE = {
   saga: (shared: Coordinator, work: () => void) => shared.sagas('x', [{ name: 'pay', run: work }]),
 };
 
-test.each(['job', 'relay', 'saga'] as const)('a %s declared twice is reported if its functions differ', async (kind) => {
-  const [first, second] = [() => {}, () => {}];
-  const declare = (...all: (() => void)[]) =>
-    reported(async (shared) => {
-      await Promise.all(all.map((work) => DECLARE[kind](shared, work)));
-      if (kind === 'job') expect((await shared.jobs())[0]?.isDuplicate).toBe(all.includes(second) || undefined);
-    });
-  expect((await declare(first, first)).warnings).toEqual([]);
-  const { warnings, events } = await declare(first, second);
-  expect(warnings).toEqual([expect.stringContaining('in this process')]);
-  expect(events).toContain('name.duplicate failed');
-});
+test.each(['job', 'relay', 'saga'] as const)(
+  'a %s declared twice is reported if its functions differ',
+  async (kind) => {
+    const [first, second] = [() => {}, () => {}];
+    const declare = (...all: (() => void)[]) =>
+      reported(async (shared) => {
+        await Promise.all(all.map((work) => DECLARE[kind](shared, work)));
+        if (kind === 'job') expect((await shared.jobs())[0]?.isDuplicate).toBe(all.includes(second) || undefined);
+      });
+    expect((await declare(first, first)).warnings).toEqual([]);
+    const { warnings, events } = await declare(first, second);
+    expect(warnings).toEqual([expect.stringContaining('in this process')]);
+    expect(events).toContain('name.duplicate failed');
+  },
+);
 
 test('a job or a relay may be declared again after it was stopped', async () => {
   const { warnings } = await reported(async (shared) => {

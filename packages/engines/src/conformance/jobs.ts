@@ -1,6 +1,6 @@
 /** Cases for scheduled jobs. */
 import { sleep } from '../runtime/async/time.ts';
-import { expectEqual, expectThat } from './expect.ts';
+import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, type EngineClient, withClients } from './subject.ts';
 
 export const jobCases: readonly EngineCase[] = [
@@ -70,6 +70,27 @@ export const jobCases: readonly EngineCase[] = [
         await Promise.all([former.stop(), latter.stop()]);
         const [last] = await latter.history();
         expectEqual([last?.outcome, last?.attempts], ['done', 2], 'recorded outcome and number of attempts');
+      }),
+  },
+  {
+    name: 'a process that has not declared a job can list its schedule, pause, run and remove it',
+    run: (subject) =>
+      withClients(subject, 2, async (worker, operator) => {
+        const everyMs = Math.max(3_600_000, Math.floor(subject.env.clock.wall() / 1.5));
+        const { admin } = operator!.shared;
+        const status = async () => (await operator!.shared.jobs()).find(({ name }) => name === 'operated');
+        const declare = () => worker!.shared.job('operated', { everyMs, ttlMs: subject.ttlMs }, () => {});
+        await (await declare()).stop();
+        expectEqual((await status())?.schedule, { everyMs }, 'schedule');
+        expectEqual((await status())!.nextRunAt!.getTime() % everyMs, 0, 'offset of the next run');
+        await admin.pauseJob('operated');
+        expectEqual(await admin.runJob('operated'), true, 'result of runJob');
+        const job = await declare();
+        while ((await job.history())[0]?.outcome !== 'done') await sleep(subject.env, 50);
+        await job.stop();
+        expectEqual((await status())?.isPaused, true, 'paused after the extra run');
+        await admin.removeJob('operated');
+        await expectCode(() => admin.resumeJob('operated'), 'invalid-argument', 'resuming a removed job');
       }),
   },
 ];

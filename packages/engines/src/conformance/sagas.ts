@@ -1,6 +1,7 @@
 /** Cases for sagas. */
-import type { Step } from '../features/saga/steps.ts';
+
 import type { SagaResult } from '../features/saga/results.ts';
+import type { Step } from '../features/saga/steps.ts';
 import { sleep } from '../runtime/async/time.ts';
 import { expectEqual } from './expect.ts';
 import { type EngineCase, type EngineClient, withClients } from './subject.ts';
@@ -88,6 +89,23 @@ export const sagaCases: readonly EngineCase[] = [
         expectEqual(ends.map(shown), Array(2).fill([['pay', 1]]), 'results');
         expectEqual((await second!.shared.backend.records.get('saga account'))?.value[0], 1, 'number of payments');
         await Promise.all([first!, second!].map(({ shared }) => shared.close()));
+        await recovering;
+      }),
+  },
+  {
+    name: 'a process without the steps can retry a stuck saga, and recover() continues it',
+    run: (subject) =>
+      withClients(subject, 2, async (worker, operator) => {
+        let attempts = 0;
+        const send = (): unknown => (++attempts === 1 ? Promise.reject(new Error('down')) : 'sent');
+        const steps = [{ name: 'send', run: send, attemptsMax: 1 }];
+        const sagas = worker!.shared.sagas('operated', steps, { ttlMs: subject.ttlMs });
+        expectEqual(shown(await sagas.run('1', 0)), 'stuck', 'first result');
+        const recovering = sagas.recover({ pollMs: subject.ttlMs / 4 });
+        expectEqual(await operator!.shared.admin.retrySaga('operated', '1'), true, 'result of retrySaga');
+        expectEqual(shown(await sagas.run('1', 0)), [['send', 'sent']], 'result after the retry');
+        expectEqual(attempts, 2, 'attempts');
+        await worker!.shared.close();
         await recovering;
       }),
   },

@@ -63,7 +63,9 @@ export class Admin {
     const { store, lock } = await this.#job(name, timeoutOf('removeJob', options));
     const held = await lock.tryAcquire();
     if (held === undefined)
-      throw new EngineError('in-progress', `job ${name} is running: remove it when it has ended`, { outcome: 'not-applied' });
+      throw new EngineError('in-progress', `job ${name} is running: remove it when it has ended`, {
+        outcome: 'not-applied',
+      });
     try {
       while (!(await store.delete((await store.read()).revision)));
     } finally {

@@ -13,7 +13,7 @@ async function times(options: ScheduleOptions, from: string, count: number): Pro
 }
 
 describe('a calendar', () => {
-  test('follows the clocks of a time zone, in which a skipped time comes after the gap and a repeated one once', async () => {
+  test('runs a time that daylight saving skips after the gap, and a repeated time once', async () => {
     const berlin = { cron: '30 2 * * *', timeZone: 'Europe/Berlin' };
     expect(await times(berlin, '2026-03-28T00:00Z', 3)).toEqual([
       '2026-03-28T01:30',
@@ -38,12 +38,12 @@ describe('a calendar', () => {
     ['0 9 * * MON#1', '01-05 02-02 03-02 04-06', 'the first Monday'],
     ['0 9 * * FRI-SUN,MON', '01-02 01-03 01-04 01-05', 'long weekends'],
     ['0 9 13 * *', '01-13 02-13 03-13 04-13', 'that day'],
-  ])('%s is, as in a crontab, on %s: %s', async (cron, expected) => {
+  ])('%s matches the same days as in crontab: %s, %s', async (cron, expected) => {
     const found = await times({ cron }, '2026-01-01T10:00Z', 4);
     expect(found.map((time) => time.slice(5, 10)).join(' ')).toBe(expected);
   });
 
-  test('has every hour of the day on which the clocks are set back', async () => {
+  test('includes every hour of the day on which clocks go back', async () => {
     const hourly = { cron: '0 * * * *', timeZone: 'Europe/Berlin' };
     expect(await times(hourly, '2026-10-24T23:00Z', 3)).toEqual([
       '2026-10-25T00:00',
@@ -60,7 +60,7 @@ describe('a calendar', () => {
     ['0 30 1,2 * * *', '00:30 01:00 23:30', '00:30 00:30'],
     ['* 2 * * *', '01:00 00:00 00:01', '00:00 00:01'],
     ['@hourly', '00:00 01:00 02:00', '00:00 01:00 02:00'],
-  ])('%s has no day in Berlin without it, and none too often', async (cron, spring, autumn) => {
+  ])('%s runs on both clock-change days in Berlin, and not too often', async (cron, spring, autumn) => {
     const berlin = { cron, timeZone: 'Europe/Berlin' };
     const from = async (at: string, expected: string): Promise<string> =>
       (await times(berlin, at, expected.split(' ').length)).map((time) => time.slice(11)).join(' ');
@@ -70,7 +70,7 @@ describe('a calendar', () => {
     ]);
   });
 
-  test('a step in the seconds does not make a minute count twice in autumn', async () => {
+  test('a step in the seconds field does not repeat a minute in autumn', async () => {
     const berlin = { cron: '*/30 30 2 * * *', timeZone: 'Europe/Berlin' };
     expect(await times(berlin, '2026-10-24T23:00Z', 3)).toEqual([
       '2026-10-25T00:30',
@@ -86,12 +86,12 @@ describe('a calendar', () => {
     ['0 30 23 27 3 * 2027', '28T01:00'],
     ['30 23,0 * * *', '27T01:30 27T02:30 28T01:00 28T01:30'],
     ['@daily', '27T02:00 28T01:00 29T01:00'],
-  ])('%s has no day in Greenland without it, where an hour before midnight is skipped', async (cron, expected) => {
+  ])('%s skips no day in Greenland, where the hour before midnight is skipped', async (cron, expected) => {
     const found = await times({ cron, timeZone: 'America/Nuuk' }, '2027-03-27T00:45Z', expected.split(' ').length);
     expect(found.map((time) => time.slice(8)).join(' ')).toBe(expected);
   });
 
-  test('is in UTC unless it is told otherwise, wherever the process runs', async () => {
+  test('defaults to UTC, whatever the time zone of the process', async () => {
     const before = process.env['TZ'];
     process.env['TZ'] = 'Asia/Tokyo';
     try {
@@ -102,7 +102,7 @@ describe('a calendar', () => {
     }
   });
 
-  test('of an interval is the same for all', async () => {
+  test('aligns an interval to the epoch', async () => {
     expect(await times({ everyMs: 900_000 }, '2026-01-01T00:07Z', 2)).toEqual(['2026-01-01T00:15', '2026-01-01T00:30']);
   });
 
@@ -120,7 +120,7 @@ describe('a calendar', () => {
       { cron: '0 3 * * *', timeZone: 'Mars/Base' },
       "timeZone must be an IANA name such as 'Europe/Berlin', not 'Mars/Base'",
     ],
-  ])('of %o is refused with the reason', async (options, message) => {
+  ])('rejects %o with the reason', async (options, message) => {
     await expect(calendarOf(options)).rejects.toMatchObject({
       code: 'invalid-argument',
       message: expect.stringContaining(message),
@@ -128,7 +128,7 @@ describe('a calendar', () => {
   });
 });
 
-test.each([1000 / 3, 60_000 / 7, 100.1])('each time of every %f ms comes once', async (everyMs) => {
+test.each([1000 / 3, 60_000 / 7, 100.1])('yields each multiple of %f ms once', async (everyMs) => {
   const calendar = await calendarOf({ everyMs });
   for (let [i, at] = [0, calendar.next(1.8e12)!]; i < 500; i++) {
     const next = calendar.next(at)!;

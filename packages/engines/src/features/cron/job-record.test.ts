@@ -17,19 +17,16 @@ const HOUR_MS = 3_600_000;
 test.each([
   [' 0  * * * *', HOUR_MS],
   ['0 */1 * * *', 3 * HOUR_MS],
-])(
-  'a job whose cron becomes "%s" makes up for what it has missed only if no more than blanks differ',
-  async (cron, due) => {
-    const rulesOf = async (text: string): Promise<JobRules> => ({
-      calendar: await calendarOf({ cron: text }),
-      missed: 'last',
-      attemptsMax: 1,
-      historyMax: 1,
-    });
-    const [record, rules] = [register(undefined, await rulesOf('0 * * * *'), 1), await rulesOf(cron)];
-    expect(dueAt(register(record, rules, 2.5 * HOUR_MS), rules, 2.5 * HOUR_MS)).toBe(due);
-  },
-);
+])('after its cron changes to "%s", a job catches up only if just the whitespace differs', async (cron, due) => {
+  const rulesOf = async (text: string): Promise<JobRules> => ({
+    calendar: await calendarOf({ cron: text }),
+    missed: 'last',
+    attemptsMax: 1,
+    historyMax: 1,
+  });
+  const [record, rules] = [register(undefined, await rulesOf('0 * * * *'), 1), await rulesOf(cron)];
+  expect(dueAt(register(record, rules, 2.5 * HOUR_MS), rules, 2.5 * HOUR_MS)).toBe(due);
+});
 
 const hourly: JobRules = {
   calendar: await calendarOf({ everyMs: HOUR_MS }),
@@ -43,7 +40,7 @@ test.each<[AttemptResult, number | undefined]>([
   [{ kind: 'interrupted' }, 4],
   [{ kind: 'not-started' }, 4],
   [{ kind: 'failed', error: 'no', retryAfterMs: 0 }, undefined],
-])('what was asked for in a pause and ends with %j is due at %s', (end, due) => {
+])('a run requested during a pause that ends with %j is due at %s', (end, due) => {
   const { record } = claim(requestRun(paused, hourly, 2), hourly, 3, 'mine');
   expect(dueAt(finish(record, 'mine', end, 4, hourly), hourly, 5)).toBe(due);
 });
@@ -51,18 +48,18 @@ test.each<[AttemptResult, number | undefined]>([
 test.each([
   [HOUR_MS - 1, 'running'],
   [HOUR_MS + 1, 'missed'],
-])('after a pause until %i the first hour is %s', (end, outcome) => {
+])('after a pause until %i, the run of the first hour is %s', (end, outcome) => {
   expect(claim(withPause(paused, false, end), hourly, HOUR_MS + 2, 'mine').record.runs).toMatchObject([{ outcome }]);
 });
 
-test('who finds his own claim has the same to write again', () => {
+test('a repeated claim with the same token writes the same record again', () => {
   const first = claim(requestRun(paused, hourly, 2), hourly, 3, 'mine');
   const again = claim(first.record, hourly, 4, 'mine');
   expect(again).toEqual(first);
   expect(again.record).not.toBe(first.record);
 });
 
-test('instances that have other rules of a zone run a time of day once', async () => {
+test('instances with different time zone rules run a local time once', async () => {
   const rulesAs = async (timeZone: string): Promise<JobRules> => ({
     ...hourly,
     calendar: { ...(await calendarOf({ cron: '0 3 * * *', timeZone })), text: 'the same' },
@@ -79,7 +76,7 @@ test('instances that have other rules of a zone run a time of day once', async (
   expect([dueAt(record, early, now), dueAt(record, late, now)]).toEqual([34 * HOUR_MS, 35 * HOUR_MS]);
 });
 
-test('two runs that are asked for in one millisecond have two times, though the history has lost the first', () => {
+test('two runs requested in one millisecond get different times, even if the history has dropped the first', () => {
   const now = 1.5 * HOUR_MS;
   const first = requestRun(register(undefined, hourly, 1), hourly, now);
   const done = finish(claim(first, hourly, now, 'a').record, 'a', { kind: 'done' }, now, hourly);
@@ -87,7 +84,7 @@ test('two runs that are asked for in one millisecond have two times, though the 
   expect([...first.runs, ...second.runs].map((run) => run.scheduledAt)).toEqual([now, now + 1]);
 });
 
-test('runs that are asked for pass a time of the schedule once at most', () => {
+test('extra runs overtake a scheduled time at most once', () => {
   const rules: JobRules = { ...hourly, missed: 'last', historyMax: 9 };
   let record = register(undefined, rules, 1);
   for (const now of [10, 20, 30].map((ms) => HOUR_MS + ms))
@@ -95,17 +92,17 @@ test('runs that are asked for pass a time of the schedule once at most', () => {
   expect(record.runs.map((run) => run.scheduledAt - HOUR_MS)).toEqual([10, 0, 30]);
 });
 
-test('a run that is asked for just after a time does not make that one missed', () => {
+test('a run requested just after a scheduled time does not make that time missed', () => {
   const now = HOUR_MS + 300;
   const asked = requestRun(register(undefined, hourly, 1), hourly, now);
   expect(claim(asked, hourly, now, 'a').run).toMatchObject({ scheduledAt: HOUR_MS });
 });
 
-test('one that was asked for by a clock far ahead dates no other', () => {
+test('a run requested under a clock far ahead does not affect the time of later ones', () => {
   const record = { ...paused, askedUntil: 1000 * HOUR_MS };
   expect(requestRun(record, hourly, 5).runs).toMatchObject([{ scheduledAt: 5 }]);
 });
 
-test('a long error is cut between characters', () => {
+test('a long error is truncated between characters', () => {
   expect(errorText(new Error('🙂'.repeat(300)))).toBe(`Error: ${'🙂'.repeat(246)}…`);
 });

@@ -8,7 +8,7 @@ import { observe } from '../../runtime/tracing/observe.ts';
 import type { Job, JobHandler, JobOptions } from './job.ts';
 import { encodeRecord, JOB_PREFIX } from './job-record.ts';
 
-/** One process, whose engine is beside it. */
+/** Runs `work` in one simulated process with an in-memory backend. */
 async function simulated(work: (shared: Coordinator, env: Env, engine: MemoryBackend) => Promise<void>): Promise<void> {
   const world = new World({ seed: 1n });
   const node = world.node('a');
@@ -25,7 +25,7 @@ async function simulated(work: (shared: Coordinator, env: Env, engine: MemoryBac
 const MINUTE_MS = 60_000;
 
 describe('a job', () => {
-  test('has another scheduledAt for each run, though they are asked for at the instant of one', () =>
+  test('gives each run a distinct scheduledAt, even if requested exactly at a scheduled time', () =>
     simulated(async (shared, env) => {
       const times: number[] = [];
       const job = await shared.job('j', { everyMs: MINUTE_MS }, ({ scheduledAt }) => void times.push(+scheduledAt));
@@ -35,7 +35,7 @@ describe('a job', () => {
       expect(times).toEqual([...new Set(times)]);
     }));
 
-  test.each([1, 3])('that is paused can be asked for after its process has died, with %i attempts', (attemptsMax) =>
+  test.each([1, 3])('can be run while paused after its process has crashed, with %i attempts', (attemptsMax) =>
     simulated(async (shared, env, engine) => {
       const orphan = { scheduledAt: 0, startedAt: 0, attempts: 1, outcome: 'running', token: '999' } as const;
       await engine.records.put(
@@ -55,7 +55,7 @@ describe('a job', () => {
     [45_000, 45],
     [1, 10],
     [1e12, 600],
-  ])('whose error asks for a pause of %d ms is repeated after %d seconds', (retryAfterMs, seconds) =>
+  ])('whose error has a retryAfterMs of %d is retried after %d seconds', (retryAfterMs, seconds) =>
     simulated(async (shared, env) => {
       const times: number[] = [];
       const job = await shared.job('x', { everyMs: 1e10, attemptsMax: 2, onError() {} }, () => {
@@ -68,7 +68,7 @@ describe('a job', () => {
     }),
   );
 
-  test('that was set up within a lock waits for that lock', () =>
+  test('that was declared inside a lock waits for that lock', () =>
     simulated(async (shared, env) => {
       const errors: unknown[] = [];
       await shared.lock('k').run(async () => {
@@ -80,7 +80,7 @@ describe('a job', () => {
       expect(errors).toEqual([]);
     }));
 
-  test('that fails is repeated after a longer pause each time, and says so', () =>
+  test('is retried with increasing delays, and reports each failure', () =>
     simulated(async (shared, env) => {
       const [attempts, told]: [number[], unknown[]] = [[], []];
       const start = (Math.floor(env.clock.wall() / MINUTE_MS) + 1) * MINUTE_MS;
@@ -105,7 +105,7 @@ describe('a job', () => {
       expect(failed).toMatchObject({ outcome: 'failed', attempts: 3, error: 'Error: no paper 3' });
     }));
 
-  test('is repeated after no longer a pause than capMs, also when that is all that was said', () =>
+  test('is retried within capMs, even if baseMs is not set', () =>
     simulated(async (shared, env) => {
       const startedAt: number[] = [];
       await shared.job('x', { everyMs: 60 * MINUTE_MS, capMs: 2000, onError: () => {} }, () => {
@@ -123,7 +123,7 @@ describe('a job', () => {
     ['last', [0, 5, 6], 'done'],
     ['all', [0, 1, 2, 3, 4, 5, 6], 'done'],
     ['none', [0, 6], 'missed'],
-  ] as const)('whose run took too long makes up for %s of the times missed', (missed, expected, outcome) =>
+  ] as const)('applies missed: %s after a run that took too long', (missed, expected, outcome) =>
     simulated(async (shared, env) => {
       const ran: number[] = [];
       let first: number | undefined;
@@ -140,7 +140,7 @@ describe('a job', () => {
     }),
   );
 
-  test('whose run took a little too long leaves out what came meanwhile, if it is to make up for none', () =>
+  test('with missed: none skips a time that passed during a slightly long run', () =>
     simulated(async (shared, env) => {
       const ran: number[] = [];
       await shared.job('x', { everyMs: 10_000, missed: 'none' }, async () => {
@@ -151,7 +151,7 @@ describe('a job', () => {
       expect(ran.map((at) => Math.floor((at - ran[0]! + 100_000) / 1000) % 100)).toEqual([0, 30, 60]);
     }));
 
-  test('that comes often is done by another instance a moment after the one that did it has stopped', () =>
+  test('with a short interval moves to another instance soon after its runner stops', () =>
     simulated(async (shared, env, engine) => {
       const ran: string[] = [];
       const others = { a: shared, b: new Coordinator(engine, env) };
@@ -170,7 +170,7 @@ describe('a job', () => {
       expect(ran.at(-1)).not.toBe(first);
     }));
 
-  test('whose run never ends is told to stop after its time, and then left to itself, so that others go on', () =>
+  test('that hangs is aborted after runMaxMs and then abandoned, so that later runs start', () =>
     simulated(async (shared, env, engine) => {
       const [ran, told]: [string[], unknown[]] = [[], []];
       const onError = (error: unknown, run?: { readonly outcome: string }): unknown => told.push([error, run?.outcome]);
@@ -194,7 +194,7 @@ describe('a job', () => {
       expect(ran.length).toBeGreaterThan(1);
     }));
 
-  test('that heeds its signal when its time is over has failed, whatever it rejects with', () =>
+  test('that rejects after runMaxMs fails with the timeout, whatever its own error', () =>
     simulated(async (shared, env) => {
       const told: unknown[] = [];
       const options = { everyMs: MINUTE_MS, runMaxMs: 1000, attemptsMax: 1, onError: (e: unknown) => told.push(e) };
@@ -207,7 +207,7 @@ describe('a job', () => {
       expect((await job.history()).at(-1)).toMatchObject({ outcome: 'failed', attempts: 1 });
     }));
 
-  test('goes on whatever its work throws, and whatever becomes of who is told of it', () =>
+  test('continues whatever its handler or onError throws', () =>
     simulated(async (shared, env) => {
       const warnings: string[] = [];
       const warn = (warning: Error): void => void warnings.push(warning.message);
@@ -231,7 +231,7 @@ describe('a job', () => {
       expect(warnings).toEqual(Array(3).fill('job x failed: Error: no chat'));
     }));
 
-  test('can be stopped by its own work, which then goes on to its end', () =>
+  test('can be stopped by its own handler, which then finishes', () =>
     simulated(async (shared, env) => {
       const seen: string[] = [];
       const job: Job = await shared.job('x', { everyMs: MINUTE_MS }, async ({ signal }) => {
@@ -240,7 +240,7 @@ describe('a job', () => {
         await job.stop();
         seen.push(signal.aborted ? 'told to stop' : 'not told');
         await sleep(env, 100);
-        // What it has set off is not within it any more.
+        // Work that the handler left behind is no longer part of the run.
         void sleep(env, 100).then(async () => {
           await job.stop();
           seen.push('over');
@@ -251,7 +251,7 @@ describe('a job', () => {
       expect(await job.history()).toMatchObject([{ outcome: 'done', attempts: 1 }]);
     }));
 
-  test('that is stopped is taken over by another instance, which does not count as a failure', () =>
+  test('that is stopped is taken over by another instance without using an attempt', () =>
     simulated(async (shared, env, engine) => {
       const other = new Coordinator(engine, env);
       const seen: unknown[] = [];
@@ -277,7 +277,7 @@ describe('a job', () => {
       await job.stop();
     }));
 
-  test('with one attempt is not begun again when it was stopped at work, and whoever stopped it is told', () =>
+  test('with one attempt is not restarted after an interruption, and reports it', () =>
     simulated(async (shared, env, engine) => {
       const other = new Coordinator(engine, env);
       const [begun, told]: [unknown[], unknown[]] = [[], []];
@@ -301,7 +301,7 @@ describe('a job', () => {
       await other.close();
     }));
 
-  test('with one attempt is left to another instance when it was stopped before any of its work was done', () =>
+  test('with one attempt is left to another instance if it is stopped before the handler starts', () =>
     simulated(async (shared, env, engine) => {
       const other = new Coordinator(engine, env);
       const begun: string[] = [];
@@ -322,9 +322,9 @@ describe('a job', () => {
     }));
 
   test.each([
-    ['was interrupted by an earlier version, which gave the attempt back', { attempts: 0 }],
-    ['failed where more attempts were allowed', { attempts: 1, error: 'Error: no paper' }],
-  ])('with one attempt does not begin again what %s', (_, left) =>
+    ['an older version interrupted without counting the attempt', { attempts: 0 }],
+    ['failed while more attempts were allowed', { attempts: 1, error: 'Error: no paper' }],
+  ])('with one attempt does not restart a run that %s', (_, left) =>
     simulated(async (shared, env, engine) => {
       const begun: number[] = [];
       const options = { everyMs: 60 * MINUTE_MS, attemptsMax: 1, onError: () => {} };
@@ -341,7 +341,7 @@ describe('a job', () => {
     }),
   );
 
-  test('whose process vanished is given up after the last attempt, and whoever finds that says so', () =>
+  test('whose process crashed in the last attempt is marked as failed and reported by the next instance', () =>
     simulated(async (shared, env, engine) => {
       const told: unknown[] = [];
       const options: JobOptions = {
@@ -371,7 +371,7 @@ describe('a job', () => {
       expect(await job.history()).toMatchObject([{ outcome: 'failed', attempts: 1 }]);
     }));
 
-  test('that was run for times to come, by a clock that was wrong, says why it does not run', () =>
+  test('that a wrong clock has recorded as run in the future reports why it does not run', () =>
     simulated(async (shared, env, engine) => {
       const told: unknown[] = [];
       const now = engine.now.bind(engine);
@@ -385,7 +385,7 @@ describe('a job', () => {
       ]);
     }));
 
-  test('keeps as many runs as it is told to, and is listed with them', () =>
+  test('keeps historyMax runs, and lists them', () =>
     simulated(async (shared, env) => {
       await shared.job('x', { everyMs: 1000, historyMax: 3 }, () => {});
       await sleep(env, 10_000);
@@ -395,7 +395,7 @@ describe('a job', () => {
       expect(times).toEqual([times[0]!, times[0]! - 1000, times[0]! - 2000]);
     }));
 
-  test('runs besides its schedule when it is asked to, and what is to be repeated at once', () =>
+  test('runs on runNow(), which also starts a pending retry immediately', () =>
     simulated(async (shared, env) => {
       const attempts: number[] = [];
       const job = await shared.job('x', { everyMs: 60 * MINUTE_MS, onError: () => {} }, async ({ attempt }) => {
@@ -413,7 +413,7 @@ describe('a job', () => {
       expect((await job.history()).map(({ outcome }) => outcome)).toEqual(['done', 'done', 'done']);
     }));
 
-  test('that is paused begins no run on any instance but the one that is asked for, and makes up for the times afterwards as it is told to', () =>
+  test('that is paused starts only requested runs on any instance, and applies missed when resumed', () =>
     simulated(async (shared, env, engine) => {
       const ran: number[] = [];
       const options = { everyMs: 10 * MINUTE_MS, onError: () => {} };
@@ -443,7 +443,7 @@ describe('a job', () => {
       await other.close();
     }));
 
-  test('with another schedule than before does not make up for times of before', () =>
+  test('does not catch up on earlier times after a schedule change', () =>
     simulated(async (shared, env) => {
       const old = await shared.job('x', { everyMs: 60 * MINUTE_MS }, () => {});
       await sleep(env, 90 * MINUTE_MS);
@@ -462,14 +462,14 @@ describe('a job', () => {
     [{ attemptsMax: 0 }, 'attemptsMax must be an integer from 1 to 1000, not 0'],
     [{ runningMax: 0 }, 'runningMax must be an integer >= 1, not 0'],
     [{ historyMax: 1.5 }, 'historyMax must be an integer from 1 to 1000, not 1.5'],
-  ])('with %o is refused with the reason', (options, message) =>
+  ])('rejects %o with the reason', (options, message) =>
     simulated(async (shared) => {
       await expect(shared.job('x', { everyMs: 1, ...options }, () => {})).rejects.toThrow(message);
     }),
   );
 });
 
-test('a slow pause is not overtaken by the resume behind it', () =>
+test('a slow pause() is not overtaken by a later resume()', () =>
   simulated(async (shared, env, { records }) => {
     let runs = 0;
     const job = await shared.job('x', { everyMs: MINUTE_MS }, () => void runs++);

@@ -4,7 +4,7 @@ import { sleep } from '../../runtime/async/time.ts';
 import type { Job } from './job.ts';
 
 test.each<[string, number[][], number[]]>([
-  ['one stops another, and waits for it', [[0, 1], []], [1, 0]],
+  ['one stops another and waits for it', [[0, 1], []], [1, 0]],
   [
     'two stop all',
     [
@@ -13,8 +13,8 @@ test.each<[string, number[][], number[]]>([
     ],
     [1, 0],
   ],
-  ['three stop each other in a ring', [[1], [2], [0]], [2, 1, 0]],
-])('jobs end where %s', (_how, stops, order) =>
+  ['three stop each other in a cycle', [[1], [2], [0]], [2, 1, 0]],
+])('jobs do not deadlock when %s', (_how, stops, order) =>
   simulated(async (shared, env) => {
     const jobs: Job[] = [];
     const ended: number[] = [];

@@ -3,8 +3,8 @@ import { memory } from '../../backends/memory/index.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { simulated } from '../../runtime/tracing/everything.fixture.ts';
 
-describe('who looks at an engine from outside', () => {
-  test('sees which outboxes have messages, and how many nobody took', () =>
+describe('the listings of a coordinator', () => {
+  test('show the outboxes with messages, and their dead letters', () =>
     simulated(async (shared, env) => {
       const outbox = shared.outbox('mail');
       await outbox.send(undefined, ...['ann', 'ann', 'bob'].map((key) => ({ key, body: key })));
@@ -22,7 +22,7 @@ describe('who looks at an engine from outside', () => {
       expect(await shared.outboxes()).toMatchObject([{ waiting: 1, parked: 0 }]);
     }));
 
-  test('sees a stuck saga, since when it runs and why it does not go on', () =>
+  test('show a stuck saga with its start time and error', () =>
     simulated(async (shared, env) => {
       const since = new Date(env.clock.wall());
       const sagas = shared.sagas('orders', [
@@ -34,6 +34,7 @@ describe('who looks at an engine from outside', () => {
         {
           name: 'orders',
           id: 'o/1',
+          attempts: 1,
           version: 1,
           state: 'stuck',
           step: 'send',
@@ -45,7 +46,7 @@ describe('who looks at an engine from outside', () => {
       expect(await shared.openSagas('other')).toEqual([]);
     }));
 
-  test('sees what is held, since when, and nothing of the leases that caches use', () =>
+  test('show held locks with their acquisition time, without the leases of caches', () =>
     simulated(async (shared, env) => {
       await shared.cache('rates', () => 1, { freshMs: 60_000 }).get('EUR');
       const since = new Date(env.clock.wall());
@@ -56,7 +57,7 @@ describe('who looks at an engine from outside', () => {
     }));
 });
 
-test('a list is asked for by a name that is text, and not empty for anything else', async () => {
+test('a listing rejects a name that is not a string', async () => {
   const shared = memory();
   for (const name of [{}, 5, null, 'a\0b'] as unknown as string[]) {
     await expect(shared.openSagas(name)).rejects.toMatchObject({ code: 'invalid-argument' });

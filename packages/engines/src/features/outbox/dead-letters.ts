@@ -24,7 +24,9 @@ export async function unblockKey(
   checkName(key, 'key');
   const store = withTimeouts(context.env, outboxStoreOf(context), timeoutMs);
   const unpark = (): Promise<number> => store.unpark(outbox, key, action === 'drop');
-  const count = await context.limiters.calls('outbox').run(unpark, { what: `${key} of ${outbox}`, shedAfterMs: timeoutMs });
+  const count = await context.limiters
+    .calls('outbox')
+    .run(unpark, { what: `${key} of ${outbox}`, shedAfterMs: timeoutMs });
   context.state(NewMessages).ring(outbox);
   return count;
 }

@@ -1,4 +1,7 @@
-/** Three processes that send and relay in a troubled world, to receivers that fail before and after they have taken a message. */
+/**
+ * Simulates three processes that send and relay under faults, to receivers that fail before and after accepting a
+ * message.
+ */
 import { expect } from 'vitest';
 import { troubledWorld } from '../../backends/memory/faulty-world.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
@@ -8,11 +11,11 @@ const KEYS = ['x', 'y', 'z'];
 const MESSAGES = 30;
 const TTL_MS = 1000;
 
-/** What each of the receivers got, in order: bodies, with repetitions. */
+/** The bodies that each receiver got, in order and with duplicates. */
 async function delivered(seed: bigint): Promise<Map<string, number[]>> {
   const seen = new Map<string, number[]>(KEYS.map((key) => [key, []]));
   const total = (): number => KEYS.reduce((sum, key) => sum + new Set(seen.get(key)).size, 0);
-  // What a killed process had sent, its successor knows: it has a database.
+  // This survives a crash, as the application's database would.
   const sent = new Map<string, number>();
   await troubledWorld({
     seed,
@@ -25,7 +28,7 @@ async function delivered(seed: bigint): Promise<Map<string, number[]>> {
         if (random.below(6) === 0) throw new Error('the receiver is busy');
         seen.get(key)!.push(body);
         await sleep(env, random.below(50));
-        if (random.below(6) === 0) throw new Error('the answer was lost');
+        if (random.below(6) === 0) throw new Error('the response was lost');
       };
       const options = { ttlMs: TTL_MS, sendMs: 500, attemptsMax: 1000, delayMs: () => 100 };
       const relaying = outbox.relay(deliver, options);
@@ -47,8 +50,11 @@ async function delivered(seed: bigint): Promise<Map<string, number[]>> {
   return seen;
 }
 
-/** Everything arrived, the messages of a key first in their order. Gives how many came more than once. */
-export async function judged(seed: bigint): Promise<number> {
+/**
+ * Asserts that every message arrived, and that the first deliveries of each key are in order. Returns the number of
+ * duplicates.
+ */
+export async function checkDeliveries(seed: bigint): Promise<number> {
   let repeated = 0;
   for (const [key, bodies] of await delivered(seed)) {
     const expected = Array.from({ length: MESSAGES }, (_, i) => i);

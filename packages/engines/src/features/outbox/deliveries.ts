@@ -93,7 +93,8 @@ export class Deliveries<Tx, M> {
   async #call(delivery: Delivery<M>): Promise<void> {
     const { context, name, deliver } = this.#config;
     const { id, key, attempt, signal } = delivery;
-    const call = async (): Promise<unknown> => rejectFailedResponse(context.env, await awaitAll(await deliver(delivery)));
+    const call = async (): Promise<unknown> =>
+      rejectFailedResponse(context.env, await awaitAll(await deliver(delivery)));
     let result: Promise<unknown> | undefined;
     if (DELIVER.isObserved) {
       const traced = (): Promise<unknown> => {

@@ -5,16 +5,16 @@ import { memory } from '../../backends/memory/index.ts';
 import { Coordinator } from '../../coordinator.ts';
 import type { Backend } from '../../ports/backend.ts';
 import { sleep } from '../../runtime/async/time.ts';
-import { judged } from './deliveries.fixture.ts';
+import { checkDeliveries } from './deliveries.fixture.ts';
 
 describe('an outbox', () => {
-  test('whatever stands still, dies or is lost: everything arrives, the messages of a key first in their order', async () => {
+  test('delivers every message in order per key, despite pauses, crashes and lost messages', async () => {
     let repeated = 0;
-    for (let seed = 1n; seed <= 20n; seed++) repeated += await judged(seed);
+    for (let seed = 1n; seed <= 20n; seed++) repeated += await checkDeliveries(seed);
     expect(repeated).toBeGreaterThan(20);
   });
 
-  test('its relay waits for what is being delivered when it is to end, and takes up nothing new', async () => {
+  test('stops by finishing the deliveries in flight and starting no others', async () => {
     const world = new World({ seed: 1n });
     const node = world.node('a');
     node.start(() => {});
@@ -37,7 +37,7 @@ describe('an outbox', () => {
     expect(seen).toEqual([[1, false], [3, false], 'ended']);
   });
 
-  test('a receiver that is away keeps nobody waiting but itself, however much there is for it', async () => {
+  test('does not let an unreachable receiver with a large backlog delay other keys', async () => {
     const world = new World({ seed: 1n });
     const node = world.node('a');
     node.start(() => {});
@@ -63,7 +63,7 @@ describe('an outbox', () => {
     expect(seen).toEqual([-1, ...Array.from({ length: 8000 }, (_, i) => i)]);
   });
 
-  test('after an outage thousands of keys catch up with few searches, and nothing comes twice', () =>
+  test('catches up on thousands of keys after an outage with few reads and no duplicates', () =>
     simulated(async (shared, env, { outboxes }) => {
       const [keys, rounds] = [2000, 3];
       const outbox = shared.outbox<number>();
@@ -89,7 +89,7 @@ describe('an outbox', () => {
       expect(searches.mock.calls.filter(([, , , of]) => of !== undefined).length).toBeLessThan(keys / 10);
     }));
 
-  test('a receiver that never answers is told to stop, and gets the message again', async () => {
+  test('aborts a delivery that hangs, and retries it', async () => {
     const world = new World({ seed: 1n });
     const node = world.node('a');
     node.start(() => {});
@@ -110,7 +110,7 @@ describe('an outbox', () => {
     expect(seen).toEqual([[1, { n: 1 }], 'timed-out', [2, { n: 1 }]]);
   });
 
-  test('parks a message with the reason, whatever its receiver throws', async () => {
+  test('dead-letters a message with its error, whatever value is thrown', async () => {
     const world = new World({ seed: 1n });
     const node = world.node('a');
     node.start(() => {});
@@ -132,10 +132,10 @@ describe('an outbox', () => {
   });
 
   test.each<[string, () => number, number]>([
-    ['a time that is over', () => -5, 3],
+    ['a negative delay', () => -5, 3],
     ['no number', () => Number.NaN, 2],
     ['an error', () => JSON.parse('soon'), 2],
-  ])('a message is tried again though delayMs gives %s', async (_what, delayMs, attempts) => {
+  ])('retries a message although delayMs returns %s', async (_what, delayMs, attempts) => {
     const world = new World({ seed: 1n });
     const node = world.node('a');
     node.start(() => {});
@@ -148,14 +148,14 @@ describe('an outbox', () => {
         throw new Error('no route');
       };
       void outbox.relay(fail, { attemptsMax: 3, delayMs });
-      // The usual pauses are of 1 and 2 seconds.
+      // The default delays are 1 and 2 seconds.
       await sleep(env, 2000);
       return count;
     });
     expect(await world.settle(tried, 60_000)).toBe(attempts);
   });
 
-  test('bad arguments are refused by their names, and engines that have no transactions with the reason', async () => {
+  test('rejects invalid arguments and backends without transactions', async () => {
     const shared = memory();
     const outbox = shared.outbox();
     await expect(outbox.send(undefined, { key: 'a', body: () => {} })).rejects.toThrow(
@@ -176,6 +176,23 @@ describe('an outbox', () => {
   });
 });
 
-test('what is parked is listed up to a whole number', async () => {
+test('deadLetters() rejects a limit that is not an integer', async () => {
   await expect(memory().outbox('x').deadLetters({ limit: 1.5 })).rejects.toMatchObject({ code: 'invalid-argument' });
+});
+
+test('a body that is not JSON is dead-lettered immediately, and listed as a string', () =>
+  simulated(async (shared, env, { outboxes }) => {
+    await outboxes.append(undefined as never, 'x', [{ id: '1', key: 'k', body: '{typo' }]);
+    void shared.outbox('x').relay(() => {});
+    await sleep(env, 1000);
+    expect(await shared.outbox('x').deadLetters()).toMatchObject([{ key: 'k', body: '{typo' }]);
+    await shared.close();
+  }));
+
+test('warns once about message properties other than key and body', async () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+  await using shared = memory();
+  const message = { key: '7', body: 1, delayMs: 1000 };
+  await shared.outbox().send(undefined as never, { key: '7', body: 0 }, message, message);
+  expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining('delayMs: ignored')]);
 });

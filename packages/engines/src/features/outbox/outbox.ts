@@ -1,7 +1,7 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
-import { Declarations } from '../../runtime/declarations.ts';
 import type { OutboxStore } from '../../ports/outbox-store.ts';
 import type { Context } from '../../runtime/context.ts';
+import { Declarations } from '../../runtime/declarations.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { randomId } from '../../runtime/random-id.ts';
@@ -20,8 +20,8 @@ import { Election } from '../lock/election.ts';
 import { Lock } from '../lock/lock.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { outsideAll } from '../lock/scopes.ts';
-import type { Deliver, Message } from './delivery.ts';
 import { outboxStoreOf, unblockKey } from './dead-letters.ts';
+import type { Deliver, Message } from './delivery.ts';
 import { Relay } from './relay.ts';
 import { NewMessages } from './relay-config.ts';
 
@@ -186,7 +186,10 @@ export class Outbox<Tx = never, M = unknown> {
     const { limit = 100, timeoutMs } = options;
     if (timeoutMs !== undefined) checkAbove('timeoutMs', timeoutMs, 0);
     if (!Number.isSafeInteger(checkAbove('limit', limit, 0))) throw invalid(`limit must be an integer, not ${limit}`);
-    const found = await withTimeouts(this.#context.env, this.#store as OutboxStore<never>, timeoutMs).parked(this.name, limit);
+    const found = await withTimeouts(this.#context.env, this.#store as OutboxStore<never>, timeoutMs).parked(
+      this.name,
+      limit,
+    );
     return found.map((each) => ({ ...each, body: parsedOrText(each.body) as M }));
   }
 

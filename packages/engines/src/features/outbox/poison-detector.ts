@@ -127,7 +127,11 @@ export class PoisonDetector<Tx> {
     this.#surviveIfIdle();
   }
 
-  async #deliverAlone(record: CrashRecord, { id, deliver, deadLetter, resolve }: Queued, crashes: number): Promise<void> {
+  async #deliverAlone(
+    record: CrashRecord,
+    { id, deliver, deadLetter, resolve }: Queued,
+    crashes: number,
+  ): Promise<void> {
     const { context, sendMs, options } = this.#config;
     const { signal } = this.#over;
     const turnMs = Math.min(sendMs, TURN_MS * 2 ** (record.relays - CRASHES_TOLERATED - 1));

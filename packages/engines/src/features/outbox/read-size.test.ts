@@ -4,7 +4,7 @@ import type { MemoryBackend } from '../../backends/memory/index.ts';
 import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import { ReadSize } from './read-size.ts';
 
-/** How long each read that brings something takes. */
+/** Slows reads down like a network link. Returns the duration of each read that finds messages. */
 function behindLink(env: EngineEnv, { outboxes }: MemoryBackend, delayMs: number, bytesPerMs: number): number[] {
   const [times, read] = [[] as number[], outboxes.readOf!.bind(outboxes)];
   outboxes.readOf = async (...given) => {
@@ -21,9 +21,9 @@ const sized = (count: number, size: number): string[] => Array(count).fill('x'.r
 
 test.each([
   ['small ones', sized(5000, 1), 20, 1e5, 70],
-  ['large ones behind small ones, on a narrow link', [...sized(2000, 1), ...sized(20, 1e6)], 20, 1000, 70],
-  ['large ones from far away', sized(200, 1e5), 700, 1e5, 20],
-])('a key that has failed catches up in order, by few reads and no long one: %s', (_what, bodies, ms, rate, most) =>
+  ['large messages behind small ones, on a slow link', [...sized(2000, 1), ...sized(20, 1e6)], 20, 1000, 70],
+  ['large messages from a distant server', sized(200, 1e5), 700, 1e5, 20],
+])('a failed key catches up in order, with few reads and no long one: %s', (_what, bodies, ms, rate, most) =>
   simulated(async (shared, env, engine) => {
     const [times, outbox, positions] = [behindLink(env, engine, ms, rate), shared.outbox('x'), [] as number[]];
     await outbox.send(undefined, ...bodies.map((body) => ({ key: 'k', body })));
@@ -37,7 +37,7 @@ test.each([
   }),
 );
 
-test('reads grow also when a pool that was quick has become busy', () => {
+test('reads keep growing after a fast pool has become busy', () => {
   const size = new ReadSize();
   const full = [{ id: '', key: '', body: '', position: 1, isLastThatFits: true }] as const;
   for (const tookMs of [5, ...Array(10).fill(900)]) size.succeeded(full, tookMs);

@@ -36,7 +36,10 @@ const KEYS_PER_READ = 1000;
 
 type KernelOptions = NonNullable<ConstructorParameters<typeof OutboxRelay<NumberedMessage>>[0]>;
 
-export function kernelOptionsOf<Tx>({ context, store, sendMs, options }: RelayConfig<Tx>, warnings: RelayWarnings): KernelOptions {
+export function kernelOptionsOf<Tx>(
+  { context, store, sendMs, options }: RelayConfig<Tx>,
+  warnings: RelayWarnings,
+): KernelOptions {
   const { attemptsMax = ATTEMPTS_MAX, delayMs: customDelayMs } = options;
   const defaultDelayMs = (attempt: number): number => backoffSeconds(context.env, attempt, DELAY_MAX_MS);
   // A faulty function of the application must not stop deliveries. A negative delay means no delay.

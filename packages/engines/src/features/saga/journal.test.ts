@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 
-test('a saga completes, each step once, when a proxy sends every write twice and hands on the second answer', () =>
+test('each step runs once if a proxy sends every write twice and returns the second response', () =>
   simulated(async (shared, _env, { logs, records }) => {
     const [append, put] = [logs.append.bind(logs), records.put.bind(records)];
     logs.append = (...given) => append(...given).then(() => append(...given));

@@ -1,4 +1,6 @@
-/** Orders of three processes in a troubled world, and the services that they ask: what must be there in the end is there once. */
+/**
+ * Simulates three processes that run orders under faults, and checks that each remaining effect exists exactly once.
+ */
 import type { Env } from '@quorate/env';
 import { SagaRefusal } from '@quorate/patterns/transactions';
 import { expect } from 'vitest';
@@ -7,7 +9,7 @@ import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Step } from './steps.ts';
 
-/** Services that heed the keys of what they are asked for. */
+/** Services that honour idempotency keys. */
 class Services {
   readonly done = new Map<string, string>();
   readonly #undone = new Set<string>();
@@ -23,14 +25,14 @@ class Services {
     this.done.delete(key);
   }
 
-  /** Of one saga, each effect as often as it is there. */
+  /** The effects of one saga, including duplicates. */
   of(id: string): string[] {
     return [...this.done].filter(([key]) => key.startsWith(`saga/orders/log/${id}/`)).map(([, what]) => what);
   }
 }
 
 const ORDERS = 8;
-/** Then services are well, too: after ten failures in a row the pauses alone would outlast the run. */
+/** Services stop failing after this time, because the delays after ten consecutive failures would outlast the run. */
 const FAILING_MS = 120_000;
 const names = ['a', 'b', 'c'];
 
@@ -42,7 +44,7 @@ function stepsOf(
   const random = env.random.stream('services');
   const trouble = async (): Promise<void> => {
     await sleep(env, random.below(300));
-    if (random.below(8) === 0 && nowMs() < FAILING_MS) throw new Error('the line is bad');
+    if (random.below(8) === 0 && nowMs() < FAILING_MS) throw new Error('the connection failed');
   };
   const doing = async (key: string, what: string): Promise<string> => {
     await trouble();
@@ -106,7 +108,7 @@ export async function ordered(seed: bigint): Promise<void> {
       expect([ends.get(id), services.of(id).sort()], `seed ${seed}, saga ${id}`).toEqual([end, effects]);
     }
   }
-  // Those who died between the end and the tidying up are found by others.
+  // Let other processes clean up after those that crashed right after a saga ended.
   await world.run({ forMs: 60_000 });
   const left = await shared.backend.records.list('saga/orders/open/');
   expect(left, `seed ${seed}: what is left`).toEqual([]);

@@ -29,17 +29,19 @@ test('a step whose result cannot be stored runs once, and is compensated', () =>
     expect([kind, run.mock.calls.length, compensate.mock.calls.length]).toEqual(['compensated', 1, 1]);
   }));
 
-test.each(['a nested rate limit', 'an HTTP client'])('a step refused by %s keeps its key, and is compensated', (source) =>
-  simulated(async (shared) => {
-    const limit = shared.limit('bank', { max: 1, windowMs: 3_600_000 });
-    await limit.acquire();
-    const [keys, compensate] = [new Set<string>(), vi.fn()];
-    const http429 = Object.assign(new Error('429'), { status: 429, code: 'rate-limited', retryAfterMs: 10 });
-    const run = (_scope: unknown, { key }: { key: string }): Promise<unknown> => {
-      keys.add(key);
-      return source === 'an HTTP client' ? Promise.reject(http429) : limit.acquire({ waitMaxMs: 0 });
-    };
-    await shared.sagas('orders', [{ name: 'pay', run, compensate }]).run('1', {});
-    expect([keys.size, compensate.mock.calls.length]).toEqual([1, 1]);
-  }),
+test.each(['a nested rate limit', 'an HTTP client'])(
+  'a step refused by %s keeps its key, and is compensated',
+  (source) =>
+    simulated(async (shared) => {
+      const limit = shared.limit('bank', { max: 1, windowMs: 3_600_000 });
+      await limit.acquire();
+      const [keys, compensate] = [new Set<string>(), vi.fn()];
+      const http429 = Object.assign(new Error('429'), { status: 429, code: 'rate-limited', retryAfterMs: 10 });
+      const run = (_scope: unknown, { key }: { key: string }): Promise<unknown> => {
+        keys.add(key);
+        return source === 'an HTTP client' ? Promise.reject(http429) : limit.acquire({ waitMaxMs: 0 });
+      };
+      await shared.sagas('orders', [{ name: 'pay', run, compensate }]).run('1', {});
+      expect([keys.size, compensate.mock.calls.length]).toEqual([1, 1]);
+    }),
 );

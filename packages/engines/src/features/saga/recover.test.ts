@@ -1,12 +1,13 @@
+import { SagaRefusal } from '@quorate/patterns/transactions';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { PortLink } from '../../conformance/index.ts';
 import { Coordinator } from '../../coordinator.ts';
-import { sleep } from '../../runtime/async/time.ts';
+import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Sagas } from './sagas.ts';
 
-test('a saga goes on once the engine takes again what it has refused while the saga was taken over', () =>
+test('a saga continues when the backend accepts writes again that it refused during the takeover', () =>
   simulated(async (dying, env, engine) => {
     let [isUp, done] = [false, 0];
     const steps = [{ name: 'a', run: () => (isUp ? ++done : Promise.reject(new Error('away'))) }];
@@ -26,7 +27,7 @@ test('a saga goes on once the engine takes again what it has refused while the s
   }));
 
 test.each(['idle', 'busy'])(
-  'a saga goes on at an instance that has its steps, beside an older one that is %s',
+  'a saga continues on an instance that has its steps, beside an older one that is %s',
   (older) =>
     simulated(async (old, env, engine) => {
       let [isUp, done] = [false, 0];
@@ -38,7 +39,7 @@ test.each(['idle', 'busy'])(
       await sleep(env, 500);
       await dying.close();
       isUp = true;
-      // The older one takes the place that is free now, and has work for it all the time.
+      // The older instance acquires the free slot and keeps it busy.
       const work = Array.from({ length: older === 'busy' ? 300 : 0 }, async (_, i) => {
         await sleep(env, 200 * i);
         return (await first.run(`old ${i}`, 1)).kind;
@@ -52,13 +53,13 @@ test.each(['idle', 'busy'])(
     }),
 );
 
-test('a verdict that is none is refused with what one looks like', () =>
+test('a malformed verdict is rejected with the expected form', () =>
   simulated(async (shared) => {
     const sagas = shared.sagas('s', [{ name: 'a', run: () => 1 }]);
     await expect(sagas.retry('x', null as never)).rejects.toThrow("verdict must be { kind: 'applied', result }");
   }));
 
-test('an instance warns once for each version that it lacks, with the id of a saga', () => {
+test('an instance warns once per unknown version, with the id of a saga', () => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());
   return simulated(async (dying, env, engine) => {
@@ -81,7 +82,7 @@ test('an instance warns once for each version that it lacks, with the id of a sa
   });
 });
 
-test('a saga goes on from what its journal has when a failover has lost the last entries', () =>
+test('a saga continues from its journal after a failover has lost the last entries', () =>
   simulated(async (shared, _env, engine) => {
     const did: string[] = [];
     const failOver = async (): Promise<void> => {
@@ -98,7 +99,7 @@ test('a saga goes on from what its journal has when a failover has lost the last
     await shared.close();
   }));
 
-test('close does not wait for a place that is won as it is called', () =>
+test('close() does not wait for a slot that is acquired at the same moment', () =>
   simulated(async (_shared, env, engine) => {
     for (let turns = 0; turns < 60; turns++) {
       const shared = new Coordinator(engine, env);
@@ -112,7 +113,7 @@ test('close does not wait for a place that is won as it is called', () =>
   }));
 
 test.each(['began it', 'let it go on'])(
-  'a saga stays with its living runner, though another has died as it %s',
+  'a saga stays with its live runner although another process crashed as it %s',
   (what) =>
     simulated(async (dying, env, engine) => {
       let [isUp, calls] = [what === 'began it', 0];
@@ -138,7 +139,7 @@ test.each(['began it', 'let it go on'])(
     }),
 );
 
-test('a saga whose step ends its process again and again is undone, and not those that die beside it', () =>
+test('a saga whose step keeps crashing the process is compensated, and the other sagas of that process are not', () =>
   simulated(async (_shared, env, engine) => {
     const ids = ['a', 'bad', 'c', 'd'];
     const start = (): Sagas<never, string> => {
@@ -163,10 +164,75 @@ test('a saga whose step ends its process again and again is undone, and not thos
     expect(ends.map(({ kind }) => kind)).toEqual(['completed', 'compensated', 'completed', 'completed']);
   }));
 
-test('a saga goes on when an entry is refused though nobody else has written', () =>
+test('a saga continues if an append is refused although no other runner has written', () =>
   simulated(async (shared, _env, engine) => {
     const refuse = (): void => void vi.spyOn(engine.logs, 'append').mockResolvedValueOnce(false);
     const steps = [{ name: 'pay', run: vi.fn().mockImplementationOnce(refuse) }];
     expect(await shared.sagas('s', steps).run('x', 1)).toMatchObject({ kind: 'completed' });
     await shared.close();
   }));
+
+test('close() stops the wait for a saga that was taken over, although its step continues', () =>
+  simulated(async (first, env, engine) => {
+    const run = vi.fn(() => sleep(env, 600_000));
+    const steps = [{ name: 'pay', run, compensate() {} }];
+    first
+      .sagas('orders', steps)
+      .run('7', 1)
+      .catch(() => {});
+    await sleep(env, 1000);
+    await first.close({ timeoutMs: 300 });
+    const second = new Coordinator(engine, env);
+    const sagas = second.sagas('orders', steps);
+    sagas.run('8', 1).catch(() => {});
+    while (run.mock.calls.length < 3) await sleep(env, 1000);
+    const waiting = sagas.run('7', 1).catch(({ code }) => code);
+    await sleep(env, 1000);
+    await second.close({ timeoutMs: 300 });
+    expect(await Promise.race([waiting, sleep(env, 5000)])).toBe('closed');
+  }));
+
+/** Wraps ports so that they respond slowly, and not at all after a number of requests. */
+function dying(env: EngineEnv, questions: number): <Port extends object>(port: Port) => Port {
+  let left = questions;
+  const never = new Promise<never>(() => {});
+  return (port) =>
+    new Proxy(port, {
+      get: (_port, name) =>
+        /^(get|put|list|expire|read|append|remove|take|renew|release)$/.test(String(name))
+          ? async (...given: unknown[]) => {
+              if (left-- <= 0) return never;
+              const answer = await Reflect.apply(Reflect.get(port, name) as () => unknown, port, given);
+              return sleep(env, 10).then(() => answer);
+            }
+          : undefined,
+    });
+}
+
+test('if one of two callers with the same id crashes at any request, no step runs after the end and nothing is left behind', async () => {
+  for (let questions = 1; questions <= 28; questions++)
+    for (let laterMs = 5; laterMs < 10 * questions; laterMs += 10)
+      await simulated(async (living, env, engine) => {
+        let calls = 0;
+        const steps = [
+          { name: 'reserve', run: () => calls++, compensate: () => calls++ },
+          { name: 'pay', run: () => Promise.reject(new SagaRefusal('declined')) },
+        ];
+        const far = dying(env, questions);
+        const ports = { leases: far(engine.leases), records: far(engine.records), logs: far(engine.logs) };
+        const other = new Coordinator({ name: 'memory', guarantees: engine.guarantees, ...ports }, env);
+        void Promise.allSettled([other.sagas('s', steps).run('x', 1)]);
+        const sagas = living.sagas('s', steps);
+        void sagas.recover();
+        await sleep(env, laterMs);
+        await sagas.run('x', 1);
+        calls = 0;
+        await sleep(env, 30_000);
+        const left = [
+          ...(await engine.records.list('saga/s/open/')),
+          ...(await engine.logs.read('saga/s/log/x', 0n, 1)),
+        ];
+        expect({ questions, laterMs, calls, left }).toEqual({ questions, laterMs, calls: 0, left: [] });
+        await living.close();
+      });
+});

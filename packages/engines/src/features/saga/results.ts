@@ -20,7 +20,11 @@ type StoredResult<R> =
   | { readonly kind: 'completed'; readonly results?: readonly (readonly [string, R?])[] };
 
 /** Returns false if the record lacks the results of the steps. */
-export async function storeResult<Tx, I, R>(slot: HeldSlot<Tx, I, R>, id: string, end: SagaResult<R>): Promise<boolean> {
+export async function storeResult<Tx, I, R>(
+  slot: HeldSlot<Tx, I, R>,
+  id: string,
+  end: SagaResult<R>,
+): Promise<boolean> {
   const [journal, key] = [slot.journal, slot.definition.keys.ended(id)];
   if (end.kind !== 'completed') return journal.create(key, end).then(() => true);
   const results = [...end.results].map(([name, value]) => (value === undefined ? [name] : [name, value]));
@@ -68,13 +72,19 @@ export async function findResult<Tx, I, R>(
 }
 
 /** Reads the journal, because the index is outdated if a process crashed after resuming, or a write arrived late. */
-export async function findStuck<Tx, I, R>(definition: SagaDefinition<Tx, I, R>, id: string): Promise<Stuck | undefined> {
+export async function findStuck<Tx, I, R>(
+  definition: SagaDefinition<Tx, I, R>,
+  id: string,
+): Promise<Stuck | undefined> {
   const last = (await journalOf(definition, id)).at(-1);
   if (last?.kind !== 'stuck') return undefined;
   return { kind: 'stuck', step: last.step, direction: last.direction, why: last.why };
 }
 
-function journalOf<Tx, I, R>({ context, keys }: SagaDefinition<Tx, I, R>, id: string): Promise<readonly SagaRecord<I, R>[]> {
+function journalOf<Tx, I, R>(
+  { context, keys }: SagaDefinition<Tx, I, R>,
+  id: string,
+): Promise<readonly SagaRecord<I, R>[]> {
   const logs = withTimeouts(context.env, context.backend.logs);
   return readJournal((from, limit) => logs.read(keys.log(id), from, limit));
 }

@@ -11,7 +11,12 @@ import { acquireFreeSlot } from './slots.ts';
  * Resumes a stuck saga without knowing its steps. It moves the saga to a free slot and releases that slot, so that
  * `recover()` finds it as if its runner had crashed. Returns false if the saga is not stuck.
  */
-export async function resumeStuckSaga<Tx>(context: Context<Tx>, name: string, id: string, timeoutMs: number): Promise<boolean> {
+export async function resumeStuckSaga<Tx>(
+  context: Context<Tx>,
+  name: string,
+  id: string,
+  timeoutMs: number,
+): Promise<boolean> {
   const { env, backend, limiters } = context;
   const keys = new SagaKeys(checkSagaName(name));
   checkSagaId(name, id);

@@ -70,7 +70,10 @@ async function expireRecords<Tx, I, R>(
 }
 
 /** Carries out the scheduled deletions until the signal of `lease` aborts. Never rejects. */
-export async function sweepExpired<Tx, I, R>(definition: SagaDefinition<Tx, I, R>, lease: LockHandle<Tx>): Promise<void> {
+export async function sweepExpired<Tx, I, R>(
+  definition: SagaDefinition<Tx, I, R>,
+  lease: LockHandle<Tx>,
+): Promise<void> {
   const { context, keys, keepMs, limiter, name } = definition;
   const journal = new SagaJournal<Tx, I, R>(context, lease, limiter);
   for (let delayMs = FIRST_SWEEP_MS; ; delayMs = SWEEP_MS) {

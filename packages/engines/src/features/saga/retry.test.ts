@@ -4,7 +4,7 @@ import type { Coordinator } from '../../coordinator.ts';
 import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 
-/** With a saga that is stuck at its only step, which takes a second from then on. */
+/** Creates a saga that is stuck at its only step. Later attempts of that step take a second. */
 async function stuck(shared: Coordinator, env: EngineEnv) {
   const tries = { count: 0 };
   const run = async (): Promise<void> => {
@@ -14,12 +14,12 @@ async function stuck(shared: Coordinator, env: EngineEnv) {
   };
   const steps = [{ name: 'ship', attemptsMax: 1, run }];
   expect((await shared.sagas('s', steps).run('1', 0)).kind).toBe('stuck');
-  // Until its place is given back.
+  // Wait until its slot is released.
   await sleep(env, 5000);
   return { steps, tries };
 }
 
-test.each([0, 100])('a saga that is retried twice, %i ms apart, stays open for whoever comes next', (apartMs) =>
+test.each([0, 100])('a saga that is retried twice, %i ms apart, stays recoverable', (apartMs) =>
   simulated(async (shared, env, engine) => {
     const { steps, tries } = await stuck(shared, env);
     const sagas = shared.sagas('s', steps);
@@ -31,7 +31,7 @@ test.each([0, 100])('a saga that is retried twice, %i ms apart, stays open for w
   }),
 );
 
-test('a retry is not undone by the look for what was left at its place', () =>
+test('the scan of a newly acquired slot does not undo a retry', () =>
   simulated(async (shared, env, engine) => {
     const { steps, tries } = await stuck(shared, env);
     const [list, append] = [engine.records.list.bind(engine.records), engine.logs.append.bind(engine.logs)];
@@ -40,7 +40,7 @@ test('a retry is not undone by the look for what was left at its place', () =>
     expect([(await shared.sagas('s', steps).retry('1')).kind, tries.count]).toEqual(['completed', 2]);
   }));
 
-test.each([{ step: 'pay' }, {}])('a verdict that is said again counts for no later step: %j', (about) =>
+test.each([{ step: 'pay' }, {}])('a repeated verdict does not apply to a later step: %j', (about) =>
   simulated(async (shared, env, { records }) => {
     const run = (): Promise<never> => Promise.reject(new Error('no answer'));
     const steps = ['pay', 'ship'].map((name) => ({ name, attemptsMax: 1, run }));
@@ -63,7 +63,7 @@ test.each([{ step: 'pay' }, {}])('a verdict that is said again counts for no lat
   }),
 );
 
-test('a late note that a saga is stuck does not outlast a verdict', () =>
+test('a late write of the stuck index does not outlast a verdict', () =>
   simulated(async (shared, env, { records }) => {
     const run = (): Promise<never> => sleep(env, 1000).then(() => Promise.reject(new Error('no answer')));
     const steps = ['pay', 'ship'].map((name) => ({ name, attemptsMax: 1, run }));
@@ -79,7 +79,7 @@ test('a late note that a saga is stuck does not outlast a verdict', () =>
   }));
 
 test.each([0, 50])(
-  'a step that is said to be done %i ms after a plain retry counts when that has failed, and for no other',
+  'an applied verdict %i ms after a plain retry takes effect if that retry fails, and for that step only',
   (apartMs) =>
     simulated(async (shared, env) => {
       const run = (): Promise<never> => sleep(env, 100).then(() => Promise.reject(new Error('no answer')));
@@ -99,7 +99,7 @@ test.each([0, 50])(
     }),
 );
 
-test('a removal whose answer comes after it was given up takes no later note away', () =>
+test('a deletion whose response arrives after its timeout does not delete a newer record', () =>
   simulated(async (shared, env, { records }) => {
     const run = ({ input }: { input: number }): Promise<never> =>
       sleep(env, input).then(() => Promise.reject(new Error('no')));
@@ -117,7 +117,7 @@ test('a removal whose answer comes after it was given up takes no later note awa
     expect(await sagas.stuck()).toMatchObject([{ id: '1' }, { id: '2' }]);
   }));
 
-test('a note that arrives after the saga was let go on does not make it stuck', () =>
+test('a write of the stuck index that arrives after the retry does not make the saga stuck', () =>
   simulated(async (shared, env, { records }) => {
     const sagas = shared.sagas('s', (await stuck(shared, env)).steps);
     const note = (await records.get('saga/s/stuck/1'))!;
@@ -130,7 +130,7 @@ test('a note that arrives after the saga was let go on does not make it stuck', 
 test.each([
   [{ step: 'shipping' }, "step must be one of ship, not 'shipping'"],
   [{ direction: 'backward' as never }, "direction must be 'forward' or 'back'"],
-])('a verdict about %j, where no saga can be, is refused', (about, message) =>
+])('rejects a verdict about %j, where no saga can be stuck', (about, message) =>
   simulated(async (shared, env) => {
     const sagas = shared.sagas('s', (await stuck(shared, env)).steps);
     await expect(sagas.retry('1', { ...about, kind: 'applied', result: undefined })).rejects.toThrow(message);
@@ -138,7 +138,7 @@ test.each([
   }),
 );
 
-test('the list of steps counts as it was given', () =>
+test('later changes to the array of steps have no effect', () =>
   simulated(async (shared, env) => {
     const { steps } = await stuck(shared, env);
     const sagas = shared.sagas('s', steps);

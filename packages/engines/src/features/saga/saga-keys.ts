@@ -44,4 +44,3 @@ export function numberAndId(suffix: string): readonly [number: number, id: strin
   const [number = '', ...id] = suffix.split('/');
   return [Number(number), id.join('/')];
 }
-

@@ -37,7 +37,13 @@ export class SagaReporter {
   }
 
   /** Traces one attempt of a step or compensation, and reports it if it stalls. */
-  async observe<T>(id: string, step: string, direction: SagaDirection, call: SagaCall, attempt: () => Promise<T>): Promise<T> {
+  async observe<T>(
+    id: string,
+    step: string,
+    direction: SagaDirection,
+    call: SagaCall,
+    attempt: () => Promise<T>,
+  ): Promise<T> {
     const { env, backend } = this.#context;
     const details = { engine: backend.name, name: this.#name, step, direction, key: call.key };
     const onStall = () => this.#onStall(id, describe(step, direction));

@@ -1,6 +1,6 @@
 import { test } from 'vitest';
 import { ordered } from './orders.fixture.ts';
 
-test('a thousand seeds: each saga is carried out once, or undone', async () => {
+test('1,000 seeds: each saga completes once or is compensated', async () => {
   for (let seed = 1n; seed <= 1000n; seed++) await ordered(seed);
 });

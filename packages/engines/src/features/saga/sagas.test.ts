@@ -11,11 +11,11 @@ import type { SagaResult } from './results.ts';
 const shown = (end: SagaResult<unknown>): unknown => (end.kind === 'completed' ? [...end.results] : end);
 
 describe('sagas', () => {
-  test('whatever stands still, dies or is lost: each is carried out once, or undone, and its end is the same for all', async () => {
+  test('complete once or are compensated, with one result for all callers, despite pauses, crashes and lost messages', async () => {
     for (const seed of [1, 2, 3, 4, 5, 6, 7, 8, 17, 19, 21, 27, 68, 95, 101, 120, 282]) await ordered(BigInt(seed));
   });
 
-  test('an id is used once: whoever asks again gets the same end, also at the same time', () =>
+  test('return the same result for the same id, also to concurrent callers', () =>
     simulated(async (shared, env) => {
       let count = 0;
       const sagas = shared.sagas('count', [
@@ -32,7 +32,7 @@ describe('sagas', () => {
       expect([...ends, await sagas.run('1', 'd')].map(shown)).toEqual(Array(4).fill([['add', 'a 1']]));
     }));
 
-  test('what the caller or a step changes in the input or in results, no later step sees', () =>
+  test('hide changes that the caller or a step makes to the input or results from later steps', () =>
     simulated(async (shared) => {
       const sagas = shared.sagas<number[], number[]>('copy', [
         { name: 'a', run: ({ input }) => input.splice(0) },
@@ -49,7 +49,7 @@ describe('sagas', () => {
       ]);
     }));
 
-  test('a second once of a step is not left out in silence; one that has failed may come again', () =>
+  test('report a second once() in a step, but allow one after the first has failed', () =>
     simulated(async (shared) => {
       const done: string[] = [];
       const sagas = shared.sagas('move', [
@@ -71,29 +71,31 @@ describe('sagas', () => {
     [new EngineError('rate-limited', 'later', { outcome: 'not-applied' }), ['debit', 'credit']],
     [new EngineError('refused', 'never'), ['debit', 'credit']],
     [new SagaRefusal('it has written nothing'), ['debit']],
-  ])('what once has written is written once and undone once, unless the step itself refuses (%s)', (error, expected) =>
-    simulated(async (shared) => {
-      const done: string[] = [];
-      let undoings = 0;
-      const sagas = shared.sagas('move', [
-        {
-          name: 'debit',
-          async run(_, { once }) {
-            await once(() => done.push('debit'));
-            throw error;
+  ])(
+    'commit and compensate the writes of once() exactly once, unless the step itself refuses (%s)',
+    (error, expected) =>
+      simulated(async (shared) => {
+        const done: string[] = [];
+        let undoings = 0;
+        const sagas = shared.sagas('move', [
+          {
+            name: 'debit',
+            async run(_, { once }) {
+              await once(() => done.push('debit'));
+              throw error;
+            },
+            async compensate(_, { once }) {
+              await once(() => done.push('credit'));
+              if (error.retryable && ++undoings < 3) throw error;
+            },
           },
-          async compensate(_, { once }) {
-            await once(() => done.push('credit'));
-            if (error.retryable && ++undoings < 3) throw error;
-          },
-        },
-      ]);
-      expect(await sagas.run('1', 0)).toEqual({ kind: 'compensated', why: error.message });
-      expect(done).toEqual(expected);
-    }),
+        ]);
+        expect(await sagas.run('1', 0)).toEqual({ kind: 'compensated', why: error.message });
+        expect(done).toEqual(expected);
+      }),
   );
 
-  test('a step that finds a lock busy comes again under the same key, and is undone', () =>
+  test('retry a step that finds a lock held under the same key, and compensate it', () =>
     simulated(async (shared) => {
       await using _held = await shared.lock('stock').acquire();
       const keys: string[] = [];
@@ -111,7 +113,7 @@ describe('sagas', () => {
       expect(keys).toEqual(Array(4).fill(keys[0]));
     }));
 
-  test('a step waits for as long as its error asks', () =>
+  test('delay a retry by the retryAfterMs of the error', () =>
     simulated(async (shared) => {
       const limit = shared.limit('bank', { max: 1, windowMs: 60_000 });
       await limit.acquire();
@@ -121,7 +123,7 @@ describe('sagas', () => {
       expect((await sagas.run('1', 0)).kind).toBe('completed');
     }));
 
-  test('under an id that is new again once is done anew, and its answers go with the end', () =>
+  test('run once() again for an expired id, and expire its results with the saga', () =>
     simulated(async (shared, env, { records }) => {
       const sagas = shared.sagas('echo', [{ name: 'a', run: ({ input }, { once }) => once(() => input) }], {
         keepMs: 1000,
@@ -134,7 +136,7 @@ describe('sagas', () => {
       for (const { key } of await records.list('')) expect(await records.removeIfOver!(key), key).toBe(true);
     }));
 
-  test('steps have once, however long the id and their names are', () =>
+  test('support once() with the longest ids and step names', () =>
     simulated(async (shared) => {
       const steps = ['a', 'b'].map((last) => `${'é'.repeat(200)}${last}`);
       const sagas = shared.sagas(
@@ -144,7 +146,7 @@ describe('sagas', () => {
       expect(shown(await sagas.run('x'.repeat(500), 0))).toEqual(steps.map((name) => [name, name]));
     }));
 
-  test('a program that has nothing left to do can end: the place in which they ran is given back', () =>
+  test('release their slot when idle, so that the process can exit', () =>
     simulated(async (shared, env) => {
       const sagas = shared.sagas('mail', [{ name: 'post', run: () => 'sent' }]);
       await sagas.run('1', 'a');
@@ -153,7 +155,7 @@ describe('sagas', () => {
       expect(shown(await sagas.run('2', 'b'))).toEqual([['post', 'sent']]);
     }));
 
-  test('who gives up waiting for one is let go at once, however silent the engine is', () =>
+  test('stop waiting immediately when the signal aborts, even if the backend does not respond', () =>
     simulated(async (_shared, env, engine) => {
       const silent = { ...engine, records: { ...engine.records, get: () => new Promise<never>(() => {}) } };
       const sagas = new Coordinator({ ...silent, leases: engine.leases, logs: engine.logs }, env).sagas('mail', [
@@ -166,7 +168,7 @@ describe('sagas', () => {
       expect(env.clock.monotonic() - from).toBe(300);
     }));
 
-  test('one that is stuck is listed, and goes on when it is tried again or somebody says what has become of it', () =>
+  test('list a stuck saga, and continue it after a retry or a verdict', () =>
     simulated(async (shared) => {
       let isOpen = false;
       const sagas = shared.sagas<string>('mail', [
@@ -196,7 +198,7 @@ describe('sagas', () => {
       await expect(sagas.retry('3')).rejects.toThrow('there is no saga 3');
     }));
 
-  test('one whose last step that may be refused does not answer for a while goes on when it does', () =>
+  test('continue when an unreachable pivot step responds again', () =>
     simulated(async (shared, env) => {
       const openAt = env.clock.monotonic() + 10 * 60_000;
       const sagas = shared.sagas('orders', [
@@ -215,7 +217,7 @@ describe('sagas', () => {
       ]);
     }));
 
-  test('who tries it again while another does is told its end, not that it was stuck', () =>
+  test('return the final result to a concurrent retry, not the stuck state', () =>
     simulated(async (shared, env, engine) => {
       let isOpen = false;
       const run = (): Promise<number> => (isOpen ? Promise.resolve(1) : Promise.reject(new Error('closed')));
@@ -231,7 +233,7 @@ describe('sagas', () => {
       expect(ends.map(({ kind }) => kind)).toEqual(['completed', 'completed']);
     }));
 
-  test('a step whose result is too large for the engine is not done again: it is undone, or waits for a verdict', () =>
+  test('compensate or get stuck if a result is too large for the backend, without repeating the step', () =>
     simulated(async (shared, _env, engine) => {
       const append = engine.logs.append.bind(engine.logs);
       engine.logs.append = (log, position, entry, fence) =>
@@ -249,7 +251,7 @@ describe('sagas', () => {
       expect(done).toEqual(['run', 'undo', 'run']);
     }));
 
-  test('whose input is too large for the engine is not told to ask again', () =>
+  test('do not advise a retry if the input is too large for the backend', () =>
     simulated(async (shared, _env, { logs }) => {
       logs.append = () => Promise.reject(new EngineError('refused', 'at most 1572864 bytes are allowed'));
       const orders = shared.sagas('orders', [{ name: 'pay', run: () => 'paid' }]);
@@ -258,7 +260,7 @@ describe('sagas', () => {
       );
     }));
 
-  test('results that are too large for one record only together are given to all who ask', () =>
+  test('return results that only together exceed the record size to every caller', () =>
     simulated(async (shared, env, engine) => {
       const put = engine.records.put.bind(engine.records);
       engine.records.put = (key, value, ...rest) =>
@@ -276,7 +278,7 @@ describe('sagas', () => {
       expect([done, await shared.openSagas()]).toEqual([['a', 'b'], []]);
     }));
 
-  test('what is no verdict does not let one go on', () =>
+  test('stay stuck after a malformed verdict', () =>
     simulated(async (shared) => {
       const sagas = shared.sagas('mail', [{ name: 'pay', attemptsMax: 1, run: () => Promise.reject(new Error('x')) }]);
       const stuck = await sagas.run('1', 'x');
@@ -299,7 +301,7 @@ describe('sagas', () => {
     ['attemptsMax of step a must be a number > 0, not 0', [{ name: 'a', run() {}, attemptsMax: 0 }]],
     ["kind of step a must be 'pivot' or 'retriable', not 'last'", [{ name: 'a', run() {}, kind: 'last' }]],
     ['step names must be unique', [1, 2].map(() => ({ name: 'a', run() {} }))],
-  ])('steps are refused at once: %s', (message, steps) => {
+  ])('reject invalid steps immediately: %s', (message, steps) => {
     const refused = { code: 'invalid-argument', message: expect.stringContaining(message) };
     const caught = (call: () => unknown): unknown => {
       try {
@@ -315,7 +317,7 @@ describe('sagas', () => {
     );
   });
 
-  test('one that runs elsewhere is not run again by who wants to retry it', () =>
+  test('do not run a saga again on retry() while it runs elsewhere', () =>
     simulated(async (shared, env, engine) => {
       let count = 0;
       const steps = [
@@ -335,7 +337,7 @@ describe('sagas', () => {
       expect(await engine.records.list('saga/s/open/')).toEqual([]);
     }));
 
-  test('with steps that were changed, one that has begun goes on only where its own are known', () =>
+  test('continue only on instances that have the steps they started with', () =>
     simulated(async (shared, env, engine) => {
       const wait = { name: 'wait', run: () => sleep(env, 1000) };
       const old = [wait, { name: 'b', run: () => 'old' }];
@@ -370,7 +372,7 @@ describe('sagas', () => {
       await shared.close();
     }));
 
-  test('who is cut off by a deployment is told that it may go on, and who comes after it that nothing was done', () =>
+  test('reject with an unknown outcome when close() interrupts them, and with not-applied afterwards', () =>
     simulated(async (shared, env) => {
       const sagas = shared.sagas(
         's',
@@ -387,7 +389,7 @@ describe('sagas', () => {
   test.each([
     ['before one', 0],
     ['in the middle of one', 5500],
-  ])('a pause that a step has asked for %s outlasts deployments', (_when, stepMs) =>
+  ])('keep a delay that a step has requested %s across deployments', (_when, stepMs) =>
     simulated(async (first, env, engine) => {
       const times: number[] = [];
       const run = async (): Promise<void> => {
@@ -408,7 +410,7 @@ describe('sagas', () => {
     }),
   );
 
-  test('what a step gives must be something that can be kept, and bad arguments are refused by their names', async () => {
+  test('reject results that are not JSON, and invalid arguments', async () => {
     const end = await simulated((shared) =>
       shared.sagas('big', [{ name: 'count', run: () => 1n, compensate: () => {} }]).run('1', 0),
     );
@@ -428,7 +430,7 @@ describe('sagas', () => {
   });
 });
 
-test('a thousand that begin at once leave an engine that answers one question at a time room for leases', () =>
+test('a thousand concurrent starts leave room for lease renewals on a backend that serves one request at a time', () =>
   simulated(async (_shared, env, engine) => {
     let last = Promise.resolve();
     const slowly = <P extends object>(port: P, ...names: (keyof P)[]): void => {
@@ -453,7 +455,7 @@ test('a thousand that begin at once leave an engine that answers one question at
     await shared.close({ timeoutMs: 1 });
   }));
 
-test('a saga that its caller has left behind within a lock waits for that lock', () =>
+test("a saga that outlives its caller's lock callback waits for that lock", () =>
   simulated(async (shared, env) => {
     const step = {
       name: 'book',

@@ -157,7 +157,9 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     checkSagaId(this.name, id);
     if (verdict !== undefined) checkVerdict(verdict);
     const fingerprint = verdict && fingerprintOf([id, verdict]);
-    const { result, deferred } = await this.#slots.withWorker((worker) => this.#resume(worker, id, verdict, fingerprint));
+    const { result, deferred } = await this.#slots.withWorker((worker) =>
+      this.#resume(worker, id, verdict, fingerprint),
+    );
     const isStuckAgain = deferred !== undefined && result.kind === 'stuck' && isStuckAt(result, deferred);
     const end = isStuckAgain ? await this.retry(id, deferred) : result;
     if (fingerprint !== undefined) this.#unconfirmed.delete(fingerprint);
@@ -190,14 +192,19 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
       return verdict === undefined ? resumeSaga(kernelContext, log) : settleSaga(plan, kernelContext, log, verdict);
     };
     const stuck = entries.findLast((entry) => entry.kind === 'stuck');
-    const applies = stuck !== undefined && isStuckAt(stuck, (fingerprint && this.#unconfirmed.get(fingerprint)) || verdict);
+    const applies =
+      stuck !== undefined && isStuckAt(stuck, (fingerprint && this.#unconfirmed.get(fingerprint)) || verdict);
     if (applies && fingerprint !== undefined) this.#unconfirmed.set(fingerprint, stuck);
     try {
       // A saga that is not stuck now already has a runner.
       const isOurs = applies && stuck === entries.at(-1) && (await worker.reopen(id, appendResumed));
-      const result = (isOurs ? await this.#runIn(worker, id) : undefined) ?? (await this.#await(worker, id, begun.input));
+      const result =
+        (isOurs ? await this.#runIn(worker, id) : undefined) ?? (await this.#await(worker, id, begun.input));
       const isDeferred = applies && !isOurs && verdict?.kind === 'applied';
-      return { result, deferred: isDeferred ? { ...verdict, step: stuck.step, direction: stuck.direction } : undefined };
+      return {
+        result,
+        deferred: isDeferred ? { ...verdict, step: stuck.step, direction: stuck.direction } : undefined,
+      };
     } catch (error) {
       throw withUnknownOutcome(id, error);
     }
@@ -242,7 +249,9 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
       this.#starts.get(id) ??
       this.#slots
         .withWorker(createAndRun)
-        .catch((error: unknown) => (error instanceof EngineError && error.code === 'lease-lost' ? undefined : Promise.reject(error)))
+        .catch((error: unknown) =>
+          error instanceof EngineError && error.code === 'lease-lost' ? undefined : Promise.reject(error),
+        )
         .finally(() => this.#starts.delete(id));
     this.#starts.set(id, start);
     return start;

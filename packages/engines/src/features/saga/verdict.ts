@@ -41,7 +41,11 @@ export function checkVerdict(verdict: StepVerdict<unknown>): void {
 }
 
 /** A verdict about a step that does not exist would silently never apply. `steps` are those of this saga. */
-export function checkStuckAt({ step, direction }: StuckAt, isStep: (name: string) => boolean, steps: readonly string[]): void {
+export function checkStuckAt(
+  { step, direction }: StuckAt,
+  isStep: (name: string) => boolean,
+  steps: readonly string[],
+): void {
   if (typeof step === 'string' && !isStep(step))
     throw invalid(`step must be one of ${steps.join(', ')}, not ${shown(step)}`);
   if (direction && direction !== 'forward' && direction !== 'back')

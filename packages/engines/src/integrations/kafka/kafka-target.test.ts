@@ -4,14 +4,14 @@ import { memory } from '../../backends/memory/index.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { type KafkaProducer, kafkaTarget } from './index.ts';
 
-/** As `@platformatic/kafka` rejects when a broker has answered with an error. */
+/** The error of `@platformatic/kafka` when a broker responds with an error code. */
 function refused(apiCode: number, message: string): Error {
   const own = Object.assign(new Error(message), { code: 'PLT_KFK_PROTOCOL', apiCode });
   const answer = new AggregateError([own], 'Received response with error while executing API Produce(v10)');
   return new AggregateError([new AggregateError([answer], 'produce failed 2 times.')], 'Producing messages failed.');
 }
 
-/** As KafkaJS does. */
+/** The same for KafkaJS. */
 function refusedJs(code: number, message: string): Error {
   const own = Object.assign(new Error(message), { name: 'KafkaJSProtocolError', code });
   return Object.assign(new Error(message, { cause: own }), { name: 'KafkaJSNumberOfRetriesExceeded' });
@@ -26,8 +26,8 @@ const delivery = {
   signal: new AbortController().signal,
 };
 
-describe('a target in Kafka', () => {
-  test('asks for the acknowledgement of all in-sync replicas, and for the partition that Java takes', async () => {
+describe('kafkaTarget', () => {
+  test('requires all in-sync replicas, and partitions like the Java client', async () => {
     const seen: Parameters<KafkaProducer['send']>[0][] = [];
     const producer: KafkaProducer = { send: async (options) => seen.push(options) };
     await kafkaTarget(producer, { topic: 'orders' })(delivery);
@@ -36,7 +36,7 @@ describe('a target in Kafka', () => {
     expect(seen[0]!.partitioner()).toBe(-973932308 & 0x7fffffff);
   });
 
-  test('takes no Observable for a delivery', async () => {
+  test('rejects a send() that returns an Observable', async () => {
     const deliver = kafkaTarget({ send: () => ({ subscribe() {} }) } as never, { topic: 'orders' });
     await expect(deliver(delivery)).rejects.toMatchObject({
       retryable: true,
@@ -44,12 +44,12 @@ describe('a target in Kafka', () => {
     });
   });
 
-  test('takes nothing for delivered that no partition has confirmed', async () => {
+  test('fails if no partition has acknowledged the message', async () => {
     const deliver = kafkaTarget({ send: async () => [], sendBatch() {} }, { topic: 'orders' });
     await expect(deliver(delivery)).rejects.toMatchObject({ code: 'unavailable', retryable: true });
   });
 
-  test('lets no client number its messages', async () => {
+  test('never lets a client produce in idempotent mode', async () => {
     const seen: unknown[] = [];
     const send = async (options: unknown) => seen.push(options);
     await kafkaTarget({ send }, { topic: 'orders' })(delivery);
@@ -61,7 +61,7 @@ describe('a target in Kafka', () => {
   test.each([
     ['@platformatic/kafka', refused],
     ['KafkaJS', refusedJs],
-  ])('says what a broker has said through %s, and whether it will ever take the message', async (_client, errorOf) => {
+  ])("reports the broker's error through %s, and whether it is permanent", async (_client, errorOf) => {
     const told = (code: number, message: string): unknown =>
       kafkaTarget({ send: () => Promise.reject(errorOf(code, message)) }, { topic: 'orders' })(delivery);
     await expect(told(10, 'it is too large')).rejects.toMatchObject({
@@ -75,7 +75,7 @@ describe('a target in Kafka', () => {
     await expect(told(29, 'not for you')).rejects.toMatchObject({ retryable: true });
   });
 
-  test('parks at once what is too large, and keeps the order of a key while its brokers are away', async () => {
+  test('dead-letters an oversized message immediately, and keeps the order of a key during an outage', async () => {
     const world = new World({ seed: 1n });
     const node = world.node('a');
     node.start(() => {});
@@ -106,7 +106,7 @@ describe('a target in Kafka', () => {
     expect([taken.toSorted(), taken.indexOf('a1') < taken.indexOf('a2')]).toEqual([['a1', 'a2', 'b3'], true]);
   });
 
-  test('refuses what is no producer, and a topic without a name', () => {
+  test('rejects an invalid producer or topic', () => {
     const producer = { send: async () => {} };
     expect(() => kafkaTarget({} as never, { topic: 'a' })).toThrow(
       'producer must be a Producer of @platformatic/kafka',
@@ -116,13 +116,13 @@ describe('a target in Kafka', () => {
   });
 });
 
-test('an error within the client is not blamed on its serializers', async () => {
+test('does not blame an internal client error on the serializers', async () => {
   const send = () => Promise.reject(new TypeError("Cannot read properties of undefined (reading 'host')"));
   const delivery = { id: '1', key: 'a', body: 1, position: 1, attempt: 1, signal: new AbortController().signal };
   await expect(kafkaTarget({ send }, { topic: 'a' })(delivery)).rejects.toThrow(/\(reading 'host'\)$/);
 });
 
-test("Confluent's producer is refused at the start", () => {
+test("rejects Confluent's producer immediately", () => {
   const producer = { async send() {}, sendBatch() {}, dependentAdmin() {} };
   expect(() => kafkaTarget(producer, { topic: 'orders' })).toThrow('your own delivery function');
 });

@@ -1,4 +1,7 @@
-/** Delivers the messages of an outbox to Kafka, by the application's own producer: recognised by its shape, nothing of a client is imported. */
+/**
+ * Delivers outbox messages to Kafka through the application's producer. The client library is recognised by its shape
+ * and never imported.
+ */
 
 import { kafkaHash } from '@quorate/patterns/partitioning';
 import type { Deliver } from '../../features/outbox/delivery.ts';
@@ -36,10 +39,13 @@ export interface KafkaTargetOptions {
   readonly topic: string;
 }
 
-/** All replicas that are in sync. How many that must be is the topic's `min.insync.replicas`. */
+/** Waits for all in-sync replicas. The topic's `min.insync.replicas` sets how many there must be. */
 const ACKS_ALL = -1;
 
-/** Errors of Kafka that lie in the message itself: MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE, INVALID_RECORD. All others somebody can mend meanwhile. */
+/**
+ * The error codes that the message itself causes: MESSAGE_TOO_LARGE, RECORD_LIST_TOO_LARGE and INVALID_RECORD. An
+ * operator can fix any other error between attempts.
+ */
 const POISON: ReadonlySet<unknown> = new Set([10, 18, 87]);
 
 /**
@@ -58,7 +64,7 @@ export function kafkaTarget<M = unknown>(
 ): Deliver<M> {
   if (typeof producer?.send !== 'function')
     throw invalid(`producer must be a Producer of @platformatic/kafka or of KafkaJS, not ${shown(producer)}`);
-  // It has the shape of KafkaJS, and rejects each `send` that says `acks`.
+  // Confluent's producer looks like that of KafkaJS, but rejects every `send` with `acks`.
   if ('dependentAdmin' in producer)
     throw invalid(
       'producers of @confluentinc/kafka-javascript are not supported: pass your own delivery function to relay()',
@@ -66,7 +72,8 @@ export function kafkaTarget<M = unknown>(
   checkKnown('kafkaTarget', options, OPTIONS);
   const { topic } = options ?? {};
   if (typeof topic !== 'string' || topic === '') throw invalid(`topic must be a non-empty string, not ${shown(topic)}`);
-  // Both clients then give one number to different messages, which a broker confirms as repetitions.
+  // In idempotent mode, both clients can reuse a sequence number for another message, which the broker acknowledges as
+  // a duplicate.
   if ((producer as { isIdempotent?(): boolean }).isIdempotent?.() === true)
     throw invalid(
       'an idempotent KafkaJS producer loses messages when a response is lost: create the producer without that option',
@@ -81,20 +88,20 @@ export function kafkaTarget<M = unknown>(
         expectSent(await producer.send({ messages, acks: ACKS_ALL, partitioner, idempotent: false }));
       }
     } catch (error) {
-      throw refusal(topic, error);
+      throw classified(topic, error);
     }
   };
 }
 
-/** The client of NestJS has a `send` too, which gives an Observable: nothing is sent until somebody subscribes. */
-function expectSent(answer: unknown): void {
-  if (typeof Object(answer).subscribe === 'function')
+/** The NestJS client also has a `send`, but it returns an Observable and sends nothing until that is subscribed to. */
+function expectSent(response: unknown): void {
+  if (typeof Object(response).subscribe === 'function')
     throw new Error(
       'send() returned an Observable and sent nothing: use a Producer of @platformatic/kafka or of KafkaJS',
     );
 }
 
-/** KafkaJS can take one broker for another. It then sends that one no records, which is no error, and resolves with no partition. */
+/** KafkaJS can confuse two brokers. It then sends no records, and resolves with an empty list of partitions. */
 function expectWritten(partitions: unknown): void {
   if (Array.isArray(partitions) && partitions.length === 0)
     throw new Error(
@@ -102,8 +109,8 @@ function expectWritten(partitions: unknown): void {
     );
 }
 
-/** Clients wrap what a broker has said, several times over. */
-function refusal(topic: string, error: unknown): EngineError {
+/** Classifies a client's error by the broker's errors, which clients wrap several levels deep. */
+function classified(topic: string, error: unknown): EngineError {
   const causes = innermost(error);
   const poison = causes.find(({ apiCode, code }) => POISON.has(apiCode ?? code));
   if (poison !== undefined)
@@ -128,7 +135,7 @@ interface ClientError {
 
 function innermost(error: unknown, depth: number = 0): ClientError[] {
   const { errors, cause } = (error ?? {}) as ClientError;
-  const within = Array.isArray(errors) && errors.length > 0 ? errors : cause === undefined ? [] : [cause];
-  if (within.length === 0 || depth === 10) return [(error ?? {}) as ClientError];
-  return within.flatMap((each) => innermost(each, depth + 1));
+  const inner = Array.isArray(errors) && errors.length > 0 ? errors : cause === undefined ? [] : [cause];
+  if (inner.length === 0 || depth === 10) return [(error ?? {}) as ClientError];
+  return inner.flatMap((each) => innermost(each, depth + 1));
 }

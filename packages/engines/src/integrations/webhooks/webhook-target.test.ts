@@ -9,7 +9,7 @@ const { signal } = new AbortController();
 const message: Delivery<unknown> = { id: 'm1', key: 'ann', body: { total: 20 }, position: 1, attempt: 1, signal };
 type Sent = Parameters<WebhookFetch>;
 
-/** A receiver that answers with these, one after another. */
+/** A receiver that responds with these statuses in turn. */
 function receiver(...statuses: number[]): { sent: Sent[]; fetch: WebhookFetch } {
   const sent: Sent[] = [];
   return {
@@ -21,13 +21,13 @@ function receiver(...statuses: number[]): { sent: Sent[]; fetch: WebhookFetch } 
   };
 }
 
-test('signs as the published example has it', () => {
+test('matches the signature of the published example', () => {
   const key = Buffer.from('MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw', 'base64');
   const signed = signature(key, 'msg_p5jXN8AQM9LWM0D4loKWxJek', '1614265330', '{"test": 2432232314}');
   expect(signed).toBe('v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=');
 });
 
-test('posts the body as JSON, signed with each secret for its id and time', async () => {
+test('posts the body as JSON, signed with each secret over its id and timestamp', async () => {
   const { sent, fetch } = receiver(204);
   const other = `whsec_${Buffer.alloc(32, 1).toString('base64')}`;
   await webhookTarget(async ({ key }) => ({ url: `https://${key}.example/in`, secret: [secret, other], fetch }))(
@@ -41,7 +41,7 @@ test('posts the body as JSON, signed with each secret for its id and time', asyn
   expect(Math.abs(Date.now() / 1000 - Number(headers['webhook-timestamp']))).toBeLessThan(60);
 });
 
-test('is delivered with 2xx alone; who wants nothing more is not asked again', async () => {
+test('succeeds only with 2xx, and fails permanently with 410', async () => {
   const { fetch } = receiver(200, 500, 302, 410);
   const deliver = webhookTarget({ url: 'https://a.example/?token=x', secret, fetch });
   await deliver(message);
@@ -59,7 +59,7 @@ test('is delivered with 2xx alone; who wants nothing more is not asked again', a
   });
 });
 
-test('a user and a password in the address go into a header, since fetch refuses them there', async () => {
+test('moves credentials from the URL into a header, because fetch rejects them there', async () => {
   const { sent, fetch } = receiver(200, 200);
   await webhookTarget({ url: 'https://ann:p%40ß%@a.example/in?x=1', secret, fetch })(message);
   await webhookTarget({ url: 'https://a.example', secret, fetch })(message);
@@ -69,13 +69,13 @@ test('a user and a password in the address go into a header, since fetch refuses
   ]);
 });
 
-test('a receiver that cannot be reached is told with the reason, which fetch keeps in a cause', async () => {
+test('reports why a receiver is unreachable, which fetch hides in the cause', async () => {
   const fetch = () => Promise.reject(new TypeError('fetch failed', { cause: new Error('no route') }));
   const delivered = webhookTarget({ url: 'https://a.example', secret, fetch })(message);
   await expect(delivered).rejects.toThrow('delivery to a.example failed: fetch failed: no route');
 });
 
-test('2xx counts also when its body has been read or cloned, or is a stream of Node.js', async () => {
+test('accepts 2xx even if the body has been read or cloned, or is a Node.js stream', async () => {
   const [read, body] = [new Response('fine'), Readable.from(['fine'])];
   await read.text();
   for (const answer of [read, new Response(new ReadableStream()).clone(), { status: 200, body: body as never }])
@@ -85,7 +85,7 @@ test('2xx counts also when its body has been read or cloned, or is a stream of N
   expect(body.destroyed).toBe(true);
 });
 
-test('what cannot be used is refused at once, and no secret is told', () => {
+test('rejects an invalid receiver immediately, without quoting secrets', () => {
   const told = (receiver: unknown) => () => webhookTarget(receiver as never);
   expect(told({ url: 'a.example', secret })).toThrow("url must be an http or https URL, not 'a.example'");
   expect(told({ url: 'https://ann:p@ssword@a.example:x', secret })).toThrow("not 'https://…@a.example:x'");
@@ -102,7 +102,7 @@ test.each([
   [{ 'retry-after': '120' }, 120_000],
   [{ 'retry-after': 'Wed, 21 Oct 2015 07:28:30 GMT', date: 'Wed, 21 Oct 2015 07:28:00 GMT' }, 30_000],
   [{ 'retry-after': 'soon' }, undefined],
-])('tells the relay when a receiver that answers with %o wants the message again', async (headers, retryAfterMs) => {
+])('passes the delay from the response headers %o to the relay', async (headers, retryAfterMs) => {
   const fetch = async () => new Response(null, { status: 429, headers });
   const delivered = webhookTarget({ url: 'https://a.example', secret, fetch })(message);
   await expect(delivered).rejects.toMatchObject({ retryable: true, retryAfterMs });
@@ -111,20 +111,20 @@ test.each([
 test.each([
   ['a phrase that is long enough to give twenty-four bytes', 1],
   [`whsec_${btoa('x'.repeat(32))}`, 0],
-])('the secret %s gives %i warnings', (given, count) => {
+])('the secret %s causes %i warnings', (given, count) => {
   const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   for (const path of 'ab') webhookTarget({ url: `https://warned-${count}.example/${path}`, secret: given });
   expect(warn).toHaveBeenCalledTimes(count);
   warn.mockRestore();
 });
 
-test('the message of an error names the host, and not the path', async () => {
+test('names the host in errors, but not the path', async () => {
   const fetch: WebhookFetch = (url) => Promise.reject(new Error(`request to ${url} failed`));
   const deliver = webhookTarget({ url: 'https://shop.example/hooks/token', secret, fetch });
   await expect(deliver(message)).rejects.toThrow(/request to shop.example failed$/);
 });
 
-test('options beside the receiver are warned of', () => {
+test('warns about options after the receiver', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   Reflect.apply(webhookTarget, undefined, [() => ({}), { attemptsMax: 3 }]);
   expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('attemptsMax: ignored'), {
@@ -135,7 +135,7 @@ test('options beside the receiver are warned of', () => {
 test.each([
   ['', '407'],
   ['bad response', '100 Continue'],
-])('a failure with the words "%s" is told as what it may be', async (words, hint) => {
+])('explains the fetch failure "%s"', async (words, hint) => {
   const fetch = (): Promise<never> => Promise.reject(new TypeError('fetch failed', { cause: new Error(words) }));
   await expect(webhookTarget({ url: 'https://shop.example/', secret, fetch })(message)).rejects.toThrow(hint);
 });

@@ -1,4 +1,4 @@
-/** Delivers the messages of an outbox to web addresses, signed as Standard Webhooks has it: https://www.standardwebhooks.com, version 1.0. */
+/** Delivers outbox messages over HTTP, signed according to Standard Webhooks 1.0: https://www.standardwebhooks.com. */
 import { createHmac } from 'node:crypto';
 import { reasonOf } from '@quorate/patterns/base';
 import { retryAfterMs } from '@quorate/patterns/resilience';
@@ -7,6 +7,7 @@ import { discardBody } from '../../features/outbox/failed-response.ts';
 import { EngineError, invalid, shownAddress } from '../../runtime/errors/engine-error.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
 import { checkFunction, checkKnown, type Names, warnOfIgnored } from '../../runtime/validation/arguments.ts';
+import { Warnings } from '../../runtime/warnings.ts';
 
 /** The destination of a webhook. */
 export interface WebhookReceiver {
@@ -52,13 +53,13 @@ const HINTS = new Map([
 export function webhookTarget<M = unknown>(
   to: WebhookReceiver | ((delivery: Delivery<M>) => WebhookReceiver | Promise<WebhookReceiver>),
 ): Deliver<M> {
-  // biome-ignore lint/complexity/noArguments: the types are to go on refusing it
+  // biome-ignore lint/complexity/noArguments: the signature must keep rejecting a second argument
   warnOfIgnored(arguments[1], 'webhookTarget() takes only a receiver; pass options to relay()');
-  // What is wrong with the only receiver is said now.
-  if (typeof to !== 'function') checked(to);
+  // A fixed receiver is validated now instead of at the first delivery.
+  if (typeof to !== 'function') checkReceiver(to);
   return async (delivery) => {
     const { id, body, signal } = delivery;
-    const { url: given, keys, fetch } = checked(typeof to === 'function' ? await to(delivery) : to);
+    const { url: given, keys, fetch } = checkReceiver(typeof to === 'function' ? await to(delivery) : to);
     const { url, login } = withoutLogin(given);
     const timestamp = String(Math.floor(processEnv().clock.wall() / 1000));
     const text = JSON.stringify(body);
@@ -71,22 +72,22 @@ export function webhookTarget<M = unknown>(
     };
     const { host, href } = new URL(url);
     let status: number;
-    let pauseMs: number | undefined;
+    let delayMs: number | undefined;
     try {
-      // Whoever redirects has moved, and a signed message is for nobody else.
-      const answer = await fetch(url, { method: 'POST', headers, body: text, signal, redirect: 'manual' });
-      status = answer.status;
-      pauseMs = retryAfterMs(answer, () => processEnv().clock.wall());
-      // Cancelling waits for a clone that nobody may read.
-      void discardBody(answer);
+      // Redirects are not followed, because a signed message is meant for this receiver only.
+      const response = await fetch(url, { method: 'POST', headers, body: text, signal, redirect: 'manual' });
+      status = response.status;
+      delayMs = retryAfterMs(response, () => processEnv().clock.wall());
+      // Not awaited, because cancelling waits for any clone of the body, which may never be read.
+      void discardBody(response);
     } catch (cause) {
-      // node-fetch repeats the address, whose path may be a secret.
+      // node-fetch quotes the URL, whose path may be a secret.
       const why = reasonOf(cause).replaceAll(href, host);
       const hint = HINTS.get(why) ?? '';
       throw new EngineError('unavailable', `delivery to ${host} failed: ${why}${hint}`, { cause });
     }
     if (status >= 200 && status < 300) return;
-    const details = pauseMs === undefined ? {} : { retryAfterMs: pauseMs };
+    const details = delayMs === undefined ? {} : { retryAfterMs: delayMs };
     throw new EngineError(
       status === 410 ? 'refused' : 'unavailable',
       `${host} responded with HTTP status ${status}`,
@@ -98,7 +99,7 @@ export function webhookTarget<M = unknown>(
 export const signature = (key: Uint8Array, id: string, timestamp: string, text: string): string =>
   `v1,${createHmac('sha256', key).update(`${id}.${timestamp}.${text}`).digest('base64')}`;
 
-function checked(receiver: WebhookReceiver): { url: string; keys: Buffer[]; fetch: WebhookFetch } {
+function checkReceiver(receiver: WebhookReceiver): { url: string; keys: Buffer[]; fetch: WebhookFetch } {
   checkKnown('webhookTarget', receiver, RECEIVER);
   const { url, secret, fetch = globalThis.fetch as WebhookFetch } = receiver ?? {};
   if (!URL.canParse(url) || !/^https?:/i.test(url))
@@ -109,11 +110,14 @@ function checked(receiver: WebhookReceiver): { url: string; keys: Buffer[]; fetc
   return { url, keys, fetch };
 }
 
-/** `fetch` refuses an address with a password, and repeats it in its error, which is stored with the message. */
+/**
+ * Moves credentials into a header. `fetch` rejects a URL with a password and quotes it in its error, which would be
+ * stored with the message.
+ */
 function withoutLogin(given: string): { url: string; login?: { authorization: string } } {
   const url = new URL(given);
   if (url.username === '' && url.password === '') return { url: given };
-  // What is not ASCII has been escaped, so each character is a byte.
+  // The URL parser has escaped all non-ASCII characters, so each character is one byte.
   const bytes = `${url.username}:${url.password}`.replace(/%([0-9a-f]{2})/gi, (_, hex: string) =>
     String.fromCharCode(Number.parseInt(hex, 16)),
   );
@@ -121,7 +125,7 @@ function withoutLogin(given: string): { url: string; login?: { authorization: st
   return { url: url.href, login: { authorization: `Basic ${btoa(bytes)}` } };
 }
 
-/** It is not repeated in the message, which may be logged. */
+/** Errors never quote the secret, because they may be logged. */
 function keyOf(secret: unknown, url: string): Buffer {
   if (typeof secret === 'string' && /^wh[sp]k_/.test(secret))
     throw invalid('secret must be a symmetric secret (whsec_), not an asymmetric key');
@@ -134,10 +138,8 @@ function keyOf(secret: unknown, url: string): Buffer {
   return key;
 }
 
-const warnedOf = new Set<string>();
-
 function warnOfSecret(host: string): void {
   const message = `the webhook secret for ${host} is not valid base64, so the receiver may reject it or derive a different key`;
-  if (!warnedOf.has(host)) process.emitWarning(message, { code: 'QUORATE_WEBHOOK' });
-  warnedOf.add(host);
+  // A target belongs to no coordinator, so this goes to the process.
+  new Warnings().once('QUORATE_WEBHOOK', message, { scope: globalThis });
 }

@@ -41,7 +41,11 @@ export interface Action {
   readonly arguments: readonly string[];
   readonly description: string;
   /** `args` lacks its last element with `--all`. Returns what to print, without and with `--json`. */
-  run(shared: Coordinator<never>, args: readonly string[], time: ListOptions): Promise<{ message: string; object: object }>;
+  run(
+    shared: Coordinator<never>,
+    args: readonly string[],
+    time: ListOptions,
+  ): Promise<{ message: string; object: object }>;
 }
 
 type Work = (shared: Coordinator<never>, time: ListOptions) => Promise<{ text: string; objects: readonly object[] }>;
@@ -138,7 +142,8 @@ const usageOf = (action: Action): string => [action.name, ...action.arguments].j
 
 export function engineCommand(listing: Listing): Command {
   const { name, description, argument, examples, actions = [], allFlag } = listing;
-  const engine = 'URL of the database, with the scheme postgres, redis, valkey, mysql, etcd, consul, zookeeper or quorate';
+  const engine =
+    'URL of the database, with the scheme postgres, redis, valkey, mysql, etcd, consul, zookeeper or quorate';
   const command = new Command(name)
     .description(description)
     .argument(`[${argument[0]}]`, argument[1])

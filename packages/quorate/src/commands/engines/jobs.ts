@@ -15,13 +15,19 @@ async function abandonedOf(
   if (!before.some(isRunning)) return [];
   const held = new Set((await shared.locks('job/', time)).map(({ name }) => name));
   const after = await shared.jobs(time);
-  const isAsBefore = (job: JobStatus): boolean => after.some((each) => each.name === job.name && isDeepStrictEqual(each.runs, job.runs));
+  const isAsBefore = (job: JobStatus): boolean =>
+    after.some((each) => each.name === job.name && isDeepStrictEqual(each.runs, job.runs));
   return before
     .filter((job) => isRunning(job) && !held.has(`job/${job.name}`) && isAsBefore(job))
     .map(({ name }) => name);
 }
 
-const UNITS = [['d', 86_400_000], ['h', 3_600_000], ['min', 60_000], ['s', 1000]] as const;
+const UNITS = [
+  ['d', 86_400_000],
+  ['h', 3_600_000],
+  ['min', 60_000],
+  ['s', 1000],
+] as const;
 
 function scheduleText({ cron, timeZone, everyMs }: ScheduleOptions): string {
   if (everyMs === undefined) return `${cron} ${timeZone}`;
@@ -29,7 +35,12 @@ function scheduleText({ cron, timeZone, everyMs }: ScheduleOptions): string {
   return `every ${everyMs / ms} ${unit}`;
 }
 
-function action(name: string, description: string, result: string, run: (shared: Coordinator<never>, job: string, time: ListOptions) => Promise<void>): Action {
+function action(
+  name: string,
+  description: string,
+  result: string,
+  run: (shared: Coordinator<never>, job: string, time: ListOptions) => Promise<void>,
+): Action {
   return {
     name,
     arguments: ['<name>'],
@@ -51,12 +62,23 @@ export const jobs: Listing = {
     'quorate jobs run nightly-report',
   ],
   actions: [
-    action('run', 'request an extra run, without waiting for it', 'run requested; an instance starts it within a minute', async (shared, job, time) => {
-      if (!(await shared.admin.runJob(job, time))) throw new Error(`job ${job} is already running`);
-    }),
-    action('pause', 'stop starting runs on all instances', 'paused', (shared, job, time) => shared.admin.pauseJob(job, time)),
-    action('resume', 'undo pause', 'resumed; instances notice within a minute', (shared, job, time) => shared.admin.resumeJob(job, time)),
-    action('remove', 'delete the history of a job that is no longer declared', 'removed', (shared, job, time) => shared.admin.removeJob(job, time)),
+    action(
+      'run',
+      'request an extra run, without waiting for it',
+      'run requested; an instance starts it within a minute',
+      async (shared, job, time) => {
+        if (!(await shared.admin.runJob(job, time))) throw new Error(`job ${job} is already running`);
+      },
+    ),
+    action('pause', 'stop starting runs on all instances', 'paused', (shared, job, time) =>
+      shared.admin.pauseJob(job, time),
+    ),
+    action('resume', 'undo pause', 'resumed; instances notice within a minute', (shared, job, time) =>
+      shared.admin.resumeJob(job, time),
+    ),
+    action('remove', 'delete the history of a job that is no longer declared', 'removed', (shared, job, time) =>
+      shared.admin.removeJob(job, time),
+    ),
   ],
   async ask(shared, only, time) {
     const selected = (await shared.jobs(time)).filter(({ name }) => only === undefined || name === only);
@@ -70,7 +92,17 @@ export const jobs: Listing = {
     const head = ['NAME', 'SCHEDULED', 'OUTCOME', 'ATTEMPTS', 'STARTED', 'ENDED', 'SCHEDULE', 'NEXT RUN', 'ERROR'];
     return listed(head, rows, (row) => {
       const { name, scheduledAt, attempts, startedAt, endedAt, schedule, nextRunAt, error } = row;
-      return [name, scheduledAt, stateOf(row), attempts, startedAt, endedAt, schedule && scheduleText(schedule), nextRunAt, error];
+      return [
+        name,
+        scheduledAt,
+        stateOf(row),
+        attempts,
+        startedAt,
+        endedAt,
+        schedule && scheduleText(schedule),
+        nextRunAt,
+        error,
+      ];
     });
   },
 };

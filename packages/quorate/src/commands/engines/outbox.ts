@@ -1,7 +1,11 @@
 import type { Coordinator, DeadLetter, ListOptions } from '@quorate/engines';
 import { type Action, type Listing, listed } from './engine-command.ts';
 
-async function allDeadLetters(shared: Coordinator<never>, name: string, time: ListOptions): Promise<readonly DeadLetter[]> {
+async function allDeadLetters(
+  shared: Coordinator<never>,
+  name: string,
+  time: ListOptions,
+): Promise<readonly DeadLetter[]> {
   const count = (await shared.outboxes(time)).find((each) => each.name === name)?.parked ?? 0;
   return shared.outbox(name).deadLetters({ limit: Math.max(1, count), ...time });
 }
@@ -14,7 +18,8 @@ function action(name: 'retry' | 'drop', description: string, result: string): Ac
     description,
     async run(shared, args, time) {
       const [outbox, key] = [args[0]!, args[1]];
-      const keys = key === undefined ? new Set((await allDeadLetters(shared, outbox, time)).map((each) => each.key)) : [key];
+      const keys =
+        key === undefined ? new Set((await allDeadLetters(shared, outbox, time)).map((each) => each.key)) : [key];
       let count = 0;
       for (const each of keys) count += await shared.admin[method](outbox, each, time);
       if (count === 0) {
@@ -51,7 +56,17 @@ export const outbox: Listing = {
         return [each.name, each.waiting, each.parked, since];
       });
     // Leave out the message bodies, which may be confidential.
-    const letters = (await allDeadLetters(shared, only, time)).map(({ id, key, why, holdsKey }) => ({ id, key, why, holdsKey }));
-    return listed(['ID', 'KEY', 'BLOCKS KEY', 'ERROR'], letters, ({ id, key, why, holdsKey }) => [id, key, holdsKey ? 'yes' : 'no', why]);
+    const letters = (await allDeadLetters(shared, only, time)).map(({ id, key, why, holdsKey }) => ({
+      id,
+      key,
+      why,
+      holdsKey,
+    }));
+    return listed(['ID', 'KEY', 'BLOCKS KEY', 'ERROR'], letters, ({ id, key, why, holdsKey }) => [
+      id,
+      key,
+      holdsKey ? 'yes' : 'no',
+      why,
+    ]);
   },
 };

@@ -9,7 +9,7 @@ import type { JobContext } from './options.ts';
 test.each([
   [5000, 1, 5],
   [600_000, 0, 30],
-])('with a jobsMs of %d, a run of 30 s begins anew %i times, and close takes %i s', (jobsMs, again, seconds) =>
+])('with jobsMs %d, a run of 30 s restarts %i times and close takes %i s', (jobsMs, again, seconds) =>
   simulated(async (other, env, engine) => {
     const shared = new Coordinator<never>(engine, env);
     const work = async ({ signal }: JobContext<never>): Promise<void> => {
@@ -30,7 +30,7 @@ test.each([
   }),
 );
 
-test('a run whose claim has lost its answer at close is left to another instance', () =>
+test('a run is left to another instance if the response to its claim is lost at close', () =>
   simulated(async (other, env, engine) => {
     const shared = new Coordinator<never>(engine, env);
     const [work, options] = [vi.fn(), { everyMs: 60_000, attemptsMax: 1 }];
@@ -52,7 +52,7 @@ test('a run whose claim has lost its answer at close is left to another instance
 test.each([
   [{ jobsMs: 300_000 }, 30_000],
   [{}, 9200],
-])('close(%j) waits through an outage of %i ms to write down the end of a run', (options, awayMs) =>
+])('close(%j) waits through an outage of %i ms to record the result of a run', (options, awayMs) =>
   simulated(async (other, env, engine) => {
     const link = new PortLink();
     const shared = new Coordinator(link.before(engine), env);
@@ -64,7 +64,7 @@ test.each([
   }),
 );
 
-test('an end that is not written down is told before close resolves, once', () =>
+test('an unrecorded result is reported once, before close resolves', () =>
   simulated(async (_other, env, engine) => {
     const [link, onError] = [new PortLink(), vi.fn()];
     const shared = new Coordinator(link.before(engine), env);
@@ -76,7 +76,7 @@ test('an end that is not written down is told before close resolves, once', () =
     expect(onError).toHaveBeenCalledOnce();
   }));
 
-test('another instance goes on soon with a run that was given back, however long its lease', () =>
+test('another instance soon continues an interrupted run, however long the TTL', () =>
   simulated(async (shared, env, engine) => {
     const options = { everyMs: 86_400_000, ttlMs: 1_800_000 };
     const job = await shared.job('report', options, async ({ signal }) => {
@@ -91,4 +91,26 @@ test('another instance goes on soon with a run that was given back, however long
     await sleep(env, 11_000);
     expect(work).toHaveBeenCalledOnce();
     await other.close();
+  }));
+
+test('retried results of many jobs do not keep lengthening a slow request queue', () =>
+  simulated(async (shared, env, { records }) => {
+    const ended = sleep(env, 5000);
+    const declare = (i: number) => shared.job(`j${i}`, { everyMs: 1e10, onError() {} }, () => ended);
+    const jobs = await Promise.all(Array.from({ length: 500 }, (_, i) => declare(i)));
+    await Promise.all(jobs.map((job) => job.runNow()));
+    await sleep(env, 4000);
+    const [get, put] = [records.get.bind(records), records.put.bind(records)];
+    let [queue, waiting] = [Promise.resolve(), 0];
+    const inLine = <T>(ask: () => Promise<T>): Promise<T> => {
+      waiting += 1;
+      queue = queue.then(() => sleep(env, 25));
+      return queue.then(ask).finally(() => waiting--);
+    };
+    records.get = (...given) => inLine(() => get(...given));
+    records.put = (...given) => inLine(() => put(...given));
+    await sleep(env, 120_000);
+    Object.assign(records, { get, put });
+    expect(waiting).toBeLessThan(100);
+    for (const job of jobs) expect(await job.history()).toMatchObject([{ outcome: 'done', attempts: 1 }]);
   }));

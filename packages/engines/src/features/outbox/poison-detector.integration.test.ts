@@ -14,22 +14,22 @@ const never = (): Promise<never> => new Promise(() => {});
 
 interface Process {
   readonly env: Env;
-  /** Ends it after that time; it is started again. */
+  /** Crashes the process after this time. It is then restarted. */
   die(afterMs: number): void;
   standStill(ms: number): void;
 }
 
-interface Night {
+interface Scenario {
   readonly seed?: bigint;
   readonly count?: number;
   readonly instances?: number;
   readonly options?: RelayOptions;
-  /** By their bodies: what the deliveries of these do. All others are taken. */
-  readonly odd: Readonly<Record<number, (process: Process) => Promise<unknown>>>;
+  /** The behaviour of particular deliveries, by message body. All others succeed. */
+  readonly special: Readonly<Record<number, (process: Process) => Promise<unknown>>>;
 }
 
-/** Messages with a key each. */
-async function night({ seed = 1n, count = 30, instances = 3, options = {}, odd }: Night) {
+/** Relays `count` messages, each with its own key. */
+async function simulate({ seed = 1n, count = 30, instances = 3, options = {}, special }: Scenario) {
   using _ = vi.spyOn(process, 'emitWarning').mockReturnValue();
   const world = new World({ seed });
   const random = world.stream('links');
@@ -44,26 +44,26 @@ async function night({ seed = 1n, count = 30, instances = 3, options = {}, odd }
     server.call(() => outbox.send(undefined, ...upTo(count).map((body) => ({ key: `${body}`, body })))),
   );
   const taken = new Set<number>();
-  let deaths = 0;
+  let crashes = 0;
   const [isLost, delayMs] = [() => false, () => random.below(20)];
   for (const node of upTo(instances).map((i) => world.node(`instance ${i}`))) {
     node.start((env) => {
       let isDying = false;
       const die = (afterMs: number): void => {
         if (!isDying) world.at(world.nowMs + afterMs, 'death', () => node.restart());
-        if (!isDying) deaths += 1;
+        if (!isDying) crashes += 1;
         isDying = true;
       };
       const standStill = (ms: number): void => void world.at(world.nowMs, 'computes', () => node.pause(ms));
       const deliver = ({ body }: { body: number }): Promise<unknown> =>
-        odd[body]?.({ env, die, standStill }) ?? sleep(env, 50 + random.below(300)).then(() => taken.add(body));
+        special[body]?.({ env, die, standStill }) ?? sleep(env, 50 + random.below(300)).then(() => taken.add(body));
       const shared = new Coordinator(new LossyLink(env, server, isLost, delayMs).before(engine), env);
       return shared.outbox<number>().relay(deliver, options);
     });
   }
   await world.run({ forMs: 600_000 });
   const parked = (await world.settle(server.call(() => outbox.deadLetters()))).map(({ body }) => body);
-  return { deaths, parked: parked.sort((a, b) => a - b), taken: taken.size };
+  return { crashes, parked: parked.sort((a, b) => a - b), taken: taken.size };
 }
 
 const kills =
@@ -73,52 +73,62 @@ const kills =
     return never();
   };
 
-test.each([0, 200, 20_000])('a message that ends its process after %d ms is parked, and no other', async (afterMs) => {
-  for (let seed = 1n; seed <= 5n; seed++)
-    expect(await night({ seed, odd: { 13: kills(afterMs) } })).toEqual({ deaths: 5, parked: [13], taken: 29 });
+test.each([0, 200, 20_000])(
+  'a message that crashes its process after %d ms is dead-lettered, and no other is',
+  async (afterMs) => {
+    for (let seed = 1n; seed <= 5n; seed++)
+      expect(await simulate({ seed, special: { 13: kills(afterMs) } })).toEqual({
+        crashes: 5,
+        parked: [13],
+        taken: 29,
+      });
+  },
+);
+
+test.each([0, 100, 900])(
+  'a message that fails and crashes its process %d ms later is dead-lettered',
+  async (afterMs) => {
+    const fails = ({ die }: Process): Promise<never> => {
+      die(afterMs);
+      return Promise.reject(new Error('broken stream'));
+    };
+    for (let seed = 1n; seed <= 5n; seed++)
+      expect(await simulate({ seed, special: { 0: fails } })).toMatchObject({ parked: [0], taken: 29 });
+  },
+);
+
+test('a poison message is found behind keys that hang', async () => {
+  const special = { ...upTo(10).map(() => never), 13: kills(0) };
+  expect(await simulate({ special })).toEqual({ crashes: 5, parked: [13], taken: 19 });
 });
 
-test.each([0, 100, 900])('so is one that fails, and ends its process %d ms later', async (afterMs) => {
-  const fails = ({ die }: Process): Promise<never> => {
-    die(afterMs);
-    return Promise.reject(new Error('broken stream'));
-  };
-  for (let seed = 1n; seed <= 5n; seed++)
-    expect(await night({ seed, odd: { 0: fails } })).toMatchObject({ parked: [0], taken: 29 });
+test('a poison message is found behind many that are refused', async () => {
+  const special = { ...upTo(110).map(() => () => Promise.reject(new Error('away'))), 110: kills(0) };
+  expect(await simulate({ count: 120, special })).toEqual({ crashes: 5, parked: [110], taken: 9 });
 });
 
-test('so is one behind keys that hang', async () => {
-  const odd = { ...upTo(10).map(() => never), 13: kills(0) };
-  expect(await night({ odd })).toEqual({ deaths: 5, parked: [13], taken: 19 });
+test('each of several poison messages costs three crashes', async () => {
+  const special = Object.fromEntries(upTo(10).map((i) => [i, kills(0)]));
+  expect(await simulate({ special })).toEqual({ crashes: 2 + 3 * 10, parked: upTo(10), taken: 20 });
 });
 
-test('and one behind many that are refused', async () => {
-  const odd = { ...upTo(110).map(() => () => Promise.reject(new Error('away'))), 110: kills(0) };
-  expect(await night({ count: 120, odd })).toEqual({ deaths: 5, parked: [110], taken: 9 });
-});
-
-test('each of several costs three deaths', async () => {
-  const odd = Object.fromEntries(upTo(10).map((i) => [i, kills(0)]));
-  expect(await night({ odd })).toEqual({ deaths: 2 + 3 * 10, parked: upTo(10), taken: 20 });
-});
-
-test('one that computes for longer than the lease of the only instance is parked', async () => {
+test('a message that blocks the only instance beyond its lease is dead-lettered', async () => {
   const computes = async ({ env, standStill }: Process): Promise<never> => {
     standStill(15_000);
     await sleep(env, 10);
     throw new Error('aborted');
   };
-  expect(await night({ instances: 1, odd: { 0: computes } })).toEqual({ deaths: 0, parked: [0], taken: 29 });
+  expect(await simulate({ instances: 1, special: { 0: computes } })).toEqual({ crashes: 0, parked: [0], taken: 29 });
 });
 
-test('attemptsMax says in how many of its turns it may end a process', async () => {
-  expect(await night({ options: { attemptsMax: 1 }, odd: { 13: kills(0) } })).toMatchObject({ deaths: 3 });
+test('attemptsMax sets how many isolated deliveries of a message may crash', async () => {
+  expect(await simulate({ options: { attemptsMax: 1 }, special: { 13: kills(0) } })).toMatchObject({ crashes: 3 });
 });
 
-const NOTE = '{"relays":2,"blamed":{"7 5f0c2d1e9a7b4c3d2e1f0a9b":1},"turn":"9 0a9b5f0c2d1e9a7b4c3d2e1f"}';
+const RECORD = '{"relays":2,"blamed":{"7 5f0c2d1e9a7b4c3d2e1f0a9b":1},"turn":"9 0a9b5f0c2d1e9a7b4c3d2e1f"}';
 
-/** When each of `count` messages was first begun, from the start of a relay that finds that note. */
-function afterNote(note: string, count: number, takesMs: (body: number) => number) {
+/** Returns when each of `count` messages was first attempted by a relay that finds this crash record. */
+function afterCrashRecord(note: string, count: number, takesMs: (body: number) => number) {
   return simulated(async (shared, env, engine) => {
     using warned = vi.spyOn(process, 'emitWarning').mockReturnValue();
     await engine.records.put('outbox/mail', new TextEncoder().encode(note), 0n);
@@ -138,30 +148,30 @@ function afterNote(note: string, count: number, takesMs: (body: number) => numbe
 }
 
 test.each([
-  ['of two relays that have died', NOTE, [0, 100, 200]],
-  ['of one', NOTE.replace('"relays":2', '"relays":1'), [0, 0, 0]],
-  ['that is no JSON', '{', [0, 0, 0]],
+  ['of two crashed relays', RECORD, [0, 100, 200]],
+  ['of one', RECORD.replace('"relays":2', '"relays":1'), [0, 0, 0]],
+  ['that is not JSON', '{', [0, 0, 0]],
   ['that is null', 'null', [0, 0, 0]],
-])('after a note %s, messages take turns with a warning, or go together', async (_what, note, begunMs) => {
-  expect(await afterNote(note, 3, () => 100)).toEqual({ begunMs, isTold: note === NOTE });
+])('a crash record %s decides whether deliveries are isolated, with a warning', async (_what, note, begunMs) => {
+  expect(await afterCrashRecord(note, 3, () => 100)).toEqual({ begunMs, isTold: note === RECORD });
 });
 
-test('a receiver that never answers keeps the others waiting for its turn only', async () => {
-  expect((await afterNote(NOTE, 3, (body) => (body === 0 ? 1e6 : 100))).begunMs).toEqual([0, 2500, 2600]);
+test('a receiver that hangs delays the other isolated deliveries for its own turn only', async () => {
+  expect((await afterCrashRecord(RECORD, 3, (body) => (body === 0 ? 1e6 : 100))).begunMs).toEqual([0, 2500, 2600]);
 });
 
-test('many of them for a minute at most', async () => {
-  expect((await afterNote(NOTE, 40, () => 1e6)).begunMs.at(39)).toBe(60_000);
+test('many receivers that hang delay the others for at most a minute', async () => {
+  expect((await afterCrashRecord(RECORD, 40, () => 1e6)).begunMs.at(39)).toBe(60_000);
 });
 
-test('when the oldest have had their turn, the others go together', async () => {
-  expect((await afterNote(NOTE, 190, () => 100)).begunMs.at(189)).toBe(12_800);
+test('deliveries are concurrent again once the oldest messages have had their turn', async () => {
+  expect((await afterCrashRecord(RECORD, 190, () => 100)).begunMs.at(189)).toBe(12_800);
 });
 
 test.each([
   ['refused', () => Promise.reject(new EngineError('refused', 'permission denied'))],
   ['not answered', never],
-])('messages are delivered also when the note is %s', (_what, put) =>
+])('messages are delivered even if the crash record is %s', (_what, put) =>
   simulated(async (shared, _env, engine) => {
     engine.records.put = put;
     const [outbox, controller] = [shared.outbox(), new AbortController()];
@@ -171,7 +181,7 @@ test.each([
   }),
 );
 
-test('a delivery that close() cuts off is no death', () =>
+test('a delivery that close() interrupts does not count as a crash', () =>
   simulated(async (shared, env, engine) => {
     const outbox = shared.outbox();
     await outbox.send(undefined, { key: 'a', body: 1 });
@@ -179,5 +189,6 @@ test('a delivery that close() cuts off is no death', () =>
     await sleep(env, 500);
     expect(await engine.records.list('outbox/')).toHaveLength(1);
     await shared.close({ timeoutMs: 1000 });
-    expect(await engine.records.list('outbox/')).toEqual([]);
+    const { value } = (await engine.records.get('outbox/outbox'))!;
+    expect(new TextDecoder().decode(value)).toBe('{"relays":0,"blamed":{}}');
   }));

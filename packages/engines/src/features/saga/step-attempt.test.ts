@@ -7,9 +7,9 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Step } from './steps.ts';
 
 test.each([
-  ['under way is waited for', 0, ['done', 'undone']],
-  ['called later is refused', 200, ['undone']],
-])('when a step fails, a once that is %s', (_, afterMs, expected) =>
+  ['in progress is awaited', 0, ['done', 'undone']],
+  ['called later is rejected', 200, ['undone']],
+])('when a step fails, a once() that is %s', (_, afterMs, expected) =>
   simulated(async (shared, env) => {
     const seen: string[] = [];
     const step: Step = {
@@ -28,7 +28,7 @@ test.each([
   }),
 );
 
-test('once does nothing where the lease has been lost, also without transactions', () =>
+test('once() does not run after the lease is lost, even without transactions', () =>
   simulated(async (shared, env, engine) => {
     const done: number[] = [];
     let calls = 0;
@@ -45,7 +45,7 @@ test('once does nothing where the lease has been lost, also without transactions
     expect(done).toEqual([2]);
   }));
 
-test('sagas that go on failing do not hold up the others that an instance has left', () =>
+test('sagas that keep failing do not delay the other sagas of a crashed instance', () =>
   simulated(async (shared, env, engine) => {
     let isDone = false;
     const first = new Coordinator(engine, env);
@@ -66,14 +66,14 @@ test('sagas that go on failing do not hold up the others that an instance has le
     expect(isDone).toBe(true);
   }));
 
-test('the text of an error is cut, so that every engine can keep it', () =>
+test('a long error is truncated, so that every backend can store it', () =>
   simulated(async (shared) => {
     const run = (): Promise<never> => Promise.reject(new Error('x'.repeat(20_000)));
     const end = await shared.sagas('order', [{ name: 'pay', attemptsMax: 1, run }]).run('1', 0);
     expect(end).toMatchObject({ kind: 'stuck', why: `${'x'.repeat(10_000)}…` });
   }));
 
-test('a step that is cut off by one deployment after another uses up no attempt', () =>
+test('a step that successive deployments interrupt uses no attempt', () =>
   simulated(async (shared, env, engine) => {
     const keys: string[] = [];
     const step: Step = {
@@ -96,7 +96,7 @@ test('a step that is cut off by one deployment after another uses up no attempt'
     expect(keys).toEqual(Array(4).fill(keys[0]));
   }));
 
-test('each call of a step has a signal of its own', () =>
+test('each attempt of a step has its own signal', () =>
   simulated(async (shared, env) => {
     const signals = new Set<AbortSignal>();
     const sagas = shared.sagas('order', [
@@ -110,7 +110,7 @@ test.each([
   ResilienceError.of('bulkhead-full', 'full'),
   { name: 'EngineError', outcome: 'not-applied', retryable: true },
   { name: 'CoreError', outcome: 'not-applied', retryable: false },
-])('a step that has paid before a call ends with $name keeps its key, and is undone', (error) =>
+])('a step that has had an effect before a nested call fails with $name keeps its key, and is compensated', (error) =>
   simulated(async (shared) => {
     const paid = new Set<string>();
     const step: Step = {
@@ -126,7 +126,7 @@ test.each([
 test.each([
   [30_000, 'completed'],
   [600_000, 'compensated'],
-])('a saga whose once another has claimed for %i ms more is %s', (ttlMs, kind) =>
+])('a saga whose once() is claimed by another process for %i ms more is %s', (ttlMs, kind) =>
   simulated(async (shared, _env, { leases }) => {
     const step: Step = {
       name: 'reserve',
@@ -140,7 +140,7 @@ test.each([
   }),
 );
 
-test('a once that gets no connection uses up no attempt of its step', () =>
+test('a once() that gets no connection uses no attempt of its step', () =>
   simulated(async (shared, env, { leases }) => {
     const [acquire, until] = [leases.acquire.bind(leases), env.clock.monotonic() + 30_000];
     leases.acquire = (request) =>
@@ -152,7 +152,7 @@ test('a once that gets no connection uses up no attempt of its step', () =>
     expect(env.clock.monotonic()).toBeGreaterThan(until);
   }));
 
-test('a once that got no connection does not ask again after its step has ended', () =>
+test('a once() that got no connection is not retried after its step has ended', () =>
   simulated(async (shared, env, { leases }) => {
     const [acquire, until] = [leases.acquire.bind(leases), env.clock.monotonic() + 30_000];
     leases.acquire = (request) =>
@@ -166,3 +166,10 @@ test('a once that got no connection does not ask again after its step has ended'
     await sleep(env, 60_000);
     expect(done).toBe(0);
   }));
+
+test('after close(), run() stops waiting for a step that ignores its signal', () =>
+  simulated(async (shared, env) => {
+    const running = shared.sagas('orders', [{ name: 'pay', run: () => new Promise(() => {}) }]).run('7', {});
+    const [end] = await Promise.allSettled([running, sleep(env, 1000).then(() => shared.close())]);
+    expect(end).toMatchObject({ reason: { code: 'closed', outcome: 'unknown' } });
+  }, 20_000));

@@ -8,7 +8,7 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 const everyMs = 60_000;
 
-test('a job that another pauses after its record was read for the next run does not begin', () =>
+test('a job does not start if another instance pauses it after its record was prefetched', () =>
   simulated(async (shared, env) => {
     const work = vi.fn();
     const other = await shared.job('x', { everyMs }, work);
@@ -20,7 +20,7 @@ test('a job that another pauses after its record was read for the next run does 
     expect(work).not.toHaveBeenCalled();
   }));
 
-test('the pause that an error asks for is kept though its instance was being stopped', () =>
+test('the retryAfterMs of an error applies even if the instance was stopping', () =>
   simulated(async (shared, env) => {
     const first = await shared.job('x', { everyMs: 1e10 }, async () => {
       await sleep(env, 1000);
@@ -37,7 +37,7 @@ test('the pause that an error asks for is kept though its instance was being sto
     expect(work).toHaveBeenCalledOnce();
   }));
 
-test('a time at which the engine was silent is missed', () =>
+test('a time that passes during an outage counts as missed', () =>
   simulated(async (shared, env, engine) => {
     const work = vi.fn();
     const job = await shared.job('x', { everyMs: 10 * everyMs, missed: 'none' }, work);
@@ -49,14 +49,14 @@ test('a time at which the engine was silent is missed', () =>
     expect(work).not.toHaveBeenCalled();
   }));
 
-test('a job whose times are all over is a warning', async () => {
+test('warns if all scheduled times are in the past', async () => {
   await using shared = memory();
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   await shared.job('x', { cron: '0 0 3 * * * 1999', timeZone: 'UTC' }, () => {});
   expect(warn.mock.calls).toMatchObject([[expect.stringContaining('1999'), { code: 'QUORATE_JOB' }]]);
 });
 
-test('a run that fails is told, as itself, though its end cannot be stored', () =>
+test("onError receives the handler's own error even if the result cannot be recorded", () =>
   simulated(async (shared, env, engine) => {
     const [onError, error] = [vi.fn(), new Error('mine')];
     const job = await shared.job('x', { everyMs: 1e10, attemptsMax: 1, onError }, () => {
@@ -85,7 +85,7 @@ test('a run that is handed over at close does not make the next one missed', () 
     expect(job!.runs.slice(-3).map(({ outcome }) => outcome)).toEqual(['done', 'done', 'done']);
   }));
 
-test('two schedules of one job in one process are a warning, one after the other none', async () => {
+test('warns about two concurrent schedules for one job, but not about consecutive ones', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   await using shared = memory();
   await (await shared.job('x', { everyMs: 1e9 }, () => {})).stop();
@@ -96,7 +96,7 @@ test('two schedules of one job in one process are a warning, one after the other
 });
 
 test.each([8000, 8500, 15_000, 22_000, 40_000, 50_000])(
-  'a run that ends in an outage of %i ms is not repeated',
+  'a run that ends during an outage of %i ms is not repeated',
   (awayMs) =>
     simulated(async (_, env, engine) => {
       const link = new PortLink();
@@ -116,7 +116,7 @@ test.each([8000, 8500, 15_000, 22_000, 40_000, 50_000])(
 test.each([
   [4000, 'done', 0],
   [30_000, 'running', 1],
-])('a run that ends in an outage of %i ms, during close, is left as %s', (awayMs, outcome, errors) =>
+])('a run that ends during an outage of %i ms while closing is recorded as %s', (awayMs, outcome, errors) =>
   simulated(async (other, env, engine) => {
     const [link, onError] = [new PortLink(), vi.fn()];
     const shared = new Coordinator(link.before(engine), env);
@@ -129,7 +129,7 @@ test.each([
   }),
 );
 
-test('a run whose lease is lost before it begins has used no attempt', () =>
+test('a run whose lease is lost before it starts uses no attempt', () =>
   simulated(async (shared, env, engine) => {
     const work = vi.fn();
     await shared.job('x', { everyMs, attemptsMax: 1, ttlMs: 1000 }, work);
@@ -146,7 +146,7 @@ test('a run whose lease is lost before it begins has used no attempt', () =>
     expect(work).toHaveBeenCalledOnce();
   }));
 
-test('a time that falls into an outage is made up for, though an instance with another schedule has come and gone', () =>
+test('a time that passes during an outage is caught up, even after an instance with another schedule has come and gone', () =>
   simulated(async (shared, env, { records }) => {
     const hourMs = 60 * everyMs;
     await sleep(env, hourMs - (env.clock.wall() % hourMs) + 5 * everyMs);
@@ -161,7 +161,7 @@ test('a time that falls into an outage is made up for, though an instance with a
     expect(work.mock.calls.map(([{ scheduledAt }]) => scheduledAt.getUTCMinutes())).toEqual([0]);
   }));
 
-test('the end of a run whose beginning was slow to be noted has its true time', () =>
+test('the end time of a run is correct although its claim was slow', () =>
   simulated(async (shared, env, { records }) => {
     const work = vi.fn(() => env.clock.wall());
     const job = await shared.job('x', { everyMs }, work);
@@ -171,7 +171,7 @@ test('the end of a run whose beginning was slow to be noted has its true time', 
     expect((await job.history()).at(-1)?.endedAt?.getTime()).toBeCloseTo(work.mock.results[0]!.value, -1);
   }));
 
-test('a late answer about the time does not shorten the pause after a failure', () =>
+test('a late response with the server time does not shorten the retry delay', () =>
   simulated(async (shared, env, engine) => {
     const begun: number[] = [];
     await shared.job('x', { everyMs, baseMs: 5000, attemptsMax: 2, onError() {} }, () => {
@@ -188,19 +188,19 @@ test('a late answer about the time does not shorten the pause after a failure', 
     expect(begun[1]! - begun[0]!).toBeCloseTo(5000, -2);
   }));
 
-test('many calls of runNow at once are one write, and one run', () =>
+test('concurrent runNow calls cause one write and one run', () =>
   simulated(async (shared, env, { records }) => {
     const work = vi.fn();
     const job = await shared.job('x', { everyMs: 1e10 }, work);
     const put = vi.spyOn(records, 'put');
     expect(await Promise.all(Array.from({ length: 50 }, () => job.runNow()))).not.toContain(false);
     await sleep(env, 1000);
-    // With the beginning and the end of the run.
+    // The other two writes are the claim and the result.
     expect(put).toHaveBeenCalledTimes(3);
     expect(work).toHaveBeenCalledOnce();
   }));
 
-test.each(['history', 'pause', 'runNow'] as const)('%s of hundreds of jobs at once does not time out', (call) =>
+test.each(['history', 'pause', 'runNow'] as const)('%s of hundreds of jobs concurrently does not time out', (call) =>
   simulated(async (shared, env, { records }) => {
     const jobs = await Promise.all(
       Array.from({ length: 400 }, (_, i) => shared.job(`${i}`, { everyMs: 1e10 }, () => {})),
@@ -216,7 +216,7 @@ test.each(['history', 'pause', 'runNow'] as const)('%s of hundreds of jobs at on
   }),
 );
 
-test('a job goes on whose history outgrows the engine, also one that hangs up then', () =>
+test('a job continues when its history exceeds the record size, even if the backend then disconnects', () =>
   simulated(async (shared, env, { records }) => {
     const put = records.put.bind(records);
     const spy = vi.spyOn(records, 'put').mockImplementation((key, value, ...rest) => {
@@ -228,4 +228,19 @@ test('a job goes on whose history outgrows the engine, also one that hangs up th
     await shared.job('x', { everyMs: 1000, historyMax: 1000, attemptsMax: 1, onError() {} }, work);
     await sleep(env, 200_500);
     expect(work.mock.calls.length).toBeGreaterThanOrEqual(200);
+  }));
+
+test('runNow() causes one run even if its write is sent again after that run has ended', () =>
+  simulated(async (shared, env, { records }) => {
+    const work = vi.fn();
+    const job = await shared.job('x', { everyMs: 1e12, timeoutMs: 200_000 }, work);
+    const put = records.put.bind(records);
+    vi.spyOn(records, 'put').mockImplementationOnce(async (...given) => {
+      await put(...given);
+      while (work.mock.calls.length === 0) await sleep(env, 1000);
+      return put(...given);
+    });
+    expect(await job.runNow()).toBe(true);
+    await sleep(env, 120_000);
+    expect(work).toHaveBeenCalledOnce();
   }));

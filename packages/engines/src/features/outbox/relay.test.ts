@@ -14,7 +14,7 @@ function simulated<T>(run: (env: Env) => Promise<T>): Promise<T> {
   return world.settle(node.call(run), 7_200_000);
 }
 
-test('a delivery that close has waited for in vain is told to stop before another instance may begin it', () =>
+test('a delivery that outlasts close() is aborted before another instance can repeat it', () =>
   simulated(async (env) => {
     const shared = memory(env);
     const outbox = shared.outbox();
@@ -37,7 +37,7 @@ test.each([
   [Number.POSITIVE_INFINITY, 3_600_000],
   [Number.NaN, 1000],
   ['90000', 1000],
-])('after an error with a retryAfterMs of %o a message comes again in %d ms', (retryAfterMs, expectedMs) =>
+])('after an error with a retryAfterMs of %o, a message is retried in %d ms', (retryAfterMs, expectedMs) =>
   simulated(async (env) => {
     const outbox = memory(env).outbox();
     await outbox.send(undefined, { key: 'a', body: 1 });
@@ -52,7 +52,7 @@ test.each([
   }),
 );
 
-test('a slow key with more messages than are read ahead holds up no other, and keeps its order', () =>
+test('a slow key with more messages than the buffer holds delays no other key, and keeps its order', () =>
   simulated(async (env) => {
     const outbox = memory(env).outbox<number>();
     const slow = Array.from({ length: 5200 }, (_, body) => ({ key: 'slow', body }));
@@ -70,7 +70,7 @@ test('a slow key with more messages than are read ahead holds up no other, and k
     expect(bodies.filter((body) => body >= 0)).toEqual(slow.map(({ body }) => body));
   }));
 
-test('a relay that may not remove what it has delivered rejects, and says why', () =>
+test('a relay that may not delete delivered messages rejects with the reason', () =>
   simulated(async (env) => {
     const engine = new MemoryBackend(env);
     engine.outboxes.remove = () => Promise.reject(new EngineError('refused', 'permission denied'));
@@ -79,7 +79,7 @@ test('a relay that may not remove what it has delivered rejects, and says why', 
     await expect(outbox.relay(() => {})).rejects.toThrow('permission denied');
   }));
 
-test('of large messages a relay reads only some ahead', () =>
+test('a relay buffers only a few large messages', () =>
   simulated(async (env) => {
     const engine = new MemoryBackend(env);
     const read = engine.outboxes.read.bind(engine.outboxes);
@@ -98,7 +98,7 @@ test('of large messages a relay reads only some ahead', () =>
     await shared.close();
   }));
 
-test('a slow key with large messages holds up no other, however many small ones fail beside it', () =>
+test('a slow key with large messages delays no other key, however many small messages fail', () =>
   simulated(async (env) => {
     const shared = memory(env);
     const outbox = shared.outbox<string>();
@@ -119,7 +119,7 @@ test('a slow key with large messages holds up no other, however many small ones 
   }));
 
 test.each([0, 200, 700, 5000])(
-  'when the answer to parking is lost and the key is retried %i ms later, its messages come in order',
+  'messages stay in order if the response to dead-lettering is lost and the key is retried %i ms later',
   (retryMs) =>
     simulated(async (env) => {
       const engine = new MemoryBackend(env);
@@ -156,7 +156,7 @@ test.each([0, 200, 700, 5000])(
     }),
 );
 
-test.each([2600, 4900])('a slow key holds up no other while %i keys fail', (failing) =>
+test.each([2600, 4900])('a slow key delays no other key while %i keys fail', (failing) =>
   simulated(async (env) => {
     const shared = memory(env);
     const outbox = shared.outbox<string>();
@@ -176,9 +176,9 @@ test.each([2600, 4900])('a slow key holds up no other while %i keys fail', (fail
 );
 
 test.each([
-  ['is lost in a failover comes again', async () => {}, [1, 1]],
-  ['fails for a minute does not', () => Promise.reject(new EngineError('unavailable', 'it only reads')), [1]],
-])('a message whose removal %s, and the outbox is empty in the end', (_what, instead, expected) =>
+  ['is lost in a failover is delivered again', async () => {}, [1, 1]],
+  ['fails for a minute is delivered once', () => Promise.reject(new EngineError('unavailable', 'it only reads')), [1]],
+])('a message whose deletion %s, and the outbox ends up empty', (_what, instead, expected) =>
   simulated(async (env) => {
     const engine = new MemoryBackend(env);
     const remove = engine.outboxes.remove.bind(engine.outboxes);
@@ -196,7 +196,7 @@ test.each([
   }),
 );
 
-test('what was delivered of a key is gone before its next message is parked', () =>
+test('the delivered messages of a key are deleted before its next message is dead-lettered', () =>
   simulated(async (env) => {
     const engine = new MemoryBackend(env);
     const shared = new Coordinator(engine, env);
@@ -211,7 +211,7 @@ test('what was delivered of a key is gone before its next message is parked', ()
     await shared.close();
   }));
 
-test('a relay that begins anew parks nothing more of before', () =>
+test('a restarted relay dead-letters nothing that its predecessor had queued', () =>
   simulated(async (env) => {
     const engine = new MemoryBackend(env);
     const shared = new Coordinator(engine, env);
@@ -235,7 +235,7 @@ test('a relay that begins anew parks nothing more of before', () =>
     await shared.close();
   }));
 
-test('many that are to be parked hold up no other key, are parked once each, and no more after close', () =>
+test('many pending dead letters delay no other key, are written once each, and stop at close', () =>
   simulated(async (env) => {
     const engine = new MemoryBackend(env);
     const shared = new Coordinator(engine, env);
@@ -264,7 +264,7 @@ test('many that are to be parked hold up no other key, are parked once each, and
     expect(park).not.toHaveBeenCalled();
   }));
 
-test('deliveries have the context of relay(), in whichever its timers fire', () =>
+test('deliveries run in the async context of relay(), whichever context fires its timers', () =>
   simulated(async (env) => {
     const tenant = new AsyncLocalStorage<string>();
     const shared = memory({
@@ -282,10 +282,10 @@ test('deliveries have the context of relay(), in whichever its timers fire', () 
 
 test.each([
   ['takes longer than sendMs', () => 600, 10_000],
-  ['is slow whatever it reads', () => 5500, 60_000],
-  ['has a narrow link', (count: number) => 12 * count, 40_000],
-  ['has large messages on such a link', (count: number) => 750 * count, 2_000_000],
-])('all is delivered from a store that %s', (_what, takesMs, withinMs) =>
+  ['is slow for reads of any size', () => 5500, 60_000],
+  ['is behind a slow link', (count: number) => 12 * count, 40_000],
+  ['has large messages behind a slow link', (count: number) => 750 * count, 2_000_000],
+])('every message is delivered from a store that %s', (_what, takesMs, withinMs) =>
   simulated(async (env) => {
     const engine = new MemoryBackend(env);
     const shared = new Coordinator(engine, env);

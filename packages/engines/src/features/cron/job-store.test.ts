@@ -2,7 +2,7 @@ import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
 
-test('a record that the engine has lost is one warning', () =>
+test('warns once if the backend has lost the record', () =>
   simulated(async (shared, env, { records }) => {
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     await shared.job('night', { everyMs: 10_000 }, () => {});
@@ -10,4 +10,11 @@ test('a record that the engine has lost is one warning', () =>
     await records.put('job/night', undefined, (await records.get('job/night'))!.revision);
     await sleep(env, 100_000);
     expect(warn.mock.calls).toEqual([[expect.stringContaining('job night has disappeared'), { code: 'QUORATE_JOB' }]]);
+  }));
+
+test('an empty record is not listed as a job', () =>
+  simulated(async (shared, _env, { records }) => {
+    await records.put('job/', new Uint8Array(), 0n);
+    await using _job = await shared.job('report', { everyMs: 1e10 }, () => {});
+    expect(await shared.jobs()).toMatchObject([{ name: 'report', runs: [] }]);
   }));

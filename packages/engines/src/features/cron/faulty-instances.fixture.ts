@@ -1,6 +1,6 @@
 /**
- * Instances of an application that share one job, in a simulated world in which they stand still, are killed and started again, and lose requests and answers, while
- * their clocks are hours off. What they did is the history that is judged.
+ * Simulates instances that share one job while they are paused, killed and restarted, lose requests and responses, and
+ * have clocks that are hours off. Returns what they did.
  */
 import { World } from '@quorate/sim/world';
 import { MemoryBackend } from '../../backends/memory/index.ts';
@@ -16,27 +16,27 @@ export const EVERY_MS = 10_000;
 const TROUBLE_MS = 200_000;
 
 export interface Shift {
-  /** How often each time was begun and done, by the milliseconds since 1970. */
+  /** How often the run of each scheduled time started, and how often it completed. */
   readonly begun: ReadonlyMap<number, number>;
   readonly done: ReadonlyMap<number, number>;
-  /** The longest that a run began before its time, and after it. */
+  /** The most that any run started early, and late. */
   readonly earlyMs: number;
   readonly lateMs: number;
   readonly history: readonly JobRun[];
-  /** What the job complained of, other than its own runs. */
+  /** The errors passed to `onError`, other than those of the handler. */
   readonly complaints: readonly string[];
-  /** All times from the first to the last that was begun. */
+  /** All scheduled times from the first run to the last. */
   readonly times: readonly number[];
 }
 
 export interface ShiftOptions extends Pick<JobOptions, 'missed' | 'attemptsMax'> {
   readonly seed: bigint;
   readonly isTroubled: boolean;
-  /** How a run ends. Default: well, after up to 3 seconds. */
+  /** Decides how a run ends. By default it succeeds after up to 3 seconds. */
   readonly work?: (attempt: number) => void;
 }
 
-export async function nightShift({ seed, isTroubled, work, ...options }: ShiftOptions): Promise<Shift> {
+export async function simulateJob({ seed, isTroubled, work, ...options }: ShiftOptions): Promise<Shift> {
   const world = new World({ seed });
   const random = world.stream('troubles');
   const server = world.node('server');

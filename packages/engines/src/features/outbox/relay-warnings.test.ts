@@ -1,8 +1,9 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 
-test('a burst gets through to a receiver that takes one a second, and refuses the others', () =>
+test('a burst reaches a receiver that accepts one message a second and refuses the rest', () =>
   simulated(async (shared, env) => {
     const outbox = shared.outbox();
     for (let i = 0; i < 40; i++) await outbox.send(undefined, { key: `${i}`, body: i });
@@ -19,7 +20,7 @@ test('a burst gets through to a receiver that takes one a second, and refuses th
 test.each([
   [64, 1],
   [8, 0],
-])('with %d under way behind a limit of one a second, %d warning says that their time runs out', (sendingMax, count) =>
+])('%d concurrent deliveries behind a limit of one a second cause %d timeout warnings', (sendingMax, count) =>
   simulated(async (shared, env) => {
     using warned = vi.spyOn(process, 'emitWarning').mockReturnValue();
     const [outbox, limit] = [shared.outbox(), shared.limit('mail', { perSecond: 1, burst: 1 })];
@@ -31,7 +32,7 @@ test.each([
   }),
 );
 
-test('deliveries that all fail are one warning with the reason, and a moment of failures is none', () =>
+test('persistent delivery failures cause one warning with the error, and brief ones none', () =>
   simulated(async (shared, env) => {
     using warned = vi.spyOn(process, 'emitWarning').mockReturnValue();
     const outbox = shared.outbox();
@@ -53,7 +54,7 @@ test('deliveries that all fail are one warning with the reason, and a moment of 
     });
   }));
 
-test('messages that are parked are one warning an hour, with the reason', () =>
+test('dead letters cause one warning an hour, with the error', () =>
   simulated(async (shared, env) => {
     using warned = vi.spyOn(process, 'emitWarning').mockReturnValue();
     const outbox = shared.outbox();
@@ -69,4 +70,37 @@ test('messages that are parked are one warning an hour, with the reason', () =>
     expect(warned).toHaveBeenLastCalledWith(expect.stringMatching(/dead-lettered a message .*: no such customer$/), {
       code: 'QUORATE_OUTBOX',
     });
+  }));
+
+test.each(['read', 'remove'] as const)(
+  'a relay warns once per stall if its %s gets no response while its lease is renewed',
+  (question) =>
+    simulated(async (shared, env, engine) => {
+      using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+      void shared.outbox('x').relay(() => {});
+      for (const stalls of [1, 2]) {
+        const silent = vi.spyOn(engine.outboxes, question).mockReturnValue(new Promise<never>(() => {}));
+        await shared.outbox('x').send(undefined, { key: 'k', body: 1 });
+        await sleep(env, 60_000);
+        silent.mockRestore();
+        await sleep(env, 30_000);
+        expect(warn.mock.calls).toEqual(
+          Array(stalls).fill([expect.stringContaining('locked'), { code: 'QUORATE_OUTBOX' }]),
+        );
+      }
+      await shared.close();
+    }),
+);
+
+test('a relay warns of a stall if the server times out its requests', () =>
+  simulated(async (shared, env, engine) => {
+    using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+    vi.spyOn(engine.outboxes, 'read').mockRejectedValue(new EngineError('unavailable', 'lock timeout'));
+    void shared.outbox('x').relay(() => {});
+    await sleep(env, 60_000);
+    expect(warn.mock.calls).toEqual([
+      [expect.stringContaining('lock timeout'), { code: 'QUORATE_UNAVAILABLE' }],
+      [expect.stringContaining('lock timeout'), { code: 'QUORATE_OUTBOX' }],
+    ]);
+    await shared.close();
   }));
