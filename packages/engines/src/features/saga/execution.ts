@@ -3,23 +3,14 @@ import { runSaga, type SagaRecord } from '@quorate/patterns/transactions';
 import { backoffSeconds } from '../../runtime/async/retry.ts';
 import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { isTooLarge, requestedDelayMs } from '../../runtime/errors/classify.ts';
-import type { LockHandle } from '../lock/lock-handle.ts';
-import { type BegunEntry, type Claim, encode, type SagaJournal } from './journal.ts';
+import type { HeldSlot } from './held-slot.ts';
+import { type BegunEntry, type Claim, encode } from './journal.ts';
 import { planFor } from './plan.ts';
 import { type SagaResult, storeResult, storeStuck } from './results.ts';
 import { retain } from './retention.ts';
-import type { SagaDefinition } from './saga-definition.ts';
 import type { StepFindings } from './step-attempt.ts';
 
 const DELAY_MAX_MS = 300_000;
-
-/** A slot that this process holds. */
-export interface HeldSlot<Tx, I, R> {
-  readonly definition: SagaDefinition<Tx, I, R>;
-  readonly number: number;
-  readonly lease: LockHandle<Tx>;
-  readonly journal: SagaJournal<Tx, I, R>;
-}
 
 /**
  * Returns undefined if the saga does not belong to this slot, or no longer does.

@@ -2,7 +2,7 @@
 import type { SagaEnd, SagaRecord } from '@quorate/patterns/transactions';
 import { isTooLarge } from '../../runtime/errors/classify.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
-import type { HeldSlot } from './execution.ts';
+import type { HeldSlot } from './held-slot.ts';
 import { decode, encode, readJournal } from './journal.ts';
 import type { SagaDefinition } from './saga-definition.ts';
 

@@ -9,7 +9,7 @@ import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import type { HeldSlot } from './execution.ts';
+import type { HeldSlot } from './held-slot.ts';
 import { type Claim, SagaJournal } from './journal.ts';
 import type { SagaDefinition } from './saga-definition.ts';
 import { numberAndId } from './saga-keys.ts';
