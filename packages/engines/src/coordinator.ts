@@ -17,8 +17,10 @@ import { MultiLock } from './features/lock/multi-lock.ts';
 import { PendingReleases } from './features/lock/pending-releases.ts';
 import { ReadWriteLock, type ReadWriteLockOptions } from './features/lock/read-write-lock.ts';
 import type { Claim } from './features/once/claims.ts';
-import { beginOnce, type OnceOptions, once } from './features/once/once.ts';
-import { OpenClaims } from './features/once/open-claims.ts';
+import { type OnceOptions, once } from './features/once/once.ts';
+import { OpenWork } from './features/once/open-work.ts';
+import { RequestKeys } from './features/once/request-keys.ts';
+import { retentionFor } from './features/once/retention.ts';
 import { Outbox } from './features/outbox/outbox.ts';
 import { RateLimiter, type RateLimiterOptions } from './features/rate-limit/limit.ts';
 import { Instances, type InstancesOptions } from './features/registry/instances.ts';
@@ -30,7 +32,6 @@ import { Semaphore, type SemaphoreOptions } from './features/semaphore/semaphore
 import type { Backend, Guarantees } from './ports/backend.ts';
 import { type Engine, withCurrentNames, withFormerNames } from './ports/deprecated.ts';
 import type { OutboxStatus } from './ports/outbox-store.ts';
-import { PendingSet } from './runtime/async/pending-set.ts';
 import { type EngineEnv, withTimeout } from './runtime/async/time.ts';
 import { Context } from './runtime/context.ts';
 import { EngineError } from './runtime/errors/engine-error.ts';
@@ -78,9 +79,6 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   /** The underlying backend, for low-level access. */
   readonly backend: Backend<Tx>;
   readonly #context: Context<Tx>;
-  /** Calls of `once` that run in a transaction, and so hold no lease. */
-  readonly #transactions = new PendingSet<Promise<unknown>>();
-  readonly #claims = new OpenClaims();
   /** The grace periods for requests and for jobs, which later calls of `close` share. */
   #requests: Promise<void> | undefined;
   #jobs: Promise<void> | undefined;
@@ -238,10 +236,20 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   async once<T>(key: string, fn: (tx: Tx) => T | Promise<T>, options: OnceOptions<Tx> = {}): Promise<T> {
     checkOptions('once', options);
-    const answer = once(this.#context, key, fn, options);
-    if (this.backend.joined === undefined) return answer;
-    this.#transactions.add(answer);
-    return answer.finally(() => this.#transactions.delete(answer));
+    return once(this.#context, key, fn, options);
+  }
+
+  /**
+   * Deletes the stored result of a `once()` key, so that the next call runs the work again. Returns whether there was
+   * one. For the keys of the middleware, use `clearIdempotencyKey()`.
+   */
+  clearOnce(key: string): Promise<boolean> {
+    return this.requestKeys.clear(key);
+  }
+
+  /** @internal */
+  get requestKeys(): RequestKeys<Tx> {
+    return this.#context.state(RequestKeys<Tx>);
   }
 
   /**
@@ -367,8 +375,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     keepMs?: number,
     unfinished?: string,
   ): Promise<string | Claim> {
-    const request = { key, fingerprint, keepMs, unfinished };
-    return this.#claims.follow(beginOnce(this.#context, request, ttlMs === undefined ? {} : { ttlMs }));
+    const retention = retentionFor(this.backend, keepMs);
+    return this.requestKeys.claim({ key, fingerprint, retention, replyIfUnfinished: unfinished }, ttlMs);
   }
 
   /**
@@ -387,13 +395,14 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     checkFrom('jobsMs', jobsMs, 0);
     const { env, shutdown, holdings } = this.#context;
     const runs = this.#context.state(JobGroup).attempts;
+    const { requests, transactions } = this.#context.state(OpenWork);
     shutdown.drain();
-    if (requestsMs > 0) this.#requests ??= withTimeout(env, requestsMs, 'requests', () => this.#claims.emptied());
+    if (requestsMs > 0) this.#requests ??= withTimeout(env, requestsMs, 'requests', () => requests.emptied());
     if (jobsMs > 0) this.#jobs ??= withTimeout(env, jobsMs, 'jobs', () => runs.emptied());
     const { grace } = this;
     if (grace !== undefined) await grace;
     shutdown.stop();
-    const open = [holdings, this.#transactions, runs];
+    const open = [holdings, transactions, runs];
     const isBusy = (): boolean => open.some(({ size }) => size > 0);
     const ended = async (): Promise<void> => {
       // A `once` may begin meanwhile.

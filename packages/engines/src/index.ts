@@ -71,8 +71,10 @@ export type {
 } from './features/saga/sagas.ts';
 export type { Step, StepCall, StepTools, StepUndo } from './features/saga/steps.ts';
 export type { Semaphore, SemaphoreOptions } from './features/semaphore/semaphore.ts';
-export { type IdempotencyMiddleware, idempotency } from './integrations/http/idempotency.ts';
-export type { IdempotencyOptions } from './integrations/http/requests.ts';
+export { requestTransaction } from './integrations/http/idempotency/exchange.ts';
+export { type ClearIdempotencyKeyOptions, clearIdempotencyKey } from './integrations/http/idempotency/keys.ts';
+export { type IdempotencyMiddleware, idempotency } from './integrations/http/idempotency/middleware.ts';
+export type { IdempotencyOptions } from './integrations/http/idempotency/options.ts';
 export type {
   AcquireRequest,
   AcquireResult,

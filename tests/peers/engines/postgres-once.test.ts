@@ -282,7 +282,7 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
       await tx`insert into t values (1)`;
       await end(tx);
     });
-    await expect(paid).rejects.toMatchObject({ code: 'invalid-argument', outcome: 'not-applied' });
+    await expect(paid).rejects.toMatchObject({ reason: 'nested-transaction', outcome: 'unknown' });
     expect(await kept()).toEqual([]);
   });
 

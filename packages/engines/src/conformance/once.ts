@@ -2,6 +2,7 @@
 import type { Claim } from '../features/once/claims.ts';
 import type { RecordStore } from '../ports/backend.ts';
 import { sleep } from '../runtime/async/time.ts';
+import type { EngineError } from '../runtime/errors/engine-error.ts';
 import { randomId } from '../runtime/random-id.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, type EngineClient, type EngineSubject, withClients } from './subject.ts';
@@ -20,10 +21,10 @@ const charged = async ({ shared }: EngineClient, account: string): Promise<numbe
   (await shared.backend.records.get(account))?.value[0] ?? 0;
 
 /** Retries the call for as long as it is rejected with `in-progress`. */
-async function retryWhileInProgress({ env }: EngineSubject, ask: () => Promise<unknown>): Promise<unknown> {
+async function retryWhileInProgress({ env }: EngineSubject, send: () => Promise<unknown>): Promise<unknown> {
   for (;;) {
     try {
-      return await ask();
+      return await send();
     } catch (error) {
       expectEqual(
         (error as { code?: string }).code ?? String(error),
@@ -40,12 +41,12 @@ export const onceCases: readonly EngineCase[] = [
     name: '20 concurrent calls with one key run the work once, and all eventually receive its result',
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
-        const ask = (client: EngineClient): Promise<unknown> =>
+        const send = (client: EngineClient): Promise<unknown> =>
           retryWhileInProgress(subject, () =>
             client.shared.once('order 1', async (tx) => ({ n: await charge(client, tx, 'account 1') })),
           );
-        const answers = await Promise.all(Array.from({ length: 20 }, (_, i) => ask(i % 2 === 0 ? first! : second!)));
-        expectEqual(answers, Array(20).fill({ n: 1 }), 'results');
+        const results = await Promise.all(Array.from({ length: 20 }, (_, i) => send(i % 2 === 0 ? first! : second!)));
+        expectEqual(results, Array(20).fill({ n: 1 }), 'results');
         expectEqual(await charged(first!, 'account 1'), 1, 'side effects');
       }),
   },
@@ -54,7 +55,7 @@ export const onceCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const never = (): never => expectThat(false, 'the work must not run again') as never;
-        const answer = await first!.shared.once(
+        const result = await first!.shared.once(
           'order 2',
           async () => {
             await expectCode(
@@ -66,7 +67,7 @@ export const onceCases: readonly EngineCase[] = [
           },
           { body: 'a' },
         );
-        expectEqual(answer, 'done', 'result of the first call');
+        expectEqual(result, 'done', 'result of the first call');
         expectEqual(await second!.shared.once('order 2', never, { body: 'a' }), 'done', 'result of the duplicate call');
         await expectCode(
           () => second!.shared.once('order 2', never, { body: 'b' }),
@@ -90,10 +91,47 @@ export const onceCases: readonly EngineCase[] = [
       }),
   },
   {
+    name: 'work whose result is not JSON counts as applied, and is not repeated',
+    run: (subject) =>
+      withClients(subject, 2, async (...clients) => {
+        const id = randomId(subject.env);
+        for (const client of clients) {
+          const work = async (tx: unknown): Promise<bigint> => BigInt(await charge(client, tx, `account ${id}`));
+          const outcome = await client.shared.once(`order ${id}`, work).catch((error: EngineError) => error.outcome);
+          expectEqual(outcome, 'applied', 'outcome');
+        }
+        expectEqual(await charged(clients[0]!, `account ${id}`), 1, 'side effects');
+      }),
+  },
+  {
+    name: 'work that fails in a nested call is not reported as not-applied',
+    run: (subject) =>
+      withClients(subject, 1, async (client) => {
+        const { shared } = client!;
+        const work = (): Promise<unknown> => shared.once('invalid\0key', () => 1);
+        const error = (await shared.once(randomId(subject.env), work).catch((thrown) => thrown)) as EngineError;
+        expectEqual([error.code, error.outcome], ['invalid-argument', 'unknown'], 'code and outcome');
+      }),
+  },
+  {
+    name: 'clearOnce() makes a key new again, but not while its request is running',
+    run: (subject) =>
+      withClients(subject, 2, async (first, second) => {
+        const key = randomId(subject.env);
+        const clear = (): Promise<boolean> => second!.shared.clearOnce(key);
+        expectEqual(await clear(), false, 'clearing an unused key');
+        const claim = (await first!.shared.claim(key, '', undefined, undefined, '"interrupted"')) as Claim;
+        await expectCode(clear, 'in-progress', 'clearing a running request');
+        await claim.keep('1');
+        expectEqual(await clear(), true, 'clearing a finished request');
+        expectEqual(await retryWhileInProgress(subject, () => first!.shared.once(key, () => 2)), 2, 'next result');
+      }),
+  },
+  {
     name: 'a retry after a lost response returns the stored result without repeating the work',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
-        const ask = (): Promise<unknown> =>
+        const send = (): Promise<unknown> =>
           client!.shared.once('order 4', async (tx) => {
             const count = await charge(client!, tx, 'account 4');
             if (!isLost) client!.link.set('swallow');
@@ -101,13 +139,13 @@ export const onceCases: readonly EngineCase[] = [
             return count;
           });
         let isLost = false;
-        const first = await ask().catch((error: { code?: string }) => error.code);
+        const first = await send().catch((error: { code?: string }) => error.code);
         expectThat(
           first === 1 || first === 'unavailable',
           `the first call must return 1 or fail with unavailable, got ${first}`,
         );
         // The server may take a while to notice that the client has disconnected.
-        expectEqual(await retryWhileInProgress(subject, ask), 1, 'result of the retry');
+        expectEqual(await retryWhileInProgress(subject, send), 1, 'result of the retry');
         expectEqual(await charged(client!, 'account 4'), 1, 'side effects');
       }),
   },
@@ -204,7 +242,7 @@ export const onceCases: readonly EngineCase[] = [
         const options = { keepMs: subject.ttlMs };
         let id = '';
         let count = 0;
-        const ask = (): Promise<number> => shared.once(`token ${id}`, () => ++count, options);
+        const send = (): Promise<number> => shared.once(`token ${id}`, () => ++count, options);
         const begin = (): Promise<unknown> => shared.claim(`request ${id}`, 'a', subject.ttlMs, options.keepMs);
         let meanwhile: unknown[] = [];
         // On a slow server the calls can take longer than keepMs, which proves nothing. Try again in that case.
@@ -212,7 +250,7 @@ export const onceCases: readonly EngineCase[] = [
           [id, count] = [randomId(subject.env), 0];
           const began = subject.env.clock.monotonic();
           await ((await begin()) as Claim).keep('reply');
-          meanwhile = [await ask(), await ask(), await begin()];
+          meanwhile = [await send(), await send(), await begin()];
           if (subject.env.clock.monotonic() - began < options.keepMs) break;
           if (typeof meanwhile[2] === 'object') await (meanwhile[2] as Claim).drop();
         }
@@ -222,7 +260,7 @@ export const onceCases: readonly EngineCase[] = [
         const claim = (await begin()) as Claim;
         expectEqual(typeof claim, 'object', 'type of the claim after expiry');
         await claim.drop();
-        expectEqual([await ask(), await ask()], [2, 2], 'results after expiry');
+        expectEqual([await send(), await send()], [2, 2], 'results after expiry');
       }),
   },
   {
@@ -281,8 +319,8 @@ export const onceCases: readonly EngineCase[] = [
         await sleep(subject.env, 50);
         const work = (): Promise<string> => sleep(subject.env, 100).then(() => 'new');
         const calls = [...clients, ...clients].map(({ shared }) => shared.once(key, work, { keepMs: 3_600_000 }));
-        const answers = (await Promise.allSettled(calls)).flatMap((end) => ('value' in end ? [end.value] : []));
-        expectEqual([...new Set(answers)], ['new'], 'distinct results');
+        const results = (await Promise.allSettled(calls)).flatMap((end) => ('value' in end ? [end.value] : []));
+        expectEqual([...new Set(results)], ['new'], 'distinct results');
       }),
   },
   {
@@ -292,7 +330,7 @@ export const onceCases: readonly EngineCase[] = [
         const { shared } = client!;
         if (shared.backend.records.expire === undefined) return;
         const [key, options] = [`deed ${randomId(subject.env)}`, { keepMs: Number.MAX_SAFE_INTEGER }];
-        for (const answer of [1, 2]) expectEqual(await shared.once(key, () => answer, options), 1, 'result');
+        for (const result of [1, 2]) expectEqual(await shared.once(key, () => result, options), 1, 'result');
       }),
   },
 ];

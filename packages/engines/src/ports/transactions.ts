@@ -22,6 +22,14 @@ export interface Pinned {
 export const anotherTransaction = (): EngineError =>
   invalid('tx is not an open transaction: await once() before you commit or roll back');
 
+/** Tells whether a piece of code has touched a transaction. If it has not, a rollback undoes none of its effects. */
+export interface TransactionUsage {
+  /** Increases with every access to `tx`, whether or not it sends a statement. */
+  readonly uses: number;
+}
+
+export type TransactionWork<Tx, T> = (tx: Tx, usage?: TransactionUsage) => Promise<T>;
+
 /** Lets `once()` run the work and store its result in one transaction. For backends with `joined`. */
 export interface Transactions<Tx> {
   /** The application's database client, which is also used to renew locks. */
@@ -30,7 +38,7 @@ export interface Transactions<Tx> {
    * Runs `work` in a new transaction on the application's client. Commits if it resolves. If it rejects, rolls back and
    * rejects with the same error.
    */
-  run<T>(work: (tx: Tx) => Promise<T>): Promise<T>;
+  run<T>(work: TransactionWork<Tx, T>): Promise<T>;
   /** Locks `name` until the transaction ends. Never waits: returns false if another transaction has it. */
   claim(tx: Tx, name: string): Promise<boolean>;
   /**

@@ -6,6 +6,7 @@ import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
 import { checkAbove, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
 import { Warnings } from '../../runtime/warnings.ts';
+import { SweptRecords } from '../support/swept-records.ts';
 import { ConsulClient } from './client.ts';
 import { ConsulLeases } from './consul-leases.ts';
 import { ConsulLogs, ConsulRecords } from './consul-store.ts';
@@ -42,6 +43,7 @@ export class ConsulBackend implements Backend {
   readonly leases: LeaseStore;
   readonly records: RecordStore;
   readonly logs: LogStore;
+  readonly #records: SweptRecords;
   readonly #client: ConsulClient;
 
   constructor(options: ConsulOptions) {
@@ -56,11 +58,13 @@ export class ConsulBackend implements Backend {
     const parts = { client, leases, prefix };
     this.#client = client;
     this.leases = leases;
-    this.records = new ConsulRecords(parts);
+    this.#records = new SweptRecords(new ConsulRecords(parts), options.env ?? processEnv());
+    this.records = this.#records;
     this.logs = new ConsulLogs(parts);
   }
 
   disconnect(): void {
+    this.#records.stopSweep();
     this.#client.disconnect();
   }
 }

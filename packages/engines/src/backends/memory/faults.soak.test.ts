@@ -6,7 +6,7 @@ import {
   readWriteLockUnderFaults,
   semaphoreUnderFaults,
 } from '../../features/lock/spans.fixture.ts';
-import { onceInTrouble } from '../../features/once/answers.fixture.ts';
+import { onceInTrouble } from '../../features/once/under-faults.fixture.ts';
 import { quotaInTrouble, rateInTrouble } from '../../features/rate-limit/calls.fixture.ts';
 import { registryUnderFaults, settingsUnderFaults } from '../../features/registry/agreement.fixture.ts';
 

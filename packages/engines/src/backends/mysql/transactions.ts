@@ -4,7 +4,14 @@
  */
 
 import type { StoredRecord } from '../../ports/backend.ts';
-import { anotherTransaction, type Claimed, type Pinned, type Transactions, undoing } from '../../ports/transactions.ts';
+import {
+  anotherTransaction,
+  type Claimed,
+  type Pinned,
+  type Transactions,
+  type TransactionWork,
+  undoing,
+} from '../../ports/transactions.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { Loan, lend } from '../sql/transaction-scope.ts';
@@ -81,7 +88,7 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
     return this.#client;
   }
 
-  async run<T>(work: (tx: MysqlClient) => Promise<T>): Promise<T> {
+  async run<T>(work: TransactionWork<MysqlClient, T>): Promise<T> {
     const pool = poolOf(this.client);
     const connection = await asked(() => pool.getConnection());
     const query = queryOf(connection, 'client');
@@ -92,7 +99,7 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
     try {
       await warningOfOpenTransactions(this.client, query)('set autocommit = 0');
       await query(`savepoint ${BEGUN}`);
-      const result = await work(tx).finally(loan.end);
+      const result = await work(tx, loan).finally(loan.end);
       await query(`release savepoint ${BEGUN}`).catch((error: unknown) => {
         throw loan.undone ?? endedEarly(error);
       });

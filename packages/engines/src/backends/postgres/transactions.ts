@@ -1,6 +1,13 @@
 /** Transactions on the application's own client. */
 import { reasonOf } from '@quorate/patterns/base';
-import { anotherTransaction, type Pinned, ROLLBACK_MS, type Transactions, undoing } from '../../ports/transactions.ts';
+import {
+  anotherTransaction,
+  type Pinned,
+  ROLLBACK_MS,
+  type Transactions,
+  type TransactionWork,
+  undoing,
+} from '../../ports/transactions.ts';
 import { type EngineEnv, withTimeout } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { has } from '../sql/pool.ts';
@@ -68,7 +75,7 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
     return this.#client;
   }
 
-  run<T>(work: (tx: PostgresClient) => Promise<T>): Promise<T> {
+  run<T>(work: TransactionWork<PostgresClient, T>): Promise<T> {
     const { client } = this;
     if (has(client, 'begin')) return withPostgresJs(client as PostgresJs, work);
     if (has(client, 'totalCount')) return withPool(this.#env, client as unknown as PgPool, work);
@@ -137,7 +144,7 @@ async function begin(query: Query): Promise<void> {
   }
 }
 
-async function withPool<T>(env: EngineEnv, pool: PgPool, work: (tx: PostgresClient) => Promise<T>): Promise<T> {
+async function withPool<T>(env: EngineEnv, pool: PgPool, work: TransactionWork<PostgresClient, T>): Promise<T> {
   const client = await asked(() => pool.connect());
   const query = queryOf(client, 'client');
   const loan = new Loan();
@@ -154,7 +161,7 @@ async function withPool<T>(env: EngineEnv, pool: PgPool, work: (tx: PostgresClie
   let result: T;
   try {
     await begin(query);
-    result = await work(lend(loan, client, ['query'])).finally(loan.end);
+    result = await work(lend(loan, client, ['query']), loan).finally(loan.end);
     expectCommitted(await asked(() => client.query('commit')));
   } catch (error) {
     // A connection that only reads, or cannot even roll back, is of no use to the next one. One that is only slow keeps its place: its session would wait on beside a new one.

@@ -1,8 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
-import type { LockHandle } from '../../features/lock/lock-handle.ts';
 import { sleep } from '../../runtime/async/time.ts';
-import { obstacleOf, takesMaxOn, warnOfOnly } from './pool.ts';
+import { obstacleOf, takesMaxOn } from './pool.ts';
 
 const pg = (idleCount: number, waitingCount: number, max = 2) => ({ idleCount, waitingCount, options: { max } });
 const mysql2 = (free: number, waiting: number, connectionLimit = 2) => ({
@@ -18,19 +17,6 @@ test.each([
 ])('a pool of %s is an obstacle when somebody waits for one of its connections', (_what, full, ...others) => {
   expect(obstacleOf(full)).toContain('none of the 2 connections');
   for (const each of [...others, { options: { max: 1 } }]) expect(obstacleOf(each)).toBeUndefined();
-});
-
-test('a transaction on the only connection is warned of once, when a lock is held', async () => {
-  const warnings: string[] = [];
-  const warned = (warning: Error): void => void warnings.push(warning.message);
-  process.on('warning', warned);
-  const held = new Set([{ name: 'report' } as LockHandle<never>]);
-  const only = [pg(0, 0, 1), mysql2(0, 0, 1), { pool: mysql2(0, 0, 1) }, { options: { max: 1 } }];
-  for (const client of [...only, ...only, pg(0, 0), mysql2(0, 0, 0), {}]) warnOfOnly(client, held);
-  warnOfOnly(pg(0, 0, 1), new Set());
-  await new Promise((resolve) => setImmediate(resolve));
-  process.off('warning', warned);
-  expect(warnings).toEqual(only.map(() => expect.stringContaining('while this process holds report')));
 });
 
 test('a job that loses its lease while the pool has no connection is one warning, and one that ends in order is none', () =>

@@ -95,14 +95,3 @@ export function obstacleOf(client: unknown): string | undefined {
   if (waitingIn(client) === 0 || (idleCount ?? free?.length ?? 0) > 0) return undefined;
   return `none of the ${connectionsMax(client)} connections of the application's pool was free: unless the server is not responding, make the pool larger than the number of concurrent long transactions, or start those with held.guard(tx)`;
 }
-
-const warned = new WeakSet<object>();
-
-/** Of a transaction on the only connection there is: a short one does no harm, and a long one costs the locks of this process. */
-export function warnOfOnly(client: object, holdings: ReadonlySet<{ readonly name: string }>): void {
-  if (holdings.size === 0 || !hasOnlyOne(client) || warned.has(client)) return;
-  warned.add(client);
-  const [{ name }] = [...holdings] as [{ readonly name: string }];
-  const message = `once() is using the pool's only connection while this process holds ${name}, which cannot be renewed meanwhile and is lost after its ttlMs: use a pool with two connections or more, or start the work with held.guard(tx)`;
-  process.emitWarning(message, { code: 'QUORATE_POOL' });
-}

@@ -10,9 +10,6 @@ const NESTED =
 const CONTROLS =
   /^\s*(?:begin(?!\s+not\b)|start\s+transaction|commit|end|abort|rollback(?!\s+(?:\w+\s+)?to\b))(?:[\s;]|--|\/\*|$)/i;
 
-/** The statement was not sent. */
-export const isRefusedControl = ({ reason }: EngineError): boolean => reason === 'nested-transaction';
-
 export const isControl = (text: unknown): boolean => typeof text === 'string' && CONTROLS.test(text);
 
 /**
@@ -25,6 +22,8 @@ export class Loan {
   undone: EngineError | undefined;
   /** Or a stream, of `pg`. One that was left open waits for this process, and so for ever. */
   hadCursor = false;
+  /** Counts accesses to the connection. See `TransactionUsage`. */
+  uses = 0;
 
   /** Why that statement must not be sent. */
   refusal(text: unknown): EngineError | undefined {
@@ -106,6 +105,7 @@ export function lend<C extends object>(
       };
     },
     get(target, property) {
+      loan.uses += 1;
       if (replaced.has(property)) return replaced.get(property);
       const own = Reflect.get(target, property, target);
       // It goes back when the transaction has ended, and no sooner.

@@ -7,6 +7,7 @@ import { processEnv } from '../../runtime/process/process-env.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { checkAbove, checkFrom, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
 import { AddressBook } from '../net/address-book.ts';
+import { SweptRecords } from '../support/swept-records.ts';
 import type { Address } from './connection.ts';
 import { Sessions } from './session.ts';
 import { ZooKeeperLeases } from './zookeeper-leases.ts';
@@ -62,6 +63,7 @@ export class ZooKeeperBackend implements Backend {
   readonly leases: LeaseStore;
   readonly records: RecordStore;
   readonly logs: LogStore;
+  readonly #records: SweptRecords;
   readonly #sessions: readonly Sessions[];
 
   constructor(options: ZooKeeperOptions) {
@@ -95,11 +97,13 @@ export class ZooKeeperBackend implements Backend {
     const leases = new ZooKeeperLeases(ofLeases, prefix, env.clock, largeBytes);
     const place = { sessions: ofData, ofLarge, largeBytes, leases, prefix, drawId: () => randomId(env) };
     this.leases = leases;
-    this.records = new ZooKeeperRecords(place);
+    this.#records = new SweptRecords(new ZooKeeperRecords(place), env);
+    this.records = this.#records;
     this.logs = new ZooKeeperLogs(place);
   }
 
   disconnect(): void {
+    this.#records.stopSweep();
     for (const sessions of this.#sessions) sessions.disconnect();
   }
 }

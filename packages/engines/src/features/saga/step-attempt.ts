@@ -11,8 +11,8 @@ import { CrashWatch } from '../../runtime/process/crash-watch.ts';
 import { NAME_MAX_BYTES } from '../../runtime/validation/arguments.ts';
 import { awaitAll } from '../../runtime/validation/results.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import { recordName } from '../once/claims.ts';
 import { once } from '../once/once.ts';
+import { recordName } from '../once/record.ts';
 import type { StepTools } from './steps.ts';
 
 /** Longer than the `once` claim of a crashed process lasts on any backend. */
@@ -150,7 +150,7 @@ export class StepAttempt<Tx> {
     const retryIf = (error: unknown): boolean => {
       if (!(error instanceof EngineError) || (this.#hasEnded && error === blockedBy)) return false;
       blockedBy = error;
-      const isConflict = error.reason === 'serialization-failure' && error.outcome === 'not-applied';
+      const isConflict = error.reason === 'serialization-failure';
       const isBlocked = hasStarted ? isConflict : error.code === 'in-progress' || isOutage(error);
       return isBlocked && env.clock.monotonic() - since < BLOCKED_MAX_MS;
     };

@@ -1,5 +1,6 @@
 /** A transaction of postgres.js. Before its version 4, that sends on the connection whatever it is asked, also when the transaction is over and somebody else has it. */
 
+import type { TransactionWork } from '../../../ports/transactions.ts';
 import { settleAll } from '../../../runtime/async/settled.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { type Ask, Loan } from '../../sql/transaction-scope.ts';
@@ -29,7 +30,7 @@ const STRAY_ROUNDS = 20;
 const isVersion3 = ({ options }: PostgresJs): boolean =>
   options?.max_pipeline !== undefined && !('scheduler' in options);
 
-export async function withPostgresJs<T>(sql: PostgresJs, work: (tx: PostgresClient) => Promise<T>): Promise<T> {
+export async function withPostgresJs<T>(sql: PostgresJs, work: TransactionWork<PostgresClient, T>): Promise<T> {
   if (isVersion3(sql) && sql.options!.max_pipeline! < PIPELINE) {
     const message =
       'with a small max_pipeline, postgres.js 3 leaves transactions open in its pool and loses later writes: use postgres.js 4 or pg';
@@ -48,7 +49,7 @@ export async function withPostgresJs<T>(sql: PostgresJs, work: (tx: PostgresClie
   };
   const kept = async (tx: PostgresJsClient, endWith: (committed: Promise<void>) => void): Promise<void> => {
     try {
-      done = { result: await work(lend(loan, tx, unheardIfEnded)) };
+      done = { result: await work(lend(loan, tx, unheardIfEnded), loan) };
       expectKept = watchCancels(sql);
       if (isEnded || !isVersion3(sql)) return;
       end();
@@ -126,8 +127,12 @@ function lend<Sql extends object>(loan: Loan, sql: Sql, unheardIfEnded: () => un
     });
   };
   const lent = new Proxy(sql, {
-    apply: (target, _, parameters) => guarded(loan, (target as Ask)(...parameters)),
+    apply(target, _, parameters) {
+      loan.uses += 1;
+      return guarded(loan, (target as Ask)(...parameters));
+    },
     get(target, property) {
+      loan.uses += 1;
       const own = Reflect.get(target, property) as Ask;
       if (own === undefined) return own;
       if (property === 'rollback' && !isNested) return () => refusedRollback(loan);

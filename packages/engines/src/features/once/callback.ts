@@ -1,0 +1,83 @@
+/** The callback of one `once()` call: how far it got, and what that means for the caller. */
+import { fieldOf, reasonOf } from '@quorate/patterns/base';
+import type { Context } from '../../runtime/context.ts';
+import { isQuorateError } from '../../runtime/errors/classify.ts';
+import { EngineError, messageOf } from '../../runtime/errors/engine-error.ts';
+import { warnOfLoss } from '../../runtime/validation/json.ts';
+import { awaitAll, warnIfUnfinished } from '../../runtime/validation/results.ts';
+import type { Completion } from './store-result.ts';
+
+/** Stored in place of a result that cannot be stored. It is not valid JSON, so no result can equal it. */
+const UNSTORABLE = 'unkept';
+
+export class Callback<Tx, T> {
+  /** Undefined until the callback starts. */
+  completion: Promise<Completion> | undefined;
+  readonly #context: Context<Tx>;
+  readonly #key: string;
+  readonly #fn: (tx: Tx) => T | Promise<T>;
+  #serialisationError: EngineError | undefined;
+
+  constructor(context: Context<Tx>, key: string, fn: (tx: Tx) => T | Promise<T>) {
+    this.#context = context;
+    this.#key = key;
+    this.#fn = fn;
+  }
+
+  /** Rejects only if the callback does. A result that JSON cannot represent still counts as completed work. */
+  run(tx: Tx): Promise<Completion> {
+    const run = async (): Promise<Completion> => ({
+      reply: this.#serialise(await awaitAll(await this.#fn(tx))),
+      fallback: UNSTORABLE,
+    });
+    this.completion = run();
+    return this.completion;
+  }
+
+  /**
+   * Returns the result for a reply that is now stored.
+   *
+   * @param outcome What to report if this call's result could not be stored.
+   * @param refusal The backend's refusal of that result.
+   */
+  resultOf(reply: string, outcome: 'applied' | 'unknown' = 'applied', refusal?: unknown): T {
+    if (reply !== UNSTORABLE) return (reply === '' ? undefined : JSON.parse(reply)) as T;
+    const problem = this.#serialisationError ?? refusal;
+    if (problem !== undefined) throw notStored(problem, outcome);
+    const message = `${this.#key} completed, but its result could not be stored: it was too large or not JSON-serialisable`;
+    throw new EngineError('refused', message, { outcome: 'applied' });
+  }
+
+  /**
+   * Returns the error to report when nothing was stored. The `outcome` of a Quorate error describes only the one
+   * request that failed, such as the commit or a call inside the callback. The callback may have had other effects.
+   */
+  failureOf(error: unknown): unknown {
+    if (this.completion === undefined || !isQuorateError(error)) return error;
+    if ([undefined, 'unknown'].includes(fieldOf(error, 'outcome') as string)) return error;
+    // Copy it, because other callers may have received the same object.
+    const { message, stack, cause } = error as Error;
+    const copy = Object.setPrototypeOf(new Error(message, { cause }), Object.getPrototypeOf(error));
+    return Object.assign(copy, error, { stack, outcome: 'unknown' });
+  }
+
+  #serialise(result: unknown): string {
+    warnIfUnfinished('the work of once()', result);
+    try {
+      // JSON.stringify() returns undefined for undefined.
+      const text = JSON.stringify(result) ?? '';
+      warnOfLoss(this.#context.backend, `the result of ${this.#key}`, result, text);
+      return text;
+    } catch (cause) {
+      const message = `the result of ${this.#key} cannot be stored, because it is not JSON-serialisable: ${reasonOf(cause)}`;
+      this.#serialisationError = new EngineError('invalid-argument', message, { cause });
+      return UNSTORABLE;
+    }
+  }
+}
+
+/** The error for work that has completed, but whose result was not stored. */
+export function notStored(cause: unknown, outcome: 'applied' | 'unknown' = 'applied'): EngineError {
+  const { code, reason } = cause instanceof EngineError ? cause : ({ code: 'refused', reason: 'too-large' } as const);
+  return new EngineError(code, messageOf(cause), { reason, outcome, cause });
+}

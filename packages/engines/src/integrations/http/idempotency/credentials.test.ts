@@ -1,0 +1,61 @@
+import { expect, test } from 'vitest';
+import { memory } from '../../../backends/memory/index.ts';
+import type { Coordinator } from '../../../coordinator.ts';
+import { fingerprintOf } from '../../../runtime/fingerprint.ts';
+import { admit } from './admission.ts';
+import { storeResponse } from './completion.ts';
+import type { IdempotencyOptions } from './options.ts';
+
+const RECORD = 'request ["","key"]';
+const FINGERPRINT = fingerprintOf(['POST', '/checkout', '']);
+
+/** Sends one request. Returns 'handled' if the handler ran, the body of a replay, or the status of a refusal. */
+async function post(shared: Coordinator, authorization?: string, cookie?: string, options: IdempotencyOptions = {}) {
+  const credentials = [authorization, cookie] as const;
+  const request = { method: 'POST', url: '/checkout', key: 'key', body: '', exchange: {}, request: authorization };
+  const admission = (await admit(shared, { ...request, credentials }, options))!;
+  if ('response' in admission)
+    return admission.response.status === 201 ? String(admission.response.body) : admission.response.status;
+  await storeResponse(admission.claim, { status: 201, headers: [], body: Buffer.from('invoice') });
+  return 'handled';
+}
+
+test('without sender, a response is replayed only for the same Authorization and Cookie headers', async () => {
+  await using shared = memory();
+  expect(await post(shared, 'ann', 'sid=1')).toBe('handled');
+  expect(await post(shared, 'bob', 'sid=1')).toBe(422);
+  expect(await post(shared, 'ann', 'sid=2')).toBe(422);
+  expect(await post(shared)).toBe(422);
+  expect(await post(shared, 'ann', 'sid=1')).toBe('invoice');
+});
+
+test('the response to an anonymous request is not replayed for a request with credentials', async () => {
+  await using shared = memory();
+  expect([await post(shared), await post(shared, 'ann'), await post(shared)]).toEqual(['handled', 422, 'invoice']);
+});
+
+test.each([
+  ['the user', (token: string) => token.slice(0, 3), 'handled'],
+  ['an empty string', () => '', 'invoice'],
+])('credentials are not compared when sender returns %s', async (_, sender, forAnotherUser) => {
+  await using shared = memory();
+  expect(await post(shared, 'ann-1', undefined, { sender })).toBe('handled');
+  expect(await post(shared, 'ann-2', undefined, { sender })).toBe('invoice');
+  expect(await post(shared, 'bob-1', undefined, { sender })).toBe(forAnotherUser);
+});
+
+test('a response stored by an earlier version, without a digest of credentials, is still replayed', async () => {
+  await using shared = memory();
+  const claim = await shared.claim(RECORD, FINGERPRINT);
+  if (typeof claim === 'string') return expect.fail('the key is new');
+  await claim.keep(JSON.stringify({ status: 201, headers: [], body: btoa('old invoice') }));
+  expect(await post(shared, 'ann')).toBe('old invoice');
+});
+
+test('credentials are not stored', async () => {
+  await using shared = memory();
+  await post(shared, 'Bearer secret', 'sid=secret');
+  const stored = await shared.claim(RECORD, FINGERPRINT);
+  expect(stored).toContain('"status":201');
+  expect(stored).not.toContain('secret');
+});

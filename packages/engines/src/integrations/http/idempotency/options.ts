@@ -1,0 +1,76 @@
+import type { Coordinator } from '../../../coordinator.ts';
+import { retentionFor } from '../../../features/once/retention.ts';
+import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import { checkAbove, checkFunction, type Names, warnIfMisread } from '../../../runtime/validation/arguments.ts';
+
+/** Options of the `idempotency` middleware. */
+export interface IdempotencyOptions {
+  /** Whether POST and PATCH requests without an `Idempotency-Key` are rejected with 400. Default false. */
+  readonly required?: boolean | undefined;
+  /**
+   * Returns the caller's identity, such as a user id, so that each caller has separate keys. It receives the request in
+   * Express and Fastify, and the context in Hono.
+   *
+   * By default all callers share the keys, and a response is replayed only for the same `Authorization` and `Cookie`
+   * headers; other requests get 422. Set `sender` if those headers can change between retries, or if callers are
+   * identified by something else, such as an API key header.
+   */
+  // biome-ignore lint/suspicious/noExplicitAny: the request of a framework that is not imported here
+  readonly sender?: ((request: any) => string | Promise<string>) | undefined;
+  /**
+   * Runs each POST and PATCH request in a transaction, which the handler gets from `requestTransaction()`. It commits
+   * together with the stored response, before that is sent. A status of 400 or more, an error or a crash rolls it back,
+   * and a retry runs the handler again. PostgreSQL and MySQL only. Default false.
+   */
+  readonly transaction?: boolean | undefined;
+  /**
+   * Whether a retry runs the handler again if the process crashed during the first request, instead of getting 500.
+   * Enable it only for handlers that are safe to repeat after a partial run. Default false.
+   */
+  readonly rerunAfterCrash?: boolean | undefined;
+  /** If this process crashes during a request, retries get 409 for this many milliseconds. Default 10,000. */
+  readonly ttlMs?: number | undefined;
+  /**
+   * Minimum time to keep a response, in milliseconds. After its deletion the key counts as new. `Infinity` keeps it
+   * permanently. Default 7 days.
+   */
+  readonly keepMs?: number | undefined;
+  /**
+   * Maximum size of a stored response body, in bytes. A larger response is sent but not stored, and a retry gets 500.
+   * The default, 380 MiB, is also the maximum.
+   */
+  readonly answerMaxBytes?: number | undefined;
+  /**
+   * Also store responses that invite a retry: 408, 425, 429, 503, and errors with `Retry-After`. Enable it if a handler
+   * can send such a response after it has done some work; the client then needs a new key. Default false, which frees
+   * the key.
+   */
+  readonly keepsAll?: boolean | undefined;
+}
+
+export const OPTION_NAMES: Names<IdempotencyOptions> = {
+  required: true,
+  sender: true,
+  transaction: true,
+  rerunAfterCrash: true,
+  ttlMs: true,
+  keepMs: true,
+  answerMaxBytes: true,
+  keepsAll: true,
+};
+
+export function checkIdempotencyOptions<Tx>(shared: Coordinator<Tx>, options: IdempotencyOptions): void {
+  const { required, sender, transaction, ttlMs, keepMs, answerMaxBytes, keepsAll } = options;
+  warnIfMisread('required', required, required === true);
+  for (const name of ['keepsAll', 'transaction', 'rerunAfterCrash'] as const)
+    if (options[name] !== undefined && typeof options[name] !== 'boolean')
+      throw invalid(`${name} must be true or false, not ${shown(options[name])}`);
+  if (sender !== undefined) checkFunction('sender', sender);
+  if (ttlMs !== undefined) checkAbove('ttlMs', ttlMs, 0);
+  retentionFor(shared.backend, keepMs);
+  if (answerMaxBytes !== undefined && answerMaxBytes !== Number.POSITIVE_INFINITY)
+    checkAbove('answerMaxBytes', answerMaxBytes, 0);
+  if (transaction !== true) return;
+  shared.requestKeys.transactions();
+  if (keepsAll === true) throw invalid('keepsAll cannot be combined with transaction, which rolls back every error');
+}
