@@ -235,6 +235,14 @@ export class DataNode implements AsyncDisposable {
     return this.#host.replicator.heard.has(this.#idOf(member));
   }
 
+  /**
+   * Makes reads of fully replicated stores wait until the result is disposed, for a caller that knows of data that has
+   * not arrived. `obstacle` says in their error what is missing, and what to do.
+   */
+  expectData(obstacle: string): Disposable {
+    return this.#host.completeness.expect(obstacle);
+  }
+
   /** Whether data from a reachable process is still arriving. `start` does not wait for large amounts. */
   get isArriving(): boolean {
     return this.#host.completeness.isArriving;

@@ -58,6 +58,15 @@ test('waits for the holder of a newer slot that does not respond', async () => {
   expect(await next.store('s').keys()).toEqual(['old']);
 });
 
+test('rejects reads while the holder of a newer slot has neither responded nor exited', async () => {
+  const { start, old } = await firstOfDirectory();
+  await using deaf = await start({ dataDir: undefined, cluster: 'other' });
+  await using next = await start({ seeds: [deaf.address], logLevel: 'error' });
+  await expect(next.store('s').get('old', { timeoutMs: 100 })).rejects.toMatchObject({ code: 'unavailable' });
+  await old.stop();
+  expect(await next.store('s').get('old', { timeoutMs: 60_000 })).toBe(1);
+});
+
 test('writes by two processes that never connected are present at every later start', async () => {
   const { start, old } = await firstOfDirectory();
   const script = await start();

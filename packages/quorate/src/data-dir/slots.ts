@@ -83,12 +83,40 @@ export async function hasMissedSlot(
     if (await isAny((slot) => isFree(env, slot))) return true;
     if (await waitsOn()) continue;
     env.log.warn(
-      'another process has newer data in this directory but has not sent it: reads may miss keys until it responds or exits; in containers, set host and seeds so that the processes can connect',
+      'another process has newer data in this directory but has not sent it: this process lacks that data until it responds or exits; in containers, set host and seeds so that the processes can connect',
       { at: later[0]! },
     );
     break;
   }
   return false;
+}
+
+/**
+ * Makes reads wait if `hasMissedSlot` has given up on the `passed` slots, until the data of one of their holders has
+ * arrived or all of them are merged. A process without seeds is meant to run alone, and serves what it has.
+ */
+export async function holdReadsForSlots(
+  env: Env,
+  node: DataNode,
+  passed: readonly string[],
+  peers: PeerGroup,
+): Promise<AsyncDisposable> {
+  const newer = peers.isExpected ? await ownAmong(env, passed, peers) : [];
+  const isMissing = async (): Promise<boolean> =>
+    (await filterAsync(newer, (slot) => hasHolderData(env, node, slot))).length === 0 &&
+    (await filterAsync(newer, async (slot) => (await holderOf(env.disk, slot)) !== MERGED)).length > 0;
+  let isClosed = false;
+  const hold = async (): Promise<void> => {
+    using _ = node.expectData(`another process has newer data in ${newer[0]}: let it connect or stop it`);
+    while (!isClosed && (await isMissing())) await pollDelay(env);
+  };
+  const holding = (await isMissing()) ? hold() : undefined;
+  return {
+    async [Symbol.asyncDispose]() {
+      isClosed = true;
+      await holding;
+    },
+  };
 }
 
 /**

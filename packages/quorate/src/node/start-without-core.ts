@@ -12,7 +12,7 @@ import { SettingsError } from '../config/settings-error.ts';
 import { AbandonedSlots } from '../data-dir/abandoned-slots.ts';
 import { realDirectory } from '../data-dir/real-directory.ts';
 import { enter, holdersOf, recordHolder, STARTING } from '../data-dir/slot-holders.ts';
-import { awaitStartingPeers, hasMissedSlot, maintainUseCounter, slotsIn } from '../data-dir/slots.ts';
+import { awaitStartingPeers, hasMissedSlot, holdReadsForSlots, maintainUseCounter, slotsIn } from '../data-dir/slots.ts';
 import { type GivenKeys, openKeys } from './data-keys.ts';
 import { type Sharing, sharingOf } from './shared-data.ts';
 
@@ -138,7 +138,8 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
     // A disk failure is logged by the store itself.
     await recordHolder(env.disk, disk.path, node.address).catch(() => {});
     await awaitStartingPeers(env, node, holders, peers);
-    return sharing(node, env, left, await maintainUseCounter(env, disk.path, node));
+    const held = await holdReadsForSlots(env, node, later, peers);
+    return sharing(node, env, left, held, await maintainUseCounter(env, disk.path, node));
   } catch (error) {
     await disk?.close();
     env[Symbol.dispose]();

@@ -21,6 +21,7 @@ const FEW_KEYS = 100;
 const FEW_BYTES = 256 * 1024;
 /** Interval for asking peers again, because one that was bootstrapping itself may have finished. */
 const ASK_AGAIN_MS = 1000;
+const ACCEPT_LOSS = 'accept the loss with "quorate store accept-loss" or node.acceptLoss()';
 
 type Size = Pick<DataSize, 'keys' | 'bytes'>;
 
@@ -51,6 +52,8 @@ export class Completeness implements Disposable {
   readonly #reports: Map<NodeId, DataSize> = new Map();
   /** Wakes the calls that wait for the data. */
   readonly #waiting: Set<(error?: CoreError) => void> = new Set();
+  /** Data that the caller of `expect` knows to exist outside the cluster, and to be missing here. */
+  readonly #expected: Set<{ readonly obstacle: string }> = new Set();
   #state: State;
   #phase: 'starting' | 'arriving' | 'arrived' | 'closed' = 'starting';
   /** Whether the data of any peer has arrived since the start. */
@@ -82,23 +85,36 @@ export class Completeness implements Disposable {
   }
 
   get isReadable(): boolean {
-    return this.#state.kind === 'provisional' || this.#state.kind === 'complete';
+    return (this.#state.kind === 'provisional' || this.#state.kind === 'complete') && this.#expected.size === 0;
   }
 
   /** Explains why the data is not readable, and what to do. */
   get obstacle(): string {
+    for (const { obstacle } of this.#expected) return `${obstacle}, or ${ACCEPT_LOSS}`;
     const { heard, reachable } = this.#options.host.replicator;
     if (this.#state.kind === 'syncing' || heard.size < reachable.size)
       return 'this process is still receiving the data of the others';
     const isDamaged = this.#state.kind === 'bootstrapping' && this.#state.cause === 'damaged-disk';
     const what = isDamaged ? "this process's disk is damaged or incomplete" : 'this process has only part of the data';
-    return `${what}, and no reachable process has the rest: start one that has it, or accept the loss with "quorate store accept-loss" or node.acceptLoss()`;
+    return `${what}, and no reachable process has the rest: start one that has it, or ${ACCEPT_LOSS}`;
   }
 
   /** Marks the end of startup. Peers that appear later do not make this node a starting one again. */
   started(): void {
     this.#phase = this.isArriving ? 'arriving' : 'arrived';
     this.#evaluate();
+  }
+
+  /** Makes reads wait until the result is disposed. `obstacle` says what is missing, and what to do. */
+  expect(obstacle: string): Disposable {
+    const expected = { obstacle };
+    this.#expected.add(expected);
+    return {
+      [Symbol.dispose]: () => {
+        this.#expected.delete(expected);
+        this.#wakeIfReadable();
+      },
+    };
   }
 
   /** Resolves when the data is readable, or rejects with `unavailable`. Returns undefined if it is readable now. */
@@ -126,6 +142,7 @@ export class Completeness implements Disposable {
    */
   acceptLoss(): boolean {
     if (!this.isLost) return false;
+    this.#expected.clear();
     this.#enter({ kind: 'complete' });
     return true;
   }
@@ -210,7 +227,11 @@ export class Completeness implements Disposable {
       return this.#askLater();
     }
     void disk?.remembered();
-    for (const wake of [...this.#waiting]) wake();
+    this.#wakeIfReadable();
+  }
+
+  #wakeIfReadable(): void {
+    if (this.isReadable) for (const wake of [...this.#waiting]) wake();
   }
 }
 
