@@ -1,5 +1,5 @@
 /** Simulates the replicated store under faults, with a few seeds for each of several configurations. */
-import { StoreRun, type StoreSeedOptions } from '@quorate/scenarios/store';
+import { STORE_FAULTS, StoreRun, type StoreSeedOptions } from '@quorate/scenarios/store';
 import { describe, expect, test } from 'vitest';
 
 const RUNS: readonly { readonly run: Omit<StoreSeedOptions, 'seed'>; readonly seeds: number }[] = [
@@ -11,8 +11,9 @@ const RUNS: readonly { readonly run: Omit<StoreSeedOptions, 'seed'>; readonly se
   { run: { nodes: 4, seconds: 30, replicas: 3, core: true, onDisk: false }, seeds: 1 },
 ];
 
+const WITHOUT_DEPLOYMENTS = STORE_FAULTS.slice(0, STORE_FAULTS.indexOf('rolling-update'));
 /** Each seed takes seconds, so the unit tier runs one with full replication and one with partitions on disk. */
-const UNIT_RUNS = [RUNS[0]!, RUNS[3]!].map(({ run }) => ({ run, seeds: 1 }));
+const UNIT_RUNS = [RUNS[0]!.run, { ...RUNS[3]!.run, faults: WITHOUT_DEPLOYMENTS }].map((run) => ({ run, seeds: 1 }));
 
 describe('the replicated store', () => {
   test.each(process.env['QUORATE_TEST_TIER'] === 'long' ? RUNS : UNIT_RUNS)(
