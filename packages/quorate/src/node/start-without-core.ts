@@ -12,7 +12,13 @@ import { SettingsError } from '../config/settings-error.ts';
 import { AbandonedSlots } from '../data-dir/abandoned-slots.ts';
 import { realDirectory } from '../data-dir/real-directory.ts';
 import { enter, holdersOf, recordHolder, STARTING } from '../data-dir/slot-holders.ts';
-import { awaitStartingPeers, hasMissedSlot, holdReadsForSlots, maintainUseCounter, slotsIn } from '../data-dir/slots.ts';
+import {
+  awaitStartingPeers,
+  hasMissedSlot,
+  holdReadsForSlots,
+  maintainUseCounter,
+  slotsIn,
+} from '../data-dir/slots.ts';
 import { type GivenKeys, openKeys } from './data-keys.ts';
 import { type Sharing, sharingOf } from './shared-data.ts';
 
