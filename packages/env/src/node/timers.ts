@@ -39,7 +39,10 @@ export class NodeTimers implements Timers {
   at(when: Instant, fn: () => void): Disposable {
     if (!(when >= Number.NEGATIVE_INFINITY)) throw new RangeError(`timer deadline must be a number, got ${when}`);
     const timer = new Timer(this, when, this.#sequence++, fn);
-    if (this.#heap.length === 0) this.#onFirst?.();
+    if (this.#heap.length === 0) {
+      this.#onFirst?.();
+      this.#handle?.ref?.();
+    }
     this.#push(timer);
     if (when < this.#armedFor || this.#armedBy !== setTimeout || this.#mayBeCleared) this.#arm();
     return timer;
@@ -123,7 +126,10 @@ export class NodeTimers implements Timers {
   /** @internal */
   remove(timer: Timer): void {
     if (timer.slot >= 0) this.#removeAt(timer.slot);
-    if (this.#heap.length === 0 && this.#handle !== undefined) this.#arm();
+    if (this.#heap.length > 0 || this.#handle === undefined) return;
+    // A client sets and cancels one timeout per request. An idle platform timer is much cheaper than a new one each time.
+    if (this.#armedBy === native.setTimeout && this.#handle.unref !== undefined) this.#handle.unref();
+    else this.#arm();
   }
 
   #push(timer: Timer): void {

@@ -67,9 +67,12 @@ export class ConnectionFaults {
   }
 
   /** Runs `call`, but rejects early on a certificate error, or if the client has dropped the command. */
-  async during<T>(call: () => Promise<T>): Promise<T> {
+  during<T>(call: () => Promise<T>): Promise<T> {
     const { status, isReady } = this.#client;
-    if (!this.#dropsCalls && (status === 'ready' || isReady === true)) return call();
+    return !this.#dropsCalls && (status === 'ready' || isReady === true) ? call() : this.#raceFaults(call);
+  }
+
+  async #raceFaults<T>(call: () => Promise<T>): Promise<T> {
     if (this.#fault !== undefined) throw this.#fault;
     let fail: (fault: EngineError) => void = () => {};
     const fault = new Promise<never>((_, reject) => {

@@ -29,7 +29,8 @@ end
  * the queue.
  */
 const ACQUIRE = scriptOf(`${NEXT_TOKEN}
-local owner, token = unpack(redis.call('hmget', KEYS[1], 'owner', 'token'))
+local owner = redis.call('hget', KEYS[1], 'owner')
+local token = owner and redis.call('hget', KEYS[1], 'token')
 if owner and owner ~= ARGV[1] then
   if ARGV[3] ~= '' then redis.call('hsetnx', KEYS[1], 'awaited', '1') end
   local joined = 0
@@ -44,13 +45,13 @@ end
 if not owner then
   token = grown(KEYS[2])
   redis.call('hset', KEYS[1], 'owner', ARGV[1], 'token', token)
-  -- Nobody has handed it on: a place that stayed in the line would get a turn later.
+  -- The lease was not handed over, so leave the queue. A stale entry would get another turn.
   if ARGV[3] == 'told' and redis.call('zrem', KEYS[3], ARGV[1]) == 1 and redis.call('exists', KEYS[3]) == 1 then
     redis.call('hset', KEYS[1], 'awaited', '1')
   end
 end
 redis.call('pexpire', KEYS[1], ARGV[2])
-return {token, 0}`);
+return token`);
 
 /** KEYS: lease. ARGV: token, TTL. */
 const RENEW = scriptOf(`
@@ -68,7 +69,7 @@ redis.call('del', KEYS[1])
 if not awaited then return 1 end
 redis.call('zrem', KEYS[2], ARGV[1])
 local first = redis.call('zrange', KEYS[2], 0, 0)[1]
--- Who may not publish gets an error, and leaves it to those who ask.
+-- A user that may not publish leaves the lease to the polling waiters.
 if not first or type(redis.pcall('publish', ARGV[2], first)) ~= 'number' then return 2 end
 redis.call('zrem', KEYS[2], first)
 redis.call('hset', KEYS[1], 'owner', first, 'token', grown(KEYS[3]))
@@ -124,7 +125,7 @@ export class RedisLeases implements LeaseStore {
     const willNotify = this.#turns !== undefined;
     const willHear = waits && this.#turns?.isLive === true;
     const answer = await this.#run(ACQUIRE, keys, [attempt, whole(ttlMs), waits ? (willNotify ? 'told' : 'asks') : '']);
-    const [token, leftMs, holder, joined] = answer as unknown[];
+    const [token, leftMs, holder, joined] = Array.isArray(answer) ? answer : [answer];
     if (Number(joined) === 1 && this.#standing.has(attempt)) this.#turns?.missed();
     this.#standing.set(attempt, waits && token === null);
     if (token !== null) return { kind: 'taken', token: BigInt(String(token)) };

@@ -36,10 +36,10 @@ for _, over in ipairs(redis.call('zrangebyscore', KEYS[2], '-inf', now)) do
   redis.call('zrem', KEYS[2], over)
   redis.call('hdel', KEYS[1], over)
 end
--- A server that is full refuses only the first write of a script, and not this one.
+-- A full server refuses a script only at its first write, and never refuses this one.
 if ARGV[6] == '1' then redis.call('pexpire', KEYS[2], ARGV[3]) end
 redis.call('zadd', KEYS[2], now + ARGV[3], ARGV[4])
--- A server that has gone back to an earlier state has none, or an earlier one.
+-- A server that has lost data has no entry, or an older one.
 local had, data = string.match(redis.call('hget', KEYS[1], ARGV[4]) or '-1 ', '^(%S*) (.*)')
 if ARGV[6] ~= '1' or tonumber(had) < (tonumber(ARGV[7]) or 0) or (ARGV[7] == '${UNKNOWN}' and data ~= ARGV[5]) then
   -- The clock may have been set back. No entry is named 'last'.
@@ -74,7 +74,7 @@ for _, entry in ipairs(redis.call('zrangebyscore', KEYS[2], '(' .. now, '+inf'))
   found[#found + 1] = entry
   found[#found + 1] = redis.call('hget', KEYS[1], entry)
 end
--- Nobody can stay on a server that takes no writes. No entry has an empty name.
+-- Entries cannot be renewed if the server accepts no writes, so test that. No entry has an empty name.
 if #found == 0 or #found < 2 * redis.call('zcard', KEYS[2]) then
   local tried = redis.pcall('zrem', KEYS[2], '')
   local why = type(tried) == 'table' and (string.match(tried.err, 'MISCONF.*') or string.match(tried.err, 'NOREPLICAS.*'))

@@ -29,7 +29,7 @@ end
 local function gone()
   if redis.call('exists', KEYS[1]) == 0 then redis.call('zrem', KEYS[2], ARGV[2]) end
 end
--- Value and name end at the same moment: Redis has a value for all of its last millisecond.
+-- The value and its index entry expire together. Redis keeps a value for all of its last millisecond.
 local function keptFor(ms)
   redis.call('pexpireat', KEYS[1], string.format('%.0f', now + ms))
   kept(now + ms + 1)
