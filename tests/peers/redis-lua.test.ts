@@ -1,5 +1,6 @@
 /**
- * Runs generated Lua scripts on a real Redis and on a Quorate node. Both must return the same value or both fail, unless
+ * Runs generated Lua scripts on a real Redis and on a Quorate node. Both must return the same value or both fail,
+ * unless
  * Quorate rejects a construct by name. Set `LUA_SEED` and `LUA_SCRIPTS` for other or longer runs.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
@@ -65,7 +66,8 @@ const STRINGS = [
 ];
 
 /**
- * A grammar. `<n>` is a number, `<s>` a string, `<i>` a small integer, `<t>` a table, `<v>` any value and `<b>` a block.
+ * A grammar. `<n>` is a number, `<s>` a string, `<i>` a small integer, `<t>` a table, `<v>` any value and `<b>` a
+ * block.
  * Beyond a certain depth, only the first three alternatives of a rule are used.
  */
 const GRAMMAR: Readonly<Record<string, readonly string[]>> = {

@@ -124,7 +124,7 @@ export const DATA = {
     decode: commands,
   },
   'Redis scripts': {
-    errors: ['Refusal'],
+    errors: ['ErrorReply'],
     samples: ["local n = redis.call('get', KEYS[1]) or 0\nif n + 1 > 2 then return {1, 'a'} end -- end\nreturn #ARGV"],
     decode: (input) => parseScript(input.toString()),
   },

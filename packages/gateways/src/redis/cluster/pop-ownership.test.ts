@@ -95,6 +95,14 @@ test('during a network partition only the majority pops, and it sees the pops of
   expect(itemsIn(replies)).toEqual(ITEMS);
 });
 
+test('pops resume within five seconds after the owner has crashed', async () => {
+  const { world, send } = await startCluster('abc');
+  const replies = [await send('a', `RPUSH k ${ITEMS.join(' ')}`, 'LPOP k')];
+  world.node('a').crash();
+  for (const host of 'bcbcb') replies.push(await send(host, 'LPOP k'));
+  expect(itemsIn(replies)).toEqual(ITEMS);
+});
+
 test('the last gateway keeps popping after the others have shut down', async () => {
   const { world, gateways, send } = await startCluster('abc');
   await send('b', `RPUSH k ${ITEMS.join(' ')}`, 'LPOP k');

@@ -203,7 +203,8 @@ export class PopOwnership {
     while (this.#state.kind === 'requesting') {
       const round = this.#state;
       if (request.ticket < round.ticket || (request.ticket === round.ticket && from < this.#node.address)) {
-        // Normally that gateway now defers this one's request. It cannot if it has already granted it, or was not asked.
+        // Normally that gateway now defers this one's request. It cannot if it has already granted it, or was not
+        // asked.
         round.isValid &&= round.pending.has(from);
         break;
       }

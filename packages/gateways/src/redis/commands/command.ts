@@ -48,13 +48,13 @@ export interface Command extends Costed {
 export type Commands = Readonly<Record<string, Command>>;
 
 /** The start of the error for conditional writes such as `SETNX`. */
-const UNDECIDED = 'ERR this command needs coordination, but every node accepts writes independently: ';
-const LOCK = 'use a cluster lock (quorate lock, etcdctl lock)';
-export const NEEDS_COORDINATION: string = UNDECIDED + LOCK;
+const UNCOORDINATED = 'ERR this command needs coordination, but every node accepts writes independently: ';
+const LOCK_HINT = 'use a cluster lock (quorate lock, etcdctl lock)';
+export const NEEDS_COORDINATION: string = UNCOORDINATED + LOCK_HINT;
 
 /** The same error for string commands, which also suggests consistent keys. */
 export const needsCoordination = ({ gateway }: CommandContext): ErrorReply =>
-  new ErrorReply(UNDECIDED + consistentKeyHint(gateway) + LOCK);
+  new ErrorReply(UNCOORDINATED + consistentKeyHint(gateway) + LOCK_HINT);
 
 /** Returns advice to use a consistent key, or nothing if there are no consistent prefixes. */
 export function consistentKeyHint({ consistent }: GatewayContext): string {

@@ -77,7 +77,9 @@ export class Dispatcher {
     this.#expiryGuard = new ExpiryGuard(gateway);
   }
 
-  /** Returns a promise if the request cannot run yet. Call it again afterwards, and `run` as soon as it returns nothing. */
+  /**
+   * Returns a promise if the request cannot run yet. Call it again afterwards, and `run` as soon as it returns nothing.
+   */
   prepare(request: Request): Promise<unknown> | undefined {
     const { name, args } = request;
     const { gateway, transaction, login } = this.#client;

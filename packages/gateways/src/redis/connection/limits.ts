@@ -10,7 +10,9 @@ export const QUEUED_MAX: number = 1000;
 export const QUEUED_BYTES_MAX: number = 1024 * 1024;
 /** Execution pauses while more replies than this are pending. */
 export const PENDING_REPLIES_MAX: number = 10_000;
-/** Execution pauses while pending commands have written or read more. A short `SETBIT` or `COPY` can write megabytes. */
+/**
+ * Execution pauses while pending commands have written or read more. A short `SETBIT` or `COPY` can write megabytes.
+ */
 export const IN_FLIGHT_BYTES_MAX: number = 2 * 1024 * 1024;
 /** Execution pauses while the finished replies behind a pending one are larger than this. */
 export const BUFFERED_REPLY_BYTES_MAX: number = 2 * 1024 * 1024;

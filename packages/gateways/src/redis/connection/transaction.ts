@@ -42,7 +42,8 @@ type State =
   | { readonly kind: 'running' };
 
 /**
- * One client's `MULTI` block. `EXEC` runs it without interruption by other clients of this node, and other nodes receive
+ * One client's `MULTI` block. `EXEC` runs it without interruption by other clients of this node, and other nodes
+ * receive
  * its writes together.
  */
 export class Transaction {

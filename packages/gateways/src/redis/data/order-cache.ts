@@ -38,7 +38,9 @@ export class OrderCache {
     return this.#cached.get(key)?.cells.is(cells) === true;
   }
 
-  /** Sorts a snapshot in slices, and then catches up with the changes made meanwhile. `read` returns the current cells. */
+  /**
+   * Sorts a snapshot in slices, and then catches up with the changes made meanwhile. `read` returns the current cells.
+   */
   *build(key: string, read: () => Cells): Steps<void> {
     while (this.#builds.has(key)) yield;
     let cells = read();

@@ -33,8 +33,8 @@ export function typeTagOf(cells: Cells): TypeTag | undefined {
 export function shadowedCells(cells: Cells): string[] {
   if (cells.has('s') || declaredTag(cells) !== undefined) return [];
   const tag = typeTagOf(cells);
-  const kept = [TYPE, EXPIRY, RESETS, tag, tag && INCREMENT_TAGS[tag]];
-  return cells.names.filter((name) => !kept.includes(name[0]));
+  const visibleTags = [TYPE, EXPIRY, RESETS, tag, tag && INCREMENT_TAGS[tag]];
+  return cells.names.filter((name) => !visibleTags.includes(name[0]));
 }
 
 /**
@@ -78,8 +78,8 @@ export function sumOf(tag: TypeTag, a: number, b: number): number {
   // Two nodes concurrently added infinities of opposite signs.
   if (Number.isNaN(sum)) return 0;
   if (tag === 'z' || Number.isInteger(sum) || !Number.isFinite(sum) || a === 0) return sum;
-  const places = DIGITS - 1 - Math.floor(Math.log10(Math.max(Math.abs(a), Math.abs(b))));
-  return Number(sum.toFixed(Math.min(100, Math.max(0, places))));
+  const decimals = DIGITS - 1 - Math.floor(Math.log10(Math.max(Math.abs(a), Math.abs(b))));
+  return Number(sum.toFixed(Math.min(100, Math.max(0, decimals))));
 }
 
 function withoutExponent(sum: number): string {

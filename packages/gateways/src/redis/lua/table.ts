@@ -53,7 +53,9 @@ export class Table {
     return [...keys.filter(isIndex).sort((a, b) => a - b), ...keys.filter((key) => !isIndex(key))];
   }
 
-  /** The `#` operator. With holes, Lua's result depends on its memory layout, which is known only after a constructor. */
+  /**
+   * The `#` operator. With holes, Lua's result depends on its memory layout, which is known only after a constructor.
+   */
   get length(): number {
     const count = this.#indexCount;
     if (this.#indexSum === BigInt((count * (count + 1)) / 2)) return count;

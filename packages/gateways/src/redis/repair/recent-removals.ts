@@ -22,8 +22,8 @@ interface Removal {
 }
 
 export class RecentRemovals {
-  #young: Map<string, Removal> = new Map();
-  #old: Map<string, Removal> = new Map();
+  #current: Map<string, Removal> = new Map();
+  #previous: Map<string, Removal> = new Map();
   #bytes = 0;
 
   noteDeleted(key: string): void {
@@ -31,12 +31,12 @@ export class RecentRemovals {
   }
 
   wasDeleted(key: string): boolean {
-    return this.#of(key).some(({ wasDeleted }) => wasDeleted);
+    return this.#entriesOf(key).some(({ wasDeleted }) => wasDeleted);
   }
 
   /** Records the shares that a change has removed. Returns whether the `RESETS` cell must be updated. */
   follow(key: string, { before, names }: CellChange, after: Cells): boolean {
-    if (before.size > 0) for (const name of names ?? before.names) this.#note(key, name, before, after);
+    if (before.size > 0) for (const name of names ?? before.names) this.#recordShares(key, name, before, after);
     if (!this.hasShares(key)) return false;
     const candidates = names === undefined || names.includes(RESETS) ? this.#namesOf(key) : names;
     return candidates.some((name) =>
@@ -46,12 +46,12 @@ export class RecentRemovals {
 
   /** Whether increments of this key were removed recently. */
   hasShares(key: string): boolean {
-    return this.#young.get(key)?.shares !== undefined || this.#old.get(key)?.shares !== undefined;
+    return this.#current.get(key)?.shares !== undefined || this.#previous.get(key)?.shares !== undefined;
   }
 
   /** Whether this key was a counter that was removed recently. */
   wasCount(key: string): boolean {
-    return this.#of(key).some(({ shares }) => shares?.has(INCREMENT_TAGS.s!));
+    return this.#entriesOf(key).some(({ shares }) => shares?.has(INCREMENT_TAGS.s!));
   }
 
   /** Returns the new content of the `RESETS` cell, or undefined if the cell is up to date. */
@@ -69,12 +69,12 @@ export class RecentRemovals {
   }
 
   #unrecordedReset(key: string, name: string, share: CellShare, cells: Cells): CounterReset | undefined {
-    const seen = this.#of(key).flatMap(({ shares }) => shares?.get(name) ?? []);
+    const seen = this.#entriesOf(key).flatMap(({ shares }) => shares?.get(name) ?? []);
     const reset = seen.find((each) => isSameRun(each, share));
     return reset && reset.count > (findReset(cells, name, share)?.count ?? 0) ? reset : undefined;
   }
 
-  #note(key: string, name: string, before: Cells, after: Cells): void {
+  #recordShares(key: string, name: string, before: Cells, after: Cells): void {
     if (!INCREMENT_PREFIXES.has(name[0]!)) return;
     const left = after.shares(name);
     for (const { bytes, ...share } of before.shares(name)) {
@@ -88,23 +88,23 @@ export class RecentRemovals {
   }
 
   #namesOf(key: string): string[] {
-    return this.#of(key).flatMap(({ shares }) => [...(shares?.keys() ?? [])]);
+    return this.#entriesOf(key).flatMap(({ shares }) => [...(shares?.keys() ?? [])]);
   }
 
   /** Returns the newer entry first. One delete can span both generations. */
-  #of(key: string): Removal[] {
-    return [this.#young.get(key), this.#old.get(key)].filter((removal) => removal !== undefined);
+  #entriesOf(key: string): Removal[] {
+    return [this.#current.get(key), this.#previous.get(key)].filter((removal) => removal !== undefined);
   }
 
   /**
    * A key gets a new entry in each generation. Otherwise the entry of a frequently reused key would grow without bound.
    */
   #currentEntry(key: string): Removal {
-    if (this.#bytes > BYTES_MAX) [this.#old, this.#young, this.#bytes] = [this.#young, new Map(), 0];
-    const known = this.#young.get(key);
+    if (this.#bytes > BYTES_MAX) [this.#previous, this.#current, this.#bytes] = [this.#current, new Map(), 0];
+    const known = this.#current.get(key);
     if (known !== undefined) return known;
     const removal: Removal = { wasDeleted: false, shares: undefined };
-    this.#young.set(key, removal);
+    this.#current.set(key, removal);
     this.#bytes += key.length + ENTRY_BYTES;
     return removal;
   }

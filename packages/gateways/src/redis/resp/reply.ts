@@ -13,7 +13,7 @@ export class Status {
 
 /** An error reply. The message starts with an upper-case code, and has one character per byte. */
 export class ErrorReply extends Error {
-  override readonly name = 'Refusal';
+  override readonly name = 'ErrorReply';
 }
 
 /** Returns an error's message without the etcd prefix, which means nothing to a Redis client. */

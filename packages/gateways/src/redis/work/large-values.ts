@@ -1,4 +1,6 @@
-/** Does in slices, ahead of a command, the work on a large collection that the command would otherwise do in one piece. */
+/**
+ * Does in slices, ahead of a command, the work on a large collection that the command would otherwise do in one piece.
+ */
 import { extractKeys, keySpecOf } from '../commands/key-specs.ts';
 import type { GatewayContext } from '../context.ts';
 import { toBinary } from '../data/keyspace.ts';

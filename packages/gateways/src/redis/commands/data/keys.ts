@@ -42,7 +42,7 @@ const copyCost: NonNullable<Command['cost']> = ([source], { keyspace, sizeOf }) 
   return value.type === 'string' ? value.text!.length * STRING_BYTE : sizeOf(source!) * ELEMENT_WRITE;
 };
 
-const NOT_DUMPED = 'ERR DUMP and RESTORE are not supported: copy values with ordinary commands';
+const NO_DUMP = 'ERR DUMP and RESTORE are not supported: copy values with ordinary commands';
 
 export const keys: Commands = {
   DEL: remove,
@@ -128,8 +128,8 @@ export const keys: Commands = {
       return value.type === 'none' ? null : value.size;
     },
   },
-  DUMP: unsupported(2, NOT_DUMPED),
-  RESTORE: unsupported(-4, NOT_DUMPED),
+  DUMP: unsupported(2, NO_DUMP),
+  RESTORE: unsupported(-4, NO_DUMP),
 };
 
 function* del(args: readonly Uint8Array[], { keyspace }: CommandContext): Steps<Promise<number>> {
@@ -256,12 +256,12 @@ async function copy([from, to, ...options]: readonly Uint8Array[], { keyspace }:
 const ENCODINGS = { hash: 'hashtable', set: 'hashtable', zset: 'skiplist', list: 'quicklist' } as const;
 
 function object([subcommand, key]: readonly Uint8Array[], { keyspace }: CommandContext): Reply {
-  const asked = toBinary(subcommand!).toUpperCase();
-  if (!['ENCODING', 'REFCOUNT', 'IDLETIME'].includes(asked) || key === undefined)
-    throw new ErrorReply(`ERR unknown subcommand '${asked}': OBJECT supports ENCODING, REFCOUNT and IDLETIME`);
+  const name = toBinary(subcommand!).toUpperCase();
+  if (!['ENCODING', 'REFCOUNT', 'IDLETIME'].includes(name) || key === undefined)
+    throw new ErrorReply(`ERR unknown subcommand '${name}': OBJECT supports ENCODING, REFCOUNT and IDLETIME`);
   const value = keyspace.read(toBinary(key));
   if (value.type === 'none') return null;
-  if (asked !== 'ENCODING') return asked === 'REFCOUNT' ? 1 : 0;
+  if (name !== 'ENCODING') return name === 'REFCOUNT' ? 1 : 0;
   return value.type === 'string' ? encodingOf(value) : ENCODINGS[value.type];
 }
 

@@ -1,4 +1,6 @@
-/** Union, intersection and difference, shared by sets and sorted sets. They work on snapshots, so they can be sliced. */
+/**
+ * Union, intersection and difference, shared by sets and sorted sets. They work on snapshots, so they can be sliced.
+ */
 import { toBinary } from '../../data/keyspace.ts';
 import { toClampedInteger } from '../../data/numbers.ts';
 import type { Value } from '../../data/value.ts';

@@ -38,20 +38,21 @@ const byScore: SpanOf = (scores, min, max) => {
 const byName: SpanOf = (scores, min, max) => {
   const [first, end] = [nameBound(min), nameBound(max)];
   return [
-    scores.countBefore(([name]) => first(name) < 0 || (first(name) === 0 && min[0] === OUT)),
-    scores.countBefore(([name]) => end(name) < 0 || (end(name) === 0 && max[0] === IN)),
+    scores.countBefore(([name]) => first(name) < 0 || (first(name) === 0 && min[0] === EXCLUSIVE)),
+    scores.countBefore(([name]) => end(name) < 0 || (end(name) === 0 && max[0] === INCLUSIVE)),
   ];
 };
 
-const IN = 0x5b;
-const OUT = 0x28;
+const INCLUSIVE = 0x5b;
+const EXCLUSIVE = 0x28;
 
 /** Returns a function that compares a member with the bound `[name`, `(name`, `-` or `+`. */
 function nameBound(bytes: Uint8Array): (name: string) => number {
   const [bound, text] = [toBinary(bytes.subarray(1)), toBinary(bytes)];
   if (text === '-') return () => 1;
   if (text === '+') return () => -1;
-  if (bytes[0] !== IN && bytes[0] !== OUT) throw new ErrorReply('ERR min or max not valid string range item');
+  if (bytes[0] !== INCLUSIVE && bytes[0] !== EXCLUSIVE)
+    throw new ErrorReply('ERR min or max not valid string range item');
   return (name) => (name < bound ? -1 : name > bound ? 1 : 0);
 }
 

@@ -163,21 +163,21 @@ function pop(
   const limit = count === undefined ? 1 : toClampedInteger(count);
   if (limit < 0) throw new ErrorReply('ERR value is out of range, must be positive');
   return context.keyspace.edit(toBinary(key!), (edit) => {
-    const taken = popScored(edit, limit, end);
+    const popped = popScored(edit, limit, end);
     // Without a count, RESP3 returns the pair itself rather than an array of pairs.
     const isOne = count === undefined && context.version === 3;
     return isOne
-      ? taken.flatMap(([member, score]) => [member, new Double(score)])
-      : finish(scoredReply(taken, true, context));
+      ? popped.flatMap(([member, score]) => [member, new Double(score)])
+      : finish(scoredReply(popped, true, context));
   });
 }
 
 /** Removes and returns up to `limit` members, the outermost first. */
 export function popScored(edit: ValueEdit, limit: number, end: 'min' | 'max'): Scored[] {
   const scores = edit.value.order('zset');
-  const taken = end === 'min' ? scores.slice(0, limit) : scores.slice(scores.size - limit, limit).reverse();
-  for (const [member] of taken) edit.removeScore(member);
-  return taken;
+  const popped = end === 'min' ? scores.slice(0, limit) : scores.slice(scores.size - limit, limit).reverse();
+  for (const [member] of popped) edit.removeScore(member);
+  return popped;
 }
 
 /** Returns the options of `ZADD`, which precede the first score. */

@@ -4,7 +4,7 @@ import { type Commands, unsupported } from '../command.ts';
 const NO_FUNCTIONS = 'use EVAL';
 const NO_STREAMS = 'streams need a total order of writes; use cluster keys and watches (etcdctl watch)';
 const NO_FILE = 'there is no RDB or AOF file';
-const NO_MASTER = 'there is no primary, and every node accepts reads and writes';
+const NO_PRIMARY = 'there is no primary, and every node accepts reads and writes';
 
 const REASONS: Readonly<Record<string, readonly string[]>> = {
   [NO_FUNCTIONS]: ['EVAL_RO', 'EVALSHA_RO', 'FCALL', 'FCALL_RO', 'FUNCTION'],
@@ -13,7 +13,7 @@ const REASONS: Readonly<Record<string, readonly string[]>> = {
     ...['XGROUP', 'XACK', 'XCLAIM', 'XAUTOCLAIM', 'XPENDING', 'XINFO'],
   ],
   [NO_FILE]: ['SAVE', 'BGSAVE', 'BGREWRITEAOF', 'LASTSAVE'],
-  [NO_MASTER]: ['REPLICAOF', 'SLAVEOF', 'FAILOVER', 'SYNC', 'PSYNC'],
+  [NO_PRIMARY]: ['REPLICAOF', 'SLAVEOF', 'FAILOVER', 'SYNC', 'PSYNC'],
   "stop the node's process instead": ['SHUTDOWN'],
 };
 
