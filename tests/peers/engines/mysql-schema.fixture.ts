@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { mysql } from '@quorate/engines/mysql';
 import { createPool, type Pool, type RowDataPacket } from 'mysql2/promise';
-import { describe, expect, onTestFinished, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 
 const RELEASED_SCHEMA = readFileSync(new URL('released/mysql-v1.sql', import.meta.url), 'utf8');
 
@@ -42,9 +42,41 @@ export function testSchema(port: () => number): void {
     test('a user without DDL privileges works on released tables', async () => {
       const owner = await createReleased('restricted');
       await owner.query('create user limited; grant select, insert, update, delete on restricted.* to limited');
-      const shared = mysql(connect('limited', 'restricted'));
+      const codes: string[] = [];
+      const shared = mysql(connect('limited', 'restricted'), { onWarning: ({ code }) => codes.push(code) });
       await shared.prepare();
       expect(await shared.lock('x').run(() => shared.once('x', () => 'done'))).toBe('done');
+      const cache = shared.cache('prices', () => 1, { freshMs: 60_000 });
+      expect(await cache.get('a')).toBe(1);
+      await cache.invalidate('a');
+      await vi.waitUntil(() => codes.includes('QUORATE_SCHEMA'), { timeout: 20_000 });
+      const expiring = () => shared.once('y', () => 'done', { keepMs: 60_000 });
+      await expect(expiring()).rejects.toMatchObject({
+        reason: 'schema-outdated',
+        message: expect.stringContaining('shared.migration'),
+      });
+      await owner.query(shared.migration);
+      expect(await shared.once('z', () => 'done', { keepMs: 60_000 })).toBe('done');
+      await shared.close();
+    });
+
+    test('expired records are deleted together with their expiry rows, and a rewrite can keep its expiry', async () => {
+      const owner = await createReleased('expiring');
+      const shared = mysql(owner);
+      await shared.prepare();
+      const { records } = shared.backend;
+      const value = Uint8Array.of(1);
+      for (const key of ['kept', 'rewritten']) {
+        const { revision } = await records.put(key, value, 0n);
+        await records.expire!(key, 3_600_000);
+        await records.put(key, value, revision, undefined, key === 'kept' ? 'kept' : undefined);
+      }
+      await records.expire!('never written', 3_600_000);
+      await owner.query('update quorate_expiry set until = 0');
+      const names = async (table: string) =>
+        (await owner.query<RowDataPacket[]>(`select name from ${table} order by 1`))[0].map(({ name }) => `${name}`);
+      while ((await names('quorate_expiry')).join() !== 'other') await records.expire!('other', 3_600_000);
+      expect(await names('quorate_record')).toEqual(['rewritten']);
     });
   });
 }

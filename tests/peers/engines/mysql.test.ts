@@ -11,6 +11,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { testConformance } from './conformance.fixture.ts';
 import { expectRemovalAroundBacklog } from './mysql-backlog.fixture.ts';
 import { testLimitRows } from './mysql-limits.fixture.ts';
+import { testPool } from './mysql-pool.fixture.ts';
 import { testSchema } from './mysql-schema.fixture.ts';
 import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
 import { testSessions } from './mysql-sessions.fixture.ts';
@@ -122,6 +123,8 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
 
   // The remaining tests run on the first server only.
   if (program !== programs[0]) return;
+
+  testPool(() => server.port);
 
   test('a callback-style pool works too, and errors say what is missing', async () => {
     const pool = createPool(settings(server.port));

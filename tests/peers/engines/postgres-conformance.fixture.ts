@@ -57,7 +57,8 @@ export const drivers: Record<string, Driver> = {
         host: '127.0.0.1',
         port,
         user: 'postgres',
-        max: 2,
+        // The smallest size at which a connection is reserved for leases.
+        max: 3,
         onnotice: () => {},
         backoff: () => 0.05,
         ...options,

@@ -55,6 +55,8 @@ export interface AcquireRequest {
   readonly waits: boolean;
   /** True if the caller tolerates overlapping holders, so the backend may skip a safety delay after an expiry. */
   readonly mayOverlap?: boolean;
+  /** True if the caller will renew the lease until it releases it, so the backend may set resources aside for that. */
+  readonly renews?: boolean;
 }
 
 /** A lease that is currently held, as listed by {@link LeaseStore.held}. */
@@ -105,9 +107,9 @@ export interface LeaseStore {
   release(name: string, attempt: string): Promise<boolean>;
   /**
    * Whether others were waiting when this process last released `name`. If so, it backs off briefly before acquiring it
-   * again. Without this method, it backs off if it had to wait itself.
+   * again. Without this method, or if it returns undefined, it backs off if it had to wait itself.
    */
-  hadWaiters?(name: string): boolean;
+  hadWaiters?(name: string): boolean | undefined;
   /** Lists the held leases whose names start with `prefix`, sorted by name. For inspection only. */
   held?(prefix: string): Promise<readonly HeldLease[]>;
   /**
@@ -319,6 +321,11 @@ export interface PoolLimits {
   readonly minInFlight: number;
   /** The size of the pool. Undefined if it is unlimited or unknown. */
   readonly connectionsMax?: number | undefined;
+  /**
+   * How many connections Quorate's transactions may occupy. The others are for lease renewals and for the queries that
+   * the transactions' callbacks send. At least 1, or undefined if the pool is unlimited or unknown.
+   */
+  readonly transactionsMax?: number | undefined;
   /** Returns the maximum number of concurrent requests, however fast the server responds. */
   maxInFlight?(): number;
   /**

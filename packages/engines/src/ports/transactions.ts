@@ -9,6 +9,8 @@ export interface Claimed {
   readonly isMine: boolean;
   /** Whether `run` began the transaction, and nothing else has run in it. */
   readonly isNew: boolean;
+  /** True if the caller has set `keepMs`. `find` must then treat an expired record as missing. */
+  readonly checksExpiry?: boolean;
 }
 
 /** A claimed name, bound to the transaction that is currently open on a connection. */

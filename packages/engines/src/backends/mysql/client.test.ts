@@ -109,7 +109,7 @@ test.each([
 });
 
 test('connections without autocommit are refused: nothing would be kept', async () => {
-  const client = { query: async () => [[{ keeps: 0 }], []] } as unknown as MysqlClient;
+  const client = { query: async () => [[{ autocommit: 0 }], []] } as unknown as MysqlClient;
   await expect(mysql(client).prepare()).rejects.toThrow('client must have autocommit enabled');
 });
 

@@ -1,35 +1,41 @@
-/** Parts of several statements, and how values go into them. */
+/** SQL fragments and parameter encodings that several statements share. */
 
-/** Microseconds since 1970, in UTC: local time has an hour twice a year that comes twice. */
+/** Microseconds since the Unix epoch. It uses UTC, because local time repeats an hour when daylight saving ends. */
 export const NOW = `timestampdiff(microsecond, '1970-01-01', utc_timestamp(6))`;
 
-/** Grows also on a server that has forgotten the last one. */
+/** The next token or revision. It follows the clock, so it increases even if a failover has lost the last one. */
 export const GROWN = (last: string): string => `last_insert_id(greatest(${last} + 1, ${NOW}))`;
 
-/** The numbers from 0 to 9,999, as `i`. A recursion has at most 1,000 steps. */
+/** A derived table of the numbers from 0 to 9,999 in the column `i`. Recursion is limited to 1,000 steps by default. */
 export const NUMBERS = `(with recursive n (i) as (select 0 union all select i + 1 from n where i < 99)
   select a.i * 100 + b.i as i from n a cross join n b) numbers`;
 
-/** Names go as bytes: whatever the connection's character set, and with the spaces at their end. */
+/** Names are sent as bytes, so that the connection's character set does not matter and trailing spaces count. */
 export const bytes = (text: string): Buffer => Buffer.from(text);
 
-/** For `name >= ? and name < ?`: all that begin so. No text has the last byte. */
+/** The parameters of `name >= ? and name < ?` for all names with a prefix. UTF-8 never contains the byte 0xff. */
 export const rangeOf = (prefix: string): Buffer[] => [bytes(prefix), Buffer.concat([bytes(prefix), Buffer.of(0xff)])];
 
 export const microseconds = (ms: number): number => Math.ceil(ms * 1000);
 
-/** With `sql_safe_updates` MariaDB takes a list of rows for a change without a key. To MySQL this is a comment. */
+/** Turns off `sql_safe_updates`, under which MariaDB rejects a join with a list of keys. MySQL sees only a comment. */
 export const unchecked = (sql: string): string => `/*M! set statement sql_safe_updates = 0 for */ ${sql}`;
 
-/** Without `unique_checks`, as in imports, MariaDB fills an empty table in bulk: it locks all of it, and any later error undoes the transaction in silence (MDEV-515). */
+/** Forces lookups by key. A server may prefer to scan a small table, and would then wait for unrelated row locks. */
+export const BY_KEY = 'force index (primary)';
+
+/**
+ * With `unique_checks` off, as in imports, MariaDB fills an empty table in bulk mode. That locks the whole table, and
+ * any later error silently rolls back the transaction (MDEV-515).
+ */
 export const INSERT = '/*M! set statement unique_checks = 1 for */ insert';
 
-/** By old statistics a server takes a join that reads few rows for one above its `max_join_size`. */
+/** With stale statistics, a server can reject a join that reads few rows for exceeding `max_join_size`. */
 export const SELECT_BY_KEYS =
   '/*M! set statement sql_big_selects = 1 for */ select /*+ set_var(sql_big_selects = 1) */';
 
-/** For each `select` of many rows: without a limit of its own, the session's `sql_select_limit` cuts it short in silence. */
+/** Ends every `select` of many rows. Without a `limit`, the session's `sql_select_limit` silently truncates it. */
 export const ALL = 'limit 18446744073709551615';
 
-/** Each of the two takes the other's part for a comment. */
+/** Chooses SQL by server. Each treats the other's part as a comment. */
 export const either = (mariadb: string, mysql: string): string => `/*M! ${mariadb} */ /*!80001 ${mysql} */`;

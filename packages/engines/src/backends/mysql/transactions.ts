@@ -15,20 +15,15 @@ import {
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { Loan, lend } from '../sql/transaction-scope.ts';
-import {
-  asked,
-  type MysqlCallbackClient,
-  type MysqlClient,
-  type MysqlPromiseClient,
-  queryOf,
-  saysReadOnly,
-  undoneBy,
-} from './client.ts';
-import { lacksSavepoint, queryWithin } from './driver/in-transaction.ts';
-import { warningOfOpenTransactions } from './driver/open-transactions.ts';
+import { type MysqlCallbackClient, type MysqlClient, type MysqlPromiseClient, queryOf } from './client.ts';
+import { abortedBy, isMissingSavepoint, isReadOnly, translatingErrors } from './errors.ts';
+import type { MysqlExpiry } from './expiry.ts';
+import type { Warnings } from '../../runtime/warnings.ts';
+import { queryWithin } from './driver/in-transaction.ts';
+import { watchOpenTransactions } from './driver/open-transactions.ts';
 import { bytes, either, GROWN, INSERT } from './expressions.ts';
-import { CLAIMS } from './schema.ts';
-import { storedIn } from './stored.ts';
+import { CLAIMS, type Tables } from './schema.ts';
+import { recordIn } from './records.ts';
 
 interface PoolConnection extends MysqlPromiseClient {
   readonly connection?: {
@@ -49,7 +44,7 @@ const BEGUN = 'quorate_begun';
 const TRIED = 'where name = ? and rev = 0 and value = ?';
 
 function endedEarly(error: unknown): unknown {
-  if (!lacksSavepoint(error)) return error;
+  if (!isMissingSavepoint(error)) return error;
   const message =
     'the work ended its transaction, so its result was not stored: remove commit, rollback and statements that commit implicitly, and do not swallow errors';
   return new EngineError('invalid-argument', message, { outcome: 'unknown', cause: error });
@@ -64,9 +59,19 @@ export function poolOf(client: MysqlClient): Pool {
   throw new EngineError('unsupported', message);
 }
 
+export interface TransactionOptions {
+  readonly env: EngineEnv;
+  readonly warnings: Warnings;
+  readonly client: MysqlClient;
+  readonly tables: Tables;
+  readonly expiry: MysqlExpiry;
+}
+
 export class MysqlTransactions implements Transactions<MysqlClient> {
   readonly #client: MysqlClient;
   readonly #env: EngineEnv;
+  readonly #warnings: Warnings;
+  readonly #expiry: MysqlExpiry;
   readonly #record: string;
   /** By which a call knows its own row: a repetition may have got the same connection. */
   readonly #marks = new WeakMap<Claimed, unknown>();
@@ -75,7 +80,9 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   /** Locks, for in a serializable transaction a plain read would wait for who has the claim. */
   readonly #anyClaim: string;
 
-  constructor(env: EngineEnv, client: MysqlClient, { claim, record }: Readonly<Record<'claim' | 'record', string>>) {
+  constructor({ env, warnings, client, tables: { claim, record }, expiry }: TransactionOptions) {
+    this.#warnings = warnings;
+    this.#expiry = expiry;
     this.#client = client;
     this.#env = env;
     this.#record = record;
@@ -90,14 +97,14 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
 
   async run<T>(work: TransactionWork<MysqlClient, T>): Promise<T> {
     const pool = poolOf(this.client);
-    const connection = await asked(() => pool.getConnection());
+    const connection = await translatingErrors(() => pool.getConnection());
     const query = queryOf(connection, 'client');
     const loan = new Loan();
-    const tx = lend(loan, connection, ['query', 'execute', 'prepare'], undoneBy);
+    const tx = lend(loan, connection, ['query', 'execute', 'prepare'], abortedBy);
     let isEnded = false;
     let onlyReads = false;
     try {
-      await warningOfOpenTransactions(this.client, query)('set autocommit = 0');
+      await watchOpenTransactions(this.client, query, this.#warnings)('set autocommit = 0');
       await query(`savepoint ${BEGUN}`);
       const result = await work(tx, loan).finally(loan.end);
       await query(`release savepoint ${BEGUN}`).catch((error: unknown) => {
@@ -107,7 +114,7 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
       isEnded = true;
       return result;
     } catch (error) {
-      onlyReads = saysReadOnly(error);
+      onlyReads = isReadOnly(error);
       throw error;
     } finally {
       const giveBack = async (): Promise<void> => {
@@ -150,17 +157,19 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
    * finds nothing, keeps others from inserting nearby: so who is to do the work tries to insert the row instead. In a transaction of the caller it stays there, for `pin`.
    */
   async find(tx: MysqlClient, name: string, claimed: Claimed): Promise<StoredRecord | undefined> {
-    const { isMine, isNew } = claimed;
+    const { isMine, isNew, checksExpiry } = claimed;
     const query = isNew ? queryOf(tx, 'tx') : queryWithin(tx);
     const [key, mark] = [bytes(name), bytes(String(++this.#calls))];
     this.#marks.set(claimed, mark);
     const read = `select value, rev from ${this.#record} where name = ? ${sharing(isMine)}`;
     const insert = `${INSERT} ignore into ${this.#record} (name, value, rev) values (?, ?, 0)`;
     if (!isMine || (await query(insert, [key, mark])).count === 0) {
-      const stored = storedIn((await query(read, [key])).rows);
-      if (stored !== undefined || !isMine) return stored;
-      // Such a row, which somebody has committed.
-      await query(`update ${this.#record} set value = ? where name = ? and rev = 0`, [mark, key]);
+      const stored = recordIn((await query(read, [key])).rows);
+      const hasExpired = (): Promise<boolean> => this.#expiry.hasExpired(query, name, stored!.revision);
+      if (stored !== undefined && !(checksExpiry && (await this.#expiry.ifAvailable(hasExpired, false)))) return stored;
+      if (!isMine) return undefined;
+      // The row is an expired result, or a placeholder that an earlier transaction has committed.
+      await query(`update ${this.#record} set value = ?, rev = 0 where name = ?`, [mark, key]);
     }
     if (!isNew || (await query(`delete from ${this.#record} ${TRIED}`, [key, mark])).count > 0) return undefined;
     // So MariaDB may answer what `kill query` has met.

@@ -32,7 +32,7 @@ test('booleans that the application leaves as text are understood', async () => 
   const asked: string[] = [];
   const query = async (text: string) => {
     asked.push(text);
-    return { rows: [{ done: 't' }], fields: [{ name: 'done', dataTypeID: 16 }], rowCount: 1 };
+    return { rows: [{ usable: 't' }], fields: [{ name: 'usable', dataTypeID: 16 }], rowCount: 1 };
   };
   await postgres({ query }).prepare();
   expect(asked.filter((text) => text.includes('create table'))).toEqual([]);

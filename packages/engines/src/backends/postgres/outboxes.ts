@@ -13,7 +13,9 @@ import type {
 } from '../../ports/outbox-store.ts';
 import { cutAt } from '../../ports/outbox-store.ts';
 import { EngineError, leaseLost } from '../../runtime/errors/engine-error.ts';
-import { codeOf, type PostgresClient, type Query, queryWithin, type Row } from './client.ts';
+import type { PostgresClient, Query, Row } from './client.ts';
+import type { QueryWithin } from './driver/in-transaction.ts';
+import { isUntranslatable } from './errors.ts';
 import { MICROSECONDS } from './expressions.ts';
 import type { Tables } from './schema.ts';
 
@@ -32,10 +34,9 @@ function expectTurn(row: Row | undefined, outbox: string, under: Fence): asserts
   throw new EngineError('timed-out', message, { outcome: 'not-applied' });
 }
 
-const UNTRANSLATABLE = '22P05';
-
 export class PostgresOutboxes implements OutboxStore<PostgresClient> {
   readonly #query: Query;
+  readonly #within: QueryWithin;
   readonly #append: string;
   readonly #appendOne: string;
   readonly #number: string;
@@ -46,8 +47,9 @@ export class PostgresOutboxes implements OutboxStore<PostgresClient> {
   readonly #unpark: string;
   readonly #list: string;
 
-  constructor(query: Query, { outbox, number, lease, impatient }: Tables) {
+  constructor(query: Query, within: QueryWithin, { outbox, number, lease, impatient }: Tables) {
     this.#query = query;
+    this.#within = within;
     const sequence = `'${number.replaceAll("'", "''")}'`;
     const held = (n: number, when: string): string =>
       `select 1 from ${lease} where name = $${n} and token = $${n + 1}::bigint and owner is not null and ${when} for key share`;
@@ -116,12 +118,12 @@ select count(*)::int as count from aside`;
   async append(tx: PostgresClient, outbox: string, messages: readonly OutboxMessage[]): Promise<void> {
     if (messages.length === 1) {
       const [{ id, key, body }] = messages as [OutboxMessage];
-      return void (await queryWithin(tx)(this.#appendOne, [outbox, id, key, body]));
+      return void (await this.#within(tx)(this.#appendOne, [outbox, id, key, body]));
     }
     const ids = messages.map(({ id, key }) => ({ id, key }));
     // JSON already, and apart: PostgreSQL takes nothing out of an object in which a text has the character NUL.
     const bodies = messages.map(({ body }) => body);
-    await queryWithin(tx)(this.#append, [outbox, JSON.stringify(ids), `[${bodies}]`]);
+    await this.#within(tx)(this.#append, [outbox, JSON.stringify(ids), `[${bodies}]`]);
   }
 
   async read(
@@ -178,7 +180,7 @@ select count(*)::int as count from aside`;
       this.#query(this.#park, [outbox, String(position), text, holdsKey, under.name, String(under.token)]);
     const [row] = await park(why.replaceAll('\0', '')).catch((error: unknown) => {
       // A reason may have letters that the database's encoding lacks, and must not end the relay.
-      if (codeOf(Object(error).cause) !== UNTRANSLATABLE) throw error;
+      if (!isUntranslatable(error)) throw error;
       return park(why.replace(/[^ -~]/gu, '?'));
     });
     expectTurn(row, outbox, under);

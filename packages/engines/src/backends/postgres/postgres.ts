@@ -8,9 +8,10 @@ import { processEnv } from '../../runtime/process/process-env.ts';
 import { checkKnown, type Names, warnIfInherited, warnIfMisread } from '../../runtime/validation/arguments.ts';
 import { Warnings } from '../../runtime/warnings.ts';
 import { has, hasOnlyOne, metered } from '../sql/pool.ts';
-import { hearErrors } from '../support/error-listener.ts';
+import { routeWarnings } from '../support/client-warnings.ts';
+import { listenForErrors } from '../support/error-listener.ts';
 import {
-  isShared,
+  isPool,
   type PgClient,
   type PgPool,
   type PostgresClient,
@@ -18,19 +19,22 @@ import {
   type PostgresJsPool,
   type Query,
   queryOf,
-  queryWithin,
   unwrapped,
 } from './client.ts';
-import { warnOfBinary, warnOfOpenTransactions } from './driver/unsafe-clients.ts';
+import { warnOfBinary, watchOpenTransactions } from './driver/unsafe-clients.ts';
 import { MICROSECONDS } from './expressions.ts';
 import { PostgresLeases } from './leases/leases.ts';
-import { owning, type PostgresSubscriber, turnsOn } from './leases/subscriber.ts';
-import { PostgresLine } from './leases/wait-queue.ts';
+import { owning, type PostgresSubscriber } from './leases/subscriber.ts';
+import { PostgresLogs } from './logs.ts';
+import { type QueryWithin, queryWithin } from './driver/in-transaction.ts';
+import { adaptPgPool } from './driver/pg-pool-adapter.ts';
+import { adaptPostgresJs } from './driver/postgres-js-pool-adapter.ts';
+import { LeaseConnection } from '../sql/lease-connection.ts';
 import { PostgresMeters } from './meters.ts';
-import { type PrepareOptions, prepareSchema } from './migrations/prepare.ts';
+import { prepareSchema } from './migrations/prepare.ts';
 import { migrationScript } from './migrations/script.ts';
 import { PostgresOutboxes } from './outboxes.ts';
-import { hasEndsIn, PostgresLogs, PostgresRecords } from './records.ts';
+import { expiryTableCheck, PostgresRecords } from './records.ts';
 import { tablesIn } from './schema.ts';
 import { PostgresTransactions } from './transactions.ts';
 
@@ -47,7 +51,7 @@ export interface PostgresOptions extends BackendOptions {
   readonly prepares?: boolean;
   /**
    * A dedicated connection for `LISTEN`, so that lock waiters are notified instead of polling. It must not go through a
-   * pooler in transaction mode. None by default.
+   * pooler in transaction mode. A `pg.Pool` that connects straight to the server needs none.
    *
    * Pass a connected `pg.Client`, a postgres.js client, or a function that creates a `pg.Client`. With a function, a
    * lost connection is replaced, and `close()` ends it.
@@ -60,7 +64,7 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
   readonly name = 'postgres';
   readonly guarantees: Guarantees = {
     guard: 'caller-transaction',
-    // Kept only where a synchronous standby takes over.
+    // Leases survive only if a synchronous standby takes over.
     afterFailover: 'may-forget',
     waiters: 'unfair',
     watch: 'hint',
@@ -75,43 +79,49 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
   readonly outboxes: OutboxStore<PostgresClient>;
   readonly migration: string;
   readonly #query: Query;
-  readonly #prepareOptions: PrepareOptions;
+  readonly #connection: LeaseConnection<PostgresClient>;
+  readonly #prepare: () => Promise<void>;
 
   constructor(client: PostgresClient, options: PostgresOptions = {}) {
     checkKnown('postgres', options, OPTIONS);
     const { schema, prepares = false, subscriber, env = processEnv() } = options;
     warnIfMisread('prepares', prepares, Boolean(prepares));
-    const query = queryOf(client, 'client', prepares);
-    warnOfOpenTransactions(client);
-    warnOfBinary(client);
-    const tables = tablesIn(schema, isShared(client) && !hasOnlyOne(client));
+    const warnings = new Warnings(options);
+    const poolQuery = queryOf(client, 'client', { warnings, prepares: () => prepares });
+    watchOpenTransactions(client, warnings);
+    warnOfBinary(client, warnings);
+    const connection = new LeaseConnection(env, client, warnings, () => adaptPgPool(client) ?? adaptPostgresJs(client, env));
+    const route = connection.route('other');
+    const query = queryOf(client, 'client', { warnings, prepares: () => prepares, route });
+    const within: QueryWithin = (tx) => queryWithin(tx, warnings);
+    const tables = tablesIn(schema, isPool(client) && !hasOnlyOne(client));
     const tablesWithin = tablesIn(schema);
-    const hasEnds = hasEndsIn(tables);
-    const records = new PostgresRecords(query, tables, hasEnds);
-    const outside = isShared(client) ? records : undefined;
+    const hasExpiryTable = expiryTableCheck(tables);
+    const records = new PostgresRecords(query, tables, hasExpiryTable);
     const recordsIn = (tx: PostgresClient): PostgresRecords =>
-      new PostgresRecords(queryWithin(tx), tablesWithin, hasEnds, outside);
+      new PostgresRecords(within(tx), tablesWithin, hasExpiryTable, isPool(client) ? records : undefined);
     this.#query = query;
+    this.#connection = connection;
+    this.#prepare = () => prepareSchema(poolQuery, { schema, needsWaitQueues: subscriber !== undefined, warnings });
     this.migration = migrationScript(schema);
-    this.#prepareOptions = { schema, needsWaitQueues: subscriber !== undefined, warnings: new Warnings(options) };
-    const line = subscriber && new PostgresLine(query, tables, ...turnsOn(subscriber, env));
-    this.leases = new PostgresLeases(query, tables, line, client);
+    this.leases = new PostgresLeases({ env, warnings, client, connection, tables, prepares, subscriber });
     this.records = records;
     this.logs = new PostgresLogs(query, tables);
-    const limits = metered(client, query, prepares);
+    // Rate limits stay off the reserved connection. They bound their own requests by the state of the pool.
+    const limits = metered(client, poolQuery, prepares);
     this.meters = new PostgresMeters(
       limits.query,
       tables,
       () => env.random.stream('engine places').float(),
       limits.pool,
     );
-    this.transactions = new PostgresTransactions(env, client, tables.record, recordsIn);
-    // Planned each time: the table goes from empty to millions between two analyses.
-    this.outboxes = new PostgresOutboxes(queryOf(client, 'client'), tables);
+    this.transactions = new PostgresTransactions({ env, warnings, client, recordTable: tables.record, recordsIn });
+    // These statements are never prepared, because the table can grow from empty to millions between two analyses.
+    this.outboxes = new PostgresOutboxes(queryOf(client, 'client', { warnings, route }), within, tables);
     this.joined = {
       guard: (tx, name, token) => this.leases.guard(tx, { name, token }),
       records: recordsIn,
-      logs: (tx) => new PostgresLogs(queryWithin(tx), tablesWithin),
+      logs: (tx) => new PostgresLogs(within(tx), tablesWithin),
     };
   }
 
@@ -122,14 +132,19 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
 
   /** Creates or upgrades the tables. Without DDL privileges, or on a standby, it succeeds if version 1 is in place. */
   prepare(): Promise<void> {
-    return prepareSchema(this.#query, this.#prepareOptions);
+    return this.#prepare();
+  }
+
+  /** Returns the connection that is reserved for lease renewals to the pool. */
+  disconnect(): void {
+    this.#connection.disconnect();
   }
 }
 
 /**
  * Creates a coordinator on PostgreSQL, using your `pg` or postgres.js pool. It works behind a pooler in transaction
- * mode, opens no connections of its own, and holds none while waiting for a lock. Call `prepare()` to create its
- * tables.
+ * mode and opens no connections of its own. While it holds or waits for locks, it keeps one of the pool's connections.
+ * Call `prepare()` to create its tables.
  *
  * @example
  * const shared = postgres(new pg.Pool());
@@ -150,17 +165,18 @@ export function postgres(given: PostgresClient, options: PostgresOptions = {}): 
   const client = unwrapped(given);
   const own = owning(options?.subscriber);
   if (own !== undefined) for (const name of ['schema', 'prepares'] as const) warnIfInherited(options, name);
-  const engine = new PostgresBackend(client, own === undefined ? options : { ...options, subscriber: own.connect });
-  // A single connection that has ended never comes back: whether the process goes on without is for the application to say.
+  const backend = new PostgresBackend(client, own === undefined ? options : { ...options, subscriber: own.connect });
+  // A single connection never recovers, so the application must decide whether its error ends the process.
   const pool = has(client, 'totalCount') ? client : undefined;
-  const ears = hearErrors(pool, options.subscriber);
+  routeWarnings(options, pool, options.subscriber);
+  const errorListener = listenForErrors(pool, options.subscriber);
   return new Coordinator(
-    engine,
+    backend,
     options.env ?? processEnv(),
     {
       [Symbol.dispose]() {
         own?.[Symbol.dispose]();
-        ears[Symbol.dispose]();
+        errorListener[Symbol.dispose]();
       },
     },
     options,

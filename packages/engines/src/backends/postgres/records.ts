@@ -1,30 +1,18 @@
 /** Records and logs in tables. A write `under` a lease locks that lease's row in the same statement, as the guard of a transaction does. */
 
-import type { Fence, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
+import type { Fence, RecordStore, StoredRecord } from '../../ports/backend.ts';
 import { type PutResult, putResult } from '../../ports/put-result.ts';
-import { inProgress, leaseLost } from '../../runtime/errors/engine-error.ts';
-import { bytesOf, digitsOf, isNull, type Query, type Row } from './client.ts';
+import { inProgress } from '../../runtime/errors/engine-error.ts';
+import type { Query } from './client.ts';
+import { bytesOf, hexOf } from './driver/rows.ts';
+import { checkFence, fenceParams, whileHeld } from './fencing.ts';
 import { BEGUN, beginning, END, GROWN } from './expressions.ts';
 import type { Tables } from './schema.ts';
 
-/** `with held as (…)`: one row if the lease is held, or if none is asked for. `n`: the number of its first parameter. */
-const held = ({ lease, impatient }: Tables, n: number): string => `held as materialized (
-  select 1 from ${lease} where name = $${n} and token = $${n + 1}::bigint and owner is not null for key share
-), may as materialized (select 1 where ${impatient} and ($${n}::text is null or exists (select from held)))`;
-
-const fenceOf = (under: Fence | undefined): unknown[] => [under?.name ?? null, String(under?.token ?? 0n)];
-
-function checked(rows: readonly Row[], under: Fence | undefined): Row {
-  const [row] = rows;
-  if (row?.['may'] === true) return row;
-  // Without a lease to judge, every write may.
-  throw leaseLost(under!);
-}
-
 /** Whether there is a table for the ends of records, which `prepare` of earlier versions did not create. Until there is, each new record asks again. */
-export type HasEnds = (query: Query) => Promise<boolean>;
+export type HasExpiryTable = (query: Query) => Promise<boolean>;
 
-export function hasEndsIn({ expiry }: Tables): HasEnds {
+export function expiryTableCheck({ expiry }: Tables): HasExpiryTable {
   let isThere = false;
   return async (query) => {
     isThere ||= (await query('select to_regclass($1) is not null as done', [expiry]))[0]?.['done'] === true;
@@ -62,20 +50,20 @@ export class PostgresRecords implements RecordStore {
   readonly #sweep: string;
   readonly #removeIfOver: string;
   readonly #isOver: string;
-  readonly #hasEnds: HasEnds;
+  readonly #hasExpiryTable: HasExpiryTable;
   #sweepsOwed = 0;
 
-  /** `hasEnds`: one for all that are made of the same tables. `outside`: for those of a transaction, the same on a pool. */
-  constructor(query: Query, tables: Tables, hasEnds: HasEnds, outside?: PostgresRecords) {
+  /** `hasExpiryTable`: one for all that are made of the same tables. `outside`: for those of a transaction, the same on a pool. */
+  constructor(query: Query, tables: Tables, hasExpiryTable: HasExpiryTable, outside?: PostgresRecords) {
     const { record, expiry, impatient } = tables;
     this.#outside = outside;
     this.#query = query;
     this.#record = record;
-    this.#hasEnds = hasEnds;
+    this.#hasExpiryTable = hasExpiryTable;
     const written = (
       statement: string,
       also = '',
-      may = held(tables, 4),
+      may = whileHeld(tables, 4),
     ): string => `with ${may}, written as (${statement} returning rev)${also}
 select exists (select from may) as may, (select rev::text from written) as rev`;
     // Named, it fails without its key; but also, rarely, beside a `reindex concurrently`, which would end a transaction.
@@ -167,12 +155,12 @@ select exists (select from removed) as done, not exists (select from due)
     const isNew = ifRevision === 0n;
     // Within a transaction the two are one step anyway.
     const mayEnd = typeof expiry === 'number' && value !== undefined && this.#outside === undefined;
-    const end = mayEnd && (await this.#hasEnds(this.#query)) ? [expiry] : [];
+    const end = mayEnd && (await this.#hasExpiryTable(this.#query)) ? [expiry] : [];
     // Removing what should not be there changes nothing: only a lease is to be judged.
     if (!(isNew && value === undefined) || under !== undefined) {
       const statement = end.length > 0 ? this.#ending(isNew) : await this.#writing(value, isNew);
-      const parameters = [key, value ? digitsOf(value) : null, String(ifRevision), ...fenceOf(under), ...end];
-      const { rev } = checked(await this.#query(statement, parameters), under);
+      const parameters = [key, value ? hexOf(value) : null, String(ifRevision), ...fenceParams(under), ...end];
+      const { rev } = checkFence(await this.#query(statement, parameters), under);
       if (typeof rev === 'string') return putResult(true, value === undefined ? 0n : BigInt(rev), end[0]);
     }
     const revision = (await this.get(key))?.revision ?? 0n;
@@ -181,15 +169,15 @@ select exists (select from removed) as done, not exists (select from due)
 
   async #writing(value: Uint8Array | undefined, isNew: boolean): Promise<string> {
     const { insert, insertAnew, update, remove } = this.#statements;
-    return value === undefined ? remove : !isNew ? update : (await this.#hasEnds(this.#query)) ? insertAnew : insert;
+    return value === undefined ? remove : !isNew ? update : (await this.#hasExpiryTable(this.#query)) ? insertAnew : insert;
   }
 
   /** Whether a new record was stored. Undefined, and nothing is, when the transaction is not the one that has `BEGUN` then. */
   async addWithin(begun: string, key: string, value: Uint8Array): Promise<boolean | undefined> {
     const { add, addAnew } = this.#statements;
-    const [row] = await this.#query((await this.#hasEnds(this.#query)) ? addAnew : add, [
+    const [row] = await this.#query((await this.#hasExpiryTable(this.#query)) ? addAnew : add, [
       key,
-      digitsOf(value),
+      hexOf(value),
       '0',
       begun,
     ]);
@@ -208,39 +196,5 @@ select exists (select from removed) as done, not exists (select from due)
       bounds,
     );
     return rows.map(({ key, rev }) => ({ key: key as string, revision: BigInt(rev as string) }));
-  }
-}
-
-export class PostgresLogs implements LogStore {
-  readonly #query: Query;
-  readonly #append: string;
-  readonly #read: string;
-  readonly #remove: string;
-
-  constructor(query: Query, tables: Tables) {
-    const { log } = tables;
-    this.#query = query;
-    this.#append = `with ${held(tables, 4)}, written as (
-  insert into ${log} (log, pos, entry) select $1, $2::bigint, decode($3::text, 'hex') from may
-  where $2::bigint = 0 or exists (select from ${log} where log = $1 and pos = $2::bigint - 1)
-  on conflict do nothing returning pos)
-select exists (select from may) as may, (select 1 from written) as done`;
-    this.#remove = `with ${held(tables, 2)}, removed as (delete from ${log} where log = $1 and exists (select from may))
-select exists (select from may) as may`;
-    this.#read = `select entry from ${log} where log = $1 and pos >= $2::bigint order by pos limit $3::bigint`;
-  }
-
-  async append(log: string, position: bigint, entry: Uint8Array, under?: Fence): Promise<boolean> {
-    const rows = await this.#query(this.#append, [log, String(position), digitsOf(entry), ...fenceOf(under)]);
-    return !isNull(checked(rows, under)['done']);
-  }
-
-  async remove(log: string, under?: Fence): Promise<void> {
-    checked(await this.#query(this.#remove, [log, ...fenceOf(under)]), under);
-  }
-
-  async read(log: string, from: bigint, limit: number): Promise<readonly Uint8Array[]> {
-    const rows = await this.#query(this.#read, [log, String(from), limit]);
-    return rows.map(({ entry }) => bytesOf(entry));
   }
 }

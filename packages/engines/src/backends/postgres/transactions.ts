@@ -12,18 +12,11 @@ import { type EngineEnv, withTimeout } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { has } from '../sql/pool.ts';
 import { Loan, lend } from '../sql/transaction-scope.ts';
-import {
-  asked,
-  codeOf,
-  expectCommitted,
-  isInTransaction,
-  type PgClient,
-  type PostgresClient,
-  type Query,
-  queryOf,
-  queryWithin,
-  saysReadOnly,
-} from './client.ts';
+import { type PgClient, type PostgresClient, type Query, queryOf } from './client.ts';
+import { isInTransaction, queryWithin } from './driver/in-transaction.ts';
+import { expectCommitted } from './driver/rows.ts';
+import { isInFailedTransaction, isNotQueryable, isReadOnly, translatingErrors } from './errors.ts';
+import type { Warnings } from '../../runtime/warnings.ts';
 import { type PostgresJs, withPostgresJs } from './driver/postgres-js-transaction.ts';
 import { BEGUN } from './expressions.ts';
 import type { PostgresRecords } from './records.ts';
@@ -49,21 +42,26 @@ const SCHEMA = `(pg_identify_object('pg_class'::regclass, $2::text::regclass, 0)
 /** Locks are of the whole database: so that of a name is called after the schema in which the table is, whether that was said or is found by `search_path`. Earlier builds spelled it so. */
 const CLAIMED = `concat('"' || nullif(btrim(${SCHEMA}, '"'), 'public') || '".', 'quorate_record ', $1::text)`;
 
+export interface TransactionOptions {
+  readonly env: EngineEnv;
+  readonly warnings: Warnings;
+  readonly client: PostgresClient;
+  /** Claims are scoped to this table, so that schemas do not share keys. */
+  readonly recordTable: string;
+  readonly recordsIn: (tx: PostgresClient) => PostgresRecords;
+}
+
 export class PostgresTransactions implements Transactions<PostgresClient> {
   readonly #client: PostgresClient;
   readonly #env: EngineEnv;
+  readonly #warnings: Warnings;
   readonly #record: string;
   /** As of their last claim. */
   readonly #known = new WeakMap<PostgresClient, Known>();
   readonly #recordsIn: (tx: PostgresClient) => PostgresRecords;
 
-  /** `record`: the table. Names in one are not those in another. */
-  constructor(
-    env: EngineEnv,
-    client: PostgresClient,
-    record: string,
-    recordsIn: (tx: PostgresClient) => PostgresRecords,
-  ) {
+  constructor({ env, warnings, client, recordTable: record, recordsIn }: TransactionOptions) {
+    this.#warnings = warnings;
     this.#env = env;
     this.#recordsIn = recordsIn;
     this.#client = client;
@@ -77,7 +75,7 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
 
   run<T>(work: TransactionWork<PostgresClient, T>): Promise<T> {
     const { client } = this;
-    if (has(client, 'begin')) return withPostgresJs(client as PostgresJs, work);
+    if (has(client, 'begin')) return withPostgresJs(client as PostgresJs, work, this.#warnings);
     if (has(client, 'totalCount')) return withPool(this.#env, client as unknown as PgPool, work);
     const message =
       'a single connection supports only one transaction at a time: pass the pool itself to postgres(), not a wrapper, or pass your transaction as tx';
@@ -91,7 +89,7 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
   or current_setting('transaction_read_only')::boolean or not has_table_privilege($2::text, 'insert') as doubtful,
   current_setting('synchronous_standby_names') <> ''
   and not current_setting('transaction_read_only')::boolean and has_table_privilege($2::text, 'update') as synchronous`;
-    const [row] = await queryWithin(tx)(statement, [name, this.#record]);
+    const [row] = await queryWithin(tx, this.#warnings)(statement, [name, this.#record]);
     const { done, begun, doubtful, synchronous } = row ?? {};
     this.#known.set(tx, { begun: begun as string, isDoubtful: doubtful === true, isSynchronous: synchronous === true });
     return done === true;
@@ -100,7 +98,7 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
   /** The lock of a row is written to the server's log, behind that row. */
   async confirm(tx: PostgresClient, name: string): Promise<void> {
     if (!this.#known.get(tx)!.isSynchronous) return;
-    await queryWithin(tx)(`select 1 as done from ${this.#record} where key = $1 for key share skip locked`, [name]);
+    await queryWithin(tx, this.#warnings)(`select 1 as done from ${this.#record} where key = $1 for key share skip locked`, [name]);
   }
 
   add(tx: PostgresClient, name: string, value: Uint8Array): Promise<boolean> {
@@ -110,7 +108,7 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
   async pin(tx: PostgresClient, name: string): Promise<Pinned> {
     const { begun } = this.#known.get(tx)!;
     // Of a client that does not tell, it would else be known only after the work.
-    if (!isInTransaction(tx) && (await queryWithin(tx)(`select ${BEGUN} as begun`))[0]?.['begun'] !== begun)
+    if (!isInTransaction(tx) && (await queryWithin(tx, this.#warnings)(`select ${BEGUN} as begun`))[0]?.['begun'] !== begun)
       throw anotherTransaction();
     return { add: (value) => this.#add(tx, begun, name, value) };
   }
@@ -125,7 +123,7 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
   async latest(tx: PostgresClient, name: string): Promise<undefined> {
     const { isDoubtful, begun } = this.#known.get(tx)!;
     if (!isDoubtful) return;
-    const query = queryWithin(tx);
+    const query = queryWithin(tx, this.#warnings);
     await query(
       `insert into ${this.#record} (key, value, rev) select $1, '', 0 where ${BEGUN} = $2 on conflict do nothing`,
       [name, begun],
@@ -139,13 +137,13 @@ async function begin(query: Query): Promise<void> {
   try {
     await query('begin');
   } catch (error) {
-    if (codeOf(Object(error).cause) !== '25P02') throw error;
+    if (!isInFailedTransaction(error)) throw error;
     await query('rollback; begin');
   }
 }
 
 async function withPool<T>(env: EngineEnv, pool: PgPool, work: TransactionWork<PostgresClient, T>): Promise<T> {
-  const client = await asked(() => pool.connect());
+  const client = await translatingErrors(() => pool.connect());
   const query = queryOf(client, 'client');
   const loan = new Loan();
   // The query that finds it broken does not say why; an event that nobody hears would end the process.
@@ -162,13 +160,13 @@ async function withPool<T>(env: EngineEnv, pool: PgPool, work: TransactionWork<P
   try {
     await begin(query);
     result = await work(lend(loan, client, ['query']), loan).finally(loan.end);
-    expectCommitted(await asked(() => client.query('commit')));
+    expectCommitted(await translatingErrors(() => client.query('commit')));
   } catch (error) {
     // A connection that only reads, or cannot even roll back, is of no use to the next one. One that is only slow keeps its place: its session would wait on beside a new one.
     const rollBack = (): Promise<unknown> => query('rollback');
     const rolledBack = loan.hadCursor ? withTimeout(env, ROLLBACK_MS, 'rolling back', rollBack) : rollBack();
-    await undoing(env, () => rolledBack.then(() => giveBack(saysReadOnly(error) ? error : undefined), giveBack));
-    if (ending !== undefined && error instanceof Error && error.message.endsWith('is not queryable'))
+    await undoing(env, () => rolledBack.then(() => giveBack(isReadOnly(error) ? error : undefined), giveBack));
+    if (ending !== undefined && isNotQueryable(error))
       error.message += `: ${reasonOf(ending)}`;
     throw error;
   }

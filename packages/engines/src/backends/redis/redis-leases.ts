@@ -3,7 +3,7 @@
 import { allHeld } from '../../ports/all-held.ts';
 import type { AcquireRequest, AcquireResult, HeldLease, LeaseStore } from '../../ports/backend.ts';
 import { Awaited } from '../support/contended-leases.ts';
-import { TURN_MISSED_MS, TURN_MS, type Turns } from '../support/release-subscription.ts';
+import { TURN_MISSED_MS, TURN_MS, type ReleaseSubscription } from '../support/release-subscription.ts';
 import { type Run, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';
 
@@ -110,10 +110,10 @@ export class RedisLeases implements LeaseStore {
   readonly #hadWaiters = new Awaited();
   /** Attempts that have been refused and are waiting. */
   readonly #standing = new Awaited();
-  readonly #turns: Turns | undefined;
+  readonly #turns: ReleaseSubscription | undefined;
   readonly released?: NonNullable<LeaseStore['released']>;
 
-  constructor(run: Run, keys: Keys, turns?: Turns) {
+  constructor(run: Run, keys: Keys, turns?: ReleaseSubscription) {
     this.#run = run;
     this.#keys = keys;
     this.#turns = turns;

@@ -4,7 +4,7 @@ import { type EventEmitter, errorMonitor } from 'node:events';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { stateOf } from '../../runtime/process/shared-state.ts';
 import { warningsAbout } from '../support/client-warnings.ts';
-import { type Subscribe, Turns } from '../support/release-subscription.ts';
+import { type Subscribe, ReleaseSubscription } from '../support/release-subscription.ts';
 import { ConnectionFaults } from './connection-faults.ts';
 
 /** A connection from `duplicate()` of ioredis. */
@@ -28,7 +28,7 @@ export type RedisSubscriber = IoredisSubscriber | NodeRedisSubscriber;
 class SubscriberState {
   reconnect: Promise<void> | undefined;
   handshake: Promise<void> | undefined;
-  readonly subscriptions = new Map<string, Turns>();
+  readonly subscriptions = new Map<string, ReleaseSubscription>();
   /** The receiver of each channel's messages, with ioredis. */
   readonly receivers = new Map<string, (attempt: string) => void>();
 }
@@ -108,10 +108,10 @@ export function subscribeWith(subscriber: IoredisSubscriber, channel: string): P
 
 const HANDSHAKE_ENDS = ['ready', 'close', 'end'];
 
-export function turnsOn(subscriber: RedisSubscriber, channel: string): Turns {
+export function turnsOn(subscriber: RedisSubscriber, channel: string): ReleaseSubscription {
   const subscribe = subscribeBy(subscriber, channel);
   const all = stateOf(subscriber, SubscriberState).subscriptions;
-  const turns = all.get(channel) ?? new Turns(subscribe);
+  const turns = all.get(channel) ?? new ReleaseSubscription(subscribe);
   all.set(channel, turns);
   // The application may have closed and reopened the connection since.
   turns.doubt();

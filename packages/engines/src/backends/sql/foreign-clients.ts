@@ -1,17 +1,20 @@
-/** Clients that have a `query`, but none that takes our statements. What they throw would pass for an outage. */
+/** Recognises clients whose `query` method cannot run Quorate's statements. Their errors would look like an outage. */
 import { invalid } from '../../runtime/errors/engine-error.ts';
 
-const BY_METHODS: Readonly<Record<string, readonly string[]>> = {
+const METHODS_BY_LIBRARY: Readonly<Record<string, readonly string[]>> = {
   Sequelize: ['getQueryInterface', 'getDialect'],
   '@databases': ['addPostCommitStep', 'queryStream'],
 };
 
-export const OF_AN_ORM = ' (with an ORM, pass its underlying driver connection)';
+export const ORM_ADVICE = ' (with an ORM, pass its underlying driver connection)';
 
-/** Its query, if it is one. Not refused at once: a program that only sends within its own transactions never asks it. */
-export function refusalOf(client: unknown, what: string, wanted: string): (() => Promise<never>) | undefined {
-  const [name] =
-    Object.entries(BY_METHODS).find(([, methods]) => methods.every((each) => each in Object(client))) ?? [];
-  if (name === undefined) return undefined;
-  return () => Promise.reject(invalid(`${what} must come from ${wanted}, not from ${name}${OF_AN_ORM}`));
+/**
+ * Returns a query function that always rejects, if `client` is such a client. It does not throw, because a program that
+ * only calls `send()` in its own transactions never uses the client.
+ */
+export function rejectingQueryFor(client: unknown, what: string, wanted: string): (() => Promise<never>) | undefined {
+  const [library] =
+    Object.entries(METHODS_BY_LIBRARY).find(([, methods]) => methods.every((each) => each in Object(client))) ?? [];
+  if (library === undefined) return undefined;
+  return () => Promise.reject(invalid(`${what} must come from ${wanted}, not from ${library}${ORM_ADVICE}`));
 }

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
-import { obstacleOf, takesMaxOn } from './pool.ts';
+import { describeExhaustion, saturatingRequests } from './pool.ts';
 
 const pg = (idleCount: number, waitingCount: number, max = 2) => ({ idleCount, waitingCount, options: { max } });
 const mysql2 = (free: number, waiting: number, connectionLimit = 2) => ({
@@ -15,8 +15,8 @@ test.each([
   ['mysql2', mysql2(0, 1), mysql2(0, 0), mysql2(1, 1)],
   ['mysql2/promise', { pool: mysql2(0, 1) }, { pool: mysql2(0, 0) }, { pool: mysql2(1, 1) }],
 ])('a pool of %s is an obstacle when somebody waits for one of its connections', (_what, full, ...others) => {
-  expect(obstacleOf(full)).toContain('none of the 2 connections');
-  for (const each of [...others, { options: { max: 1 } }]) expect(obstacleOf(each)).toBeUndefined();
+  expect(describeExhaustion(full)).toContain('none of the 2 connections');
+  for (const each of [...others, { options: { max: 1 } }]) expect(describeExhaustion(each)).toBeUndefined();
 });
 
 test('a job that loses its lease while the pool has no connection is one warning, and one that ends in order is none', () =>
@@ -34,5 +34,5 @@ test('a job that loses its lease while the pool has no connection is one warning
   }));
 
 test('a single connection is asked as little as the smallest pool, and a client of unknown size as a usual one', () => {
-  expect([{ connectionParameters: {} }, { threadId: 1 }, pg(0, 0, 1), {}].map(takesMaxOn)).toEqual([16, 16, 16, 40]);
+  expect([{ connectionParameters: {} }, { threadId: 1 }, pg(0, 0, 1), {}].map(saturatingRequests)).toEqual([16, 16, 16, 40]);
 });

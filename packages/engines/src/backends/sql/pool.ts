@@ -1,16 +1,17 @@
-/** What pools of the application say of their connections, by their shapes. A lock is renewed over one of them: so one must be free now and then. */
+/** Reads the size and state of the application's pool. Drivers are recognised by their fields, and never imported. */
 import type { PoolLimits } from '../../ports/backend.ts';
+import { stateOf } from '../../runtime/process/shared-state.ts';
 
 interface PgPool {
   readonly totalCount?: number;
   readonly idleCount?: number;
   readonly waitingCount?: number;
-  /** Of postgres.js too. */
+  /** postgres.js has this field too. */
   readonly options?: { readonly max?: number; readonly max_pipeline?: number; readonly prepare?: boolean };
 }
 
 interface MysqlPool {
-  /** That of `mysql2`, within the one of `mysql2/promise`. */
+  /** The callback pool inside a pool of `mysql2/promise`. */
   readonly pool?: Pool;
   readonly config?: { readonly connectionLimit?: number };
   readonly _allConnections?: { readonly length: number };
@@ -20,76 +21,81 @@ interface MysqlPool {
 
 type Pool = PgPool & MysqlPool;
 
-/** Like `in`, also through a `Proxy` that opens its pool at first use, and hands on only what is read. */
+/** Like `in`, but also works on a `Proxy` that creates its pool on first use and forwards only reads. */
 export const has = (client: object, name: string): boolean => name in client || Reflect.get(client, name) !== undefined;
 
-/** Undefined: there is no bound, or it is not known. */
-function connectionsMax(client: unknown): number | undefined {
+/** The size of the pool. Undefined if it is unlimited or unknown. */
+export function connectionsMax(client: unknown): number | undefined {
   const { pool, config, options } = client as Pool;
   return (pool?.config ?? config)?.connectionLimit || options?.max;
 }
 
-/** Enough to keep all its connections busy. */
-export function takesMaxOn(client: unknown): number {
-  // A `pg.Client`, and a connection of `mysql2`.
+/** Whether the pool has a single connection, on which the application may have begun a transaction. */
+export const hasOnlyOne = (client: unknown): boolean => connectionsMax(client) === 1;
+
+/** The number of concurrent requests that keeps all of the client's connections busy. */
+export function saturatingRequests(client: unknown): number {
+  // These fields identify a `pg.Client` and a connection of `mysql2`.
   const isSingle = ['connectionParameters', 'threadId'].some((field) => field in Object(client));
   return 4 * Math.max(4, isSingle ? 1 : (connectionsMax(client ?? {}) ?? 10));
 }
 
-/** A large pool may lead to a pooler that has few connections. */
-const QUESTIONS_MIN_MAX = 40;
+/** The upper bound of `minInFlight`. A large pool may lead to a pooler with few server connections. */
+const MIN_IN_FLIGHT_MAX = 40;
+/** Transactions leave one connection for lease renewals, and one for the queries that their callbacks send. */
+const NOT_FOR_TRANSACTIONS = 2;
 
-const uses = new WeakMap<object, PoolLimits>();
-
-/** A quick pool may become slow with all that it was given. Where its queue is long with other work, limits may have half of it. */
-function useOf(client: object, prepares: boolean): PoolLimits {
-  const minInFlight = Math.min(QUESTIONS_MIN_MAX, takesMaxOn(client));
-  // postgres.js sends prepared statements without waiting for those before.
-  const { max_pipeline = 0, prepare } = (client as Pool).options ?? {};
-  const each = Math.max(2, prepares && prepare !== false ? max_pipeline : 0);
-  const most = Math.max(4 * minInFlight, each * (connectionsMax(client) ?? 0));
-  return {
-    minInFlight,
-    connectionsMax: connectionsMax(client),
-    maxInFlight: () => Math.max(most, waitingIn(client) / 2),
-    spareConnections: () => spareConnections(client),
-  };
+/** Returns the same object for all backends on one client. The first call's `prepares` counts. */
+export function poolLimitsOf(client: object, prepares: boolean = false): PoolLimits {
+  return stateOf(client, poolLimitsOf, (): PoolLimits => {
+    const size = connectionsMax(client);
+    const minInFlight = Math.min(MIN_IN_FLIGHT_MAX, saturatingRequests(client));
+    // postgres.js pipelines prepared statements.
+    const { max_pipeline = 0, prepare } = (client as Pool).options ?? {};
+    const perConnection = Math.max(2, prepares && prepare !== false ? max_pipeline : 0);
+    // The bound exists because a fast pool can turn slow while it still has all those requests.
+    const maxInFlight = Math.max(4 * minInFlight, perConnection * (size ?? 0));
+    return {
+      minInFlight,
+      connectionsMax: size,
+      transactionsMax: size && Math.max(1, size - NOT_FOR_TRANSACTIONS),
+      // If other work has filled the pool's queue, rate limits may occupy half of it.
+      maxInFlight: () => Math.max(maxInFlight, waitingIn(client) / 2),
+      spareConnections: () => spareConnections(client),
+    };
+  });
 }
 
 /** See {@link PoolLimits.spareConnections}. Only the pools of `pg` and `mysql2` report their state. */
-function spareConnections(client: Pool): number | undefined {
+export function spareConnections(client: Pool): number | undefined {
   const { totalCount, idleCount, _allConnections, _freeConnections } = client.pool ?? client;
   const [max, open] = [connectionsMax(client), totalCount ?? _allConnections?.length];
   if (max === undefined || open === undefined) return undefined;
   return max - open + (idleCount ?? _freeConnections?.length ?? 0) - waitingIn(client);
 }
 
-/** For a connection; 0 where it does not say. */
+/** The number of requests that wait for a connection, or 0 if the driver does not report it. */
 function waitingIn(client: unknown): number {
   const { pool, waitingCount } = client as Pool;
   return waitingCount ?? (pool ?? (client as Pool))._connectionQueue?.length ?? 0;
 }
 
-/** For the limits on that client: `query`, with its answers counted. */
-export function metered<Asked extends unknown[], Answer>(
+/** Wraps `query` for the rate limiters, so that each response is reported to the pool's `onAnswer`. */
+export function metered<Arguments extends unknown[], Result>(
   client: object,
-  query: (...asked: Asked) => Promise<Answer>,
+  query: (...args: Arguments) => Promise<Result>,
   prepares: boolean = false,
-): { query: (...asked: Asked) => Promise<Answer>; pool: PoolLimits } {
-  const pool = uses.get(client) ?? useOf(client, prepares);
-  uses.set(client, pool);
-  const count = (answer: Answer): Answer => {
+): { query: (...args: Arguments) => Promise<Result>; pool: PoolLimits } {
+  const pool = poolLimitsOf(client, prepares);
+  const report = (result: Result): Result => {
     pool.onAnswer?.();
-    return answer;
+    return result;
   };
-  return { pool, query: (...asked) => query(...asked).then(count) };
+  return { pool, query: (...args) => query(...args).then(report) };
 }
 
-/** Whether it has one connection only, on which the application may have begun a transaction. */
-export const hasOnlyOne = (client: unknown): boolean => connectionsMax(client) === 1;
-
-/** Why nothing can be asked over that client at this moment, as far as it says. */
-export function obstacleOf(client: unknown): string | undefined {
+/** Describes the pool for an error message if requests are waiting for a connection. Otherwise undefined. */
+export function describeExhaustion(client: unknown): string | undefined {
   const { pool, idleCount } = client as Pool;
   const { _freeConnections: free } = pool ?? (client as Pool);
   if (waitingIn(client) === 0 || (idleCount ?? free?.length ?? 0) > 0) return undefined;

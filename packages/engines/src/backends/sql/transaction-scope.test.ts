@@ -1,7 +1,6 @@
 import { expect, test, vi } from 'vitest';
-import { processEnv } from '../../runtime/process/process-env.ts';
 import { mysql } from '../mysql/index.ts';
-import { PostgresTransactions } from '../postgres/transactions.ts';
+import { PostgresBackend } from '../postgres/index.ts';
 import { Loan, lend } from './transaction-scope.ts';
 
 /** A pool of one connection, as `pg` has it. */
@@ -20,9 +19,7 @@ const poolOf = (asked: string[]) => {
 
 test('a query that nobody awaited is refused once its transaction has ended, since the connection is somebody else’s by then', async () => {
   const asked: string[] = [];
-  const transactions = new PostgresTransactions(processEnv(), poolOf(asked), 'record', () =>
-    expect.fail('nothing is stored'),
-  );
+  const { transactions } = new PostgresBackend(poolOf(asked));
   const tx = await transactions.run(async (own) => {
     await (own as ReturnType<typeof poolOf>).query('in time');
     return own as ReturnType<typeof poolOf>;

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
-import { Turns } from './release-subscription.ts';
+import { ReleaseSubscription } from './release-subscription.ts';
 
 interface Listening {
   hear(attempt: string): void;
   ended(): void;
 }
 
-function listened(): { readonly turns: Turns; readonly all: Listening[] } {
+function listened(): { readonly turns: ReleaseSubscription; readonly all: Listening[] } {
   const all: Listening[] = [];
-  const turns = new Turns(async (hear, ended) => all.push({ hear, ended }));
+  const turns = new ReleaseSubscription(async (hear, ended) => all.push({ hear, ended }));
   return { turns, all };
 }
 

@@ -1,107 +1,119 @@
-/** Who waits for a lease is told when it is its turn, over a connection that only listens. */
+/** Notifies a waiter when a lease has been handed to it, over a connection that listens for such messages. */
 import { reasonOf } from '@quorate/patterns/base';
 import { LruMap } from '@quorate/patterns/resilience';
 import { Notifier } from '../../runtime/async/notifier.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
+import { Warnings } from '../../runtime/warnings.ts';
 
 /**
- * Begins to listen: `hear` gets the attempt whose turn it is. `ended` says that no more comes, as when the connection has broken. Called again after that, and after a
- * rejection.
+ * Starts listening, and calls `notify` with each attempt whose turn has come. Calls `ended` when no more messages will
+ * arrive, for example because the connection broke. It is called again after that, and after a rejection.
  */
-export type Subscribe = (hear: (attempt: string) => void, ended: () => void) => Promise<unknown>;
+export type Subscribe = (notify: (attempt: string) => void, ended: () => void) => Promise<unknown>;
 
-/** Within that time who is told of its turn must answer; then it is anybody's. */
+/** A notified waiter must accept the lease within this time. After that, any process can acquire it. */
 export const TURN_MS = 250;
-/** A message may get lost, and the first in line may have gone: so those behind it ask, too. */
+/** Subscribed waiters still poll at this interval, because a message may be lost or the first waiter may be dead. */
 export const TURN_MISSED_MS = 500;
-/** Who hears nothing must ask at least once within its turn. */
-const DEAF_MS = 0.6 * TURN_MS;
+/** A waiter that receives no notifications must poll at least once per turn. */
+const UNNOTIFIED_POLL_MS = 0.6 * TURN_MS;
 
-/** So many of the last messages are kept for who begins to listen a moment late. Most are for other processes. */
+/** This many recent messages are kept for waiters that start listening a moment late. */
 const EARLY_MAX = 1000;
 
-/** After a failure, however many wait: each attempt may be a login. */
-const AGAIN_MS = 500;
-/** In a row. */
-const FAILURES_TOLD = 20;
+/** The minimum time between two attempts to subscribe after a failure. Each attempt may be a login. */
+const RETRY_MS = 500;
+const FAILURES_BEFORE_WARNING = 20;
 
-export class Turns {
-  readonly #bells = new Notifier();
+export interface SubscriptionOptions {
+  /** Enables the delay after a failure. Without it, every waiter makes its own attempt. */
+  readonly clock?: EngineEnv['clock'];
+  /** Receives a warning if subscribing keeps failing. Defaults to the process. */
+  readonly warnings?: Pick<Warnings, 'emit'>;
+}
+
+export class ReleaseSubscription {
+  readonly #notifier = new Notifier();
   readonly #subscribe: Subscribe;
   readonly #clock: EngineEnv['clock'] | undefined;
+  readonly #warnings: Pick<Warnings, 'emit'>;
   readonly #early = new LruMap<true>(EARLY_MAX);
   #subscribed: Promise<unknown> | undefined;
   #isLive = false;
-  #isDeaf = false;
-  #failures = 0;
-  #failed: { readonly error: unknown; readonly at: number } | undefined;
+  #hasMissedTurn = false;
+  #consecutiveFailures = 0;
+  #lastFailure: { readonly error: unknown; readonly at: number } | undefined;
 
-  /** `clock`: where an attempt is dear. Without it, each who waits may make one. */
-  constructor(subscribe: Subscribe, clock?: EngineEnv['clock']) {
+  constructor(subscribe: Subscribe, { clock, warnings = new Warnings() }: SubscriptionOptions = {}) {
     this.#subscribe = subscribe;
     this.#clock = clock;
+    this.#warnings = warnings;
   }
 
-  /** Whether who is refused from now on will hear of its turn, as far as one knows. */
+  /** Whether a waiter that is refused from now on will be notified, as far as is known. */
   get isLive(): boolean {
     return this.#isLive;
   }
 
-  /** After which who waits asks again, at the latest. */
+  /** The longest time between two polls of a waiter. */
   get pauseMaxMs(): number {
-    return this.#isDeaf ? DEAF_MS : TURN_MISSED_MS;
+    return this.#hasMissedTurn ? UNNOTIFIED_POLL_MS : TURN_MISSED_MS;
   }
 
-  /** A waiter has lost its place in the line: the connection may be silent, or lead through a pooler. */
+  /** Reports that a waiter has lost its queue position. The connection may be dead, or lead through a pooler. */
   missed(): void {
-    this.#isDeaf = true;
+    this.#hasMissedTurn = true;
   }
 
-  /** The next who waits subscribes again, with the same `hear`. */
+  /** Makes the next waiter subscribe again, with the same `notify` function. */
   doubt(): void {
     this.#subscribed = undefined;
   }
 
-  /** Yields when it is the turn of `attempt`. Subscribes with the first who waits, and again only after that has failed or ended. */
-  async *of(attempt: string, signal: AbortSignal): AsyncGenerator<void, void> {
-    if (this.#failed !== undefined && this.#clock!.monotonic() - this.#failed.at < AGAIN_MS) throw this.#failed.error;
+  /** Subscribes, unless an earlier call has done so and that subscription has not ended. */
+  async start(): Promise<void> {
+    const failure = this.#lastFailure;
+    if (failure !== undefined && this.#clock!.monotonic() - failure.at < RETRY_MS) throw failure.error;
     this.#subscribed ??= this.#begin();
     await this.#subscribed;
+  }
+
+  /** Yields whenever it is the turn of `attempt`. Ends with the subscription. */
+  async *of(attempt: string, signal: AbortSignal): AsyncGenerator<void, void> {
+    await this.start();
     if (this.#early.delete(attempt)) yield;
-    yield* this.#bells.listen(attempt, signal);
+    yield* this.#notifier.listen(attempt, signal);
   }
 
   async #begin(): Promise<void> {
     let isOver = false;
     const ended = (): void => {
-      // A connection may say so twice, and there may be another one by then.
+      // A connection can report its end twice, and it may have been replaced by the second time.
       if (isOver) return;
       isOver = true;
       this.#subscribed = undefined;
       this.#isLive = false;
-      this.#bells.end();
+      this.#notifier.end();
     };
     try {
-      await this.#subscribe(this.#hear, ended);
-      this.#isLive = true;
-      this.#failures = 0;
+      await this.#subscribe(this.#notify, ended);
+      this.#isLive = !isOver;
+      this.#consecutiveFailures = 0;
     } catch (error) {
-      // The end of that connection is no news either.
       isOver = true;
       this.#subscribed = undefined;
-      this.#failed = this.#clock && { error, at: this.#clock.monotonic() };
-      if (++this.#failures === FAILURES_TOLD) warnOfDeafness(error);
+      this.#lastFailure = this.#clock && { error, at: this.#clock.monotonic() };
+      if (++this.#consecutiveFailures === FAILURES_BEFORE_WARNING)
+        this.#warnings.emit(
+          'QUORATE_POOL',
+          `cannot subscribe to lock notifications, so waiters will poll and may lose their queue position: ${reasonOf(error)}`,
+        );
       throw error;
     }
   }
 
-  readonly #hear = (attempt: string): void => {
-    this.#isDeaf = false;
-    if (!this.#bells.ring(attempt)) this.#early.set(attempt, true);
+  readonly #notify = (attempt: string): void => {
+    this.#hasMissedTurn = false;
+    if (!this.#notifier.ring(attempt)) this.#early.set(attempt, true);
   };
-}
-
-function warnOfDeafness(error: unknown): void {
-  const message = `cannot subscribe to lock notifications, so waiters will poll and may lose their queue position: ${reasonOf(error)}`;
-  globalThis.process?.emitWarning?.(message, { code: 'QUORATE_POOL' });
 }

@@ -323,7 +323,7 @@ export class LeaseDriver {
     if (attempt.footprint === 'none') attempt.footprint = 'sent';
     let result: AcquireResult | undefined;
     try {
-      result = await this.#leases.acquire({ name, attempt: attempt.id, ttlMs, waits, mayOverlap });
+      result = await this.#leases.acquire({ name, attempt: attempt.id, ttlMs, waits, mayOverlap, renews: true });
       // Even a late response shows that the backend is slow rather than silent.
       this.#limiter.record(0, false);
       return result;

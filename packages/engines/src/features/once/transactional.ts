@@ -80,7 +80,7 @@ export async function onceWithin<Tx>(
   const name = recordName(key);
   const records = context.backend.joined!.records(tx);
   const isMine = await transactions.claim(tx, name);
-  const claimed = { isMine, isNew };
+  const claimed = { isMine, isNew, checksExpiry: retention !== undefined && retention.onRefused === undefined };
   // Read even if another transaction has the claim, because that one may only be replaying the result.
   const found =
     transactions.find?.(tx, name, claimed) ??

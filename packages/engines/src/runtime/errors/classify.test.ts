@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { translated as fromMysql } from '../../backends/mysql/client.ts';
+import { translateError as fromMysql } from '../../backends/mysql/errors.ts';
 import { certificateFault } from '../../backends/net/certificates.ts';
-import { translated as fromPostgres } from '../../backends/postgres/client.ts';
+import { translateError as fromPostgres } from '../../backends/postgres/errors.ts';
 import { reasonOfHttpRefusal } from '../../backends/support/server-refusals.ts';
 import { Coordinator } from '../../coordinator.ts';
 import type { Claim } from '../../features/once/claims.ts';

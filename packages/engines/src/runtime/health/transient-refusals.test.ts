@@ -1,9 +1,9 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { refusal as fromConsul } from '../../backends/consul/client.ts';
-import { translated as fromMysql } from '../../backends/mysql/client.ts';
-import { translated as fromPostgres } from '../../backends/postgres/client.ts';
-import { translated as fromRedis } from '../../backends/redis/client.ts';
+import { translateError as fromMysql } from '../../backends/mysql/errors.ts';
+import { translateError as fromPostgres } from '../../backends/postgres/errors.ts';
+import { translateError as fromRedis } from '../../backends/redis/errors.ts';
 import { Coordinator } from '../../coordinator.ts';
 import { EngineError } from '../errors/engine-error.ts';
 import { TransientRefusals } from './transient-refusals.ts';

@@ -16,9 +16,8 @@ import { stateOf } from '../process/shared-state.ts';
 import { enclosingTransactions, type OpenTransaction, runInside } from '../process/transaction-nesting.ts';
 import { ConcurrencyLimiter } from './concurrency-limiter.ts';
 
-const FOR_QUERIES = 1;
-const FOR_RENEWALS = 1;
-const FOR_NESTING = 1;
+/** Assumed if a pool does not report `transactionsMax`: one connection for queries, and one for lease renewals. */
+const NOT_FOR_TRANSACTIONS = 2;
 
 /** Permission to open one transaction. Dispose of it when the connection is back in the pool. */
 export interface TransactionSlot extends Disposable {
@@ -29,9 +28,8 @@ export interface TransactionSlot extends Disposable {
 const UNLIMITED: TransactionSlot = { run: (callback) => callback(), [Symbol.dispose]() {} };
 
 /** One limiter per nesting depth. A transaction passes through the one for its depth and through all later ones. */
-function limitersFor(env: EngineEnv, connectionsMax: number): ConcurrencyLimiter[] {
-  const usable = connectionsMax - FOR_QUERIES;
-  return [usable - FOR_RENEWALS - FOR_NESTING, usable - FOR_RENEWALS, usable].map(
+function limitersFor(env: EngineEnv, transactionsMax: number): ConcurrencyLimiter[] {
+  return [transactionsMax - 1, transactionsMax, transactionsMax + 1].map(
     // Even on a tiny pool, one chain of nested transactions may use whatever connections there are.
     (limit, depth) => new ConcurrencyLimiter(env, { limit: Math.max(limit, depth + 1) }),
   );
@@ -45,7 +43,7 @@ export async function acquireTransactionSlot(
 ): Promise<TransactionSlot | undefined> {
   const connectionsMax = pool?.connectionsMax;
   if (pool === undefined || connectionsMax === undefined) return UNLIMITED;
-  const limiters = stateOf(pool, limitersFor, () => limitersFor(env, connectionsMax));
+  const limiters = stateOf(pool, limitersFor, () => limitersFor(env, pool.transactionsMax ?? connectionsMax - NOT_FOR_TRANSACTIONS));
   const transaction: OpenTransaction = { pool, outer: enclosingTransactions(), isOpen: true };
   const depth = transaction.outer.filter((each) => each.pool === pool).length;
   const permits: Disposable[] = [];

@@ -1,45 +1,45 @@
-/** Statements that mean something only in a transaction of the application: outside, each would be one of its own, and what it writes would stay. */
-
+/** Runs statements that must be part of the application's transaction. Outside one, their writes would be committed. */
 import { settle } from '../../../runtime/async/settled.ts';
 import { EngineError, invalid } from '../../../runtime/errors/engine-error.ts';
+import { stateOf } from '../../../runtime/process/shared-state.ts';
 import { has } from '../../sql/pool.ts';
 import { isControl } from '../../sql/transaction-scope.ts';
 import { type MysqlClient, type Query, queryOf } from '../client.ts';
+import { isMissingSavepoint, isOutOfRange } from '../errors.ts';
 import { either } from '../expressions.ts';
 
+// Flags of `serverStatus`.
 export const IN_TRANSACTION = 1;
 const AUTOCOMMIT = 2;
-const NO_SUCH_SAVEPOINT = 1305;
-const OUT_OF_RANGE = 1690;
 
 type Command = { readonly sql?: unknown } | null;
 
-/** Of mysql2. */
+/** A connection of the callback API of `mysql2`. */
 interface Connection {
-  /** As the server said with its last answer. Versions before 3.25 do not keep that. */
+  /** The flags of the server's last response. Versions before 3.25 do not have this field. */
   readonly serverStatus?: unknown;
-  /** What is under way, and what waits behind it. */
+  /** The command in flight, and those queued behind it. */
   readonly _command?: Command;
   readonly _commands?: { toArray(): Command[] };
 }
 
-const outside = (): EngineError =>
+const notInTransaction = (): EngineError =>
   invalid('tx must be a connection within a transaction: call getConnection() and then beginTransaction()');
 
 function queryOn(tx: MysqlClient): Query {
-  if (typeof tx === 'object' && tx !== null && has(tx, 'getConnection')) throw outside();
+  if (typeof tx === 'object' && tx !== null && has(tx, 'getConnection')) throw notInTransaction();
   return queryOf(tx, 'tx');
 }
 
-const errnoOf = (error: unknown): unknown => Object(Object(error).cause).errno;
-export const lacksSavepoint = (error: unknown): boolean => errnoOf(error) === NO_SUCH_SAVEPOINT;
-
-/** For `writeWithin`. Outside a transaction it overflows, which is an error in every `sql_mode`. */
+/** An expression for `writeWithin`. Outside a transaction it overflows, which is an error in every `sql_mode`. */
 export const ZERO_IF_WITHIN: string = `(~0 + (${either('@@autocommit > @@in_transaction', 'row_count() < 0')})) = 0`;
 
 /**
- * A write that has `ZERO_IF_WITHIN` among its values, and so is refused by the server itself outside a transaction. MySQL has no variable for that: there the
- * release of a savepoint fails just before. The three statements are handed over at once, so that no deadlock, rollback or savepoint of another branch comes between them.
+ * Runs a write that contains `ZERO_IF_WITHIN`, so that the server itself rejects it outside a transaction. MySQL has no
+ * variable for that state. There, the expression detects that releasing a savepoint has just failed.
+ *
+ * The three statements are queued together, so that no deadlock, rollback or savepoint from concurrent code on the same
+ * connection comes between them.
  */
 export async function writeWithin(tx: MysqlClient, sql: string, values: readonly unknown[]): Promise<void> {
   const query = queryOn(tx);
@@ -50,23 +50,26 @@ export async function writeWithin(tx: MysqlClient, sql: string, values: readonly
   ]);
   if (written.status === 'fulfilled') {
     if (!isOutside(written.value)) return;
-    // A proxy has given each statement another connection.
-    throw new EngineError('invalid-argument', outside().message, { outcome: 'applied' });
+    // A proxy has sent each statement over a different connection.
+    throw new EngineError('invalid-argument', notInTransaction().message, { outcome: 'applied' });
   }
-  if (errnoOf(written.reason) !== OUT_OF_RANGE) throw written.reason;
-  const failed = [set, released].find((end) => end.status === 'rejected');
-  throw failed === undefined || lacksSavepoint(failed.reason) ? outside() : failed.reason;
+  if (!isOutOfRange(written.reason)) throw written.reason;
+  const failed = [set, released].find((result) => result.status === 'rejected');
+  throw failed === undefined || isMissingSavepoint(failed.reason) ? notInTransaction() : failed.reason;
 }
 
-/** Another branch may end the transaction between the question and a write: for what must never stay then, there is `writeWithin`. */
+/**
+ * Returns a query function that first checks that a transaction is open. Concurrent code can still end it between the
+ * check and the statement, so use `writeWithin` for a write that must never be committed on its own.
+ */
 export function queryWithin(tx: MysqlClient): Query {
   const query = queryOn(tx);
   const connection = ((tx as { connection?: unknown }).connection ?? tx) as Connection;
   return async (sql, values) => {
     const seemsWithin = connection.serverStatus !== undefined && !isOutside(connection);
-    if (!seemsWithin || !sql.startsWith('select')) await expectWithin(connection, query);
+    if (!seemsWithin || !sql.startsWith('select')) await stateOf(connection, TransactionProbe).check(connection, query);
     const result = await query(sql, values);
-    if (isOutside(connection)) throw outside();
+    if (isOutside(connection)) throw notInTransaction();
     return result;
   };
 }
@@ -75,20 +78,25 @@ const isOutside = ({ serverStatus }: Connection): boolean =>
   typeof serverStatus === 'number' && (serverStatus & (IN_TRANSACTION | AUTOCOMMIT)) === AUTOCOMMIT;
 
 const isEnding = ({ _command, _commands }: Connection): boolean =>
-  [_command, ...(_commands?.toArray() ?? [])].some((each) => isControl(each?.sql));
-
-/** One for all who write at once. */
-const probes = new WeakMap<Connection, Promise<void>>();
+  [_command, ...(_commands?.toArray() ?? [])].some((command) => isControl(command?.sql));
 
 /**
- * Rejects unless the next statement is within the transaction. `begin` may be on its way, and an error that has undone it, as a deadlock, does not say so: hence the question.
- * Behind that may stand the `rollback` for another branch that has failed meanwhile.
+ * Asks the server for its transaction state. The cached flags can be stale: `begin` may still be in flight, and an error
+ * that rolls the transaction back, such as a deadlock, carries no flags. Concurrent writers share one probe.
  */
-function expectWithin(connection: Connection, query: Query): Promise<void> {
-  const probe = async (): Promise<void> => {
-    const answer = await query('do 1').finally(() => probes.delete(connection));
-    if (isOutside(answer) || isOutside(connection) || isEnding(connection)) throw outside();
-  };
-  if (!probes.has(connection)) probes.set(connection, probe());
-  return probes.get(connection)!;
+class TransactionProbe {
+  #pending: Promise<void> | undefined;
+
+  /** Rejects unless the next statement will run inside the transaction. */
+  check(connection: Connection, query: Query): Promise<void> {
+    const probe = async (): Promise<void> => {
+      const result = await query('do 1').finally(() => {
+        this.#pending = undefined;
+      });
+      // Concurrent code that has failed may have queued a `rollback` behind the probe.
+      if (isOutside(result) || isOutside(connection) || isEnding(connection)) throw notInTransaction();
+    };
+    this.#pending ??= probe();
+    return this.#pending;
+  }
 }

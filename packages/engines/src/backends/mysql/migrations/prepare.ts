@@ -1,7 +1,8 @@
 /** The schema part of `prepare()`: migrates if that is necessary and allowed. */
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { creatingSteps, unqualified } from '../../sql/migrations.ts';
-import { type Query, saysReadOnly } from '../client.ts';
+import type { Query } from '../client.ts';
+import { isDuplicateKey, isReadOnly } from '../errors.ts';
 import { IN_TRANSACTION } from '../driver/in-transaction.ts';
 import { either } from '../expressions.ts';
 import { CLAIMS, type Tables, tablesIn } from '../schema.ts';
@@ -30,7 +31,7 @@ export async function prepareSchema(query: Query, database: string | undefined):
       if (!isLatest && (await mayUpgrade(query))) await migrate();
     } catch (error) {
       // The features of the first release work without the upgrade.
-      if (!(error instanceof EngineError && (error.code === 'refused' || saysReadOnly(error)))) throw error;
+      if (!(error instanceof EngineError && (error.code === 'refused' || isReadOnly(error)))) throw error;
     }
   }
   await ensureClaims(query, tables);
@@ -54,7 +55,7 @@ async function ensureClaims(query: Query, tables: Tables): Promise<void> {
   const claims = await countClaims(query, tables);
   if (claims === CLAIMS) return;
   await query(fillClaims(tables, claims === 0 ? 'insert' : 'insert ignore')).catch((error) => {
-    if (error?.cause?.code !== 'ER_DUP_ENTRY') throw error;
+    if (!isDuplicateKey(error)) throw error;
   });
 }
 

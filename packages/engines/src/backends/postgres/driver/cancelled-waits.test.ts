@@ -1,10 +1,11 @@
 import { channel } from 'node:diagnostics_channel';
 import { expect, test, vi } from 'vitest';
+import { Warnings } from '../../../runtime/warnings.ts';
 import { watchCancels } from './cancelled-waits.ts';
 
 test('a cancelled wait puts in doubt only what is under way at its server', () => {
   using _warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  const watch = (...host: string[]) => watchCancels({ options: { query_timeout: 1, host, port: [5432] } });
+  const watch = (...host: string[]) => watchCancels({ options: { query_timeout: 1, host, port: [5432] } }, new Warnings());
   const [sick, healthy] = [watch('a', 'b'), watch('c')];
   channel('postgres:notice').publish({ notice: { routine: 'SyncRepWaitForLSN' }, host: 'b', port: 5432 });
   expect(sick).toThrow('synchronous standby');
@@ -18,7 +19,7 @@ test.each([
   ["on one of Bun's client, whose options name no host", { options: { hostname: 'a', port: 5432 }, release() {} }],
 ])('also %s', (_how, sql) => {
   using _warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  const expectKept = watchCancels(sql);
+  const expectKept = watchCancels(sql, new Warnings());
   channel('postgres:notice').publish({ notice: { routine: 'SyncRepWaitForLSN' }, host: null, port: 5432 });
   expect(expectKept).toThrow('synchronous standby');
 });

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { Warnings } from '../../../runtime/warnings.ts';
 import { type PostgresJs, withPostgresJs } from './postgres-js-transaction.ts';
 
 /** A client whose queries are sent when they are awaited, by the field `handler`. */
@@ -30,8 +31,8 @@ test.each([
     const tx = lent as PostgresJs;
     await tx.unsafe('insert into charges values (1)');
     await expect(tx.unsafe('commit')).rejects.toThrow('already runs in a transaction');
-  });
-  const { tx } = await withPostgresJs(sql, async (lent) => ({ tx: lent as PostgresJs }));
+  }, new Warnings());
+  const { tx } = await withPostgresJs(sql, async (lent) => ({ tx: lent as PostgresJs }), new Warnings());
   await expect(tx.unsafe('insert into charges values (2)')).rejects.toThrow('the transaction has ended');
   expect(sent).toEqual(['insert into charges values (1)']);
 });

@@ -4,9 +4,14 @@ import type { TransactionWork } from '../../../ports/transactions.ts';
 import { settleAll } from '../../../runtime/async/settled.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { type Ask, Loan } from '../../sql/transaction-scope.ts';
-import { asked, expectCommitted, IS_WITHIN, type PostgresClient, type PostgresJsClient } from '../client.ts';
+import type { PostgresClient, PostgresJsClient } from '../client.ts';
+import { isInFailedTransaction, isUnsafeTransaction, translatingErrors } from '../errors.ts';
+import { IS_WITHIN } from './in-transaction.ts';
+import { isVersion3 } from './postgres-js-pool-adapter.ts';
+import { expectCommitted } from './rows.ts';
+import type { Warnings } from '../../../runtime/warnings.ts';
 import { watchCancels } from './cancelled-waits.ts';
-import { ownTransactions } from './unsafe-clients.ts';
+import { IS_SCOPED } from './unsafe-clients.ts';
 
 export interface PostgresJs extends PostgresJsClient {
   readonly options?: { readonly max_pipeline?: number; readonly max?: number };
@@ -27,10 +32,7 @@ type Scope = (sql: object) => unknown;
 const PIPELINE = 100;
 const STRAY_ROUNDS = 20;
 
-const isVersion3 = ({ options }: PostgresJs): boolean =>
-  options?.max_pipeline !== undefined && !('scheduler' in options);
-
-export async function withPostgresJs<T>(sql: PostgresJs, work: TransactionWork<PostgresClient, T>): Promise<T> {
+export async function withPostgresJs<T>(sql: PostgresJs, work: TransactionWork<PostgresClient, T>, warnings: Warnings): Promise<T> {
   if (isVersion3(sql) && sql.options!.max_pipeline! < PIPELINE) {
     const message =
       'with a small max_pipeline, postgres.js 3 leaves transactions open in its pool and loses later writes: use postgres.js 4 or pg';
@@ -50,7 +52,7 @@ export async function withPostgresJs<T>(sql: PostgresJs, work: TransactionWork<P
   const kept = async (tx: PostgresJsClient, endWith: (committed: Promise<void>) => void): Promise<void> => {
     try {
       done = { result: await work(lend(loan, tx, unheardIfEnded), loan) };
-      expectKept = watchCancels(sql);
+      expectKept = watchCancels(sql, warnings);
       if (isEnded || !isVersion3(sql)) return;
       end();
       endWith(commit(tx));
@@ -68,11 +70,11 @@ export async function withPostgresJs<T>(sql: PostgresJs, work: TransactionWork<P
         .begin((tx) => kept(tx, resolve))
         .finally(end)
         .catch((error) =>
-          failure === undefined && error?.code === 'UNSAFE_TRANSACTION' ? endStray(sql) : Promise.reject(error),
+          failure === undefined && isUnsafeTransaction(error) ? endStray(sql, warnings) : Promise.reject(error),
         )
         .then(resolve, reject);
     });
-  await asked(transact).catch((error: unknown) => {
+  await translatingErrors(transact).catch((error: unknown) => {
     throw failure === undefined ? error : failure.error;
   });
   expectKept?.();
@@ -83,10 +85,10 @@ export async function withPostgresJs<T>(sql: PostgresJs, work: TransactionWork<P
  * Version 3 does not set aside a connection whose pipeline its `begin` has filled: all that the pool sends there later is confirmed, and never committed. Nobody can name that
  * connection, so all are told in turn.
  */
-async function endStray(sql: PostgresJs): Promise<never> {
+async function endStray(sql: PostgresJs, warnings: Warnings): Promise<never> {
   const message =
     'postgres.js 3 began a transaction on a shared connection because its pipelines are full, so other writes on it are not durable until that transaction commits: use postgres.js 4 or pg';
-  process.emitWarning(message, { code: 'QUORATE_POOL' });
+  warnings.emit('QUORATE_POOL', message);
   // Once a statement has failed there, it takes nothing but its end.
   let hasFailed = false;
   const wasOpen = async (): Promise<boolean> => {
@@ -96,7 +98,7 @@ async function endStray(sql: PostgresJs): Promise<never> {
   for (let round = 0; round < STRAY_ROUNDS; round++) {
     const ends = await settleAll(Array.from({ length: sql.options?.max ?? 1 }, wasOpen));
     if (ends.some((end) => end.status === 'fulfilled' && end.value)) break;
-    hasFailed ||= ends.some((end) => end.status === 'rejected' && end.reason?.code === '25P02');
+    hasFailed ||= ends.some((end) => end.status === 'rejected' && isInFailedTransaction(end.reason));
   }
   throw new EngineError('unavailable', message, { outcome: 'not-applied' });
 }
@@ -126,13 +128,14 @@ function lend<Sql extends object>(loan: Loan, sql: Sql, unheardIfEnded: () => un
       (own(...scoped) as Promise<unknown>).then(resolve, reject);
     });
   };
-  const lent = new Proxy(sql, {
+  return new Proxy(sql, {
     apply(target, _, parameters) {
       loan.uses += 1;
       return guarded(loan, (target as Ask)(...parameters));
     },
     get(target, property) {
       loan.uses += 1;
+      if (property === IS_SCOPED) return true;
       const own = Reflect.get(target, property) as Ask;
       if (own === undefined) return own;
       if (property === 'rollback' && !isNested) return () => refusedRollback(loan);
@@ -142,8 +145,6 @@ function lend<Sql extends object>(loan: Loan, sql: Sql, unheardIfEnded: () => un
       return (...parameters: unknown[]) => guarded(loan, own.apply(target, parameters));
     },
   });
-  ownTransactions.add(lent);
-  return lent;
 }
 
 /** The client's own need not be awaited; `once` rejects in any case. */

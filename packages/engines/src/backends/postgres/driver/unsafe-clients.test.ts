@@ -1,12 +1,13 @@
 import { expect, test, vi } from 'vitest';
+import { Warnings } from '../../../runtime/warnings.ts';
 import { warnOfBinary, warnOfVersion3 } from './unsafe-clients.ts';
 
 test('a reserved connection of postgres.js 3 is warned of, and none of pg or of version 4', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  warnOfVersion3({ query() {}, release() {} });
-  warnOfVersion3({ unsafe() {}, release() {}, batch() {} });
+  warnOfVersion3({ query() {}, release() {} }, new Warnings());
+  warnOfVersion3({ unsafe() {}, release() {}, batch() {} }, new Warnings());
   expect(warn).not.toHaveBeenCalled();
-  warnOfVersion3({ unsafe() {}, release() {} });
+  warnOfVersion3({ unsafe() {}, release() {} }, new Warnings());
   expect(warn).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('sql.reserve()'), { code: 'QUORATE_POOL' });
 });
 
@@ -16,6 +17,6 @@ test.each([
   [{ options: {}, binary: false }, 0],
 ])('a client with %o is worth %i warnings', (client, count) => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  warnOfBinary(client);
+  warnOfBinary(client, new Warnings());
   expect(warn).toHaveBeenCalledTimes(count);
 });

@@ -1,166 +1,205 @@
 /**
- * Leases in a table. What looks needless is not:
- * - a name is inserted once and then only updated: an upsert of a refused waiter would lock the row and stop the
- *   holder's renewal;
- * - `skip locked`: a take never waits behind a transaction that is guarded, with a connection of the pool and a time
- *   that goes stale;
- * - `for update`, which the guard's `for key share` keeps out, while renewals and releases, which change no key, pass;
- * - `clock_timestamp()`, since `now()` stands still within a transaction.
+ * Leases in a table. How a waiter learns that a lease is free depends on the client:
+ * - With a `subscriber`, it joins the wait queue and is notified on that connection.
+ * - On a `pg.Pool` without a pooler, it does the same on the pool's reserved connection.
+ * - Otherwise it polls.
  */
 import { LruMap } from '@quorate/patterns/resilience';
 import type { AcquireRequest, AcquireResult, Fence, HeldLease, LeaseStore } from '../../../ports/backend.ts';
-import { type EngineError, leaseLost, messageOf, ROLL_BACK } from '../../../runtime/errors/engine-error.ts';
-import { obstacleOf, takesMaxOn } from '../../sql/pool.ts';
+import type { EngineEnv } from '../../../runtime/async/time.ts';
+import { EngineError, leaseLost, ROLL_BACK } from '../../../runtime/errors/engine-error.ts';
+import { stateOf } from '../../../runtime/process/shared-state.ts';
+import type { Warnings } from '../../../runtime/warnings.ts';
+import type { LeaseConnection } from '../../sql/lease-connection.ts';
+import { describeExhaustion, has, saturatingRequests } from '../../sql/pool.ts';
 import { LOOK_AT, UNUSED_MS, UnusedNames } from '../../sql/unused-names.ts';
-import { codeOf, isInTransaction, type PostgresClient, type Query, queryWithin } from '../client.ts';
-import { beginning, END, GROWN, LEFT } from '../expressions.ts';
+import { type PostgresClient, type Query, queryOf, type Row } from '../client.ts';
+import { isInTransaction, queryWithin } from '../driver/in-transaction.ts';
+import { isConcurrentUpdate, isUnknownStatement } from '../errors.ts';
+import { beginning } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
-import { type PostgresLine, standing } from './wait-queue.ts';
+import { PollerCourtesy } from './poller-courtesy.ts';
+import { PoolListener } from './pool-listener.ts';
+import { type LeaseStatements, leaseStatements } from './statements.ts';
+import { listenerOn, type PostgresSubscriber } from './subscriber.ts';
+import { WaitQueue } from './wait-queue.ts';
 
-/** The row whose token is the floor: longer than any name that one can have. It has no owner, and so is never shown. */
-const FLOOR = `repeat('floor ', 101)`;
-
-/** More names than that are forgotten. */
 const KNOWN_MAX = 10_000;
+
+export interface LeaseOptions {
+  readonly env: EngineEnv;
+  readonly warnings: Warnings;
+  readonly client: PostgresClient;
+  readonly connection: LeaseConnection<PostgresClient>;
+  readonly tables: Tables;
+  readonly prepares: boolean;
+  readonly subscriber: PostgresSubscriber | undefined;
+}
 
 /** Leases stored as rows of a PostgreSQL table. */
 export class PostgresLeases implements LeaseStore {
   readonly maxConcurrentAcquires: number;
-  readonly #query: Query;
-  /** Names that this process had last, as far as it knows: they have a row, and most often nobody else wants them. */
-  readonly #known = new LruMap<true>(KNOWN_MAX);
-  readonly #takeKnown: string;
-  readonly #acquire: string;
-  readonly #takeInLine: string;
-  readonly #renew: string;
-  readonly #release: string;
-  readonly #guard: string;
-  readonly #held: string;
-  readonly #unused: UnusedNames;
-  readonly #line: PostgresLine | undefined;
-  readonly #client: PostgresClient | undefined;
-  #hasWarned = false;
   readonly released?: NonNullable<LeaseStore['released']>;
   readonly hadWaiters?: NonNullable<LeaseStore['hadWaiters']>;
+  readonly #client: PostgresClient;
+  readonly #connection: LeaseConnection<PostgresClient>;
+  readonly #warnings: Warnings;
+  readonly #query: Query;
+  readonly #renewalQuery: Query;
+  readonly #sql: LeaseStatements;
+  /** Names that this process acquired last, as far as it knows. They have a row, and are usually uncontended. */
+  readonly #known = new LruMap<true>(KNOWN_MAX);
+  readonly #unused = new UnusedNames((after) => this.#removeUnused(after));
+  /** Set if the wait queue is used without a `subscriber`. */
+  readonly #automatic: { readonly listener: PoolListener; readonly courtesy: PollerCourtesy } | undefined;
+  #queue: WaitQueue | undefined;
 
-  constructor(query: Query, tables: Tables, line?: PostgresLine, client?: PostgresClient) {
-    const { lease: table, forgetful } = tables;
-    this.#query = query;
+  constructor({ env, warnings, client, connection, tables, prepares, subscriber }: LeaseOptions) {
+    const poolListener =
+      subscriber === undefined && connection.canReserve && has(client, 'totalCount')
+        ? stateOf(client, PoolListener, () => new PoolListener(env, client, connection.route('session')))
+        : undefined;
+    const queryIn = (lane: 'lease' | 'renewal'): Query => {
+      const route = connection.route(lane);
+      const noteLoss = (error: unknown): never => {
+        if (poolListener !== undefined && isUnknownStatement(error)) poolListener.losesStatements = true;
+        throw error;
+      };
+      return queryOf(client, 'client', {
+        warnings,
+        prepares: (chosen) => prepares || poolListener?.mayPrepareOn(chosen) === true,
+        route: (send) => route(send).catch(noteLoss),
+      });
+    };
+    this.maxConcurrentAcquires = saturatingRequests(client);
     this.#client = client;
-    this.maxConcurrentAcquires = takesMaxOn(client);
-    this.#line = line;
-    if (line !== undefined) {
-      this.released = (_name, signal, attempt) => line.released(attempt!, signal);
-      // Who waits has it already.
-      this.hadWaiters = () => false;
-    }
-    // An attempt that has the lease already lost the answer: it gets the same token.
-    const acquire = (also: string): string => `with free as (
-  select name from ${table} where name = $1 and (until < clock_timestamp() or owner = $2) for update skip locked
-), taken as (
-  update ${table} l set owner = $2, until = ${END('$3')},
-    token = case when l.owner = $2 and l.until >= clock_timestamp() then l.token else ${GROWN('l.token')} end
-  from free where l.name = free.name returning l.token
-), born as (
-  insert into ${table} (name, owner, token, until)
-  select $1, $2, ${GROWN(`coalesce((select token from ${table} where name = ${FLOOR}), 0)`)}, ${END('$3')}
-  where not exists (select from ${table} where name = $1) on conflict (name) do nothing returning token
-)${also}
-select token::text as token, null::float8 as wait, null as holder, false as is_new from taken
-union all select token::text, null, null, true from born
-union all
-select null, ${LEFT('until')}, token::text, false
-from ${table} where name = $1 and not exists (select from taken)`;
-    this.#acquire = acquire('');
-    this.#takeInLine = acquire(standing(tables));
-    // The same for a free name that has a row: half as long for the server, which spends most of it on the plan.
-    this.#takeKnown = `update ${table} set owner = $2, until = ${END('$3')}, token = ${GROWN('token')}
-where name = (select name from ${table} where name = $1 and until < clock_timestamp() for update skip locked) returning token::text as token`;
-    this.#renew = `update ${table} set until = ${END('$3')}
-where name = $1 and token = $2::bigint and owner is not null and until > clock_timestamp() returning 1 as done`;
-    // Nobody has to wait for the disk: whoever takes it next does, and should the server forget this before, the lease
-    // ends by itself.
-    this.#release = `update ${table} set until = '-infinity', owner = null where name = $1 and owner = $2
-returning ${forgetful} as done`;
-    // A token is the time at which it was given.
-    this.#held = `select name, token::text as token, token / 1000.0 as since,
-  extract(epoch from until - clock_timestamp())::float8 * 1000 as left_ms
-from ${table} where owner is not null and until > clock_timestamp()`;
-    // All in one step: who does not find a name any more finds the floor raised.
-    const tokenAt = `(extract(epoch from ${END('-$3')}) * 1e6)::bigint`;
-    const remove = `with looked as materialized (
-  select name from ${table} where name > $1 order by name limit $2::int
-), floor as (
-  insert into ${table} as l (name, token) values (${FLOOR}, ${tokenAt}) on conflict (name) do update set token = greatest(l.token, excluded.token)
-  returning ${forgetful}
-), due as (
-  select name from ${table} where name in (select name from looked) and name <> ${FLOOR} and token < ${tokenAt}
-    and until < ${END('-$3')} for update skip locked
-), gone as (delete from ${table} where name in (select name from due))
-select max(name) as last from looked having count(*) = $2::int`;
-    this.#unused = new UnusedNames(async (after) => {
-      const [row] = await query(remove, [after, LOOK_AT, UNUSED_MS]);
-      await line?.tidy();
-      return row?.['last'] as string | undefined;
-    });
-    this.#guard = `select 1 as held from ${table} where name = $1 and token = $2::bigint and owner is not null for key share`;
+    this.#connection = connection;
+    this.#warnings = warnings;
+    this.#query = queryIn('lease');
+    this.#renewalQuery = queryIn('renewal');
+    this.#sql = leaseStatements(tables);
+    this.#automatic = poolListener && { listener: poolListener, courtesy: new PollerCourtesy(env) };
+    const listener = subscriber === undefined ? poolListener : listenerOn(subscriber, env, warnings);
+    if (listener === undefined) return;
+    this.#queue = new WaitQueue(this.#query, tables, listener);
+    this.released = (_name, signal, attempt) => this.#released(attempt!, signal);
+    // After a handover there is no need to back off. Without one, a poller may be waiting.
+    this.hadWaiters = (name) => (subscriber !== undefined || this.#queue?.isContended(name) ? false : undefined);
   }
 
   get unavailableReason(): string | undefined {
-    return this.#client && obstacleOf(this.#client);
+    return describeExhaustion(this.#client);
   }
 
-  async acquire(request: AcquireRequest): Promise<AcquireResult> {
-    const { name, attempt, ttlMs } = request;
-    const isFree = this.#known.peek(name) === true && this.#line?.isContested(name) !== true;
-    let [row] = isFree ? await this.#query(this.#takeKnown, [name, attempt, ttlMs]) : [];
-    let willNotify = false;
-    const line = request.waits ? this.#line : undefined;
-    if (row === undefined && line !== undefined) ({ row, willNotify } = await line.acquire(request, this.#takeInLine));
-    else row ??= (await this.#query(this.#acquire, [name, attempt, ttlMs]))[0];
-    const { token, wait, holder } = row ?? {};
+  /** Whether waiters listen on the reserved connection, or are about to. */
+  get #listensOnPool(): boolean {
+    return this.#queue !== undefined && this.#automatic?.listener.isBehindPooler === false && this.#connection.canReserve;
+  }
+
+  acquire(request: AcquireRequest): Promise<AcquireResult> {
+    const send = (): Promise<AcquireResult> => this.#withQueueIfAllowed((queue) => this.#acquire(request, queue));
+    return this.#connection.acquire(request, send, request.waits && this.#listensOnPool);
+  }
+
+  async #acquire(request: AcquireRequest, queue: WaitQueue | undefined): Promise<AcquireResult> {
+    const { name, attempt, ttlMs, waits, renews } = request;
+    const params = [name, attempt, ttlMs];
+    if (this.#known.peek(name) === true && queue?.isContended(name) !== true) {
+      const [row] = await this.#query(this.#sql.acquireKnown, params);
+      if (row !== undefined) return this.#resultOf(request, row);
+    }
+    // Without a subscriber, a waiter joins the queue only once it can be notified.
+    const canListen = this.#automatic === undefined || (renews === true && queue?.subscription.isLive === true);
+    if (queue === undefined || !waits || !canListen)
+      return this.#resultOf(request, (await this.#query(this.#sql.acquire, params))[0]);
+    const wasQueued = queue.isQueued(attempt);
+    const { row, willNotify } = await queue.acquire(request);
+    const result = this.#resultOf(request, row);
+    const courtesy = this.#automatic?.courtesy;
+    if (result.kind === 'taken') {
+      if (wasQueued) courtesy?.noteGrant(attempt, result.token);
+      return result;
+    }
+    const retryAfterMs = Math.min(result.retryAfterMs, queue.subscription.pauseMaxMs);
+    if (courtesy === undefined || (willNotify && !wasQueued)) return { ...result, retryAfterMs, willNotify };
+    return { ...result, retryAfterMs: Math.min(retryAfterMs, courtesy.pollAfterMs(name, result.holder!)) };
+  }
+
+  /** There is no row if another process created the name at the same moment. */
+  #resultOf({ name }: AcquireRequest, row: Row | undefined): AcquireResult {
+    const { token, wait, holder, is_new: isNew } = row ?? {};
     if (typeof token !== 'string') {
       this.#known.delete(name);
-      // No row: another was the first ever to want this name, at the same moment.
-      const retryAfterMs = Math.min(Number(wait ?? 0), line?.pauseMaxMs ?? Number.POSITIVE_INFINITY);
-      return { kind: 'busy', retryAfterMs, holder: BigInt((holder as string | undefined) ?? 0), willNotify };
+      return { kind: 'busy', retryAfterMs: Number(wait ?? 0), holder: BigInt((holder as string | undefined) ?? 0) };
     }
-    if (row?.['is_new'] === true) this.#unused.added(name);
-    // A copy, for a name that was cut out of a large text would keep all of that.
+    if (isNew === true) this.#unused.added(name);
+    // The name is copied, because a slice of a large string would keep that whole string in memory.
     if (this.#known.get(name) === undefined) this.#known.set(Buffer.from(name).toString(), true);
-    this.#warnWithinTransaction(name);
+    // This is only a warning, because test suites commonly run inside a transaction that they roll back.
+    if (isInTransaction(this.#client))
+      this.#warnings.once(
+        'QUORATE_POOL',
+        `${name} was acquired inside an application transaction, on the only connection of postgres(): a rollback releases it without notifying the holder. Pass a pool or a dedicated connection to postgres()`,
+        { key: 'acquired in a transaction' },
+      );
     return { kind: 'taken', token: BigInt(token) };
   }
 
-  /** Not refused: tests run so, in a transaction that is rolled back. */
-  #warnWithinTransaction(name: string): void {
-    if (this.#hasWarned || this.#client === undefined || !isInTransaction(this.#client)) return;
-    this.#hasWarned = true;
-    const message = `${name} was acquired inside an application transaction, on the only connection of postgres(): a rollback releases it without notifying the holder. Pass a pool or a dedicated connection to postgres()`;
-    process.emitWarning(message, { code: 'QUORATE_POOL' });
+  /** Without a `subscriber`, locks must also work for a role that cannot use the table of wait queues. */
+  async #withQueueIfAllowed<T>(send: (queue: WaitQueue | undefined) => Promise<T>): Promise<T> {
+    try {
+      return await send(this.#queue);
+    } catch (error) {
+      const isDenied =
+        error instanceof EngineError && (error.code === 'not-prepared' || error.reason === 'permission-denied');
+      if (!isDenied || this.#automatic === undefined || this.#queue === undefined) throw error;
+      const result = await send(undefined);
+      this.#queue = undefined;
+      return result;
+    }
   }
 
-  async renew(name: string, token: bigint, ttlMs: number): Promise<boolean> {
-    return (await this.#query(this.#renew, [name, String(token), ttlMs])).length > 0;
+  async *#released(attempt: string, signal: AbortSignal): AsyncGenerator<void, void> {
+    const queue = this.#queue;
+    if (queue === undefined) return;
+    if (this.#automatic !== undefined && !queue.isQueued(attempt)) {
+      if (!this.#listensOnPool) return;
+      await queue.subscription.start();
+      // Makes the waiter ask again now, and so join the queue.
+      yield;
+    }
+    yield* queue.released(attempt, signal);
   }
 
-  async release(name: string, attempt: string): Promise<boolean> {
-    const isDone =
-      this.#line === undefined
-        ? (await this.#query(this.#release, [name, attempt])).length > 0
-        : await this.#line.release(name, attempt);
-    await this.#unused.tidy();
-    return isDone;
+  renew(name: string, token: bigint, ttlMs: number, _mayShorten?: boolean, attempt?: string): Promise<boolean> {
+    const params = [name, String(token), ttlMs];
+    return this.#connection.renew(
+      attempt,
+      ttlMs,
+      async () => (await this.#renewalQuery(this.#sql.renew, params)).length > 0,
+    );
+  }
+
+  release(name: string, attempt: string): Promise<boolean> {
+    const send = async (queue: WaitQueue | undefined): Promise<boolean> =>
+      queue === undefined
+        ? (await this.#query(this.#sql.release, [name, attempt])).length > 0
+        : queue.release(name, attempt, this.#automatic?.courtesy.pauseAfter(attempt));
+    return this.#connection.release(attempt, async () => {
+      const wasKnown = await this.#withQueueIfAllowed(send);
+      await this.#unused.tidy();
+      return wasKnown;
+    });
   }
 
   async holder(name: string): Promise<bigint | undefined> {
-    const [row] = await this.#query(`${this.#held} and name = $1`, [name]);
+    const [row] = await this.#query(`${this.#sql.held} and name = $1`, [name]);
     return row && BigInt(row['token'] as string);
   }
 
   async held(prefix: string): Promise<readonly HeldLease[]> {
-    const [begins, bounds] = beginning('name', prefix);
-    const rows = await this.#query(`${this.#held} and ${begins} order by name`, bounds);
+    const [hasPrefix, bounds] = beginning('name', prefix);
+    const rows = await this.#query(`${this.#sql.held} and ${hasPrefix} order by name`, bounds);
     return rows.map((row) => ({
       name: row['name'] as string,
       token: BigInt(row['token'] as string),
@@ -174,22 +213,20 @@ select max(name) as last from looked having count(*) = $2::int`;
    * lease passes as long as no other process has acquired it.
    */
   async guard(tx: PostgresClient, fence: Fence): Promise<void> {
-    const lost = (cause?: unknown): EngineError =>
-      leaseLost(
-        fence,
-        `${ROLL_BACK} (a repeatable read or serializable transaction must begin after the lock is acquired)`,
-        cause,
-      );
+    const advice = `${ROLL_BACK} (a repeatable read or serializable transaction must begin after the lock is acquired)`;
     let rows: readonly unknown[];
     try {
-      rows = await queryWithin(tx)(this.#guard, [fence.name, String(fence.token)]);
+      rows = await queryWithin(tx, this.#warnings)(this.#sql.guard, [fence.name, String(fence.token)]);
     } catch (error) {
-      const { cause } = error as Error;
-      const isOfOthers = Object(cause).file === 'predicate.c' || messageOf(cause).includes('read/write dependencies');
-      // Under `repeatable read` and above: somebody has taken it since the transaction's snapshot. Not so when
-      // `serializable` finds a conflict among other rows.
-      throw codeOf(cause) === '40001' && !isOfOthers ? lost(error) : error;
+      // Under `repeatable read` and above, the lease has been acquired since the transaction's snapshot.
+      throw isConcurrentUpdate(error) ? leaseLost(fence, advice, error) : error;
     }
-    if (rows.length === 0) throw lost();
+    if (rows.length === 0) throw leaseLost(fence, advice);
+  }
+
+  async #removeUnused(after: string): Promise<string | undefined> {
+    const [row] = await this.#query(this.#sql.removeUnused, [after, LOOK_AT, UNUSED_MS]);
+    await this.#queue?.removeExpired();
+    return row?.['last'] as string | undefined;
   }
 }

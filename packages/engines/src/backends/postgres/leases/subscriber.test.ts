@@ -3,8 +3,9 @@ import { expect, test, vi } from 'vitest';
 import { simulated } from '../../../api/simulated.fixture.ts';
 import { sleep } from '../../../runtime/async/time.ts';
 import { processEnv } from '../../../runtime/process/process-env.ts';
-import { Turns } from '../../support/release-subscription.ts';
-import { owning, subscribeBy, turnsOn } from './subscriber.ts';
+import { Warnings } from '../../../runtime/warnings.ts';
+import { ReleaseSubscription } from '../../support/release-subscription.ts';
+import { owning, subscribeBy, listenerOn } from './subscriber.ts';
 
 class Connection extends EventEmitter {
   isOpen = true;
@@ -23,7 +24,7 @@ test('a connection that cannot listen is ended when the next one is there, which
   const made = [new Connection(), new Connection()];
   made[0]!.query = () => Promise.reject(new Error('cannot execute LISTEN during recovery'));
   const next = [...made];
-  const turns = new Turns(subscribeBy(owning(() => next.shift()!)!.connect, 'turns'));
+  const turns = new ReleaseSubscription(subscribeBy(owning(() => next.shift()!)!.connect, 'turns'));
   await expect(turns.of('a', signal).next()).rejects.toThrow('during recovery');
   void turns.of('a', signal).next();
   for (const _ of [1, 2]) await new Promise(setImmediate);
@@ -46,9 +47,9 @@ test('what the application has connected itself stays its own', () => {
 
 test('engines that come and go on one subscriber leave one listener, on one channel', () => {
   const made = new Connection();
-  const all = [1, 2, 3].map(() => turnsOn(made, processEnv()));
-  for (const [turns] of all) void turns.of('a', signal).next();
-  expect([made.listenerCount('notification'), new Set(all.map(([, channel]) => channel)).size]).toEqual([1, 1]);
+  const all = [1, 2, 3].map(() => listenerOn(made, processEnv(), new Warnings()));
+  for (const { subscription: turns } of all) void turns.of('a', signal).next();
+  expect([made.listenerCount('notification'), new Set(all.map(({ channel }) => channel)).size]).toEqual([1, 1]);
 });
 
 test('a client that a function has only made is connected, and may break at once', async () => {
@@ -61,7 +62,7 @@ test('a client that a function has only made is connected, and may break at once
 
 test('a subscriber that keeps failing is one warning, with the reason', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  const turns = new Turns(() => Promise.reject(new Error('role "ann" does not exist')));
+  const turns = new ReleaseSubscription(() => Promise.reject(new Error('role "ann" does not exist')));
   const counts: number[] = [];
   for (const times of [5, 50]) {
     for (let i = 0; i < times; i++) await Promise.allSettled([turns.of('a', signal).next()]);
@@ -74,7 +75,7 @@ test('a subscriber that keeps failing is one warning, with the reason', async ()
 test('one that fails is made twice a second, however many wait', () =>
   simulated(async (_shared, env) => {
     const make = vi.fn(() => Promise.reject(new Error('role "ann" does not exist')));
-    const [turns] = turnsOn(make, env);
+    const { subscription: turns } = listenerOn(make, env, new Warnings());
     for (let i = 0; i < 200; i++) await Promise.allSettled([turns.of(`${i}`, signal).next(), sleep(env, 10)]);
     expect(make).toHaveBeenCalledTimes(4);
   }));

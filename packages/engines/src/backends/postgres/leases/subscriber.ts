@@ -1,9 +1,10 @@
-/** The connections over which waiters hear of their turn, by their shapes. */
-
+/** The `subscriber` option: a connection of the application on which waiters are notified. */
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import { stateOf } from '../../../runtime/process/shared-state.ts';
 import { randomId } from '../../../runtime/random-id.ts';
-import { type Subscribe, Turns } from '../../support/release-subscription.ts';
+import type { Warnings } from '../../../runtime/warnings.ts';
+import { ReleaseSubscription, type Subscribe } from '../../support/release-subscription.ts';
 import { isUnconnected } from '../client.ts';
 
 /** A connected `pg.Client` that is used for nothing else. */
@@ -27,52 +28,66 @@ export type PostgresSubscriber =
    */
   | (() => PgSubscriber | Promise<PgSubscriber>);
 
-type Connectable = PgSubscriber & { connect(): Promise<unknown> };
+/** A subscription, and the channel on which it listens. */
+export interface Listener {
+  readonly subscription: ReleaseSubscription;
+  readonly channel: string;
+}
 
-type Hearing = readonly [turns: Turns, channel: string];
-
-const hearings = new WeakMap<PostgresSubscriber, Hearing>();
-
-/** One channel for each subscriber: so none hears what is for another, and engines that come and go leave no more than one listener. */
-export function turnsOn(subscriber: PostgresSubscriber, env: EngineEnv): Hearing {
+/**
+ * Each subscriber has one channel of its own. So it receives only its own waiters' messages, and coordinators that come
+ * and go leave a single listener on it.
+ */
+export function listenerOn(subscriber: PostgresSubscriber, env: EngineEnv, warnings: Warnings): Listener {
   const channel = `quorate_${randomId(env)}`;
-  const hearing = hearings.get(subscriber) ?? [new Turns(subscribeBy(subscriber, channel), env.clock), channel];
-  hearings.set(subscriber, hearing);
-  return hearing;
+  const subscribe = subscribeBy(subscriber, channel);
+  return stateOf(subscriber, listenerOn, () => ({
+    subscription: new ReleaseSubscription(subscribe, { clock: env.clock, warnings }),
+    channel,
+  }));
 }
 
 export function subscribeBy(subscriber: PostgresSubscriber, channel: string): Subscribe {
   const { listen } = (subscriber ?? {}) as Partial<PostgresJsSubscriber>;
-  if (typeof listen === 'function') return (hear) => (subscriber as PostgresJsSubscriber).listen(channel, hear);
+  if (typeof listen === 'function') return (notify) => (subscriber as PostgresJsSubscriber).listen(channel, notify);
   if (typeof subscriber !== 'function') checkClient(subscriber, 'subscriber');
-  /** Who is told of its end: whoever has subscribed over it last. */
-  const heard = new WeakMap<PgSubscriber, () => void>();
-  return async (hear, ended) => {
+  return async (notify, ended) => {
     const client = typeof subscriber === 'function' ? await (subscriber as () => PgSubscriber)() : subscriber;
     checkClient(client, 'the result of subscriber()');
-    if (!heard.has(client)) {
-      client.on('notification', ({ channel: from, payload }) => from === channel && hear(payload ?? ''));
+    // The listeners are added once, and report the end to the latest subscription.
+    const latest = stateOf(client, channel, () => {
+      const state = { ended };
+      client.on('notification', ({ channel: from, payload }) => from === channel && notify(payload ?? ''));
       const events = client as unknown as { on(event: 'end' | 'error', listener: () => void): unknown };
-      const tell = (): void => heard.get(client)?.();
-      events.on('end', tell);
-      // An event that nobody hears would end the process; those who wait ask now and then.
-      events.on('error', tell);
-    }
-    heard.set(client, ended);
-    // Only now: an error may come in one read with the end of the login.
-    if (client !== subscriber && isUnconnected(client)) await (client as Connectable).connect();
+      events.on('end', () => state.ended());
+      // Without a listener, this event would end the process. Waiters fall back to polling.
+      events.on('error', () => state.ended());
+      return state;
+    });
+    latest.ended = ended;
+    // Connect only now, because an error can arrive in the same packet as the end of the login.
+    if (client !== subscriber && isUnconnected(client)) await (client as unknown as Connectable).connect();
     await client.query(`listen ${channel}`);
   };
 }
 
-/** Nobody else has what a function connects. So each is ended here: when the next one takes its place, and the last one when this is disposed of. */
-export function owning(subscriber: PostgresSubscriber | undefined): (Disposable & { connect: Connect }) | undefined {
+interface Connectable {
+  connect(): Promise<unknown>;
+}
+
+/**
+ * Takes ownership of the clients that a `subscriber` function creates. Each is ended when the next one replaces it, and
+ * the last one on disposal. Returns undefined for other subscribers, which belong to the application.
+ */
+export function owning(
+  subscriber: PostgresSubscriber | undefined,
+): (Disposable & { connect: () => Promise<PgSubscriber> }) | undefined {
   if (typeof subscriber !== 'function' || 'listen' in subscriber) return undefined;
-  let last: PgSubscriber | undefined;
+  let current: PgSubscriber | undefined;
   let isClosed = false;
   const replaceBy = (next: PgSubscriber | undefined): void => {
-    if (last !== undefined && last !== next) void end(last).catch(() => {});
-    last = next;
+    if (current !== undefined && current !== next) void end(current).catch(() => {});
+    current = next;
   };
   return {
     async connect() {
@@ -89,19 +104,17 @@ export function owning(subscriber: PostgresSubscriber | undefined): (Disposable 
   };
 }
 
-type Connect = () => Promise<PgSubscriber>;
-
-/** One of a pool would go on listening there: so that is told to throw it away. */
 async function end(client: PgSubscriber): Promise<void> {
   const ends = client as { release?(destroy: true): void; end?(): Promise<void>; unref?(): void };
+  // A pooled client is discarded, because it would keep listening.
   if (ends.release !== undefined) return ends.release(true);
-  // It waits for the server to hang up, which one behind a firewall never does. With a stream of the application's, `unref` may throw.
+  // `end` waits for the server to close the socket, which a firewall can prevent. `unref` may throw on a custom stream.
   await Promise.all([ends.end?.(), (async () => ends.unref?.())()]);
 }
 
 function checkClient(client: unknown, what: string): asserts client is PgSubscriber {
   const { query, on } = (client ?? {}) as Partial<PgSubscriber>;
-  // A pool would listen on any of its connections, and forget it.
+  // A pool would run `listen` on an arbitrary connection, and would not forward its notifications.
   if (typeof query === 'function' && typeof on === 'function' && !('totalCount' in (client as object))) return;
   const known = 'a connected pg.Client, a function that creates one, or a postgres.js client';
   throw invalid(`${what} must be ${known}, not ${shown(client)}`);

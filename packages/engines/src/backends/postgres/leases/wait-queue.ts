@@ -1,42 +1,54 @@
 /**
- * Who waits for a lease and can be told stands in a table; whoever gives the lease back hands it to the first of them, and tells that one alone. Nobody is told when nobody waits:
- * a notification keeps all others waiting that commit at the same moment.
+ * A wait queue for leases, in a table. A release hands the lease to the first waiter and notifies only that one. If
+ * nobody waits, it sends no notification, because `notify` serialises the commits of the whole database.
+ *
+ * A handover takes three statements: the waiter enqueues itself, the holder passes the lease on for `TURN_MS`, and the
+ * waiter accepts it for its full TTL. The last step keeps a dead waiter from blocking the lock for long.
  */
-
+import { LruMap } from '@quorate/patterns/resilience';
 import type { AcquireRequest } from '../../../ports/backend.ts';
 import { Awaited } from '../../support/contended-leases.ts';
-import { TURN_MS, type Turns } from '../../support/release-subscription.ts';
-import { isNull, type Query, type Row } from '../client.ts';
+import { type ReleaseSubscription, TURN_MS } from '../../support/release-subscription.ts';
+import type { Query, Row } from '../client.ts';
+import { isNull } from '../driver/rows.ts';
 import { END, GROWN, LEFT } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
+import { acquireStatement } from './statements.ts';
+import type { Listener } from './subscriber.ts';
 
-export class PostgresLine {
-  readonly #query: Query;
-  readonly #turns: Turns;
-  readonly #channel: string;
-  /** Names that somebody has waited for lately. */
-  readonly #contested = new Awaited();
-  /** Attempts that have a place in the line. */
-  readonly #standing = new Awaited();
-  /** Attempts that have just heard of their turn. */
-  readonly #told = new Awaited();
-  readonly #release: string;
-  readonly #pass: string;
-  readonly #leave: string;
-  readonly #answer: string;
-  readonly #look: string;
-  readonly #stand: string;
-  readonly #tidy: string;
+const WAITERS_MAX = 10_000;
 
-  /** `channel`: over which `turns` hears. */
-  constructor(query: Query, { lease, waiting, forgetful }: Tables, turns: Turns, channel: string) {
-    this.#query = query;
-    this.#turns = turns;
-    this.#channel = channel;
-    this.#release = `update ${lease} set until = '-infinity', owner = null where name = $1 and owner = $2
-returning ${forgetful}, exists (select from ${waiting} where name = $1) as awaited`;
-    // A lease that a guarded transaction still needs is not handed on: then `free` is empty.
-    this.#pass = `with free as (
+const statementsFor = (tables: Tables) => {
+  const { lease, waiting, forgetful } = tables;
+  return {
+    // A refused caller gets a queue position, and keeps it by asking again.
+    acquireOrEnqueue: acquireStatement(
+      tables,
+      `, standing as (
+  insert into ${waiting} (name, attempt, channel, until) select $1, $2, $4, ${END('$3')}
+  where not exists (select from taken) and not exists (select from born)
+  on conflict (name, attempt) do update set until = excluded.until
+), leaving as (delete from ${waiting} where name = $1 and attempt = $2 and exists (select from taken))`,
+    ),
+    // The same for a lease that has another holder, at a third of the cost.
+    enqueue: `with held as (
+  select until, token from ${lease} where name = $1 and owner <> $2 and until > clock_timestamp()
+), standing as (
+  insert into ${waiting} (name, attempt, channel, until) select $1, $2, $4, ${END('$3')} from held
+  on conflict (name, attempt) do update set until = excluded.until
+)
+select ${LEFT('until')} as wait, token::text as holder,
+  exists (select from ${waiting} where name = $1 and attempt <> $2 and until > clock_timestamp()) as behind from held`,
+    // Reads only. `lasts` is false if the queue position needs a refresh, and null if it is gone.
+    poll: `select ${LEFT('until')} as wait, token::text as holder,
+  (select until > ${END('$3 / 2')} from ${waiting} where name = $1 and attempt = $2) as lasts
+from ${lease} where name = $1 and owner <> $2 and until > clock_timestamp()`,
+    accept: `update ${lease} set until = ${END('$3')}
+where name = $1 and owner = $2 and until > clock_timestamp() returning token::text as token`,
+    release: `update ${lease} set until = '-infinity', owner = null where name = $1 and owner = $2
+returning ${forgetful}, exists (select from ${waiting} where name = $1) as awaited`,
+    // While a guarded transaction has the row locked, `free` is empty, and the lease is released but not handed over.
+    handOver: `with free as (
   select from ${lease} where name = $1 and (owner = $2 or until < clock_timestamp()) for update skip locked
 ), next as (
   delete from ${waiting} where name = $1 and attempt = (
@@ -46,102 +58,116 @@ returning ${forgetful}, exists (select from ${waiting} where name = $1) as await
 update ${lease} set owner = (select attempt from next), until = coalesce((select ${END('$3')} from next), '-infinity'),
   token = case when exists (select from next) then ${GROWN('token')} else token end
 where name = $1 and (owner = $2 or exists (select from next))
-returning owner is not null as passed, ${forgetful}, (select pg_notify(channel, attempt)::text from next)`;
-    this.#leave = `delete from ${waiting} where name = $1 and attempt = $2 returning 1`;
-    this.#answer = `update ${lease} set until = ${END('$3')}
-where name = $1 and owner = $2 and until > clock_timestamp() returning token::text as token`;
-    this.#tidy = `delete from ${waiting} where (name, attempt) in (
-  select name, attempt from ${waiting} where until < clock_timestamp() for update skip locked)`;
-    this.#look = `select ${LEFT('until')} as wait, token::text as holder,
-  (select until > ${END('$3 / 2')} from ${waiting} where name = $1 and attempt = $2) as lasts
-from ${lease} where name = $1 and owner <> $2 and until > clock_timestamp()`;
-    // All that `acquire` does with a name that another has, at a third of its cost.
-    this.#stand = `with held as (
-  select until, token from ${lease} where name = $1 and owner <> $2 and until > clock_timestamp()
-), standing as (
-  insert into ${waiting} (name, attempt, channel, until) select $1, $2, $4, ${END('$3')} from held
-  on conflict (name, attempt) do update set until = excluded.until
-)
-select ${LEFT('until')} as wait, token::text as holder,
-  exists (select from ${waiting} where name = $1 and attempt <> $2 and until > clock_timestamp()) as behind from held`;
+returning owner is not null as passed, ${forgetful}, (select pg_notify(channel, attempt)::text from next)`,
+    leave: `delete from ${waiting} where name = $1 and attempt = $2 returning 1`,
+    removeExpired: `delete from ${waiting} where (name, attempt) in (
+  select name, attempt from ${waiting} where until < clock_timestamp() for update skip locked)`,
+  };
+};
+
+export interface QueueResult {
+  /** In the format of the acquire statement. */
+  readonly row: Row | undefined;
+  /** See `AcquireResult`. */
+  readonly willNotify: boolean;
+}
+
+export class WaitQueue {
+  readonly subscription: ReleaseSubscription;
+  readonly #channel: string;
+  readonly #query: Query;
+  readonly #sql: ReturnType<typeof statementsFor>;
+  /** Names that were busy at the last request, or had a queued waiter at the last release. */
+  readonly #contended = new Awaited();
+  /** This process's waiters by attempt. A `notified` one has been handed the lease and has not accepted it yet. */
+  readonly #waiters = new LruMap<'queued' | 'notified'>(WAITERS_MAX);
+
+  constructor(query: Query, tables: Tables, { subscription, channel }: Listener) {
+    this.subscription = subscription;
+    this.#channel = channel;
+    this.#query = query;
+    this.#sql = statementsFor(tables);
   }
 
-  get pauseMaxMs(): number {
-    return this.#turns.pauseMaxMs;
+  isContended(name: string): boolean {
+    return this.#contended.has(name);
   }
 
-  /** Whether another was waiting for it when it was given back here last, or had it when it was asked for. */
-  isContested(name: string): boolean {
-    return this.#contested.has(name);
+  isQueued(attempt: string): boolean {
+    return this.#waiters.peek(attempt) !== undefined;
   }
 
   async *released(attempt: string, signal: AbortSignal): AsyncGenerator<void, void> {
-    for await (const _ of this.#turns.of(attempt, signal)) {
-      this.#told.set(attempt, true);
+    for await (const _ of this.subscription.of(attempt, signal)) {
+      this.#waiters.set(attempt, 'notified');
       yield;
     }
   }
 
-  /** What the statement `acquire` gives, which has `standing` in it, or a shorter one that is enough. `willNotify`: see `AcquireResult`. */
-  async acquire(
-    { name, attempt, ttlMs }: AcquireRequest,
-    acquire: string,
-  ): Promise<{ row: Row | undefined; willNotify: boolean }> {
-    const request = [name, attempt, ttlMs];
-    const ask = async (statement: string): Promise<Row | undefined> => (await this.#query(statement, request))[0];
-    if (this.#told.has(attempt)) {
-      this.#told.set(attempt, false);
-      const row = await ask(this.#answer);
+  /** Acquires the lease or a queue position, with the cheapest statement that suits what is known. */
+  async acquire({ name, attempt, ttlMs }: AcquireRequest): Promise<QueueResult> {
+    const params = [name, attempt, ttlMs];
+    const state = this.#waiters.peek(attempt);
+    const { isLive } = this.subscription;
+    if (state === 'notified') {
+      this.#waiters.set(attempt, 'queued');
+      const [row] = await this.#query(this.#sql.accept, params);
       if (row !== undefined) {
-        this.#standing.set(attempt, false);
+        this.#waiters.delete(attempt);
         return { row, willNotify: false };
       }
-    } else if (this.#standing.has(attempt)) {
-      const willHear = this.#turns.isLive;
-      const row = await ask(this.#look);
-      if (row?.['lasts'] === true) return { row, willNotify: willHear };
-      if (row !== undefined && isNull(row['lasts'])) this.#turns.missed();
-    } else if (this.#contested.has(name)) {
-      const willHear = this.#turns.isLive;
-      const [row] = await this.#query(this.#stand, [...request, this.#channel]);
+    } else if (state === 'queued') {
+      const [row] = await this.#query(this.#sql.poll, params);
+      if (row?.['lasts'] === true) return { row, willNotify: isLive };
+      if (row !== undefined && isNull(row['lasts'])) this.subscription.missed();
+    } else if (this.#contended.has(name)) {
+      const [row] = await this.#query(this.#sql.enqueue, [...params, this.#channel]);
       if (row !== undefined) {
-        this.#standing.set(attempt, true);
-        // Who gives it back at this moment hands it to one who stood there before, and that one finds this one.
-        return { row, willNotify: willHear && row['behind'] === true };
+        this.#noteQueued(attempt);
+        // A concurrent release may miss this waiter. It then picks an earlier one, whose own release will find it.
+        return { row, willNotify: isLive && row['behind'] === true };
       }
     }
-    const [row] = await this.#query(acquire, [...request, this.#channel]);
-    const isRefused = typeof row?.['token'] !== 'string';
-    this.#standing.set(attempt, isRefused);
-    if (isRefused) this.#contested.set(name, true);
-    // Who gives it back at this moment may not have seen who has just come to stand there: so that one asks once more.
+    const [row] = await this.#query(this.#sql.acquireOrEnqueue, [...params, this.#channel]);
+    if (typeof row?.['token'] === 'string') this.#waiters.delete(attempt);
+    else {
+      this.#noteQueued(attempt);
+      this.#contended.set(name, true);
+    }
+    // A concurrent release may have missed this waiter, so it has to poll once more.
     return { row, willNotify: false };
   }
 
-  /** Who died while it waited has left its place. */
-  async tidy(): Promise<void> {
-    await this.#query(this.#tidy, []);
+  /** The notification can arrive before the response. */
+  #noteQueued(attempt: string): void {
+    if (!this.isQueued(attempt)) this.#waiters.set(attempt, 'queued');
   }
 
-  /** Gives back the lease, or the place in the line. */
-  async release(name: string, attempt: string): Promise<boolean> {
-    const isStanding = this.#standing.has(attempt);
-    this.#standing.set(attempt, false);
-    // Most often nobody waits; then the server has less to plan.
-    const [released] = this.#contested.has(name) ? [] : await this.#query(this.#release, [name, attempt]);
-    if (released?.['awaited'] === false) return true;
-    const [passed] = await this.#query(this.#pass, [name, attempt, TURN_MS]);
-    this.#contested.set(name, passed?.['passed'] === true);
-    const isPassed = released !== undefined || passed !== undefined;
-    // Who gives up may have found that the lease of another is over, and passed that on.
-    if (isPassed && !isStanding) return true;
-    return (await this.#query(this.#leave, [name, attempt])).length > 0 || isPassed;
+  /**
+   * Releases the lease or the queue position.
+   *
+   * @param pause If set, the lease stays free until this settles, and is handed over only then.
+   */
+  async release(name: string, attempt: string, pause?: () => Promise<void>): Promise<boolean> {
+    const wasQueued = this.#waiters.delete(attempt);
+    // Usually nobody waits, and the simple statement is cheaper to plan.
+    const isDirect = this.#contended.has(name) && pause === undefined;
+    const [released] = isDirect ? [] : await this.#query(this.#sql.release, [name, attempt]);
+    if (released?.['awaited'] === false) {
+      this.#contended.set(name, false);
+      return true;
+    }
+    if (released !== undefined) await pause?.();
+    const [handed] = await this.#query(this.#sql.handOver, [name, attempt, TURN_MS]);
+    this.#contended.set(name, handed?.['passed'] === true || released !== undefined);
+    const isReleased = released !== undefined || handed !== undefined;
+    // A waiter that gives up may have handed over another holder's expired lease, and still has to leave the queue.
+    if (isReleased && !wasQueued) return true;
+    return (await this.#query(this.#sql.leave, [name, attempt])).length > 0 || isReleased;
+  }
+
+  /** Deletes the queue positions of waiters that have died. */
+  async removeExpired(): Promise<void> {
+    await this.#query(this.#sql.removeExpired, []);
   }
 }
-
-/** Parts of the statement that takes a lease: who is refused has a place in the line, and keeps it by asking again. */
-export const standing = ({ waiting }: Tables): string => `, standing as (
-  insert into ${waiting} (name, attempt, channel, until) select $1, $2, $4, ${END('$3')}
-  where not exists (select from taken) and not exists (select from born)
-  on conflict (name, attempt) do update set until = excluded.until
-), leaving as (delete from ${waiting} where name = $1 and attempt = $2 and exists (select from taken))`;

@@ -1,0 +1,98 @@
+/** Lets a `ReservedConnection` check connections out of a `pg.Pool`. */
+import { stateOf } from '../../../runtime/process/shared-state.ts';
+import { connectionsMax, spareConnections } from '../../sql/pool.ts';
+import type { Checkout, PoolAdapter } from '../../sql/reserved-connection.ts';
+import type { PgClient, PostgresClient } from '../client.ts';
+
+interface PoolClient extends PgClient {
+  on(event: 'error' | 'end', listener: () => void): unknown;
+  off(event: 'error' | 'end', listener: () => void): unknown;
+  release(isBroken?: boolean): void;
+}
+
+interface Pool {
+  readonly ending?: boolean;
+  /** Private. The pool serves it from the front. */
+  readonly _pendingQueue?: unknown;
+  connect(): Promise<PoolClient>;
+}
+
+/** What Quorate knows about the session behind one pooled connection. */
+export class PgSession {
+  /** Whether the connection leads straight to a server. Undefined until that has been checked. */
+  isDirect: boolean | undefined;
+  /** Set while the session listens. `stop` runs before the connection returns to the pool, and returns a statement. */
+  listening: { stop(): string } | undefined;
+}
+
+/** Returns undefined for anything but a `pg.Pool` or a pool derived from it. */
+export function adaptPgPool(client: PostgresClient): PoolAdapter<PostgresClient> | undefined {
+  const pool = client as unknown as Pool;
+  const [size, queue] = [connectionsMax(client), pool._pendingQueue];
+  if (size === undefined || !Array.isArray(queue)) return undefined;
+  const borrow = async (onUnusable: () => void): Promise<Checkout<PostgresClient>> =>
+    new PgCheckout(await pool.connect(), onUnusable);
+  return {
+    size,
+    get isEnding() {
+      return pool.ending === true;
+    },
+    get hasSpare() {
+      return (spareConnections(client as object) ?? 0) > 0;
+    },
+    get waiters() {
+      return { count: queue.length, oldest: queue[0] };
+    },
+    borrow,
+    reserve(onUnusable) {
+      const waiting = queue.length;
+      const checkout = borrow(onUnusable);
+      if (queue.length === waiting + 1) queue.unshift(queue.pop());
+      return checkout;
+    },
+  };
+}
+
+class PgCheckout implements Checkout<PostgresClient> {
+  readonly client: PoolClient;
+  isReservable = true;
+  readonly #session: PgSession;
+  readonly #onBroken: () => void;
+
+  constructor(client: PoolClient, onUnusable: () => void) {
+    this.client = client;
+    this.#session = stateOf(client, PgSession);
+    this.#onBroken = () => {
+      this.isReservable = false;
+      onUnusable();
+    };
+    client.on('error', this.#onBroken);
+    client.on('end', this.#onBroken);
+  }
+
+  /** A caller that has just released a contended lock often requests it again. */
+  get lingers(): boolean {
+    return this.#session.listening !== undefined;
+  }
+
+  /** Like `pool.query()`, this discards the connection after any error. Its successor may reach a new primary. */
+  failed(): void {
+    this.isReservable = false;
+  }
+
+  release(): void {
+    const cleanup = this.#session.listening?.stop();
+    this.#session.listening = undefined;
+    if (cleanup === undefined || !this.isReservable) return this.#checkIn();
+    void this.client
+      .query(cleanup)
+      .catch(() => this.failed())
+      .then(() => this.#checkIn());
+  }
+
+  #checkIn(): void {
+    this.client.off('error', this.#onBroken);
+    this.client.off('end', this.#onBroken);
+    this.client.release(this.isReservable ? undefined : true);
+  }
+}

@@ -1,0 +1,182 @@
+/**
+ * Lets a `ReservedConnection` reserve a connection of postgres.js.
+ *
+ * That driver pipelines queries over shared connections, and `reserve()` has to wait until one is completely idle. So
+ * only the reserved connection is checked out. Other statements go through the pool, once it has proved responsive.
+ */
+import type { EngineEnv } from '../../../runtime/async/time.ts';
+import type { Checkout, PoolAdapter } from '../../sql/reserved-connection.ts';
+import type { PostgresClient, PostgresJsClient } from '../client.ts';
+import { isReadOnly, isServerError } from '../errors.ts';
+
+interface Options {
+  readonly max?: number;
+  readonly max_pipeline?: number;
+  readonly fetch_types?: boolean;
+}
+
+interface Pool extends PostgresJsClient {
+  readonly options?: Options;
+  /** Since version 4. */
+  readonly stats?: { readonly connections: number; readonly idle: number; readonly waiting: number };
+  reserve?(): Promise<Reserved>;
+}
+
+interface Reserved {
+  unsafe(text: string, params?: unknown[], options?: object): PromiseLike<unknown> & { readonly connection?: Version4 };
+  release(): void;
+}
+
+// The private parts of a connection that report when it closes.
+interface Version3 {
+  onclose: (() => void) | null;
+}
+interface Version4 {
+  readonly lease?: { readonly closed?: Promise<never> } | null;
+}
+
+/** For this long after a fast response, the pool is assumed to have no backlog. */
+const RESPONSIVE_MS = 20;
+const FAST_MS = 100;
+
+export const isVersion3 = ({ options }: { readonly options?: Options }): boolean =>
+  options?.max_pipeline !== undefined && !('scheduler' in options);
+
+/** Returns undefined for other clients, and where `reserve()` is missing or broken. */
+export function adaptPostgresJs(client: PostgresClient, env: EngineEnv): PoolAdapter<PostgresClient> | undefined {
+  const sql = client as Pool;
+  const { max, max_pipeline, fetch_types } = sql.options ?? {};
+  if (typeof sql.reserve !== 'function' || max === undefined || !max_pipeline) return undefined;
+  // In version 3 without `fetch_types`, a reservation that opens a connection never completes.
+  return isVersion3(sql) && fetch_types === false ? undefined : new PostgresJsAdapter(sql, env, Number(max));
+}
+
+class PostgresJsAdapter implements PoolAdapter<PostgresClient> {
+  readonly size: number;
+  readonly pipelines = true;
+  isEnding = false;
+  readonly #sql: Pool;
+  readonly #env: EngineEnv;
+  readonly #checkouts = new Set<PostgresJsCheckout>();
+  #isWatchingEnd = false;
+  #respondedAt = Number.NEGATIVE_INFINITY;
+
+  constructor(sql: Pool, env: EngineEnv, size: number) {
+    this.size = size;
+    this.#sql = sql;
+    this.#env = env;
+  }
+
+  get hasSpare(): boolean {
+    const { stats } = this.#sql;
+    return stats !== undefined && stats.waiting === 0 && (stats.idle > 0 || stats.connections < this.size);
+  }
+
+  async reserve(onUnusable: () => void): Promise<Checkout<PostgresClient>> {
+    this.#watchEnd();
+    const needsCare = isVersion3(this.#sql);
+    // Version 3 leaks a connection for each reservation that fails to connect, so a query tests the server first.
+    if (needsCare) await this.#sql.unsafe('select 1');
+    const checkout = new PostgresJsCheckout(await this.#sql.reserve!(), needsCare, onUnusable, this.#checkouts);
+    if (this.isEnding) checkout.abandon();
+    else if (needsCare) await checkout.watchVersion3();
+    return checkout;
+  }
+
+  async borrow(): Promise<Checkout<PostgresClient>> {
+    const { clock } = this.#env;
+    let sentAt = clock.monotonic();
+    const responded = (): void => {
+      const now = clock.monotonic();
+      if (now - sentAt < FAST_MS) this.#respondedAt = now;
+      sentAt = now;
+    };
+    if (sentAt - this.#respondedAt >= RESPONSIVE_MS) {
+      await this.#sql.unsafe('select 1');
+      responded();
+    }
+    const client = {
+      unsafe: (...args: Parameters<Pool['unsafe']>) => Promise.resolve(this.#sql.unsafe(...args)).finally(responded),
+    };
+    return { client, isReservable: false, failed() {}, release() {} };
+  }
+
+  /**
+   * `sql.end()` waits for reserved connections, and has no flag or event. Without this wrapper, a program that ends the
+   * client while it holds a lock would keep renewing that lock, and never exit.
+   */
+  #watchEnd(): void {
+    if (this.#isWatchingEnd) return;
+    this.#isWatchingEnd = true;
+    const apply = (end: () => unknown, self: unknown, args: unknown[]): unknown => {
+      this.isEnding = true;
+      for (const checkout of this.#checkouts) checkout.abandon();
+      return Reflect.apply(end, self, args);
+    };
+    for (const name of ['end', Symbol.asyncDispose]) {
+      const end = Reflect.get(this.#sql, name);
+      if (typeof end === 'function') Reflect.set(this.#sql, name, new Proxy(end, { apply }));
+    }
+  }
+}
+
+class PostgresJsCheckout implements Checkout<PostgresClient> {
+  readonly client: PostgresJsClient;
+  /** In version 3, a reservation costs two extra round trips. */
+  readonly lingers: boolean;
+  isReservable = true;
+  readonly #reserved: Reserved;
+  readonly #onUnusable: () => void;
+  /** The checkouts that still have to be released. */
+  readonly #open: Set<PostgresJsCheckout>;
+
+  constructor(reserved: Reserved, isVersion3: boolean, onUnusable: () => void, open: Set<PostgresJsCheckout>) {
+    this.lingers = isVersion3;
+    this.#reserved = reserved;
+    this.#onUnusable = onUnusable;
+    this.#open = open.add(this);
+    let isWatched = isVersion3;
+    const unsafe = async (...args: Parameters<Reserved['unsafe']>): Promise<unknown> => {
+      // Version 3 would write to a closed socket, or to a connection that now has another user.
+      if (!open.has(this)) throw new Error('the reserved connection was closed');
+      const query = reserved.unsafe(...args);
+      const rows = await query;
+      if (!isWatched) query.connection?.lease?.closed?.catch(() => this.abandon());
+      isWatched = true;
+      return rows;
+    };
+    this.client = { unsafe } as PostgresJsClient;
+  }
+
+  /** Version 3 corrupts its pool if a closed connection is released. Only `onexecute` gives access to the connection. */
+  async watchVersion3(): Promise<void> {
+    const onexecute = (connection: Version3): boolean => {
+      connection.onclose = () => {
+        if (this.#open.delete(this)) this.abandon();
+      };
+      return true;
+    };
+    try {
+      await this.#reserved.unsafe('select 1', [], { onexecute });
+    } catch (error) {
+      this.release();
+      throw error;
+    }
+  }
+
+  /** Releasing a read-only connection lets `max_lifetime` replace it. */
+  failed(error: unknown): void {
+    if (isReadOnly(error) || !isServerError(error) || Object(error).severity === 'FATAL') this.isReservable = false;
+  }
+
+  release(): void {
+    if (this.#open.delete(this)) this.#reserved.release();
+  }
+
+  /** Releases the connection now, even if a statement is in flight. */
+  abandon(): void {
+    this.isReservable = false;
+    this.release();
+    this.#onUnusable();
+  }
+}
