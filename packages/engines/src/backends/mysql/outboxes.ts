@@ -1,7 +1,11 @@
 /**
- * Messages in a table, of which one relay at a time numbers what has been committed. What is new is found by a read that locks nothing: a statement that changes what it
- * finds would wait for transactions that have not ended. For the same reason rows are changed only through `#each`. A relay opens no transaction: should it stand
- * still within one, the server would keep its locks for hours, and nobody could take over.
+ * Outbox messages in a table. The relay assigns positions to committed messages, and delivers by position.
+ *
+ * New messages are found by a non-locking read, because an update with a search would wait for open transactions that
+ * have sent messages. For the same reason, rows are changed only through `#each`.
+ *
+ * A relay opens no transaction. If it were paused inside one, the server would keep its locks for hours, and no other
+ * process could take over.
  */
 
 import type { Fence } from '../../ports/backend.ts';
@@ -25,24 +29,23 @@ type Ask = (
 ) => Promise<{ readonly rows: readonly Row[]; readonly count: number }>;
 
 export interface MysqlOutboxParts<Tx> {
-  /** Of messages, of the last number that each outbox has given, and of the tokens of leases. */
+  /** The tables of messages, of each outbox's last position, and of fencing tokens. */
   readonly tables: { readonly outbox: string; readonly number: string; readonly fence: string };
   readonly ask: Ask;
-  /** In a transaction of the application. */
+  /** Returns the query function for a transaction of the application. */
   within(tx: Tx): Ask;
   writeWithin(tx: Tx, sql: string, values: readonly unknown[]): Promise<void>;
   readonly transactions: Transactions<Tx>;
-  /** On a single connection a relay would read what the application has not committed. */
+  /** Throws for a single connection, on which a relay would read the application's uncommitted messages. */
   expectPool(): void;
-  /** Rejects when that lease is lost. */
+  /** Rejects if the lease is lost. */
   check(under: Fence): Promise<void>;
 }
 
-/** Text as bytes: whatever the connection's character set. */
-/** In one statement. */
+/** The maximum number of rows that one statement addresses. */
 const ROWS_MAX = 250;
 
-/** Tables of those numbers, each `wanted` at its `place` among all, from 1. */
+/** Yields derived tables of `numbers`. The column `wanted` has the number, and `place` its index, counting from 1. */
 function* listsOf(numbers: readonly number[]): Generator<string> {
   const selects = numbers.map((wanted, at) => `select ${at + 1} as place, ${wanted} as wanted`);
   for (let at = 0; at < selects.length; at += ROWS_MAX)
@@ -61,9 +64,15 @@ const valuesOf = ({ name, token }: Fence): unknown[] => [bytes(name), Number(tok
 
 export class MysqlOutboxes<Tx> implements OutboxStore<Tx> {
   readonly #parts: MysqlOutboxParts<Tx>;
-  /** The messages of an outbox whose keys are not held, in order. Left to itself a server reads and sorts all that waits, each time. */
+  /**
+   * An outbox's messages whose keys are not held. Without the index hints, the server reads and sorts the whole
+   * backlog.
+   */
   readonly #free: string;
-  /** One row unless another has had the lease since, which nobody can take during the statement. Its parameters: `valuesOf`. */
+  /**
+   * A derived table with one row unless the lease has had a later holder. It blocks acquisitions until the statement
+   * ends. `fenceValues` returns its parameters.
+   */
   readonly #fenced: string;
 
   constructor(parts: MysqlOutboxParts<Tx>) {
@@ -98,7 +107,7 @@ from ${this.#free} and pos is null order by seq limit ?`;
     return this.readOf(outbox, position, limit, key === undefined ? undefined : [key], sizeMax);
   }
 
-  /** Bodies that would fit in any case come at once. Of others first the sizes. */
+  /** Small bodies are returned by the first read. If there are larger ones, it yields their sizes for a second read. */
   async readOf(
     outbox: string,
     position: number,
@@ -106,7 +115,7 @@ from ${this.#free} and pos is null order by seq limit ?`;
     keys: readonly string[] | undefined,
     sizeMax: number = Number.MAX_SAFE_INTEGER,
   ): Promise<readonly NumberedMessage[]> {
-    // MariaDB would make a join of a long list.
+    // `is true` keeps MariaDB from turning a long list into a join.
     const ofKeys = keys === undefined ? '' : 'and (word in (?)) is true';
     const values = [bytes(outbox), position, ...(keys === undefined ? [] : [keys.map(bytes)])];
     const read = async (columns: string, most: number): Promise<readonly Row[]> => {
@@ -122,14 +131,17 @@ from ${this.#free} and pos is null order by seq limit ?`;
     return count < sizes.length ? cutAt(found, count) : found;
   }
 
-  /** Each part only if nobody has numbered or parked since: what was given up may still be under way, and a failover may have lost the part before. */
+  /**
+   * Each batch applies only if the counter is unchanged. A statement that timed out may still be running, and a
+   * failover may have lost the previous batch.
+   */
   async #number(outbox: string, under: Fence, found: readonly Row[], readTo: number): Promise<void> {
     const { tables, ask, check, expectPool } = this.#parts;
     const name = bytes(outbox);
     expectPool();
     let last = Number(found[0]!['last'] ?? 0);
     if (last === 0) await ask(`${INSERT} ignore into ${tables.number} (name, last) values (?, 0)`, [name]);
-    // The counter comes last: with it before the list, MySQL changes only the first message.
+    // The counter is joined last. If it comes before the list, MySQL updates only the first message.
     const number = (rows: string): string => `update ${this.#fenced}
 straight_join (select name from ${tables.number} where name = ? and last = ? limit 1 for update) seen
 straight_join ${rows} straight_join ${tables.number} n force index (primary) on n.name = seen.name
@@ -152,7 +164,7 @@ set n.last = ?, pos = ? + place where pos is null`;
     const { tables, ask, check, expectPool } = this.#parts;
     expectPool();
     const found = await this.#at(outbox, [position]);
-    // The counter ends numberings that were given up: they would go on with this key after it has been retried.
+    // Advancing the counter invalidates numberings that timed out. They could otherwise number this key after a retry.
     const park = (rows: string): string => `update ${this.#fenced} straight_join ${rows}
 left join ${tables.number} n force index (primary) on n.name = ? set n.last = n.last + 1, why = ?, holds = ? where pos = ?`;
     const values = [...valuesOf(under), bytes(outbox), bytes(why), holdsKey ? 1 : 0, position];
@@ -162,8 +174,11 @@ left join ${tables.number} n force index (primary) on n.name = ? set n.last = n.
   }
 
   /**
-   * A statement about those rows, each of which is reached by its key, and has its `place` among them, from 1. For `where seq in (…)` a server reads a small table whole, and for a
-   * search it locks the gaps: either would wait for transactions of the application that have sent, and make them wait, or fail, when they send again.
+   * Runs a statement on `rows`, reaching each by its primary key. The column `place` is the row's index, counting from
+   * 1.
+   *
+   * For `where seq in (…)` the server scans a small table, and a search locks gaps. Either would wait for application
+   * transactions that have sent a message, and would block or deadlock them when they send another.
    */
   async #each(
     ask: Ask,
@@ -181,7 +196,10 @@ left join ${tables.number} n force index (primary) on n.name = ? set n.last = n.
     return all;
   }
 
-  /** By their range, or one by one where a backlog lies between them. For `pos in (…)` a server reads all that waits. */
+  /**
+   * Finds rows by range, or one by one if the positions are sparse. For `pos in (…)` the server reads the whole
+   * backlog.
+   */
   async #at(outbox: string, positions: readonly number[]): Promise<readonly Row[]> {
     const { tables, ask } = this.#parts;
     const wanted = new Set(positions);
@@ -225,7 +243,7 @@ from ${tables.outbox} group by name order by name ${ALL}`;
     return rows.map((row) => ({ ...messageOf(row), why: String(row['why']), holdsKey: Number(row['holds']) === 1 }));
   }
 
-  /** It may lock rows that the relay removes or numbers, in another order: the server undoes one of the two then. */
+  /** This can deadlock with the relay, which locks the same rows in a different order. It is then repeated. */
   unpark(outbox: string, key: string, drops: boolean): Promise<number> {
     return untilDone(() => this.#unpark(outbox, key, drops));
   }
@@ -240,7 +258,7 @@ from ${tables.outbox} group by name order by name ${ALL}`;
       const ask = within(tx);
       const lock = (rows: string): string => `select seq, holds from ${rows} where why is not null ${ALL} for update`;
       const { rows: aside } = await this.#each(ask, found, lock);
-      // Those behind what was held were numbered and not read: they are numbered again.
+      // Messages behind a dead letter that held their key have positions but were never read, so they get new ones.
       const isHeld = aside.some(({ holds }) => Number(holds) === 1);
       const again = isHeld ? (await ask(`${ofKey} and pos is not null ${ALL}`, values)).rows : aside;
       await this.#each(ask, again, (rows) => `update ${rows} set pos = null, why = null, holds = 0`);

@@ -1,6 +1,9 @@
 /**
- * Transactions on the application's own pool. MySQL ends one by itself, as for a deadlock, and would then commit each statement that follows, also those that wait in the
- * connection already. So they run with autocommit off, and a savepoint shows at the end whether it still is the transaction that was begun.
+ * The transactions of `once()`, on the application's own pool.
+ *
+ * MySQL can end a transaction by itself, for example after a deadlock. It would then commit every later statement,
+ * including those already queued on the connection. So transactions run with autocommit off, and a savepoint shows at
+ * the end whether it is still the same transaction.
  */
 
 import type { StoredRecord } from '../../ports/backend.ts';
@@ -38,7 +41,7 @@ interface Pool extends MysqlPromiseClient {
   getConnection(): Promise<PoolConnection>;
 }
 
-/** Whatever the server's `completion_type`. */
+/** Overrides the server's `completion_type`. */
 const PLAINLY = 'and no chain no release';
 const BEGUN = 'quorate_begun';
 const TRIED = 'where name = ? and rev = 0 and value = ?';
@@ -50,7 +53,7 @@ function endedEarly(error: unknown): unknown {
   return new EngineError('invalid-argument', message, { outcome: 'unknown', cause: error });
 }
 
-/** Throws for a single connection. */
+/** Throws if `client` is a single connection. */
 export function poolOf(client: MysqlClient): Pool {
   const pool = ((client as Partial<MysqlCallbackClient>).promise?.() ?? client) as Partial<Pool>;
   if (pool.getConnection !== undefined) return pool as Pool;
@@ -73,11 +76,11 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   readonly #warnings: Warnings;
   readonly #expiry: MysqlExpiry;
   readonly #record: string;
-  /** By which a call knows its own row: a repetition may have got the same connection. */
+  /** The value of each call's placeholder row. It tells the call from a retry that has got the same connection. */
   readonly #marks = new WeakMap<Claimed, unknown>();
   #calls = 0;
   readonly #claim: string;
-  /** Locks, for in a serializable transaction a plain read would wait for who has the claim. */
+  /** A locking read, because under `serializable` a plain one would wait for the holder of a claim. */
   readonly #anyClaim: string;
 
   constructor({ env, warnings, client, tables: { claim, record }, expiry }: TransactionOptions) {
@@ -90,7 +93,7 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
     this.#anyClaim = `select place from ${claim} limit 1 for update skip locked`;
   }
 
-  /** No field: who logs an engine would print its password. */
+  /** A getter rather than a field, so that logging the backend does not print the client's password. */
   get client(): MysqlClient {
     return this.#client;
   }
@@ -120,7 +123,7 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
       const giveBack = async (): Promise<void> => {
         if (!isEnded) await query(`rollback ${PLAINLY}`);
         await query('set autocommit = 1');
-        // As the pool does after a statement of its own: the next connection may be to the new primary.
+        // The pool does the same after its own statements, because a new connection may reach the new primary.
         if (onlyReads) connection.destroy();
         else connection.release();
       };
@@ -132,19 +135,19 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   }
 
   /**
-   * For some seconds. A connection that is only slow keeps its place: its session would wait on beside a new one. One that waits
-   * for the reader of a stream, now or later, may never answer.
+   * Waits a few seconds for the connection to be returned. A slow one keeps its slot in the pool, because its session
+   * would keep waiting on the server beside its replacement. One that is paused for an unread stream may never respond.
    */
   async #waitFor(givenBack: Promise<void>, connection: PoolConnection): Promise<void> {
     if (await undoing(this.#env, () => givenBack)) return;
     const { _paused, _closing, stream } = connection.connection ?? {};
-    // As a network would. Its own `destroy` closes only one direction: the server would send on, and queries stay pending.
+    // The connection's own `destroy` closes only one direction. The server would keep sending, and queries would hang.
     if (_paused)
       stream?.destroy(new Error('the connection was closed because the failed work of once() left a stream unread'));
     else if (!_closing) void this.#waitFor(givenBack, connection);
   }
 
-  /** Two names that share a row exclude each other for a moment, no more. */
+  /** Two names that share a row only exclude each other briefly. */
   async claim(tx: MysqlClient, name: string): Promise<boolean> {
     const query = queryWithin(tx);
     if ((await query(this.#claim, [bytes(name)])).count > 0) return true;
@@ -153,8 +156,9 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   }
 
   /**
-   * No plain read: the first one fixes what the transaction sees, and work that waits for a row of its own would not see what it has waited for. A read that locks, and
-   * finds nothing, keeps others from inserting nearby: so who is to do the work tries to insert the row instead. In a transaction of the caller it stays there, for `pin`.
+   * Avoids a plain read, which would establish the snapshot: work that waits for a row lock would then not see the
+   * change that it waited for. A locking read that finds nothing blocks nearby inserts. So the holder of the claim
+   * tries to insert a placeholder row instead. In the caller's own transaction, that row stays for `pin`.
    */
   async find(tx: MysqlClient, name: string, claimed: Claimed): Promise<StoredRecord | undefined> {
     const { isMine, isNew, checksExpiry } = claimed;
@@ -172,14 +176,14 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
       await query(`update ${this.#record} set value = ?, rev = 0 where name = ?`, [mark, key]);
     }
     if (!isNew || (await query(`delete from ${this.#record} ${TRIED}`, [key, mark])).count > 0) return undefined;
-    // So MariaDB may answer what `kill query` has met.
+    // MariaDB can report no rows, and no error, for a statement that `kill query` has interrupted.
     throw new EngineError('unavailable', 'MySQL: a statement was interrupted', { outcome: 'not-applied' });
   }
 
-  /** The row of `find` is gone with its transaction. */
+  /** The placeholder from `find` disappears if its transaction is rolled back. */
   async pin(tx: MysqlClient, name: string, claimed: Claimed): Promise<Pinned> {
     const [query, key, mark] = [queryWithin(tx), bytes(name), this.#marks.get(claimed)];
-    // Also outside: the work may have committed it.
+    // This also runs outside a transaction, because the work may have committed the placeholder.
     const drop = (): Promise<unknown> => queryOf(tx, 'tx')(`delete from ${this.#record} ${TRIED}`, [key, mark]);
     const add = async (value: Uint8Array): Promise<boolean> => {
       const update = `update ${this.#record} set value = ?, rev = ${GROWN('0')} ${TRIED}`;

@@ -1,6 +1,8 @@
 /**
- * Messages in a table, of which one relay at a time numbers what has been committed: a transaction may commit long after it has written, and what is read by the order
- * of writing passes it by. Lists go as JSON, which `pg` and postgres.js send alike.
+ * Outbox messages in a table. The relay assigns positions to committed messages, and delivers by position. Reading in
+ * insertion order would skip the messages of a transaction that commits late.
+ *
+ * Lists are sent as JSON, which `pg` and postgres.js encode alike.
  */
 
 import type { Fence } from '../../ports/backend.ts';
@@ -53,20 +55,24 @@ export class PostgresOutboxes implements OutboxStore<PostgresClient> {
     const sequence = `'${number.replaceAll("'", "''")}'`;
     const held = (n: number, when: string): string =>
       `select 1 from ${lease} where name = $${n} and token = $${n + 1}::bigint and owner is not null and ${when} for key share`;
-    // A numbering that was given up may still be under way. It would commit smaller numbers than the next, or number a key that was parked and retried since.
+    // An advisory lock, because a numbering that timed out may still be running. It could commit lower positions than
+    // the next one, or number a key that has since been dead-lettered and retried.
     const turn = `turn as materialized (select pg_try_advisory_xact_lock(hashtextextended($1, ${sequence}::regclass::oid::bigint)) as has from held)`;
-    // As a filter: a join would compare each message with each parked one, where the server expects few.
+    // `is true` keeps this a filter. If the planner expects few dead letters, a join compares every message with each.
     const isFree = `(not exists (select from ${outbox} h where h.name = $1 and h.key = m.key and h.why is not null and h.holds)) is true`;
-    // Along the index, and no further than is asked for. A limit that the planner cannot see makes it choose that also when it believes that little waits; else it reads and sorts all.
+    // Reads along the index, and only as far as needed. The opaque limit forces that plan even if the planner expects
+    // few rows. Otherwise it would read and sort all of them.
     const onward = `(select * from ${outbox} where name = $1 and pos > $2::bigint order by pos limit (select null::int)) m`;
     this.#appendOne = `insert into ${outbox} (name, id, key, body) values ($1, $2, $3, $4::text::json)`;
     this.#append = `insert into ${outbox} (name, id, key, body)
 select $1, one->>'id', one->>'key', body
 from rows from (json_array_elements($2::text::json), json_array_elements($3::text::json)) with ordinality as given (one, body, n) order by n`;
-    // Nothing is locked or written while there is nothing new. An update does not see what another has numbered since: hence it looks at `pos` again, and by `coalesce`, which
-    // keeps the index of new messages out of it: a server that believes that there are few would go through all of them for each one. Numbers are given first, once, and
-    // found without a join: in a table that was empty when it was last analyzed, that would compare each message with each number.
-    // Messages are fetched apart, for a statement keeps its locks until its whole answer has been taken.
+    // Assigns positions. Nothing is locked or written while there are no new messages.
+    // - The update checks `pos` again, because another statement may have set it since the snapshot. `coalesce` keeps
+    //   the planner from using the index of new messages, which it would scan once per row if it expected few.
+    // - Positions are drawn once and looked up without a join. If the table was empty at its last analysis, a join
+    //   would compare every message with every position.
+    // - A separate statement fetches the messages, because locks are held until the client has read the whole result.
     this.#number = `with fresh as materialized (
   select seq from ${outbox} m where name = $1 and pos is null and ${isFree} order by seq limit $3::int
 ), held as materialized (${held(4, 'exists (select from fresh)')}),
@@ -79,8 +85,8 @@ numbers as materialized (
 )
 select not exists (select from fresh) or exists (select from held) as may, exists (select from behind) as behind,
   exists (select from fresh) or exists (select from ${onward}) as waits, (select has from turn) as turn`;
-    // `is true` keeps the keys a hashed filter on the way along the index: as a join, a server that believes that little waits would search once for each. Bodies are
-    // unpacked only up to the first that does not fit.
+    // `is true` keeps the keys a hashed filter on the index scan. As a join, a planner that expects few rows would
+    // search once per key. Bodies are decompressed only up to the first that does not fit.
     this.#readOf = `with found as materialized (
   select pos, id, key, body from ${onward} where why is null and ${isFree}
     and ($4::text is null or (key in (select json_array_elements_text($4::text::json) collate "C")) is true) order by pos limit $3::int
@@ -102,7 +108,7 @@ where name = $1 and why is not null order by pos limit $2::bigint`;
     this.#list = `select name, count(*) filter (where why is null)::int as waiting, count(why)::int as parked,
   ${MICROSECONDS('min(sent_at)')} as since
 from ${outbox} group by name order by name`;
-    // Those behind what was held were numbered and not read: they are numbered again.
+    // Messages behind a dead letter that held their key have positions but were never read, so they get new ones.
     this.#unpark = `with aside as materialized (
   select seq, holds from ${outbox} where name = $1 and key = $2 and why is not null for update
 ), dropped as (
@@ -121,7 +127,7 @@ select count(*)::int as count from aside`;
       return void (await this.#within(tx)(this.#appendOne, [outbox, id, key, body]));
     }
     const ids = messages.map(({ id, key }) => ({ id, key }));
-    // JSON already, and apart: PostgreSQL takes nothing out of an object in which a text has the character NUL.
+    // Bodies are sent separately, because PostgreSQL cannot extract a field from a JSON object that contains `\u0000`.
     const bodies = messages.map(({ body }) => body);
     await this.#within(tx)(this.#append, [outbox, JSON.stringify(ids), `[${bodies}]`]);
   }
@@ -179,7 +185,7 @@ select count(*)::int as count from aside`;
     const park = (text: string): ReturnType<Query> =>
       this.#query(this.#park, [outbox, String(position), text, holdsKey, under.name, String(under.token)]);
     const [row] = await park(why.replaceAll('\0', '')).catch((error: unknown) => {
-      // A reason may have letters that the database's encoding lacks, and must not end the relay.
+      // The reason may contain characters that the database's encoding lacks, which must not stop the relay.
       if (!isUntranslatable(error)) throw error;
       return park(why.replace(/[^ -~]/gu, '?'));
     });

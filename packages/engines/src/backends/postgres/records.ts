@@ -1,4 +1,4 @@
-/** Records and logs in tables. A write `under` a lease locks that lease's row in the same statement, as the guard of a transaction does. */
+/** Records in a table. Their expiry times are in a second table, and each new expiry deletes a few expired records. */
 
 import type { Fence, RecordStore, StoredRecord } from '../../ports/backend.ts';
 import { type PutResult, putResult } from '../../ports/put-result.ts';
@@ -9,7 +9,7 @@ import { checkFence, fenceParams, whileHeld } from './fencing.ts';
 import { BEGUN, beginning, END, GROWN } from './expressions.ts';
 import type { Tables } from './schema.ts';
 
-/** Whether there is a table for the ends of records, which `prepare` of earlier versions did not create. Until there is, each new record asks again. */
+/** Whether the expiry table exists. Early builds did not create it. Until it does, each new record checks again. */
 export type HasExpiryTable = (query: Query) => Promise<boolean>;
 
 export function expiryTableCheck({ expiry }: Tables): HasExpiryTable {
@@ -20,14 +20,17 @@ export function expiryTableCheck({ expiry }: Tables): HasExpiryTable {
   };
 }
 
-/** In other transactions a look at the rows of others may be a conflict. */
+/** At higher isolation levels, reading other transactions' rows can cause a serialization failure. */
 const SEES_ANEW = `current_setting('transaction_isolation') like 'read %'`;
 
-/** For each that is added. */
+/** The number of expired records that are deleted for each new expiry. */
 const SWEPT = 10;
 const BUSY_MAX = 10;
 
-/** Parts of a `with` that remove some whose time is up, but for `$1`. Waits for nobody: what another transaction has is left to the next one. No index is searched by `clock_timestamp()`. */
+/**
+ * Parts of a `with` clause that delete expired records other than `$1`. Locked rows are left for the next sweep. It
+ * compares with `statement_timestamp()`, because `clock_timestamp()` cannot be used for an index scan.
+ */
 const swept = ({ record, lease, expiry }: Tables, most: number | '$2::int'): string => `due as materialized (
   select key from ${expiry} where until < statement_timestamp() and key <> $1 order by until limit ${most} for update skip locked
 ), old as materialized (
@@ -43,7 +46,7 @@ export class PostgresRecords implements RecordStore {
   readonly #query: Query;
   readonly #record: string;
   readonly #statements: Readonly<Record<'insert' | 'insertAnew' | 'update' | 'remove' | 'add' | 'addAnew', string>>;
-  /** With the record's end, of `$6`. */
+  /** Returns the write that also sets the expiry to `$6`. */
   readonly #ending: (isNew: boolean) => string;
   readonly #outside: PostgresRecords | undefined;
   readonly #expire: string;
@@ -53,7 +56,10 @@ export class PostgresRecords implements RecordStore {
   readonly #hasExpiryTable: HasExpiryTable;
   #sweepsOwed = 0;
 
-  /** `hasExpiryTable`: one for all that are made of the same tables. `outside`: for those of a transaction, the same on a pool. */
+  /**
+   * @param hasExpiryTable Shared by all stores on the same tables.
+   * @param outside For a store inside a transaction: the same store on the pool.
+   */
   constructor(query: Query, tables: Tables, hasExpiryTable: HasExpiryTable, outside?: PostgresRecords) {
     const { record, expiry, impatient } = tables;
     this.#outside = outside;
@@ -66,11 +72,13 @@ export class PostgresRecords implements RecordStore {
       may = whileHeld(tables, 4),
     ): string => `with ${may}, written as (${statement} returning rev)${also}
 select exists (select from may) as may, (select rev::text from written) as rev`;
-    // Named, it fails without its key; but also, rarely, beside a `reindex concurrently`, which would end a transaction.
+    // With a named column, the insert fails if the primary key is missing. It can also fail during `reindex
+    // concurrently`, which would abort a transaction of the application, so those name no column.
     const column = outside === undefined ? '(key)' : '';
     const insert = `insert into ${record} (key, value, rev) select $1, decode($2::text, 'hex'), ${GROWN('$3::bigint')} from may on conflict ${column} do nothing`;
     const update = `update ${record} set value = decode($2::text, 'hex'), rev = ${GROWN('rev')} where key = $1 and rev = $3::bigint and exists (select from may)`;
-    // A record that was removed leaves its end, which is not that of the next one. Waits for nobody: who has locked it removes it.
+    // A deleted record leaves its expiry behind, which the next one must not inherit. A locked row is being deleted
+    // anyway.
     const anew = `, ended as (delete from ${expiry} where key = (
   select key from ${expiry} where key = $1 and exists (select from written) for update skip locked))`;
     const same = `may as materialized (select 1 where ${BEGUN} = $4)`;
@@ -92,12 +100,12 @@ select exists (select from removed) as done, not exists (select from due)
   and exists (select from ${expiry} where key = $1 and until < statement_timestamp()) as busy`;
     this.#isOver = `select 1 as done from ${expiry} where key = $1 and until < clock_timestamp()`;
     this.#sweep = `with ${swept(tables, '$2::int')} select`;
-    // Within a transaction it would keep the rows of others locked, or fail at those that were removed since it began to look.
+    // A transaction does not sweep. It would keep other keys locked, or fail on rows deleted since its snapshot.
     const rest =
       outside === undefined
         ? `, ${swept(tables, SWEPT)} select true as done from noted`
         : ` select ${SEES_ANEW} and coalesce((select min(until) from ${expiry}) >= statement_timestamp(), true) as done`;
-    // What is read runs first: were its own row waited for with those of others locked, two would wait for each other.
+    // The statement reads this part, so it runs before the sweep. In the other order, two statements could deadlock.
     const noted = (until: string): string => `noted as (
   insert into ${expiry} (key, until) select $1, ${until}
   on conflict (key) do update set until = excluded.until returning 1
@@ -109,7 +117,7 @@ select exists (select from removed) as done, not exists (select from due)
     };
   }
 
-  /** Rejects with `in-progress` when another transaction takes longer to remove it than a sweep does. */
+  /** Rejects with `in-progress` if another transaction keeps the expiry locked for longer than a sweep would. */
   async removeIfOver(key: string): Promise<boolean> {
     for (let attempt = 1; ; attempt++) {
       const [row] = await this.#query(this.#removeIfOver, [key]);
@@ -123,14 +131,14 @@ select exists (select from removed) as done, not exists (select from due)
     return (await this.#query(this.#isOver, [key])).length > 0;
   }
 
-  /** Who adds one takes some away whose time is up, so that there is never much to do. */
+  /** Also deletes some expired records, so that no backlog builds up. */
   async expire(key: string, afterMs: number): Promise<void> {
     const [row] = await this.#query(this.#expire, [key, afterMs]);
-    // Not awaited: its connection may be this one, once that is free.
+    // Not awaited, because the sweep may have to wait for this transaction's connection.
     if (row?.['done'] === false) void this.#outside!.#sweepInTurn();
   }
 
-  /** With one connection, for all who have asked while it waited for that. What it fails to remove is left to the next. */
+  /** Uses one connection for all the sweeps requested meanwhile. What it fails to delete is left for the next one. */
   async #sweepInTurn(): Promise<void> {
     if (++this.#sweepsOwed > 1) return;
     while (this.#sweepsOwed > 0) {
@@ -153,10 +161,10 @@ select exists (select from removed) as done, not exists (select from due)
     expiry?: 'kept' | number,
   ): Promise<PutResult> {
     const isNew = ifRevision === 0n;
-    // Within a transaction the two are one step anyway.
+    // Inside a transaction, a separate `expire` is atomic with the write anyway.
     const mayEnd = typeof expiry === 'number' && value !== undefined && this.#outside === undefined;
     const end = mayEnd && (await this.#hasExpiryTable(this.#query)) ? [expiry] : [];
-    // Removing what should not be there changes nothing: only a lease is to be judged.
+    // Deleting a record that must not exist changes nothing, so only a fence needs the statement.
     if (!(isNew && value === undefined) || under !== undefined) {
       const statement = end.length > 0 ? this.#ending(isNew) : await this.#writing(value, isNew);
       const parameters = [key, value ? hexOf(value) : null, String(ifRevision), ...fenceParams(under), ...end];
@@ -172,7 +180,10 @@ select exists (select from removed) as done, not exists (select from due)
     return value === undefined ? remove : !isNew ? update : (await this.#hasExpiryTable(this.#query)) ? insertAnew : insert;
   }
 
-  /** Whether a new record was stored. Undefined, and nothing is, when the transaction is not the one that has `BEGUN` then. */
+  /**
+   * Returns whether a new record was stored. Stores nothing and returns undefined unless the transaction began at
+   * `begun`.
+   */
   async addWithin(begun: string, key: string, value: Uint8Array): Promise<boolean | undefined> {
     const { add, addAnew } = this.#statements;
     const [row] = await this.#query((await this.#hasExpiryTable(this.#query)) ? addAnew : add, [

@@ -1,4 +1,4 @@
-/** Transactions on the application's own client. */
+/** The transactions of `once()`, on the application's own client. */
 import { reasonOf } from '@quorate/patterns/base';
 import {
   anotherTransaction,
@@ -32,14 +32,17 @@ interface PgPool extends PgClient {
 
 interface Known {
   readonly begun: string;
-  /** It may not be let write an answer: it only reads, lacks the right, or sees for ever what there was when it began to look. */
+  /** Storing a result may fail: the transaction is read-only, lacks the privilege, or has a fixed snapshot. */
   readonly isDoubtful: boolean;
-  /** It may lock a row, and its commit then waits for a standby. */
+  /** The server has a synchronous standby, and the transaction may lock rows, which makes its commit wait for it. */
   readonly isSynchronous: boolean;
 }
 
 const SCHEMA = `(pg_identify_object('pg_class'::regclass, $2::text::regclass, 0)).schema`;
-/** Locks are of the whole database: so that of a name is called after the schema in which the table is, whether that was said or is found by `search_path`. Earlier builds spelled it so. */
+/**
+ * The text that is hashed for a claim. Advisory locks span the database, so it includes the table's actual schema,
+ * whether that is configured or found through `search_path`. Released processes use exactly this spelling.
+ */
 const CLAIMED = `concat('"' || nullif(btrim(${SCHEMA}, '"'), 'public') || '".', 'quorate_record ', $1::text)`;
 
 export interface TransactionOptions {
@@ -56,7 +59,7 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
   readonly #env: EngineEnv;
   readonly #warnings: Warnings;
   readonly #record: string;
-  /** As of their last claim. */
+  /** What the latest `claim` found out about each transaction. */
   readonly #known = new WeakMap<PostgresClient, Known>();
   readonly #recordsIn: (tx: PostgresClient) => PostgresRecords;
 
@@ -68,7 +71,7 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
     this.#record = record;
   }
 
-  /** No field: who logs an engine would print its password. */
+  /** A getter rather than a field, so that logging the backend does not print the client's password. */
   get client(): PostgresClient {
     return this.#client;
   }
@@ -82,7 +85,10 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
     throw new EngineError('unsupported', message);
   }
 
-  /** The server gives it back with the transaction, also behind a pooler. Two names with one hash exclude each other for a moment, no more. */
+  /**
+   * The lock ends with the transaction, also behind a pooler. Two names with the same hash only exclude each other
+   * briefly.
+   */
   async claim(tx: PostgresClient, name: string): Promise<boolean> {
     const statement = `select pg_try_advisory_xact_lock(hashtextextended(${CLAIMED}, 0)) as done, ${BEGUN} as begun,
   current_setting('transaction_isolation') in ('repeatable read', 'serializable')
@@ -95,7 +101,7 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
     return done === true;
   }
 
-  /** The lock of a row is written to the server's log, behind that row. */
+  /** A row lock is written to the WAL after the row itself, so the commit waits until the standby has both. */
   async confirm(tx: PostgresClient, name: string): Promise<void> {
     if (!this.#known.get(tx)!.isSynchronous) return;
     await queryWithin(tx, this.#warnings)(`select 1 as done from ${this.#record} where key = $1 for key share skip locked`, [name]);
@@ -107,7 +113,8 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
 
   async pin(tx: PostgresClient, name: string): Promise<Pinned> {
     const { begun } = this.#known.get(tx)!;
-    // Of a client that does not tell, it would else be known only after the work.
+    // If the driver does not report the transaction status, ask now. Otherwise the error would come only after the
+    // work.
     if (!isInTransaction(tx) && (await queryWithin(tx, this.#warnings)(`select ${BEGUN} as begun`))[0]?.['begun'] !== begun)
       throw anotherTransaction();
     return { add: (value) => this.#add(tx, begun, name, value) };
@@ -119,7 +126,10 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
     return isStored;
   }
 
-  /** Also for a new transaction: it looks while it claims. The server refuses to write where there is something that it must not show, and when it or the user may only read: before the work. */
+  /**
+   * Tries the insert before the work starts. The server rejects it if the snapshot hides a newer record, or if the
+   * transaction may not write. A new transaction needs this too, because its snapshot predates the claim.
+   */
   async latest(tx: PostgresClient, name: string): Promise<undefined> {
     const { isDoubtful, begun } = this.#known.get(tx)!;
     if (!isDoubtful) return;
@@ -132,7 +142,7 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
   }
 }
 
-/** Whoever had the connection before may have left it in a transaction that has failed, of which nothing can be kept. */
+/** The connection's previous user may have left it in a failed transaction, which can only be rolled back. */
 async function begin(query: Query): Promise<void> {
   try {
     await query('begin');
@@ -146,7 +156,7 @@ async function withPool<T>(env: EngineEnv, pool: PgPool, work: TransactionWork<P
   const client = await translatingErrors(() => pool.connect());
   const query = queryOf(client, 'client');
   const loan = new Loan();
-  // The query that finds it broken does not say why; an event that nobody hears would end the process.
+  // A query on a broken connection does not report the cause. Without a listener, the event would also end the process.
   let ending: unknown;
   const note = (error?: unknown): void => {
     ending ??= error;
@@ -162,7 +172,8 @@ async function withPool<T>(env: EngineEnv, pool: PgPool, work: TransactionWork<P
     result = await work(lend(loan, client, ['query']), loan).finally(loan.end);
     expectCommitted(await translatingErrors(() => client.query('commit')));
   } catch (error) {
-    // A connection that only reads, or cannot even roll back, is of no use to the next one. One that is only slow keeps its place: its session would wait on beside a new one.
+    // A connection that is read-only or cannot roll back is discarded. A slow one keeps its slot in the pool, because
+    // its session would keep waiting on the server beside its replacement.
     const rollBack = (): Promise<unknown> => query('rollback');
     const rolledBack = loan.hadCursor ? withTimeout(env, ROLLBACK_MS, 'rolling back', rollBack) : rollBack();
     await undoing(env, () => rolledBack.then(() => giveBack(isReadOnly(error) ? error : undefined), giveBack));

@@ -6,26 +6,27 @@ const ENDED = 'the transaction has ended: await all queries inside the function 
 const NESTED =
   'the work of once() already runs in a transaction: remove commit, rollback, begin and ORM transaction() calls, or begin the transaction first and pass it as { tx }';
 
-/** Statements that begin or end a transaction. What hides from this is noticed when the answer is stored. */
+/** Statements that begin or end a transaction. Any that this misses are detected when the result is stored. */
 const CONTROLS =
   /^\s*(?:begin(?!\s+not\b)|start\s+transaction|commit|end|abort|rollback(?!\s+(?:\w+\s+)?to\b))(?:[\s;]|--|\/\*|$)/i;
 
 export const isControl = (text: unknown): boolean => typeof text === 'string' && CONTROLS.test(text);
 
 /**
- * The connection of a pool as one transaction has it. It goes back when that ends, so that a query which nobody awaited would run within the transaction of somebody else, and be rolled
- * back with it, or spoil it. So queries that come later are refused, and so are those that would keep the work without its answer.
+ * One transaction's use of a pooled connection. The connection returns to the pool afterwards, so a query that was not
+ * awaited would run in another caller's transaction. The scope therefore refuses late queries, and also statements that
+ * could commit the work without its result.
  */
 export class Loan {
   #isOver = false;
-  /** Why the transaction can only be rolled back, if a query has shown that. */
+  /** Set when a query has shown that the transaction can only be rolled back. */
   undone: EngineError | undefined;
-  /** Or a stream, of `pg`. One that was left open waits for this process, and so for ever. */
+  /** Whether the work used a cursor or stream of `pg`. One that was left open blocks the connection indefinitely. */
   hadCursor = false;
   /** Counts accesses to the connection. See `TransactionUsage`. */
   uses = 0;
 
-  /** Why that statement must not be sent. */
+  /** Returns the error for a statement that must not be sent. */
   refusal(text: unknown): EngineError | undefined {
     if (this.#isOver) return invalid(ENDED);
     if (isControl(text)) this.undone ??= new EngineError('invalid-argument', NESTED, { reason: 'nested-transaction' });
@@ -37,29 +38,29 @@ export class Loan {
   };
 }
 
-/** Methods of mysql2 that stand for a statement. */
+/** Methods of mysql2 that send a transaction control statement. */
 const SHORTHANDS = new Map<unknown, string>([
   ['beginTransaction', 'begin'],
   ['commit', 'commit'],
   ['rollback', 'rollback'],
 ]);
 
-/** With mysql2 each of them would hand the open transaction to the pool's next user. */
+/** With mysql2, each of these would hand the open transaction to the pool's next user. */
 const GIVINGS_BACK = new Set<unknown>(['release', 'end', Symbol.dispose, Symbol.asyncDispose]);
 const keep = async (callback?: unknown): Promise<void> => void (typeof callback === 'function' && callback());
 
-/** A connection of `pg` or `mysql2`, for as long as the loan lasts. */
+/** Wraps a connection of `pg` or `mysql2`, so that its query methods work only within the scope. */
 export function lend<C extends object>(
   loan: Loan,
   connection: C,
   asks: readonly string[],
-  /** For an error with which the server has ended the transaction by itself: what later queries are refused with. */
+  /** If a driver error has ended the transaction on the server, returns the error for later queries. */
   undoneBy?: (error: unknown) => EngineError | undefined,
 ): C {
   const watched = async (asked: unknown): Promise<unknown> => {
     try {
       const answer = await asked;
-      // A prepared statement.
+      // The result of `prepare` has its own `execute` method.
       const { execute } = Object(answer) as { execute?: Ask };
       return execute === undefined ? answer : Object.assign(answer as object, { execute: lent(answer, execute) });
     } catch (error) {
@@ -77,13 +78,13 @@ export function lend<C extends object>(
       if (undoneBy === undefined) return ask.apply(owner, parameters);
       const callback = parameters.at(-1);
       if (typeof callback !== 'function') return watched(ask.apply(owner, parameters));
-      // A connection of mysql2 that gives promises would never call it.
+      // A promise-based connection of mysql2 would never call the callback.
       return void watched(ask.apply(owner, parameters.slice(0, -1))).then(
         (answer) => callback(null, ...(answer as unknown[])),
         (error) => callback(error),
       );
     };
-  /** By the work, as to log its queries. On the connection they would outlast the loan. */
+  /** Methods that the work has replaced, for example to log queries. On the connection they would outlive the scope. */
   const replaced = new Map<unknown, unknown>();
   const isLent = (property: string | symbol): boolean =>
     asks.includes(property as string) || GIVINGS_BACK.has(property) || SHORTHANDS.has(property);
@@ -93,7 +94,7 @@ export function lend<C extends object>(
       return isLent(property) || Reflect.defineProperty(target, property, descriptor);
     },
     deleteProperty: (target, property) => replaced.delete(property) || Reflect.deleteProperty(target, property),
-    // Spies take what they wrap from here.
+    // Test spies read the method that they wrap from here.
     getOwnPropertyDescriptor(target, property) {
       const own = Reflect.getOwnPropertyDescriptor(target, property);
       if (!isLent(property) || !(property in target) || own?.configurable === false) return own;
@@ -108,7 +109,7 @@ export function lend<C extends object>(
       loan.uses += 1;
       if (replaced.has(property)) return replaced.get(property);
       const own = Reflect.get(target, property, target);
-      // It goes back when the transaction has ended, and no sooner.
+      // The connection is released only when the transaction has ended.
       if (own !== undefined && GIVINGS_BACK.has(property)) return keep;
       if (own !== undefined && SHORTHANDS.has(property))
         return () => Promise.reject(loan.refusal(SHORTHANDS.get(property)));
@@ -118,7 +119,7 @@ export function lend<C extends object>(
   return tx;
 }
 
-/** Knex asks with a callback, and would neither hear of a promise nor handle it. */
+/** Knex passes a callback, and would leave a rejected promise unhandled. */
 function refuse(refusal: EngineError, callback: unknown): Promise<never> | undefined {
   if (typeof callback !== 'function') return Promise.reject(refusal);
   void Promise.resolve(refusal).then(callback as Ask);

@@ -1,14 +1,18 @@
-/** How many are looked at, one after another in their order, each time that a tenth as many have been added. */
+/** The number of names that one cleanup scans. A cleanup is due whenever a tenth as many have been added. */
 export const LOOK_AT = 1000;
-/** Of limits, which may have thousands of rows each. */
+/** The same for rate limits, which may have thousands of rows per name. */
 export const LIMITS_LOOK_AT = 100;
 
-/** A name that nobody has taken for so long may go. Releases that do not know of the floor go by the clock alone: so far it may be set back while they run. */
+/**
+ * A name that has not been used for this long may be deleted. Early builds do not know the token floor and rely on the
+ * clock alone, so this is also how far the clock may step back while they run.
+ */
 export const UNUSED_MS = 3_600_000;
 
 /**
- * Names that are used once would fill a table: whoever adds one has others removed that nobody wants any more. The tokens of leases must go on growing should they come
- * again: so an engine keeps a floor, from which new names begin, that is never below a token that it has removed.
+ * Deletes unused names as new ones are added, because names that are used only once would fill the table. A lease's
+ * tokens must keep increasing if its name returns. So the backend stores a floor from which new names start, which is
+ * never below a deleted token.
  */
 export class UnusedNames {
   readonly #remove: (after: string) => Promise<string | undefined>;
@@ -18,7 +22,10 @@ export class UnusedNames {
   #isTidying = false;
   #isAt: string | undefined;
 
-  /** `remove` looks at the names after that one, and gives the last it has seen; undefined when there were no more. */
+  /**
+   * `remove` scans the names after the given one. It returns the last that it saw, or undefined at the end of the
+   * table.
+   */
   constructor(remove: (after: string) => Promise<string | undefined>, lookAt: number = LOOK_AT) {
     this.#remove = remove;
     this.#every = lookAt / 10;
@@ -26,24 +33,27 @@ export class UnusedNames {
 
   added(name: string): void {
     this.#added += 1;
-    // Each process begins somewhere else.
+    // This makes each process start its scan at a different name.
     this.#isAt ??= name;
     if (this.#added % this.#every === 1) this.#isDue = true;
   }
 
-  /** For names that are never given back. Nobody waits for what it begins. */
+  /** For names that are never released. The cleanup runs in the background. */
   addedNow(name: string): void {
     this.added(name);
     void this.tidy();
   }
 
-  /** To be called when nobody is in a hurry, as after a lease has been given back: a client may have only one connection. What fails is left to the next one. */
+  /**
+   * Runs a cleanup if one is due. Call it off the critical path, such as after a release, because the client may have
+   * only one connection. Failures are left for the next cleanup.
+   */
   async tidy(): Promise<void> {
     if (!this.#isDue || this.#isTidying) return;
     [this.#isDue, this.#isTidying] = [false, true];
     const removeAfter = (name: string): Promise<string | undefined> => this.#remove(name).catch(() => '');
     const from = this.#isAt ?? '';
-    // Names may grow, as dates do, and a process may end before it looks a second time.
+    // Wrap around immediately. Names may only ascend, as dates do, and the process may exit before its next cleanup.
     this.#isAt = (await removeAfter(from)) ?? (from === '' ? undefined : await removeAfter('')) ?? '';
     this.#isTidying = false;
   }

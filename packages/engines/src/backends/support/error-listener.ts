@@ -74,4 +74,3 @@ class ErrorListener {
   };
 }
 
-export const hearErrors: typeof listenForErrors = listenForErrors;

@@ -1,4 +1,7 @@
-/** A transaction of postgres.js. Before its version 4, that sends on the connection whatever it is asked, also when the transaction is over and somebody else has it. */
+/**
+ * Transactions on postgres.js. Before version 4, a transaction object keeps sending queries on its connection after the
+ * transaction has ended, when that connection may belong to another caller.
+ */
 
 import type { TransactionWork } from '../../../ports/transactions.ts';
 import { settleAll } from '../../../runtime/async/settled.ts';
@@ -18,10 +21,10 @@ export interface PostgresJs extends PostgresJsClient {
   begin(work: (tx: PostgresJsClient) => Promise<void>): Promise<unknown>;
 }
 
-/** Goes to its field `handler` when it is first awaited. Its text is in `strings`. */
+/** A query is passed to its `handler` field when it is first awaited. Its text is in `strings`. */
 interface LazyQuery {
   [field: PropertyKey]: unknown;
-  /** Of a batch. */
+  /** The queries of a batch. */
   readonly parts?: readonly LazyQuery[];
   reject(error: unknown): void;
 }
@@ -43,7 +46,8 @@ export async function withPostgresJs<T>(sql: PostgresJs, work: TransactionWork<P
   let done: { readonly result: T } | undefined;
   let expectKept: (() => void) | undefined;
   let failure: { readonly error: unknown } | undefined;
-  // When the transaction has ended without the client, that must not hear of the end of the work: it would send a commit or rollback into that of somebody else.
+  // If the transaction has ended behind the driver's back, the driver must not see the work settle. It would send a
+  // `commit` or `rollback` into another caller's transaction.
   const unheardIfEnded = (): Promise<never> | undefined => (isEnded ? new Promise(() => {}) : undefined);
   const end = (): void => {
     isEnded = true;
@@ -82,14 +86,14 @@ export async function withPostgresJs<T>(sql: PostgresJs, work: TransactionWork<P
 }
 
 /**
- * Version 3 does not set aside a connection whose pipeline its `begin` has filled: all that the pool sends there later is confirmed, and never committed. Nobody can name that
- * connection, so all are told in turn.
+ * Version 3 does not set a connection aside if `begin` fills its pipeline. Everything that the pool later sends there
+ * is acknowledged but never committed. That connection cannot be addressed, so this sends `commit` to all in turn.
  */
 async function endStray(sql: PostgresJs, warnings: Warnings): Promise<never> {
   const message =
     'postgres.js 3 began a transaction on a shared connection because its pipelines are full, so other writes on it are not durable until that transaction commits: use postgres.js 4 or pg';
   warnings.emit('QUORATE_POOL', message);
-  // Once a statement has failed there, it takes nothing but its end.
+  // After a statement has failed in that transaction, it accepts only `commit` or `rollback`.
   let hasFailed = false;
   const wasOpen = async (): Promise<boolean> => {
     if (hasFailed) return Object(await sql.unsafe('commit')).command === 'ROLLBACK';
@@ -103,7 +107,10 @@ async function endStray(sql: PostgresJs, warnings: Warnings): Promise<never> {
   throw new EngineError('unavailable', message, { outcome: 'not-applied' });
 }
 
-/** That of version 3 is a prepared statement, which fails behind a pooler, and it takes the rollback that follows for success. The connection goes back to the pool by itself. */
+/**
+ * Version 3 commits with a prepared statement, which fails behind a pooler, and then mistakes the rollback for success.
+ * The connection returns to the pool by itself after this.
+ */
 async function commit(tx: PostgresJsClient): Promise<void> {
   expectCommitted(await tx.unsafe('commit'));
 }
@@ -147,20 +154,20 @@ function lend<Sql extends object>(loan: Loan, sql: Sql, unheardIfEnded: () => un
   });
 }
 
-/** The client's own need not be awaited; `once` rejects in any case. */
+/** The driver's `rollback()` need not be awaited, so this rejection is marked as handled. `once()` rejects anyway. */
 function refusedRollback(loan: Loan): Promise<never> {
   const refused = Promise.reject(loan.refusal('rollback'));
   refused.catch(() => {});
   return refused;
 }
 
-/** Bun's client has the same fields, under symbols. */
+/** Bun's client has the same fields, with symbols as keys. */
 const fieldOf = (query: LazyQuery, name: string): PropertyKey =>
   Object.getOwnPropertySymbols(query).find(({ description }) => description === name) ?? name;
 
 const beginningOf = (query: LazyQuery): unknown => [query[fieldOf(query, 'strings')]].flat()[0];
 
-/** `made`: a query, or a name or values for one. */
+/** `made` is whatever `sql` returned: a query, an identifier or a list of values. */
 function guarded(loan: Loan, made: unknown): unknown {
   const query = made as LazyQuery;
   const field = fieldOf(query, 'handler');
