@@ -70,18 +70,31 @@ export function testBusyPool(name: string, subject: BusyPoolSubject): void {
       const id = `${Math.random()}`;
       const startBacklog = await prepareBacklog(app);
       const delivered: unknown[] = [];
-      void app.shared.outbox(id).relay(({ body }) => delivered.push(body)).catch(() => {});
+      void app.shared
+        .outbox(id)
+        .relay(({ body }) => delivered.push(body))
+        .catch(() => {});
       let finishJob: (() => void) | undefined;
-      await app.shared.job(id, { everyMs: 1000 }, () => finishJob !== undefined || new Promise<void>((resolve) => (finishJob = resolve)));
+      await app.shared.job(
+        id,
+        { everyMs: 1000 },
+        () => finishJob !== undefined || new Promise<void>((resolve) => (finishJob = resolve)),
+      );
       await eventually(() => expect(finishJob).toBeDefined());
-      await eventually(async () => expect((await other.shared.locks()).filter(({ name }) => name.includes(id))).toHaveLength(2));
+      await eventually(async () =>
+        expect((await other.shared.locks()).filter(({ name }) => name.includes(id))).toHaveLength(2),
+      );
       const held = await app.shared.lock(id, { ttlMs: TTL_MS }).acquire();
       startBacklog();
       await renewal(other, id);
       await other.transaction((tx) => other.shared.outbox(id).send(tx, { key: 'k', body: 'sent' }));
       await eventually(() => expect(delivered).toEqual(['sent']));
       finishJob!();
-      await eventually(async () => expect((await other.shared.jobs()).find((job) => job.name === id)?.runs).toContainEqual(expect.objectContaining({ endedAt: expect.any(Date) })));
+      await eventually(async () =>
+        expect((await other.shared.jobs()).find((job) => job.name === id)?.runs).toContainEqual(
+          expect.objectContaining({ endedAt: expect.any(Date) }),
+        ),
+      );
       expect(held.signal.aborted).toBe(false);
       await held.release();
       expect(await other.shared.lock(id).run(() => 'acquired', { waitMaxMs: 1000 })).toBe('acquired');

@@ -22,7 +22,8 @@ export function testPool(port: () => number): void {
     async killIdleSessions() {
       const admin = await createConnection(settings('root'));
       const idle = `select id from information_schema.processlist where user = 'busy' and command = 'Sleep'`;
-      for (const { id } of (await admin.query<RowDataPacket[]>(idle))[0]) await admin.query(`kill ${id}`).catch(() => {});
+      for (const { id } of (await admin.query<RowDataPacket[]>(idle))[0])
+        await admin.query(`kill ${id}`).catch(() => {});
       await admin.end();
     },
     open(connectionLimit, onWarning) {

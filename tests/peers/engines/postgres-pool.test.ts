@@ -112,7 +112,10 @@ describe.skipIf(programs === undefined)("the application's PostgreSQL pool", () 
 
     test('poll if their role cannot use the table of wait queues', async () => {
       await admin.query('create role plain login; grant select, insert, update, delete on quorate_lease to plain');
-      const run = () => open('plain').shared.lock('plain').run(() => new Promise((resolve) => setTimeout(resolve, 50, 1)));
+      const run = () =>
+        open('plain')
+          .shared.lock('plain')
+          .run(() => new Promise((resolve) => setTimeout(resolve, 50, 1)));
       expect(await Promise.all([run(), run()])).toEqual([1, 1]);
     });
   });

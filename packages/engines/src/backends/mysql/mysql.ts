@@ -1,6 +1,13 @@
 import type { TypedCoordinator } from '../../api/typed-coordinator.ts';
 import { Coordinator } from '../../coordinator.ts';
-import type { Guarantees, LeaseStore, LogStore, RateLimitStore, RecordStore, TransactionalStore } from '../../ports/backend.ts';
+import type {
+  Guarantees,
+  LeaseStore,
+  LogStore,
+  RateLimitStore,
+  RecordStore,
+  TransactionalStore,
+} from '../../ports/backend.ts';
 import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
 import type { TransactionalEngine, Transactions } from '../../ports/transactions.ts';
 import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';

@@ -17,16 +17,16 @@ import {
 } from '../../ports/transactions.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import type { Warnings } from '../../runtime/warnings.ts';
 import { Loan, lend } from '../sql/transaction-scope.ts';
 import { type MysqlCallbackClient, type MysqlClient, type MysqlPromiseClient, queryOf } from './client.ts';
-import { abortedBy, isMissingSavepoint, isReadOnly, translatingErrors } from './errors.ts';
-import type { MysqlExpiry } from './expiry.ts';
-import type { Warnings } from '../../runtime/warnings.ts';
 import { queryWithin } from './driver/in-transaction.ts';
 import { watchOpenTransactions } from './driver/open-transactions.ts';
+import { abortedBy, isMissingSavepoint, isReadOnly, translatingErrors } from './errors.ts';
+import type { MysqlExpiry } from './expiry.ts';
 import { bytes, either, GROWN, INSERT } from './expressions.ts';
-import { CLAIMS, type Tables } from './schema.ts';
 import { recordIn } from './records.ts';
+import { CLAIMS, type Tables } from './schema.ts';
 
 interface PoolConnection extends MysqlPromiseClient {
   readonly connection?: {

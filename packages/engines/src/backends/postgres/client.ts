@@ -117,7 +117,9 @@ function sendingWithPg({ prepares }: QueryOptions): Send {
       throw new EngineError('refused', 'PostgreSQL: the client is not connected: call connect() on it first');
     const pg = connection as PreparingClient;
     const isNamed = params !== undefined && prepares?.(connection) === true;
-    return rowsOfPgResult(await (isNamed ? pg.query({ name: nameOf(text), text, values: params }) : pg.query(text, params)));
+    return rowsOfPgResult(
+      await (isNamed ? pg.query({ name: nameOf(text), text, values: params }) : pg.query(text, params)),
+    );
   };
 }
 

@@ -105,7 +105,8 @@ const REFUSED_BY_PGBOUNCER =
 function isTransientState(state: string, error: unknown): boolean {
   const [message, { routine }] = [messageOf(error), Object(error)];
   // Only for a database that is closed for maintenance with `allow_connections`.
-  if (state === '55000') return routine === 'CheckMyDatabase' || message.includes('not currently accepting connections');
+  if (state === '55000')
+    return routine === 'CheckMyDatabase' || message.includes('not currently accepting connections');
   // Only if the server has run out of transaction IDs, which a vacuum resolves.
   if (state === '54000') return /^GetNew(?:Transaction|MultiXact)Id$/.test(routine);
   // The server has no SQLSTATE for an exceeded disk quota.
@@ -160,7 +161,11 @@ export function translateError(error: unknown): EngineError {
   if (isTransientState(state, error)) {
     const advice = state === '53200' && /shared memory/.test(message) ? LOCK_TABLE_ADVICE : '';
     const outcome = OUTCOME_UNKNOWN.test(state) || isPanic(error) ? 'unknown' : 'not-applied';
-    return new EngineError('unavailable', `PostgreSQL: ${message}${advice}`, { cause: error, outcome, reason: reasonOfConflict(error) });
+    return new EngineError('unavailable', `PostgreSQL: ${message}${advice}`, {
+      cause: error,
+      outcome,
+      reason: reasonOfConflict(error),
+    });
   }
   const reason = reasonOfRefusal(state, error);
   return new EngineError('refused', `PostgreSQL: ${message} (${state})${ADVICE[state] ?? ''}`, {

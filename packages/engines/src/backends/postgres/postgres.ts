@@ -7,6 +7,7 @@ import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
 import { checkKnown, type Names, warnIfInherited, warnIfMisread } from '../../runtime/validation/arguments.ts';
 import { Warnings } from '../../runtime/warnings.ts';
+import { LeaseConnection } from '../sql/lease-connection.ts';
 import { has, hasOnlyOne, metered } from '../sql/pool.ts';
 import { routeWarnings } from '../support/client-warnings.ts';
 import { listenForErrors } from '../support/error-listener.ts';
@@ -21,15 +22,14 @@ import {
   queryOf,
   unwrapped,
 } from './client.ts';
+import { type QueryWithin, queryWithin } from './driver/in-transaction.ts';
+import { adaptPgPool } from './driver/pg-pool-adapter.ts';
+import { adaptPostgresJs } from './driver/postgres-js-pool-adapter.ts';
 import { warnOfBinary, watchOpenTransactions } from './driver/unsafe-clients.ts';
 import { MICROSECONDS } from './expressions.ts';
 import { PostgresLeases } from './leases/leases.ts';
 import { owning, type PostgresSubscriber } from './leases/subscriber.ts';
 import { PostgresLogs } from './logs.ts';
-import { type QueryWithin, queryWithin } from './driver/in-transaction.ts';
-import { adaptPgPool } from './driver/pg-pool-adapter.ts';
-import { adaptPostgresJs } from './driver/postgres-js-pool-adapter.ts';
-import { LeaseConnection } from '../sql/lease-connection.ts';
 import { PostgresMeters } from './meters.ts';
 import { prepareSchema } from './migrations/prepare.ts';
 import { migrationScript } from './migrations/script.ts';
@@ -90,7 +90,12 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
     const poolQuery = queryOf(client, 'client', { warnings, prepares: () => prepares });
     watchOpenTransactions(client, warnings);
     warnOfBinary(client, warnings);
-    const connection = new LeaseConnection(env, client, warnings, () => adaptPgPool(client) ?? adaptPostgresJs(client, env));
+    const connection = new LeaseConnection(
+      env,
+      client,
+      warnings,
+      () => adaptPgPool(client) ?? adaptPostgresJs(client, env),
+    );
     const route = connection.route('other');
     const query = queryOf(client, 'client', { warnings, prepares: () => prepares, route });
     const within: QueryWithin = (tx) => queryWithin(tx, warnings);

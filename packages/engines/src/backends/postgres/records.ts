@@ -5,8 +5,8 @@ import { type PutResult, putResult } from '../../ports/put-result.ts';
 import { inProgress } from '../../runtime/errors/engine-error.ts';
 import type { Query } from './client.ts';
 import { bytesOf, hexOf } from './driver/rows.ts';
-import { checkFence, fenceParams, whileHeld } from './fencing.ts';
 import { BEGUN, beginning, END, GROWN } from './expressions.ts';
+import { checkFence, fenceParams, whileHeld } from './fencing.ts';
 import type { Tables } from './schema.ts';
 
 /** Whether the expiry table exists. Early builds did not create it. Until it does, each new record checks again. */
@@ -177,7 +177,13 @@ select exists (select from removed) as done, not exists (select from due)
 
   async #writing(value: Uint8Array | undefined, isNew: boolean): Promise<string> {
     const { insert, insertAnew, update, remove } = this.#statements;
-    return value === undefined ? remove : !isNew ? update : (await this.#hasExpiryTable(this.#query)) ? insertAnew : insert;
+    return value === undefined
+      ? remove
+      : !isNew
+        ? update
+        : (await this.#hasExpiryTable(this.#query))
+          ? insertAnew
+          : insert;
   }
 
   /**

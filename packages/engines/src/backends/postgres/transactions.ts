@@ -10,14 +10,14 @@ import {
 } from '../../ports/transactions.ts';
 import { type EngineEnv, withTimeout } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import type { Warnings } from '../../runtime/warnings.ts';
 import { has } from '../sql/pool.ts';
 import { Loan, lend } from '../sql/transaction-scope.ts';
 import { type PgClient, type PostgresClient, type Query, queryOf } from './client.ts';
 import { isInTransaction, queryWithin } from './driver/in-transaction.ts';
+import { type PostgresJs, withPostgresJs } from './driver/postgres-js-transaction.ts';
 import { expectCommitted } from './driver/rows.ts';
 import { isInFailedTransaction, isNotQueryable, isReadOnly, translatingErrors } from './errors.ts';
-import type { Warnings } from '../../runtime/warnings.ts';
-import { type PostgresJs, withPostgresJs } from './driver/postgres-js-transaction.ts';
 import { BEGUN } from './expressions.ts';
 import type { PostgresRecords } from './records.ts';
 
@@ -104,7 +104,10 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
   /** A row lock is written to the WAL after the row itself, so the commit waits until the standby has both. */
   async confirm(tx: PostgresClient, name: string): Promise<void> {
     if (!this.#known.get(tx)!.isSynchronous) return;
-    await queryWithin(tx, this.#warnings)(`select 1 as done from ${this.#record} where key = $1 for key share skip locked`, [name]);
+    await queryWithin(tx, this.#warnings)(
+      `select 1 as done from ${this.#record} where key = $1 for key share skip locked`,
+      [name],
+    );
   }
 
   add(tx: PostgresClient, name: string, value: Uint8Array): Promise<boolean> {
@@ -115,7 +118,10 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
     const { begun } = this.#known.get(tx)!;
     // If the driver does not report the transaction status, ask now. Otherwise the error would come only after the
     // work.
-    if (!isInTransaction(tx) && (await queryWithin(tx, this.#warnings)(`select ${BEGUN} as begun`))[0]?.['begun'] !== begun)
+    if (
+      !isInTransaction(tx) &&
+      (await queryWithin(tx, this.#warnings)(`select ${BEGUN} as begun`))[0]?.['begun'] !== begun
+    )
       throw anotherTransaction();
     return { add: (value) => this.#add(tx, begun, name, value) };
   }
@@ -177,8 +183,7 @@ async function withPool<T>(env: EngineEnv, pool: PgPool, work: TransactionWork<P
     const rollBack = (): Promise<unknown> => query('rollback');
     const rolledBack = loan.hadCursor ? withTimeout(env, ROLLBACK_MS, 'rolling back', rollBack) : rollBack();
     await undoing(env, () => rolledBack.then(() => giveBack(isReadOnly(error) ? error : undefined), giveBack));
-    if (ending !== undefined && isNotQueryable(error))
-      error.message += `: ${reasonOf(ending)}`;
+    if (ending !== undefined && isNotQueryable(error)) error.message += `: ${reasonOf(ending)}`;
     throw error;
   }
   giveBack();

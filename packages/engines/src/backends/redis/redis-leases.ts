@@ -3,7 +3,7 @@
 import { allHeld } from '../../ports/all-held.ts';
 import type { AcquireRequest, AcquireResult, HeldLease, LeaseStore } from '../../ports/backend.ts';
 import { Awaited } from '../support/contended-leases.ts';
-import { TURN_MISSED_MS, TURN_MS, type ReleaseSubscription } from '../support/release-subscription.ts';
+import { type ReleaseSubscription, TURN_MISSED_MS, TURN_MS } from '../support/release-subscription.ts';
 import { type Run, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';
 

@@ -4,7 +4,7 @@ import { type EventEmitter, errorMonitor } from 'node:events';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { stateOf } from '../../runtime/process/shared-state.ts';
 import { warningsAbout } from '../support/client-warnings.ts';
-import { type Subscribe, ReleaseSubscription } from '../support/release-subscription.ts';
+import { ReleaseSubscription, type Subscribe } from '../support/release-subscription.ts';
 import { ConnectionFaults } from './connection-faults.ts';
 
 /** A connection from `duplicate()` of ioredis. */

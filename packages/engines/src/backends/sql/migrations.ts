@@ -40,7 +40,7 @@ const CORE_TABLE = /quorate_(?:lease|fence|record|log|meter|quota|claim|outbox|o
 
 /** Translates a server's "no such table" error. `advice` names the backend's option that pins the tables' location. */
 export function missingTable(serverMessage: string, advice: string, cause: unknown): EngineError {
-  if (CORE_TABLE.test(serverMessage) || !/quorate_\w+['"][^'"]*$/.test(serverMessage))
+  if (CORE_TABLE.test(serverMessage) || !/quorate_\w+['"]/.test(serverMessage))
     return new EngineError(
       'not-prepared',
       `${serverMessage}: call prepare() once, or run the SQL in shared.migration; ${advice}`,

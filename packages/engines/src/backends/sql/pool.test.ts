@@ -34,5 +34,7 @@ test('a job that loses its lease while the pool has no connection is one warning
   }));
 
 test('a single connection is asked as little as the smallest pool, and a client of unknown size as a usual one', () => {
-  expect([{ connectionParameters: {} }, { threadId: 1 }, pg(0, 0, 1), {}].map(saturatingRequests)).toEqual([16, 16, 16, 40]);
+  expect([{ connectionParameters: {} }, { threadId: 1 }, pg(0, 0, 1), {}].map(saturatingRequests)).toEqual([
+    16, 16, 16, 40,
+  ]);
 });

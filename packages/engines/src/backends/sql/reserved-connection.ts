@@ -179,7 +179,8 @@ export class ReservedConnection<Client> {
       else if (this.#holds.size === 0) this.#lingerOrUnreserve(reserved.checkout);
     }
     this.#requestConnections();
-    const needsTimer = this.#holds.size > 0 || (this.#queued > 0 && (this.#reserved !== undefined || this.#isReservationDue));
+    const needsTimer =
+      this.#holds.size > 0 || (this.#queued > 0 && (this.#reserved !== undefined || this.#isReservationDue));
     if (needsTimer) this.#timer ??= this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), TICK_MS), this.#tick);
     else {
       this.#timer?.[Symbol.dispose]();
@@ -272,7 +273,9 @@ export class ReservedConnection<Client> {
     else if (this.#reserved?.checkout === checkout) this.#reserved.busySince = undefined;
     else {
       const takesRenewals = this.#queues.renewal.length > this.#renewalsKept;
-      const waiter = isFresh ? this.#next(takesRenewals ? ['renewal', 'lease', 'other'] : ['lease', 'other']) : undefined;
+      const waiter = isFresh
+        ? this.#next(takesRenewals ? ['renewal', 'lease', 'other'] : ['lease', 'other'])
+        : undefined;
       if (waiter === undefined) checkout.release();
       else waiter.resolve(checkout);
     }

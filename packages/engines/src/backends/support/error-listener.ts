@@ -73,4 +73,3 @@ class ErrorListener {
     connection.on('error', () => {});
   };
 }
-

@@ -43,7 +43,9 @@ export async function acquireTransactionSlot(
 ): Promise<TransactionSlot | undefined> {
   const connectionsMax = pool?.connectionsMax;
   if (pool === undefined || connectionsMax === undefined) return UNLIMITED;
-  const limiters = stateOf(pool, limitersFor, () => limitersFor(env, pool.transactionsMax ?? connectionsMax - NOT_FOR_TRANSACTIONS));
+  const limiters = stateOf(pool, limitersFor, () =>
+    limitersFor(env, pool.transactionsMax ?? connectionsMax - NOT_FOR_TRANSACTIONS),
+  );
   const transaction: OpenTransaction = { pool, outer: enclosingTransactions(), isOpen: true };
   const depth = transaction.outer.filter((each) => each.pool === pool).length;
   const permits: Disposable[] = [];

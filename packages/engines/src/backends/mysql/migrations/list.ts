@@ -45,7 +45,10 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
     version: 2,
     steps: [
       table(tables.migration, 'version int primary key, applied_at datetime not null default current_timestamp'),
-      table(tables.expiry, 'name varbinary(600) primary key, until bigint not null, set_at bigint not null, index due (until)'),
+      table(
+        tables.expiry,
+        'name varbinary(600) primary key, until bigint not null, set_at bigint not null, index due (until)',
+      ),
     ],
   },
 ];

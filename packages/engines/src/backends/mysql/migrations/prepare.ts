@@ -2,8 +2,8 @@
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { creatingSteps, unqualified } from '../../sql/migrations.ts';
 import type { Query } from '../client.ts';
-import { isDuplicateKey, isReadOnly } from '../errors.ts';
 import { IN_TRANSACTION } from '../driver/in-transaction.ts';
+import { isDuplicateKey, isReadOnly } from '../errors.ts';
 import { either } from '../expressions.ts';
 import { CLAIMS, type Tables, tablesIn } from '../schema.ts';
 import { existingTables } from './existing-tables.ts';

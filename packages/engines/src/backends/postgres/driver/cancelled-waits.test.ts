@@ -5,7 +5,8 @@ import { watchCancels } from './cancelled-waits.ts';
 
 test('a cancelled wait puts in doubt only what is under way at its server', () => {
   using _warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  const watch = (...host: string[]) => watchCancels({ options: { query_timeout: 1, host, port: [5432] } }, new Warnings());
+  const watch = (...host: string[]) =>
+    watchCancels({ options: { query_timeout: 1, host, port: [5432] } }, new Warnings());
   const [sick, healthy] = [watch('a', 'b'), watch('c')];
   channel('postgres:notice').publish({ notice: { routine: 'SyncRepWaitForLSN' }, host: 'b', port: 5432 });
   expect(sick).toThrow('synchronous standby');

@@ -27,11 +27,15 @@ test.each([
   ["Bun's client", () => lazyClient(Symbol('handler'), Symbol('strings'), (text) => text)],
 ])('%s sends no commit of the work, and nothing after it', async (_client, make) => {
   const { sent, sql } = make();
-  await withPostgresJs(sql, async (lent) => {
-    const tx = lent as PostgresJs;
-    await tx.unsafe('insert into charges values (1)');
-    await expect(tx.unsafe('commit')).rejects.toThrow('already runs in a transaction');
-  }, new Warnings());
+  await withPostgresJs(
+    sql,
+    async (lent) => {
+      const tx = lent as PostgresJs;
+      await tx.unsafe('insert into charges values (1)');
+      await expect(tx.unsafe('commit')).rejects.toThrow('already runs in a transaction');
+    },
+    new Warnings(),
+  );
   const { tx } = await withPostgresJs(sql, async (lent) => ({ tx: lent as PostgresJs }), new Warnings());
   await expect(tx.unsafe('insert into charges values (2)')).rejects.toThrow('the transaction has ended');
   expect(sent).toEqual(['insert into charges values (1)']);

@@ -6,14 +6,14 @@
 import type { TransactionWork } from '../../../ports/transactions.ts';
 import { settleAll } from '../../../runtime/async/settled.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import type { Warnings } from '../../../runtime/warnings.ts';
 import { type Ask, Loan } from '../../sql/transaction-scope.ts';
 import type { PostgresClient, PostgresJsClient } from '../client.ts';
 import { isInFailedTransaction, isUnsafeTransaction, translatingErrors } from '../errors.ts';
+import { watchCancels } from './cancelled-waits.ts';
 import { IS_WITHIN } from './in-transaction.ts';
 import { isVersion3 } from './postgres-js-pool-adapter.ts';
 import { expectCommitted } from './rows.ts';
-import type { Warnings } from '../../../runtime/warnings.ts';
-import { watchCancels } from './cancelled-waits.ts';
 import { IS_SCOPED } from './unsafe-clients.ts';
 
 export interface PostgresJs extends PostgresJsClient {
@@ -35,7 +35,11 @@ type Scope = (sql: object) => unknown;
 const PIPELINE = 100;
 const STRAY_ROUNDS = 20;
 
-export async function withPostgresJs<T>(sql: PostgresJs, work: TransactionWork<PostgresClient, T>, warnings: Warnings): Promise<T> {
+export async function withPostgresJs<T>(
+  sql: PostgresJs,
+  work: TransactionWork<PostgresClient, T>,
+  warnings: Warnings,
+): Promise<T> {
   if (isVersion3(sql) && sql.options!.max_pipeline! < PIPELINE) {
     const message =
       'with a small max_pipeline, postgres.js 3 leaves transactions open in its pool and loses later writes: use postgres.js 4 or pg';

@@ -21,7 +21,8 @@ export function rowsOfPgResult(result: unknown): readonly Row[] {
     );
   // The client may be configured to leave booleans as text.
   for (const { name, dataTypeID } of fields)
-    if (dataTypeID === BOOLEAN_OID) for (const row of rows) if (typeof row[name] === 'string') row[name] = row[name] === 't';
+    if (dataTypeID === BOOLEAN_OID)
+      for (const row of rows) if (typeof row[name] === 'string') row[name] = row[name] === 't';
   return withOriginalNames(rows);
 }
 

@@ -93,7 +93,9 @@ export class PostgresLeases implements LeaseStore {
 
   /** Whether waiters listen on the reserved connection, or are about to. */
   get #listensOnPool(): boolean {
-    return this.#queue !== undefined && this.#automatic?.listener.isBehindPooler === false && this.#connection.canReserve;
+    return (
+      this.#queue !== undefined && this.#automatic?.listener.isBehindPooler === false && this.#connection.canReserve
+    );
   }
 
   acquire(request: AcquireRequest): Promise<AcquireResult> {

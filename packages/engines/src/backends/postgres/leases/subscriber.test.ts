@@ -5,7 +5,7 @@ import { sleep } from '../../../runtime/async/time.ts';
 import { processEnv } from '../../../runtime/process/process-env.ts';
 import { Warnings } from '../../../runtime/warnings.ts';
 import { ReleaseSubscription } from '../../support/release-subscription.ts';
-import { owning, subscribeBy, listenerOn } from './subscriber.ts';
+import { listenerOn, owning, subscribeBy } from './subscriber.ts';
 
 class Connection extends EventEmitter {
   isOpen = true;
