@@ -6,7 +6,7 @@ import { translateError as fromMysql } from '../../backends/mysql/errors.ts';
 import { mysql } from '../../backends/mysql/index.ts';
 import { translateError as fromPostgres } from '../../backends/postgres/errors.ts';
 import { postgres } from '../../backends/postgres/index.ts';
-import { translateError as fromRedis } from '../../backends/redis/errors.ts';
+import { translated as fromRedis } from '../../backends/redis/client.ts';
 import { redis } from '../../backends/redis/index.ts';
 import { Coordinator } from '../../coordinator.ts';
 import { sleep } from '../async/time.ts';

@@ -3,7 +3,7 @@ import { simulated } from '../../api/simulated.fixture.ts';
 import { refusal as fromConsul } from '../../backends/consul/client.ts';
 import { translateError as fromMysql } from '../../backends/mysql/errors.ts';
 import { translateError as fromPostgres } from '../../backends/postgres/errors.ts';
-import { translateError as fromRedis } from '../../backends/redis/errors.ts';
+import { translated as fromRedis } from '../../backends/redis/client.ts';
 import { Coordinator } from '../../coordinator.ts';
 import { EngineError } from '../errors/engine-error.ts';
 import { TransientRefusals } from './transient-refusals.ts';
