@@ -48,6 +48,19 @@ export const LAYERS = {
 };
 
 /**
+ * For each folder of `engines`, the folders that it must not import, not even for types. Features and backends meet
+ * only at the interfaces in `ports`.
+ *
+ * @type {Readonly<Record<string, readonly string[]>>}
+ */
+export const ENGINES_MUST_NOT_IMPORT = {
+  ports: ['features', 'backends', 'integrations'],
+  runtime: ['features', 'backends', 'integrations'],
+  features: ['backends', 'integrations'],
+  backends: ['features', 'integrations'],
+};
+
+/**
  * Folders in which type-only import cycles are allowed, with the reason.
  *
  * @type {Readonly<Record<string, string>>}

@@ -17,6 +17,7 @@ import { machinePathsRule } from './rules/machine-paths.js';
 import { mutants } from './rules/mutants.js';
 import { names } from './rules/names.js';
 import { packages } from './rules/packages.js';
+import { ports } from './rules/ports.js';
 import { sizes } from './rules/sizes.js';
 import { syntax } from './rules/syntax.js';
 
@@ -37,6 +38,7 @@ const RULES = [
   packages,
   machinePathsRule,
   layers,
+  ports,
   sizes,
 ];
 

@@ -12,6 +12,7 @@ import { machinePathsRule } from './machine-paths.js';
 import { mutants } from './mutants.js';
 import { names } from './names.js';
 import { packages } from './packages.js';
+import { ports } from './ports.js';
 import { sizes } from './sizes.js';
 import { syntax } from './syntax.js';
 
@@ -67,6 +68,19 @@ describe('layers', () => {
   });
   test('reports a folder that belongs to no layer', () =>
     shows(layers, { 'packages/cluster/src/new/a.ts': '' }, 'is in no layer', { 'packages/patterns/src/new/a.ts': '' }));
+});
+
+describe('ports', () => {
+  const engines = 'packages/engines/src';
+  test.each([
+    ['features', 'backends'],
+    ['backends', 'features'],
+    ['runtime', 'integrations'],
+  ])('reports that %s imports %s, except in tests', (from, to) => {
+    const bad = `import type { B } from '../${to}/b.ts';`;
+    const good = { [`${engines}/${from}/a.ts`]: "import '../ports/b.ts';", [`${engines}/${from}/a.test.ts`]: bad };
+    shows(ports, { [`${engines}/${from}/a.ts`]: bad }, `${from} imports ${engines}/${to}/b.ts`, good);
+  });
 });
 
 describe('exports', () => {

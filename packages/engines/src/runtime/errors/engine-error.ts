@@ -113,13 +113,13 @@ export class EngineError extends Error {
   }
 }
 
-/** Of whatever was thrown. */
+/** Returns the `name` of any thrown value, or `Error`. */
 export function nameOf(error: unknown): string {
   const name = fieldOf(error, 'name');
   return typeof name === 'string' ? name : 'Error';
 }
 
-/** `instanceof` for what the application has thrown: of a proxy that is revoked, as a draft of Immer, that throws. */
+/** An `instanceof` that never throws. The operator throws on a revoked proxy, such as an Immer draft. */
 export function isInstance<T>(kind: abstract new (...parameters: never[]) => T, error: unknown): error is T {
   try {
     return error instanceof kind;
@@ -128,10 +128,10 @@ export function isInstance<T>(kind: abstract new (...parameters: never[]) => T, 
   }
 }
 
-/** Also one of another copy of this package, as bundlers make them. */
+/** Also recognises errors from another copy of this package, which bundlers can create. */
 export const isEngineError = (error: unknown): error is EngineError => fieldOf(error, 'name') === 'EngineError';
 
-/** For the error of a repetition, when an earlier copy may have had its effect. */
+/** Marks the outcome as unknown. Used when a retry fails and an earlier attempt may have taken effect. */
 export function asUnknown(error: EngineError): EngineError {
   const { code, reason, message, cause, retryable, outcome } = error;
   return outcome === 'unknown'
@@ -143,15 +143,15 @@ export function invalid(message: string): EngineError {
   return new EngineError('invalid-argument', message);
 }
 
-/** For a write of a former holder. `advice`: what it has to do. */
+/** The error for a write by a former holder. `advice` is appended to the message. */
 export function leaseLost({ name, token }: Fence, advice: string = '', cause?: unknown): EngineError {
   return new EngineError('lease-lost', `${name} is no longer held with token ${token}${advice}`, { cause });
 }
 
-/** Never half a character, which a column of JSON or `encodeURIComponent` refuses. */
+/** Truncates without splitting a surrogate pair, which JSON columns and `encodeURIComponent` would reject. */
 export const truncate = (text: string, length: number): string => text.slice(0, length).replace(/\p{Surrogate}$/u, '');
 
-/** For messages: what was given, short and in one line, and without the login of a URL. */
+/** Describes a value briefly for an error message. Credentials in a URL are removed. */
 export function shown(value: unknown): string {
   if (typeof value === 'string') {
     const text = value.replace(/^([a-z\d+]+:\/\/).*@/is, '$1…@').replace(/(password=).*/is, '$1…');
@@ -161,12 +161,15 @@ export function shown(value: unknown): string {
   return typeof value === 'object' && value !== null ? (value.constructor?.name ?? 'an object') : String(value);
 }
 
-/** As `shown`, without what may be a login: messages end up in logs. */
+/** Like `shown`, but also removes credentials from an address that has no scheme. */
 export function shownAddress(address: unknown): string {
   return shown(typeof address === 'string' ? address.replace(/^([a-z]*:?\/+)?.*@/is, '$1…@') : address);
 }
 
-/** What an error of a client says. One that tried several addresses says nothing by itself. */
+/**
+ * Returns the message of a driver's error. An `AggregateError` from connecting to several addresses has none of its
+ * own.
+ */
 export function messageOf(error: unknown): string {
   const { message, errors, code } = (error ?? {}) as { message?: unknown; errors?: unknown; code?: unknown };
   if (typeof message === 'string' && message !== '') return message;
@@ -175,7 +178,7 @@ export function messageOf(error: unknown): string {
   return text === '[object ErrorEvent]' ? 'the WebSocket connection failed' : text;
 }
 
-/** For `leaseLost`, from a guard. */
+/** The advice that a failed fencing check passes to `leaseLost`. */
 export const ROLL_BACK = ': roll back this transaction';
 
 export function inProgress(key: string): EngineError {

@@ -1,14 +1,16 @@
-/** What callers hand over, refused before it reaches an engine: the same on all of them, so that a program can change its engine. */
+/**
+ * Validates arguments before they reach a backend. The rules are the same on all backends, so programs stay portable.
+ */
 import { objectionToNames } from '@quorate/patterns/base';
 import { invalid, shown } from '../errors/engine-error.ts';
 import { jsonOf, lossIn } from './json.ts';
 
-/** PostgreSQL, ZooKeeper and Consul have bounds of their own; this one fits in all of them. */
+/** Small enough for the key limits of PostgreSQL, ZooKeeper and Consul. */
 export const NAME_MAX_BYTES = 512;
 
 const encoder = new TextEncoder();
 
-/** Any text is a name, but for what some engine would store as another text, or not at all. */
+/** Accepts any string that every backend can store unchanged. */
 export function checkName(name: string, what: string = 'name'): string {
   if (typeof name !== 'string') throw invalid(`${what} must be a string, not ${shown(name)}`);
   if (name.includes('\0')) throw invalid(`${what} must not contain a NUL character: ${shown(name)}`);
@@ -34,7 +36,10 @@ export function checkFrom(what: string, value: number, bound: number): number {
   return value;
 }
 
-/** A hundred years for what is longer: people write `Number.MAX_VALUE` for no end, which no server can add to its time. */
+/**
+ * Caps a duration at 100 years. Callers pass `Number.MAX_VALUE` to mean "forever", which would overflow a server's
+ * clock.
+ */
 export const clampDuration = (ms: number): number => Math.min(ms, 36_525 * 86_400_000);
 
 export function checkFunction(what: string, value: unknown): void {
@@ -48,35 +53,38 @@ function checkSignal(signal: unknown): void {
   throw invalid(`signal must be an AbortSignal, not ${shown(signal)}`);
 }
 
-/** All options there are: the compiler says when one is missing. */
+/** The names of all options in `O`. The compiler reports a missing one. */
 export type Names<O> = { readonly [Name in keyof Required<O>]: true };
 
-/** Refuses names that are no options, with the nearest that is one: a misspelt option would be left out without a word. */
+/** Rejects an unknown option and suggests the closest known name, so that a typo is not silently ignored. */
 export function checkKnown(call: string, options: object | undefined, known: Readonly<Record<string, true>>): void {
   if (options !== undefined && (typeof options !== 'object' || options === null))
     throw invalid(`${call}: options must be an object, not ${shown(options)}`);
   if (known['signal'] === true) checkSignal((options as { readonly signal?: unknown } | undefined)?.signal);
   for (const name in options) {
-    // What it inherits is not meant: an `AbortController` has a signal and may be given as it is.
+    // Inherited properties are ignored, so that an `AbortController` can be passed as the options.
     if (Object.hasOwn(known, name) || !Object.hasOwn(options, name)) continue;
     if (options[name as never] === undefined) continue;
     throw invalid(`${call}: ${objectionToNames([name], Object.keys(known))}`);
   }
 }
 
-/** An option that may be a method, to be called later. */
+/** Reads an option. A method is bound to its object, so that it can be called later. */
 export function boundOption<O extends object, Name extends keyof O>(options: O, name: Name): O[Name] {
   const value = options[name];
   return typeof value === 'function' ? value.bind(options) : value;
 }
 
-/** In place of `{ ...options }`, which lacks the getters and methods of a class. Without what is undefined. */
+/** Copies the defined options. Unlike `{ ...options }`, this includes the getters and methods of a class. */
 export function copyOf<O extends object>(options: O, known: Names<O>): O {
   const all = Object.keys(known).map((name) => [name, boundOption(options, name as keyof O)]);
   return Object.fromEntries(all.filter(([, value]) => value !== undefined));
 }
 
-/** For an option that says where data is, and that a copy leaves out: to heed it now would hide what has been stored without. */
+/**
+ * Warns about an inherited option that selects where data is stored. Such options have always been ignored, and
+ * honouring them now would hide existing data.
+ */
 export function warnIfInherited<O extends object>(options: O, name: keyof O & string): void {
   if (options[name] !== undefined && !(name in { ...options }))
     warnOfIgnored(
@@ -85,14 +93,16 @@ export function warnIfInherited<O extends object>(options: O, name: keyof O & st
     );
 }
 
-/** For a switch that comes as text, as from the environment, and does the opposite of what that says. */
+/**
+ * Warns if a boolean option is a string that says the opposite of its effect, such as `'false'` from the environment.
+ */
 export function warnIfMisread(name: string, given: unknown, isOn: boolean): void {
   if (given === undefined || !(isOn ? /^(false|no|off|0)$/i : /^(true|yes|on|1)$/i).test(String(given))) return;
   const warning = `${name} must be true or false: ${shown(given)} is treated as ${isOn}`;
   globalThis.process?.emitWarning?.(warning, { code: 'QUORATE_OPTIONS' });
 }
 
-/** Of options where a call takes none, though others do. */
+/** Warns about an options object that was passed to a call that takes none. */
 export function warnOfIgnored(given: unknown, advice: string): void {
   if (typeof given !== 'object' || given === null) return;
   globalThis.process?.emitWarning?.(`${Object.keys(given).join(', ')}: ignored, because ${advice}`, {
@@ -100,7 +110,7 @@ export function warnOfIgnored(given: unknown, advice: string): void {
   });
 }
 
-/** The value as JSON. `undefined` is none. Refused where JSON would keep nothing of a part of it. */
+/** Serialises a value. Throws for `undefined`, and if JSON would lose the contents of any part. */
 export function checkJson(what: string, value: unknown): string {
   const text = jsonOf(what, value);
   const loss = lossIn(what, value, text);

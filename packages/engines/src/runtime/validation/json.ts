@@ -1,7 +1,7 @@
-/** Values are kept as JSON, which makes `{}` of a `Map` or a promise without a word. */
+/** Serialises values as JSON, and detects parts that would silently become `{}`, such as a `Map` or a promise. */
 import { invalid, shown } from '../errors/engine-error.ts';
 
-/** The value as JSON. `undefined` is none. */
+/** Serialises a value. Throws `invalid-argument` if it has no JSON form, as `undefined` does. */
 export function jsonOf(what: string, value: unknown): string {
   let text: string | undefined;
   let cause: unknown;
@@ -15,7 +15,10 @@ export function jsonOf(what: string, value: unknown): string {
   throw invalid(`${what} must be JSON-serialisable${why}`);
 }
 
-/** Says which part of `value` is empty in `text`, its JSON, for having no properties. Dates, and objects of the application's classes, are kept as they say. */
+/**
+ * Describes the first part of `value` whose contents are missing from `text`, its JSON. Dates and instances of the
+ * application's classes are accepted.
+ */
 export function lossIn(what: string, value: unknown, text: string): string | undefined {
   const found = text.includes('{}') ? partOf(value, isEmptied) : undefined;
   if (found === undefined) return undefined;
@@ -24,7 +27,7 @@ export function lossIn(what: string, value: unknown, text: string): string | und
   return `${where} is a ${kindOf(found.part)}, which JSON serialises as {}: ${advice}`;
 }
 
-/** The first part that `matches`, as JSON comes to them, and the way to it. `value` has been written as JSON, so it has no circle. */
+/** Finds the first matching part in serialisation order, with its path. `given` must not be circular. */
 export function partOf(
   given: unknown,
   matches: (part: unknown) => boolean,
@@ -40,7 +43,10 @@ export function partOf(
   return undefined;
 }
 
-/** Undefined for a Buffer, which is a long list of numbers, and where `toJSON` bears no second call. */
+/**
+ * Applies `toJSON`. Returns undefined for a Buffer, which is too long to search, and if a second call of `toJSON`
+ * throws.
+ */
 function asWritten(value: unknown, key: string): unknown {
   const toJSON = (value as { toJSON?: unknown } | null | undefined)?.toJSON;
   if (typeof toJSON !== 'function') return value;
@@ -55,7 +61,10 @@ const EMPTIED = new Set(['Map', 'Set', 'RegExp', 'Promise', 'ArrayBuffer', 'Blob
 
 const kindOf = (value: unknown): string => Object.prototype.toString.call(value).slice('[object '.length, -1);
 
-/** Also files, forms, streams and iterators. Not errors: who reports one must not get another for it. Nor the response with which much work ends. */
+/**
+ * Also matches files, forms, streams and iterators. Errors are exempt, so that reporting one cannot fail. So are fetch
+ * responses, which callbacks often return incidentally.
+ */
 function isEmptied(value: unknown): boolean {
   if (typeof value !== 'object' || (ArrayBuffer.isView(value) && 'length' in value)) return false;
   const kind = kindOf(value);
@@ -65,7 +74,7 @@ function isEmptied(value: unknown): boolean {
 
 const warned = new WeakSet<object>();
 
-/** For what work gives: that has been done, and often nobody reads the part that is lost. So it is a warning, one for each `owner`. */
+/** Warns once per `owner` if a result loses data. This is not an error, because the work has already run. */
 export function warnOfLoss(owner: object, what: string, value: unknown, text: string): void {
   const loss = warned.has(owner) ? undefined : lossIn(what, value, text);
   if (loss === undefined) return;
@@ -73,14 +82,14 @@ export function warnOfLoss(owner: object, what: string, value: unknown, text: st
   globalThis.process?.emitWarning?.(loss, { code: 'QUORATE_JSON' });
 }
 
-/** What work gives, as JSON. */
+/** Serialises the result of a callback, and warns if that loses data. */
 export function checkResult(owner: object, what: string, value: unknown): string {
   const text = jsonOf(what, value);
   warnOfLoss(owner, what, value, text);
   return text;
 }
 
-/** Where others read what work gives. */
+/** Warns if a cache loader returns a fetch `Response`. */
 export function warnOfResponse(owner: object, value: unknown): void {
   if (kindOf(value) !== 'Response' || warned.has(owner)) return;
   warned.add(owner);
