@@ -8,7 +8,7 @@ const STOP_MAX_MS = 30_000;
 /** The limit when all processes stop, and none remains to receive data. */
 const SHUTDOWN_MAX_MS = 10_000;
 /** Partitions move one after another, each with several fsyncs, so slower disks exceed the deadlines. */
-const DISK_SLOWNESS_MAX = 3;
+const DISK_SLOWNESS_MAX = 30;
 const READY_MS = 50_000;
 
 export class Deployments {

@@ -12,14 +12,17 @@ export class Disks {
   readonly #copies: Map<string, Copy> = new Map();
   /** The slowdown factor for this run. It affects only writes that wait for the disk. */
   #slowness: number;
+  /** Ends the slowdown of each disk. Slowdowns add up, so the old one must end before a new one begins. */
+  readonly #restores: Map<string, () => void> = new Map();
 
   constructor(random: SeededStream, maySlowDown: boolean) {
     this.#random = random;
     this.#slowness = maySlowDown ? random.pick([1, 30, 300]) : 1;
   }
 
-  add({ disk }: SimNode): void {
-    disk.slowDown(this.#slowness);
+  add({ name, disk }: SimNode): void {
+    this.#restores.get(name)?.();
+    this.#restores.set(name, disk.slowDown(this.#slowness));
   }
 
   /** Limits the slowdown of these disks and of later ones. */
