@@ -9,7 +9,7 @@ test.each([
   ['a pool of mysql', { query: () => {}, _allConnections: [] }, 'use mysql2'],
   ['a cluster of pools with callbacks', { query: () => {}, _cluster: {} }, 'use the one from mysql2/promise'],
   ['a pool of mariadb', { query: () => {}, importFile: () => {} }, 'use mysql2'],
-])('%s is no client, and the error says what is', (_what, client, message) => {
+])('%s is rejected, and the error names a supported client', (_what, client, message) => {
   expect(() => mysql(client as never)).toThrow(message);
 });
 
@@ -17,26 +17,26 @@ test.each([
   ['a table that is missing', 1146, '42S02', 'not-prepared', false],
   ['a database that is missing', 1049, '42000', 'not-prepared', false],
   ['a table of another user', 1142, '42000', 'refused', false],
-  ['a server that only reads', 1290, 'HY000', 'unavailable', true],
-  ['a database that only reads', 3989, 'HY000', 'unavailable', true],
-  ['a table that only reads', 1036, 'HY000', 'unavailable', true],
-  ['a login that the network has held up', 1159, '08S01', 'unavailable', true],
+  ['a read-only server', 1290, 'HY000', 'unavailable', true],
+  ['a read-only database', 3989, 'HY000', 'unavailable', true],
+  ['a read-only table', 1036, 'HY000', 'unavailable', true],
+  ['a network timeout during login', 1159, '08S01', 'unavailable', true],
   ['a temporary file that cannot be made', 1, 'HY000', 'unavailable', true],
   ['a temporary file that cannot be written', 3, 'HY000', 'unavailable', true],
   ['a packet that is too large', 1153, '08S01', 'refused', false],
   ['a statement that took too long on MariaDB', 1969, '70100', 'unavailable', true],
   ['a statement that took too long on MySQL', 3024, 'HY000', 'unavailable', true],
   ['a node of Galera without its cluster', 1047, '08S01', 'unavailable', true],
-  ['a group that cannot commit at the moment', 3100, 'HY000', 'unavailable', true],
-  ['a group that gets another primary', 4094, 'HY000', 'unavailable', true],
+  ['a group that cannot commit', 3100, 'HY000', 'unavailable', true],
+  ["a change of a group's primary", 4094, 'HY000', 'unavailable', true],
   ['a member of a group that is recovering', 3796, 'HY000', 'unavailable', true],
   ['a table that was rebuilt meanwhile', 1412, 'HY000', 'unavailable', true],
-  ['a commit that was cut off', 1180, 'HY000', 'unavailable', true],
-  ['memory that other sessions have taken', 4081, 'HY000', 'unavailable', true],
+  ['an interrupted commit', 1180, 'HY000', 'unavailable', true],
+  ['memory exhausted by other sessions', 4081, 'HY000', 'unavailable', true],
   ['a proxy that reaches no server', 9001, 'HY000', 'unavailable', true],
   ['a table without a primary key in a group', 3098, 'HY000', 'refused', false],
   ['no connection', undefined, undefined, 'unavailable', true],
-])('%s is reported by its code', async (_what, errno, sqlState, code, retryable) => {
+])('%s is translated by its error number', async (_what, errno, sqlState, code, retryable) => {
   const client = { query: () => Promise.reject(Object.assign(new Error('as it is'), { errno, sqlState })) };
   const { leases } = mysql(client as MysqlClient).backend;
   await expect(leases.renew('x', 1n, 1)).rejects.toMatchObject({ code, retryable });
@@ -54,9 +54,9 @@ test.each([
 test.each([
   ['within a transaction', 3, 'in time'],
   ['without autocommit', 0, 'in time'],
-  ['with an older client, which does not say', undefined, 'in time'],
+  ['with an older client that reports no status', undefined, 'in time'],
   ['outside', 2, 'tx must be a connection within a transaction'],
-])('%s, a guard is as good as the connection', async (_where, serverStatus, expected) => {
+])("%s, guard depends on the connection's transaction status", async (_where, serverStatus, expected) => {
   const tx = { query: async () => [[{ held: 1 }], []], connection: { serverStatus } } as unknown as MysqlClient;
   const guarded = mysql(tx).backend.joined!.guard(tx, 'x', 1n);
   const said = await guarded.then(
@@ -70,23 +70,20 @@ test.each([
   ['a deadlock', 1213, '40001'],
   ['another member of the group', 3101, '40000'],
   ['a row that has changed', 1020, 'HY000'],
-])(
-  'what the server undid because of %s is asked again, unless it may have undone more than that',
-  async (_of, errno, sqlState) => {
-    let asked = 0;
-    const query = async (): Promise<unknown> => {
-      asked += 1;
-      if (asked % 2 === 1) throw Object.assign(new Error('as it is'), { errno, sqlState });
-      return [{ affectedRows: 1 }, undefined];
-    };
-    const renewed = (client: object): Promise<boolean> => mysql(client as MysqlClient).backend.leases.renew('x', 1n, 1);
-    expect(await renewed({ query, getConnection() {} })).toBe(true);
-    await expect(renewed({ query })).rejects.toMatchObject({ code: 'unavailable', outcome: 'not-applied' });
-    expect(asked).toBe(3);
-  },
-);
+])('a conflict with %s is retried on a pool, but not on a single connection', async (_of, errno, sqlState) => {
+  let asked = 0;
+  const query = async (): Promise<unknown> => {
+    asked += 1;
+    if (asked % 2 === 1) throw Object.assign(new Error('as it is'), { errno, sqlState });
+    return [{ affectedRows: 1 }, undefined];
+  };
+  const renewed = (client: object): Promise<boolean> => mysql(client as MysqlClient).backend.leases.renew('x', 1n, 1);
+  expect(await renewed({ query, getConnection() {} })).toBe(true);
+  await expect(renewed({ query })).rejects.toMatchObject({ code: 'unavailable', outcome: 'not-applied' });
+  expect(asked).toBe(3);
+});
 
-test('rows have the form that is expected here, whatever the application has chosen for its own', async () => {
+test("the application's row format does not affect results", async () => {
   const asked: unknown[] = [];
   const query = async (...parameters: unknown[]): Promise<unknown> => asked.push(parameters) && [[], []];
   await mysql({ query } as unknown as MysqlClient).backend.records.get('x');
@@ -98,7 +95,7 @@ test.each([
   ['unable to verify the first certificate', 'HANDSHAKE_SSL_ERROR', 'pass its CA as ssl.ca'],
   ['Server does not support secure connection', 'HANDSHAKE_NO_SSL_SUPPORT', 'connect without TLS'],
   ['Server requested authentication', 'PUBLIC_KEY_RETRIEVAL_NOT_ALLOWED', 'Server requested'],
-])('what will not pass by itself is refused: %s', async (message, code, advice) => {
+])('a permanent connection error is a refusal: %s', async (message, code, advice) => {
   const client = { query: () => Promise.reject(Object.assign(new Error(message), { code })) };
   const refusal = { code: 'refused', retryable: false, message: expect.stringContaining(advice) };
   await expect(
@@ -108,12 +105,12 @@ test.each([
   ).rejects.toMatchObject(refusal);
 });
 
-test('connections without autocommit are refused: nothing would be kept', async () => {
+test('prepare rejects connections without autocommit', async () => {
   const client = { query: async () => [[{ autocommit: 0 }], []] } as unknown as MysqlClient;
   await expect(mysql(client).prepare()).rejects.toThrow('client must have autocommit enabled');
 });
 
-test('a message that a proxy has let through outside a transaction is not called undone', async () => {
+test('a message that a proxy has sent outside the transaction is reported as applied', async () => {
   const query = async (): Promise<unknown> => [{ affectedRows: 1, serverStatus: 2 }, undefined];
   const outbox = mysql({ query, getConnection() {} } as unknown as MysqlClient).outbox<number>('orders');
   await expect(outbox.send({ query } as unknown as MysqlClient, { key: 'ann', body: 1 })).rejects.toMatchObject({
@@ -122,13 +119,13 @@ test('a message that a proxy has let through outside a transaction is not called
   });
 });
 
-test('a connection that breaks under a large value names the limit that it may have met', async () => {
+test('a connection that breaks on a large value mentions max_allowed_packet', async () => {
   const { records } = mysql({ query: () => Promise.reject(new Error('write ECONNRESET')) }).backend;
   await expect(records.put('x', new Uint8Array(1e6), 0n)).rejects.toThrow('max_allowed_packet is above 2000002');
   await expect(records.put('x', new Uint8Array(1), 0n)).rejects.toThrow(/ECONNRESET$/);
 });
 
-test('once begins no work when the removal of its trial row was interrupted', async () => {
+test('once starts no work if deleting its placeholder row was interrupted', async () => {
   const query = async ({ sql }: { sql: string }) => [{ affectedRows: sql.startsWith('delete') ? 0 : 1 }];
   const pool = { query, getConnection: async () => ({ query, release() {} }) };
   const done = mysql(pool as never).once('k', () => expect.unreachable());
@@ -138,14 +135,14 @@ test('once begins no work when the removal of its trial row was interrupted', as
 test.each([
   [2e6, 'refused'],
   [3e6, 'unavailable'],
-])('a pool that hangs up on a megabyte, and takes packets of %i, counts as %s', async (most, code) => {
+])('a disconnect on a megabyte with a max_allowed_packet of %i is %s', async (most, code) => {
   const query = async ({ sql }: { sql: string }) =>
     sql.includes('@@max_allowed_packet') ? [[{ most }]] : Promise.reject(new Error('write ECONNRESET'));
   const { records } = mysql({ query, getConnection() {} } as never).backend;
   await expect(records.put('x', new Uint8Array(1e6), 0n)).rejects.toMatchObject({ code });
 });
 
-test('a reset outlasts a deadlock for each row that another one moves', async () => {
+test('resetting a rate limit survives one deadlock per row', async () => {
   let deadlocks = 0;
   const query = async ({ sql }: { sql: string }) => {
     if (sql.includes('set free_at') && ++deadlocks < 200)
@@ -158,7 +155,7 @@ test('a reset outlasts a deadlock for each row that another one moves', async ()
   expect(deadlocks).toBe(200);
 });
 
-test('once rejects before a slow rollback is answered, and its connection goes back only then', () =>
+test('once rejects before a slow rollback completes, and returns the connection afterwards', () =>
   simulated(async (_shared, env) => {
     const query = async ({ sql }: { sql: string }) => {
       if (sql.startsWith('rollback')) await sleep(env, 50_000);
@@ -173,7 +170,7 @@ test('once rejects before a slow rollback is answered, and its connection goes b
     expect(destroy).not.toHaveBeenCalled();
   }));
 
-test("nor does it wait for the caller's own connection after the work has failed", () =>
+test("once does not wait for the caller's own connection after the work has failed", () =>
   simulated(async (_shared, env) => {
     const query = async ({ sql }: { sql: string }) =>
       sql.startsWith('delete') ? new Promise(() => {}) : [{ affectedRows: 1 }];
@@ -182,7 +179,7 @@ test("nor does it wait for the caller's own connection after the work has failed
     await expect(failing).rejects.toThrow('too slow');
   }));
 
-test('a connection is ended whose rollback comes to wait for the reader of a stream', () =>
+test('a connection is closed if its rollback is blocked by an unread stream', () =>
   simulated(async (_shared, env) => {
     const query = async ({ sql }: { sql: string }) =>
       sql.startsWith('rollback') ? new Promise(() => {}) : [{ affectedRows: 1 }];

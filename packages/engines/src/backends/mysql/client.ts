@@ -87,7 +87,7 @@ export function queryOf(client: MysqlClient, what: string, route?: Route<MysqlCl
   };
   // On a pool, each statement is a transaction and can be retried. A connection may have lost a longer transaction.
   const sendOnPool: Send = (sql, values) =>
-    untilDone(() => send(sql, values)).catch((error) => explainOversize(error, values ?? [], send));
+    repeatOnConflict(() => send(sql, values)).catch((error) => explainOversize(error, values ?? [], send));
   const sendChecked = has(promised, 'getConnection') ? sendOnPool : send;
   return async (sql, values) => {
     const response = await translatingErrors(() => sendChecked(sql, values), values);
@@ -108,14 +108,17 @@ export function queryOf(client: MysqlClient, what: string, route?: Route<MysqlCl
 const isResult = (first: unknown): boolean => Array.isArray(first) || 'affectedRows' in Object(first);
 
 /** Checks the nonzero value that a write passed to `last_insert_id(…)`. The server reports 0 if a trigger has run. */
-export function broughtBack(id: bigint, table: string): bigint {
+export function returnedId(id: bigint, table: string): bigint {
   if (id !== 0n) return id;
   const message = `MySQL did not report the value written to ${table}, probably because of a trigger: drop the triggers on that table`;
   throw new EngineError('refused', message, { outcome: 'unknown' });
 }
 
 /** Immediately repeats a whole transaction, or a statement that is one, if a conflict has rolled it back. */
-export async function untilDone<T>(run: () => Promise<T>, attemptsMax: number = CONFLICT_ATTEMPTS_MAX): Promise<T> {
+export async function repeatOnConflict<T>(
+  run: () => Promise<T>,
+  attemptsMax: number = CONFLICT_ATTEMPTS_MAX,
+): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await run();

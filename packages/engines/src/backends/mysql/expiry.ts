@@ -10,7 +10,7 @@ import type { Warnings } from '../../runtime/warnings.ts';
 import { UPGRADE_ADVICE } from '../sql/migrations.ts';
 import type { Query } from './client.ts';
 import { isTableUnusable } from './errors.ts';
-import { BY_KEY, bytes, INSERT, microseconds, NOW, unchecked } from './expressions.ts';
+import { BY_KEY, bytes, INSERT, microseconds, NOW, withoutSafeUpdates } from './expressions.ts';
 import type { Tables } from './schema.ts';
 
 /** About 3,000 years, which keeps the sum within a `bigint`. */
@@ -90,7 +90,7 @@ on duplicate key update until = ${NOW} + ?, set_at = greatest(set_at, ${NOW})`;
   select e.name from ${expiry} e ${BY_KEY} straight_join ${record} r ${BY_KEY} on r.name = e.name
   where e.name in (${names.map(() => '?')}) and e.until < ${NOW} and r.rev <= e.set_at limit ? for update skip locked
 ) s straight_join ${record} ${BY_KEY} on ${record}.name = s.name straight_join ${expiry} ${BY_KEY} on ${expiry}.name = s.name`;
-    return (await query(unchecked(remove), [...names, names.length])).count / 2;
+    return (await query(withoutSafeUpdates(remove), [...names, names.length])).count / 2;
   }
 
   /** What a sweep fails to delete is left for the next one. */
@@ -115,7 +115,7 @@ from ${expiry} e where until < ${NOW} order by until limit ${SWEEP_ROWS}`;
       const remove = `delete ${expiry} from (
   select name from ${expiry} ${BY_KEY} where name in (${orphans.map(() => '?')}) and until < ? limit ? for update skip locked
 ) s straight_join ${expiry} ${BY_KEY} on ${expiry}.name = s.name`;
-      await this.#query(unchecked(remove), [...orphans, rows[0]!['now'], orphans.length]);
+      await this.#query(withoutSafeUpdates(remove), [...orphans, rows[0]!['now'], orphans.length]);
     }
     return rows.length === SWEEP_ROWS;
   }

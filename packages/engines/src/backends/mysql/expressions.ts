@@ -4,7 +4,7 @@
 export const NOW = `timestampdiff(microsecond, '1970-01-01', utc_timestamp(6))`;
 
 /** The next token or revision. It follows the clock, so it increases even if a failover has lost the last one. */
-export const GROWN = (last: string): string => `last_insert_id(greatest(${last} + 1, ${NOW}))`;
+export const NEXT_VERSION = (last: string): string => `last_insert_id(greatest(${last} + 1, ${NOW}))`;
 
 /** A derived table of the numbers from 0 to 9,999 in the column `i`. Recursion is limited to 1,000 steps by default. */
 export const NUMBERS = `(with recursive n (i) as (select 0 union all select i + 1 from n where i < 99)
@@ -19,7 +19,7 @@ export const rangeOf = (prefix: string): Buffer[] => [bytes(prefix), Buffer.conc
 export const microseconds = (ms: number): number => Math.ceil(ms * 1000);
 
 /** Turns off `sql_safe_updates`, under which MariaDB rejects a join with a list of keys. MySQL sees only a comment. */
-export const unchecked = (sql: string): string => `/*M! set statement sql_safe_updates = 0 for */ ${sql}`;
+export const withoutSafeUpdates = (sql: string): string => `/*M! set statement sql_safe_updates = 0 for */ ${sql}`;
 
 /** Forces lookups by key. A server may prefer to scan a small table, and would then wait for unrelated row locks. */
 export const BY_KEY = 'force index (primary)';

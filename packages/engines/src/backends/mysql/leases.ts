@@ -9,9 +9,9 @@ import type { AcquireRequest, AcquireResult, HeldLease, LeaseStore } from '../..
 import type { LeaseConnection } from '../sql/lease-connection.ts';
 import { describeExhaustion, saturatingRequests } from '../sql/pool.ts';
 import type { Lane } from '../sql/reserved-connection.ts';
-import { LOOK_AT, UNUSED_MS, UnusedNames } from '../sql/unused-names.ts';
-import { broughtBack, type MysqlClient, type Query } from './client.ts';
-import { ALL, BY_KEY, bytes, GROWN, microseconds, NOW, rangeOf, unchecked } from './expressions.ts';
+import { SCAN_NAMES, UNUSED_MS, UnusedNames } from '../sql/unused-names.ts';
+import { type MysqlClient, type Query, returnedId } from './client.ts';
+import { ALL, BY_KEY, bytes, microseconds, NEXT_VERSION, NOW, rangeOf, withoutSafeUpdates } from './expressions.ts';
 import type { Tables } from './schema.ts';
 
 /** The name of the fence row whose token is the lower bound for new names. It is not valid UTF-8. */
@@ -61,7 +61,7 @@ export class MysqlLeases implements LeaseStore {
     const { lease, fence } = this.#tables;
     const [key, owner] = [bytes(name), bytes(attempt)];
     // An attempt that already holds the lease has lost the response, and gets the same token again.
-    const token = `if(s.owner = ? and s.until >= ${NOW}, last_insert_id(s.token), ${GROWN('s.token')})`;
+    const token = `if(s.owner = ? and s.until >= ${NOW}, last_insert_id(s.token), ${NEXT_VERSION('s.token')})`;
     const acquire = `update (
   select f.name, f.token, l.owner, l.until from ${fence} f join ${lease} l on l.name = f.name
   where f.name = ? and (l.until < ${NOW} or l.owner = ?) limit 1 for update skip locked
@@ -72,7 +72,7 @@ set f.token = ${token}, l.token = ${token}, l.owner = ?, l.until = ${extended('s
     const values = [key, owner, owner, owner, owner, microseconds(ttlMs)];
     for (let hasCreated = false, races = 0; ; ) {
       const { count, id } = await this.#query(acquire, values);
-      if (count > 0) return { kind: 'taken', token: broughtBack(id, `${lease} and ${fence}`) };
+      if (count > 0) return { kind: 'taken', token: returnedId(id, `${lease} and ${fence}`) };
       const [row] = (await this.#query(inspect, [key])).rows;
       if (row === undefined && !hasCreated) {
         await this.#createRows(name);
@@ -130,7 +130,7 @@ where name >= ? and name < ? and owner is not null and until > ${NOW} order by n
     const { lease, fence } = this.#tables;
     const scan = `select max(name) as last, count(*) as found, ${NOW} - ? as since
 from (select name from ${lease} where name > ? order by name limit ?) l`;
-    const { rows } = await this.#query(scan, [microseconds(UNUSED_MS), bytes(after), LOOK_AT]);
+    const { rows } = await this.#query(scan, [microseconds(UNUSED_MS), bytes(after), SCAN_NAMES]);
     const { last, found, since } = rows[0]!;
     if (last === null || last === undefined) return undefined;
     // This read takes no locks, because a range lock would block renewals and new names.
@@ -138,7 +138,7 @@ from (select name from ${lease} where name > ? order by name limit ?) l`;
 where l.name > ? and l.name <= ? and f.token < ? and l.until < ? ${ALL}`;
     const names = (await this.#query(unused, [bytes(after), last, since, since])).rows.map(({ name }) => name);
     if (names.length > 0) await this.#remove(names, since);
-    return Number(found) < LOOK_AT ? undefined : String(last);
+    return Number(found) < SCAN_NAMES ? undefined : String(last);
   }
 
   async #remove(names: readonly unknown[], since: unknown): Promise<void> {
@@ -151,6 +151,6 @@ where l.name > ? and l.name <= ? and f.token < ? and l.until < ? ${ALL}`;
   select f.name from ${fence} f ${BY_KEY} straight_join ${lease} l ${BY_KEY} on l.name = f.name
   where f.name in (${names.map(() => '?')}) and f.token < ? and l.until < ? limit ? for update skip locked
 ) s straight_join ${fence} ${BY_KEY} on ${fence}.name = s.name straight_join ${lease} ${BY_KEY} on ${lease}.name = s.name`;
-    await this.#query(unchecked(remove), [...names, since, since, LOOK_AT]);
+    await this.#query(withoutSafeUpdates(remove), [...names, since, since, SCAN_NAMES]);
   }
 }

@@ -1,6 +1,6 @@
 import type { Fence, LogStore } from '../../ports/backend.ts';
 import type { Query } from './client.ts';
-import { bytes, unchecked } from './expressions.ts';
+import { bytes, withoutSafeUpdates } from './expressions.ts';
 import { checkHeld, conditionalWrite, whileHeld } from './fencing.ts';
 import type { Tables } from './schema.ts';
 
@@ -28,7 +28,7 @@ where ? = 0 or exists (select 1 from ${table} b where b.name = ? and b.pos = ? -
   async remove(log: string, under?: Fence): Promise<void> {
     const [held, fence] = whileHeld(this.#tables, under);
     const remove = `delete from ${this.#tables.log} where name = ? and exists (select 1 from (${held}) h)`;
-    const { count } = await conditionalWrite(this.#query, unchecked(remove), [bytes(log), ...fence]);
+    const { count } = await conditionalWrite(this.#query, withoutSafeUpdates(remove), [bytes(log), ...fence]);
     if (count === 0 && under !== undefined) await checkHeld(this.#query, this.#tables, under);
   }
 

@@ -2,9 +2,9 @@
 
 import type { ConsumeResult, PoolLimits, Quota, RateLimitStore, TokenBucket } from '../../ports/backend.ts';
 import { moreRows, RACES_MAX, type Rows } from '../sql/quota-rows.ts';
-import { LIMITS_LOOK_AT, UNUSED_MS, UnusedNames } from '../sql/unused-names.ts';
-import { broughtBack, type Query, untilDone } from './client.ts';
-import { bytes, microseconds, NOW, NUMBERS, unchecked } from './expressions.ts';
+import { SCAN_LIMITS, UNUSED_MS, UnusedNames } from '../sql/unused-names.ts';
+import { type Query, repeatOnConflict, returnedId } from './client.ts';
+import { bytes, microseconds, NOW, NUMBERS, withoutSafeUpdates } from './expressions.ts';
 
 export interface MeterTables {
   readonly meter: string;
@@ -25,16 +25,16 @@ function unusedIn(query: Query, table: string, time: string): UnusedNames {
   const isOld = (column: string): string => `${column} < ${NOW} - ${microseconds(UNUSED_MS)}`;
   const look = `select name, ${isOld(`max(${time})`)} as is_unused from ${table} where name > ? group by name order by name limit ?`;
   return new UnusedNames(async (after) => {
-    const { rows } = await query(look, [bytes(after), LIMITS_LOOK_AT]);
+    const { rows } = await query(look, [bytes(after), SCAN_LIMITS]);
     const unused = rows.filter(({ is_unused }) => Number(is_unused) === 1).map(({ name }) => name);
     while (unused.length > 0) {
       const names = unused.splice(0, REMOVED_AT_ONCE);
       const theirs = `name in (${names.map(() => '?').join(', ')})`;
       const remove = `delete ${table} from ${table} force index (primary) where ${theirs} and ${isOld(time)}`;
-      await query(unchecked(remove), names);
+      await query(withoutSafeUpdates(remove), names);
     }
-    return rows.length < LIMITS_LOOK_AT ? undefined : String(rows.at(-1)!['name']);
-  }, LIMITS_LOOK_AT);
+    return rows.length < SCAN_LIMITS ? undefined : String(rows.at(-1)!['name']);
+  }, SCAN_LIMITS);
 }
 
 export class MysqlMeters implements RateLimitStore {
@@ -75,7 +75,7 @@ export class MysqlMeters implements RateLimitStore {
         Math.ceil(most),
       ]);
       if (count > 0) {
-        const aheadMs = (Number(cost > 0 ? broughtBack(id, meter) : id) - Math.ceil(most)) / 1000;
+        const aheadMs = (Number(cost > 0 ? returnedId(id, meter) : id) - Math.ceil(most)) / 1000;
         return ahead && aheadMs > 0 ? { waitMs: aheadMs, isAhead: true } : { waitMs: 0 };
       }
       const [row] = (await this.#query(`select ${spent} as spent from ${meter} where name = ?`, [key])).rows;
@@ -117,7 +117,7 @@ export class MysqlMeters implements RateLimitStore {
 from (select free_at from ${quota} where name = ? and place < ? order by free_at limit ?) f`;
     for (let made: Rows | undefined, races = 0; ; ) {
       again?.();
-      const { count } = await this.#query(unchecked(acquire(isMuch && races > 0)), [
+      const { count } = await this.#query(withoutSafeUpdates(acquire(isMuch && races > 0)), [
         key,
         max,
         amount,
@@ -173,11 +173,11 @@ from (select free_at from ${quota} where name = ? and place < ? order by free_at
     // By the index that takers lock first, or they deadlock. With a limit, or the row after the last is locked too, which is of another name.
     const free = `update ${quota} force index (free) set free_at = ${A_WHILE_AGO} ${taken} order by free_at limit ?`;
     // Who waits behind another reset may be undone for each row that this one moves.
-    if (count > 0) await untilDone(() => this.#query(unchecked(free), [bytes(name), count]), count);
+    if (count > 0) await repeatOnConflict(() => this.#query(withoutSafeUpdates(free), [bytes(name), count]), count);
   }
 
   async #correct(key: Buffer, window: number): Promise<void> {
     const correct = `update ${this.#tables.quota} set free_at = ${NOW} + ? where name = ? and free_at > ${NOW} + ?`;
-    await this.#query(unchecked(correct), [window, key, window]);
+    await this.#query(withoutSafeUpdates(correct), [window, key, window]);
   }
 }

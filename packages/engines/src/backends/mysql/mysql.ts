@@ -97,7 +97,7 @@ export class MysqlBackend implements TransactionalEngine<MysqlClient>, OutboxEng
     this.transactions = new MysqlTransactions({ env, warnings, client, tables, expiry });
     this.outboxes = new MysqlOutboxes({
       tables,
-      ask: query,
+      query,
       within: queryWithin,
       writeWithin,
       transactions: this.transactions,

@@ -18,12 +18,12 @@ import type {
 } from '../../ports/outbox-store.ts';
 import { countFitting, cutAt } from '../../ports/outbox-store.ts';
 import type { Transactions } from '../../ports/transactions.ts';
-import { untilDone } from './client.ts';
+import { repeatOnConflict } from './client.ts';
 import { ZERO_IF_WITHIN } from './driver/in-transaction.ts';
-import { ALL, bytes, INSERT, SELECT_BY_KEYS, unchecked } from './expressions.ts';
+import { ALL, bytes, INSERT, SELECT_BY_KEYS, withoutSafeUpdates } from './expressions.ts';
 
 type Row = Readonly<Record<string, unknown>>;
-type Ask = (
+type Query = (
   sql: string,
   values?: readonly unknown[],
 ) => Promise<{ readonly rows: readonly Row[]; readonly count: number }>;
@@ -31,9 +31,9 @@ type Ask = (
 export interface MysqlOutboxParts<Tx> {
   /** The tables of messages, of each outbox's last position, and of fencing tokens. */
   readonly tables: { readonly outbox: string; readonly number: string; readonly fence: string };
-  readonly ask: Ask;
+  readonly query: Query;
   /** Returns the query function for a transaction of the application. */
-  within(tx: Tx): Ask;
+  within(tx: Tx): Query;
   writeWithin(tx: Tx, sql: string, values: readonly unknown[]): Promise<void>;
   readonly transactions: Transactions<Tx>;
   /** Throws for a single connection, on which a relay would read the application's uncommitted messages. */
@@ -60,7 +60,7 @@ const messageOf = ({ id, word, body }: Row): OutboxMessage => ({
 
 const numberedOf = (row: Row): NumberedMessage => ({ ...messageOf(row), position: Number(row['pos']) });
 
-const valuesOf = ({ name, token }: Fence): unknown[] => [bytes(name), Number(token)];
+const fenceValues = ({ name, token }: Fence): unknown[] => [bytes(name), Number(token)];
 
 export class MysqlOutboxes<Tx> implements OutboxStore<Tx> {
   readonly #parts: MysqlOutboxParts<Tx>;
@@ -99,10 +99,10 @@ and (select 1 from ${outbox} h force index (held) where h.name = o.name and h.ho
     readTo: number = 0,
     sizeMax?: number,
   ): Promise<readonly NumberedMessage[]> {
-    const { ask, tables } = this.#parts;
+    const { query, tables } = this.#parts;
     const fresh = `select seq, (select last from ${tables.number} where name = ?) as last
 from ${this.#free} and pos is null order by seq limit ?`;
-    const { rows: found } = await ask(fresh, [bytes(outbox), bytes(outbox), limit]);
+    const { rows: found } = await query(fresh, [bytes(outbox), bytes(outbox), limit]);
     if (found.length > 0) await this.#number(outbox, under, found, readTo);
     return this.readOf(outbox, position, limit, key === undefined ? undefined : [key], sizeMax);
   }
@@ -120,7 +120,7 @@ from ${this.#free} and pos is null order by seq limit ?`;
     const values = [bytes(outbox), position, ...(keys === undefined ? [] : [keys.map(bytes)])];
     const read = async (columns: string, most: number): Promise<readonly Row[]> => {
       const next = `select pos, id, word, ${columns} from ${this.#free} and pos > ? and why is null ${ofKeys} order by pos limit ?`;
-      return (await this.#parts.ask(next, [...values, most])).rows;
+      return (await this.#parts.query(next, [...values, most])).rows;
     };
     const share = Math.floor(sizeMax / Math.max(1, limit));
     const seen = await read(`length(body) as size, if(length(body) <= ${share}, body, null) as body`, limit);
@@ -136,11 +136,11 @@ from ${this.#free} and pos is null order by seq limit ?`;
    * failover may have lost the previous batch.
    */
   async #number(outbox: string, under: Fence, found: readonly Row[], readTo: number): Promise<void> {
-    const { tables, ask, check, expectPool } = this.#parts;
+    const { tables, query, check, expectPool } = this.#parts;
     const name = bytes(outbox);
     expectPool();
     let last = Number(found[0]!['last'] ?? 0);
-    if (last === 0) await ask(`${INSERT} ignore into ${tables.number} (name, last) values (?, 0)`, [name]);
+    if (last === 0) await query(`${INSERT} ignore into ${tables.number} (name, last) values (?, 0)`, [name]);
     // The counter is joined last. If it comes before the list, MySQL updates only the first message.
     const number = (rows: string): string => `update ${this.#fenced}
 straight_join (select name from ${tables.number} where name = ? and last = ? limit 1 for update) seen
@@ -148,8 +148,8 @@ straight_join ${rows} straight_join ${tables.number} n force index (primary) on 
 set n.last = ?, pos = ? + place where pos is null`;
     for (let at = 0; at < found.length; at += ROWS_MAX) {
       const [part, from] = [found.slice(at, at + ROWS_MAX), Math.max(last, readTo)];
-      const values = [...valuesOf(under), name, last, from + part.length, from];
-      if ((await this.#each(ask, part, number, values)).count === 0) return check(under);
+      const values = [...fenceValues(under), name, last, from + part.length, from];
+      if ((await this.#each(query, part, number, values)).count === 0) return check(under);
       last = from + part.length;
     }
   }
@@ -157,18 +157,18 @@ set n.last = ?, pos = ? + place where pos is null`;
   async remove(outbox: string, positions: readonly number[], ids?: readonly string[]): Promise<void> {
     const delivered = ids && new Set(ids);
     const found = (await this.#at(outbox, positions)).filter(({ id }) => delivered?.has(String(id)) ?? true);
-    await this.#delete(this.#parts.ask, found);
+    await this.#delete(this.#parts.query, found);
   }
 
   async park(outbox: string, position: number, holdsKey: boolean, why: string, under: Fence): Promise<boolean> {
-    const { tables, ask, check, expectPool } = this.#parts;
+    const { tables, query, check, expectPool } = this.#parts;
     expectPool();
     const found = await this.#at(outbox, [position]);
     // Advancing the counter invalidates numberings that timed out. They could otherwise number this key after a retry.
     const park = (rows: string): string => `update ${this.#fenced} straight_join ${rows}
 left join ${tables.number} n force index (primary) on n.name = ? set n.last = n.last + 1, why = ?, holds = ? where pos = ?`;
-    const values = [...valuesOf(under), bytes(outbox), bytes(why), holdsKey ? 1 : 0, position];
-    const isFound = (await this.#each(ask, found, park, values)).count > 0;
+    const values = [...fenceValues(under), bytes(outbox), bytes(why), holdsKey ? 1 : 0, position];
+    const isFound = (await this.#each(query, found, park, values)).count > 0;
     if (!isFound) await check(under);
     return isFound;
   }
@@ -181,15 +181,15 @@ left join ${tables.number} n force index (primary) on n.name = ? set n.last = n.
    * transactions that have sent a message, and would block or deadlock them when they send another.
    */
   async #each(
-    ask: Ask,
+    query: Query,
     rows: readonly Row[],
     about: (rows: string) => string,
     values?: readonly unknown[],
-  ): ReturnType<Ask> {
+  ): ReturnType<Query> {
     const all = { rows: [] as Row[], count: 0 };
     for (const list of listsOf(rows.map(({ seq }) => Number(seq)))) {
       const joined = `${list} straight_join ${this.#parts.tables.outbox} force index (primary) on seq = wanted`;
-      const answer = await ask(unchecked(about(joined)), values);
+      const answer = await query(withoutSafeUpdates(about(joined)), values);
       all.rows.push(...answer.rows);
       all.count += answer.count;
     }
@@ -201,33 +201,33 @@ left join ${tables.number} n force index (primary) on n.name = ? set n.last = n.
    * backlog.
    */
   async #at(outbox: string, positions: readonly number[]): Promise<readonly Row[]> {
-    const { tables, ask } = this.#parts;
+    const { tables, query } = this.#parts;
     const wanted = new Set(positions);
     const sorted = [...wanted].sort((a, b) => a - b);
     const [first, last] = [sorted[0] ?? 0, sorted.at(-1) ?? 0];
     const table = `${tables.outbox} force index (next)`;
     if (last - first <= 4 * sorted.length) {
       const among = `select seq, pos, id from ${table} where name = ? and pos between ? and ? ${ALL}`;
-      const { rows } = await ask(among, [bytes(outbox), first, last]);
+      const { rows } = await query(among, [bytes(outbox), first, last]);
       return rows.filter(({ pos }) => wanted.has(Number(pos)));
     }
     const found: Row[] = [];
     for (const list of listsOf(sorted)) {
       const each = `${SELECT_BY_KEYS} seq, pos, id from ${list} straight_join ${table} on name = ? and pos = wanted ${ALL}`;
-      found.push(...(await ask(each, [bytes(outbox)])).rows);
+      found.push(...(await query(each, [bytes(outbox)])).rows);
     }
     return found;
   }
 
-  async #delete(ask: Ask, rows: readonly Row[]): Promise<void> {
-    await this.#each(ask, rows, (joined) => `delete ${this.#parts.tables.outbox} from ${joined} where why is null`);
+  async #delete(query: Query, rows: readonly Row[]): Promise<void> {
+    await this.#each(query, rows, (joined) => `delete ${this.#parts.tables.outbox} from ${joined} where why is null`);
   }
 
   async list(): Promise<readonly OutboxStatus[]> {
-    const { ask, tables } = this.#parts;
+    const { query, tables } = this.#parts;
     const list = `select name, sum(why is null) as waiting, count(why) as parked, min(unix_timestamp(sent_at)) as since
 from ${tables.outbox} group by name order by name ${ALL}`;
-    const { rows } = await ask(list);
+    const { rows } = await query(list);
     return rows.map((row) => ({
       name: String(row['name']),
       waiting: Number(row['waiting']),
@@ -237,32 +237,32 @@ from ${tables.outbox} group by name order by name ${ALL}`;
   }
 
   async parked(outbox: string, limit: number): Promise<readonly AsideMessage[]> {
-    const { tables, ask } = this.#parts;
+    const { tables, query } = this.#parts;
     const parked = `select id, word, body, why, holds from ${tables.outbox} where name = ? and why is not null order by pos limit ?`;
-    const { rows } = await ask(parked, [bytes(outbox), Math.ceil(limit)]);
+    const { rows } = await query(parked, [bytes(outbox), Math.ceil(limit)]);
     return rows.map((row) => ({ ...messageOf(row), why: String(row['why']), holdsKey: Number(row['holds']) === 1 }));
   }
 
   /** This can deadlock with the relay, which locks the same rows in a different order. It is then repeated. */
   unpark(outbox: string, key: string, drops: boolean): Promise<number> {
-    return untilDone(() => this.#unpark(outbox, key, drops));
+    return repeatOnConflict(() => this.#unpark(outbox, key, drops));
   }
 
   async #unpark(outbox: string, key: string, drops: boolean): Promise<number> {
     const { tables, within, transactions } = this.#parts;
     const ofKey = `select seq from ${tables.outbox} force index (held) where name = ? and holds in (0, 1) and word = ?`;
     const values = [bytes(outbox), bytes(key)];
-    const { rows: found } = await this.#parts.ask(`${ofKey} and why is not null ${ALL}`, values);
+    const { rows: found } = await this.#parts.query(`${ofKey} and why is not null ${ALL}`, values);
     if (found.length === 0) return 0;
     return transactions.run(async (tx) => {
-      const ask = within(tx);
+      const query = within(tx);
       const lock = (rows: string): string => `select seq, holds from ${rows} where why is not null ${ALL} for update`;
-      const { rows: aside } = await this.#each(ask, found, lock);
+      const { rows: aside } = await this.#each(query, found, lock);
       // Messages behind a dead letter that held their key have positions but were never read, so they get new ones.
       const isHeld = aside.some(({ holds }) => Number(holds) === 1);
-      const again = isHeld ? (await ask(`${ofKey} and pos is not null ${ALL}`, values)).rows : aside;
-      await this.#each(ask, again, (rows) => `update ${rows} set pos = null, why = null, holds = 0`);
-      if (drops) await this.#delete(ask, aside);
+      const again = isHeld ? (await query(`${ofKey} and pos is not null ${ALL}`, values)).rows : aside;
+      await this.#each(query, again, (rows) => `update ${rows} set pos = null, why = null, holds = 0`);
+      if (drops) await this.#delete(query, aside);
       return aside.length;
     });
   }

@@ -1,8 +1,8 @@
 import type { Fence, RecordStore, StoredRecord } from '../../ports/backend.ts';
 import { inProgress } from '../../runtime/errors/engine-error.ts';
-import { broughtBack, type Query, type Result, type Row } from './client.ts';
+import { type Query, type Result, type Row, returnedId } from './client.ts';
 import type { MysqlExpiry } from './expiry.ts';
-import { ALL, bytes, GROWN, INSERT, rangeOf } from './expressions.ts';
+import { ALL, bytes, INSERT, NEXT_VERSION, rangeOf } from './expressions.ts';
 import { checkHeld, conditionalWrite, whileHeld } from './fencing.ts';
 import type { Tables } from './schema.ts';
 
@@ -43,7 +43,7 @@ export class MysqlRecords implements RecordStore {
     const written = await this.#write(key, value, ifRevision, under);
     if (written !== undefined && written.count > 0) {
       if (value === undefined) return { stored: true, revision: 0n };
-      const revision = broughtBack(written.id, this.#tables.record);
+      const revision = returnedId(written.id, this.#tables.record);
       if (expiry === 'kept' && ifRevision !== 0n)
         await this.#expiry.ifAvailable(() => this.#expiry.carryOver(this.#query, key, ifRevision, revision), undefined);
       return { stored: true, revision };
@@ -63,10 +63,10 @@ export class MysqlRecords implements RecordStore {
       return rev === 0 ? undefined : conditionalWrite(this.#query, remove, [name, rev, ...fence]);
     }
     if (rev === 0) {
-      const insert = `${INSERT} ignore into ${record} (name, value, rev) select ?, ?, ${GROWN('0')} from (${held}) h`;
+      const insert = `${INSERT} ignore into ${record} (name, value, rev) select ?, ?, ${NEXT_VERSION('0')} from (${held}) h`;
       return conditionalWrite(this.#query, insert, [name, Buffer.from(value), ...fence]);
     }
-    const update = `update (${held}) h join ${record} r set r.value = ?, r.rev = ${GROWN('r.rev')} where r.name = ? and r.rev = ?`;
+    const update = `update (${held}) h join ${record} r set r.value = ?, r.rev = ${NEXT_VERSION('r.rev')} where r.name = ? and r.rev = ?`;
     return conditionalWrite(this.#query, update, [...fence, Buffer.from(value), name, rev]);
   }
 

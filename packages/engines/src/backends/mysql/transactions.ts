@@ -18,13 +18,13 @@ import {
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Warnings } from '../../runtime/warnings.ts';
-import { Loan, lend } from '../sql/transaction-scope.ts';
+import { scoped, TransactionScope } from '../sql/transaction-scope.ts';
 import { type MysqlCallbackClient, type MysqlClient, type MysqlPromiseClient, queryOf } from './client.ts';
 import { queryWithin } from './driver/in-transaction.ts';
 import { watchOpenTransactions } from './driver/open-transactions.ts';
 import { abortedBy, isMissingSavepoint, isReadOnly, translatingErrors } from './errors.ts';
 import type { MysqlExpiry } from './expiry.ts';
-import { bytes, either, GROWN, INSERT } from './expressions.ts';
+import { bytes, either, INSERT, NEXT_VERSION } from './expressions.ts';
 import { recordIn } from './records.ts';
 import { CLAIMS, type Tables } from './schema.ts';
 
@@ -42,9 +42,9 @@ interface Pool extends MysqlPromiseClient {
 }
 
 /** Overrides the server's `completion_type`. */
-const PLAINLY = 'and no chain no release';
+const NO_CHAIN = 'and no chain no release';
 const BEGUN = 'quorate_begun';
-const TRIED = 'where name = ? and rev = 0 and value = ?';
+const OWN_PLACEHOLDER = 'where name = ? and rev = 0 and value = ?';
 
 function endedEarly(error: unknown): unknown {
   if (!isMissingSavepoint(error)) return error;
@@ -77,7 +77,7 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   readonly #expiry: MysqlExpiry;
   readonly #record: string;
   /** The value of each call's placeholder row. It tells the call from a retry that has got the same connection. */
-  readonly #marks = new WeakMap<Claimed, unknown>();
+  readonly #placeholders = new WeakMap<Claimed, unknown>();
   #calls = 0;
   readonly #claim: string;
   /** A locking read, because under `serializable` a plain one would wait for the holder of a claim. */
@@ -102,33 +102,33 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
     const pool = poolOf(this.client);
     const connection = await translatingErrors(() => pool.getConnection());
     const query = queryOf(connection, 'client');
-    const loan = new Loan();
-    const tx = lend(loan, connection, ['query', 'execute', 'prepare'], abortedBy);
+    const scope = new TransactionScope();
+    const tx = scoped(scope, connection, ['query', 'execute', 'prepare'], abortedBy);
     let isEnded = false;
-    let onlyReads = false;
+    let wasReadOnly = false;
     try {
       await watchOpenTransactions(this.client, query, this.#warnings)('set autocommit = 0');
       await query(`savepoint ${BEGUN}`);
-      const result = await work(tx, loan).finally(loan.end);
+      const result = await work(tx, scope).finally(scope.end);
       await query(`release savepoint ${BEGUN}`).catch((error: unknown) => {
-        throw loan.undone ?? endedEarly(error);
+        throw scope.abortReason ?? endedEarly(error);
       });
-      await query(`commit ${PLAINLY}`);
+      await query(`commit ${NO_CHAIN}`);
       isEnded = true;
       return result;
     } catch (error) {
-      onlyReads = isReadOnly(error);
+      wasReadOnly = isReadOnly(error);
       throw error;
     } finally {
-      const giveBack = async (): Promise<void> => {
-        if (!isEnded) await query(`rollback ${PLAINLY}`);
+      const checkIn = async (): Promise<void> => {
+        if (!isEnded) await query(`rollback ${NO_CHAIN}`);
         await query('set autocommit = 1');
         // The pool does the same after its own statements, because a new connection may reach the new primary.
-        if (onlyReads) connection.destroy();
+        if (wasReadOnly) connection.destroy();
         else connection.release();
       };
       await this.#waitFor(
-        giveBack().catch(() => connection.destroy()),
+        checkIn().catch(() => connection.destroy()),
         connection,
       );
     }
@@ -138,13 +138,13 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
    * Waits a few seconds for the connection to be returned. A slow one keeps its slot in the pool, because its session
    * would keep waiting on the server beside its replacement. One that is paused for an unread stream may never respond.
    */
-  async #waitFor(givenBack: Promise<void>, connection: PoolConnection): Promise<void> {
-    if (await undoing(this.#env, () => givenBack)) return;
+  async #waitFor(checkedIn: Promise<void>, connection: PoolConnection): Promise<void> {
+    if (await undoing(this.#env, () => checkedIn)) return;
     const { _paused, _closing, stream } = connection.connection ?? {};
     // The connection's own `destroy` closes only one direction. The server would keep sending, and queries would hang.
     if (_paused)
       stream?.destroy(new Error('the connection was closed because the failed work of once() left a stream unread'));
-    else if (!_closing) void this.#waitFor(givenBack, connection);
+    else if (!_closing) void this.#waitFor(checkedIn, connection);
   }
 
   /** Two names that share a row only exclude each other briefly. */
@@ -163,31 +163,33 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   async find(tx: MysqlClient, name: string, claimed: Claimed): Promise<StoredRecord | undefined> {
     const { isMine, isNew, checksExpiry } = claimed;
     const query = isNew ? queryOf(tx, 'tx') : queryWithin(tx);
-    const [key, mark] = [bytes(name), bytes(String(++this.#calls))];
-    this.#marks.set(claimed, mark);
-    const read = `select value, rev from ${this.#record} where name = ? ${sharing(isMine)}`;
+    const [key, placeholder] = [bytes(name), bytes(String(++this.#calls))];
+    this.#placeholders.set(claimed, placeholder);
+    const read = `select value, rev from ${this.#record} where name = ? ${sharedLock(isMine)}`;
     const insert = `${INSERT} ignore into ${this.#record} (name, value, rev) values (?, ?, 0)`;
-    if (!isMine || (await query(insert, [key, mark])).count === 0) {
+    if (!isMine || (await query(insert, [key, placeholder])).count === 0) {
       const stored = recordIn((await query(read, [key])).rows);
       const hasExpired = (): Promise<boolean> => this.#expiry.hasExpired(query, name, stored!.revision);
       if (stored !== undefined && !(checksExpiry && (await this.#expiry.ifAvailable(hasExpired, false)))) return stored;
       if (!isMine) return undefined;
       // The row is an expired result, or a placeholder that an earlier transaction has committed.
-      await query(`update ${this.#record} set value = ?, rev = 0 where name = ?`, [mark, key]);
+      await query(`update ${this.#record} set value = ?, rev = 0 where name = ?`, [placeholder, key]);
     }
-    if (!isNew || (await query(`delete from ${this.#record} ${TRIED}`, [key, mark])).count > 0) return undefined;
+    if (!isNew || (await query(`delete from ${this.#record} ${OWN_PLACEHOLDER}`, [key, placeholder])).count > 0)
+      return undefined;
     // MariaDB can report no rows, and no error, for a statement that `kill query` has interrupted.
     throw new EngineError('unavailable', 'MySQL: a statement was interrupted', { outcome: 'not-applied' });
   }
 
   /** The placeholder from `find` disappears if its transaction is rolled back. */
   async pin(tx: MysqlClient, name: string, claimed: Claimed): Promise<Pinned> {
-    const [query, key, mark] = [queryWithin(tx), bytes(name), this.#marks.get(claimed)];
+    const [query, key, placeholder] = [queryWithin(tx), bytes(name), this.#placeholders.get(claimed)];
     // This also runs outside a transaction, because the work may have committed the placeholder.
-    const drop = (): Promise<unknown> => queryOf(tx, 'tx')(`delete from ${this.#record} ${TRIED}`, [key, mark]);
+    const drop = (): Promise<unknown> =>
+      queryOf(tx, 'tx')(`delete from ${this.#record} ${OWN_PLACEHOLDER}`, [key, placeholder]);
     const add = async (value: Uint8Array): Promise<boolean> => {
-      const update = `update ${this.#record} set value = ?, rev = ${GROWN('0')} ${TRIED}`;
-      if ((await query(update, [Buffer.from(value), key, mark])).count > 0) return true;
+      const update = `update ${this.#record} set value = ?, rev = ${NEXT_VERSION('0')} ${OWN_PLACEHOLDER}`;
+      if ((await query(update, [Buffer.from(value), key, placeholder])).count > 0) return true;
       if ((await query(`select 1 from ${this.#record} where name = ? and rev > 0`, [key])).count > 0) return false;
       throw anotherTransaction();
     };
@@ -195,5 +197,5 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
   }
 }
 
-const sharing = (waits: boolean): string =>
+const sharedLock = (waits: boolean): string =>
   waits ? 'lock in share mode' : `${either('lock in share mode', 'for share')} skip locked`;

@@ -8,20 +8,20 @@ test.each([
   ['a client of MySQL', { query: () => {}, escapeId: () => {} }, 'pass it to mysql()'],
   ['a pool of Slonik', { query() {}, oneFirst() {}, maybeOneFirst() {} }, 'comes from Slonik'],
   ['what neon() gives', Object.assign(() => {}, { query() {}, unsafe() {}, transaction() {} }), 'use the Pool'],
-])('%s is no client, and the error says what is', (_what, client, message) => {
+])('%s is rejected, and the error names a supported client', (_what, client, message) => {
   expect(() => postgres(client as never)).toThrow(message);
 });
 
 test.each([
   ['a pool, which would listen on any of its connections', { query: () => {}, on: () => {}, totalCount: 0 }],
   ['an address', 'postgres://localhost'],
-])('%s is no subscriber, and the error says what is', (_what, subscriber) => {
+])('%s is rejected as a subscriber', (_what, subscriber) => {
   const client = { query: async () => ({ rows: [], rowCount: 0 }) } as PostgresClient;
   const message = 'subscriber must be a connected pg.Client, a function that creates one';
   expect(() => postgres(client, { subscriber: subscriber as never })).toThrow(message);
 });
 
-test('a client of another database is found out by its answers', async () => {
+test('a client of another database is detected by its results', async () => {
   const mysql = { query: async () => [[{ token: 1 }], []] };
   await expect(postgres(mysql as unknown as PostgresClient).prepare()).rejects.toThrow(
     'check that it is a PostgreSQL client',
@@ -38,13 +38,13 @@ test('booleans that the application leaves as text are understood', async () => 
   expect(asked.filter((text) => text.includes('create table'))).toEqual([]);
 });
 
-test('a client that nobody has connected would keep all questions for ever, and is refused', async () => {
+test('an unconnected client is rejected instead of queueing forever', async () => {
   const { Client } = await import('pg');
   const question = postgres(new Client() as PostgresClient).prepare();
   await expect(question).rejects.toMatchObject({ code: 'refused', message: expect.stringMatching(/call connect\(\)/) });
 });
 
-test('statements have names only when connections are to keep their plans', async () => {
+test('statements are named only with prepares', async () => {
   const asked: unknown[] = [];
   const client = { query: async (query: unknown) => asked.push(query) && { rows: [], rowCount: 0 } } as PostgresClient;
   for (const prepares of [false, true])
@@ -66,7 +66,7 @@ test.each([
   ['ECONNREFUSED', 'unavailable', true],
   ['EPIPE', 'unavailable', true],
   [undefined, 'unavailable', true],
-])('an error %s of the client is %s', async (code, expected, retryable) => {
+])('the driver error %s is %s', async (code, expected, retryable) => {
   const client = { query: () => Promise.reject(Object.assign(new Error('as it is'), { code })) };
   const { leases } = postgres(client as PostgresClient).backend;
   await expect(leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: expected, retryable });
@@ -95,14 +95,14 @@ test.each([
   ['08P01', 'transaction blocks not allowed in statement pooling mode', false],
   ['08P01', 'password authentication failed', false],
   ['08P01', 'unsupported startup parameter: search_path', false],
-])('a pooler that says %s, %s: whether that passes is %s', async (code, message, retryable) => {
+])('the pooler error %s, %s, is transient: %s', async (code, message, retryable) => {
   const client = { query: () => Promise.reject(Object.assign(new Error(message), { code })) };
   const { leases } = postgres(client as PostgresClient).backend;
   const expected = retryable ? 'unavailable' : 'refused';
   await expect(leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: expected, retryable });
 });
 
-test('what the server has undone because of another transaction is asked again where it was one of its own', async () => {
+test('a serialization failure is retried only for a statement that is its own transaction', async () => {
   let failures = 0;
   const client = (more: object): PostgresClient => {
     const undone = Object.assign(new Error('could not serialize access'), { code: '40001' });
@@ -118,7 +118,7 @@ test('what the server has undone because of another transaction is asked again w
   await expect(postgres(client({})).backend.leases.renew('x', 1n, 1)).rejects.toMatchObject({ code: 'unavailable' });
 });
 
-test('who tried several addresses says what became of each', async () => {
+test('an error for several addresses reports each of them', async () => {
   const refused = new AggregateError([new Error('connect ECONNREFUSED ::1:5432'), new Error('and 127.0.0.1:5432')]);
   const client = { query: () => Promise.reject(refused) };
   const { leases } = postgres(client as PostgresClient).backend;
@@ -141,13 +141,13 @@ test.each([
   ['self-signed certificate', 'SELF_SIGNED_CERT_IN_CHAIN', 'pass its CA as ssl.ca'],
   ['The server does not support SSL connections', undefined, 'connect without TLS'],
   ['SASL: SCRAM-SERVER-FIRST-MESSAGE: client password must be a string', undefined, 'set the client'],
-])('what will not pass by itself is refused: %s', async (message, code, advice) => {
+])('a permanent connection error is a refusal: %s', async (message, code, advice) => {
   const client = { query: () => Promise.reject(Object.assign(new Error(message), { code })) };
   const refusal = { code: 'refused', retryable: false, message: expect.stringContaining(advice) };
   await expect(postgres(client).lock('x').acquire()).rejects.toMatchObject(refusal);
 });
 
-test('what means something only in a transaction is not written outside of one', async () => {
+test('a transactional write is not sent outside a transaction', async () => {
   let status = 'I';
   const asked: string[] = [];
   const query = async (text: string): Promise<{ rows: never[]; rowCount: null }> => {
@@ -167,32 +167,32 @@ test('what means something only in a transaction is not written outside of one',
 test.each([
   ['bytes', Buffer.from('ann')],
   ['text, as the server writes it', '\\x616e6e'],
-])('what is stored is read when the client gives it as %s', async (_how, value) => {
+])('stored bytes are read if the client returns them as %s', async (_how, value) => {
   const query = async (): Promise<object> => ({ rows: [{ value, rev: '7' }], rowCount: 1 });
   const { records } = postgres({ query } as PostgresClient).backend;
   expect(await records.get('x')).toEqual({ value: new TextEncoder().encode('ann'), revision: 7n });
 });
 
-test('a client that gives bytes in a way in which some are lost is refused', async () => {
+test('a client that garbles bytes is rejected', async () => {
   const query = async (): Promise<object> => ({ rows: [{ value: 'ann', rev: '7' }], rowCount: 1 });
   const { records } = postgres({ query } as PostgresClient).backend;
   await expect(records.get('x')).rejects.toThrow('remove its binary option');
 });
 
-test('the client of Bun has the state of the server in errno', async () => {
+test("the SQLSTATE of Bun's client is read from errno", async () => {
   const error = Object.assign(new Error('no such relation'), { code: 'ERR_POSTGRES_SERVER_ERROR', errno: '42P01' });
   const { records } = postgres({ unsafe: () => Promise.reject(error) }).backend;
   await expect(records.get('x')).rejects.toMatchObject({ code: 'not-prepared' });
 });
 
-test('a quota of the disk that is used up passes, like a full one', async () => {
+test('an exceeded disk quota is transient, like a full disk', async () => {
   const error = Object.assign(new Error('could not extend file: Disk quota exceeded'), { code: 'XX000' });
   const { records } = postgres({ query: () => Promise.reject(error) }).backend;
   await expect(records.get('x')).rejects.toMatchObject({ code: 'unavailable' });
 });
 
 test.each(['unable to read data from DB node 0', 'failed to create a backend 0 connection'])(
-  'what Pgpool-II says of a server that is gone passes, with an unknown outcome: %s',
+  'a lost server behind Pgpool-II is transient, with an unknown outcome: %s',
   async (message) => {
     const query = (): Promise<never> =>
       Promise.reject(Object.assign(new Error(message), { code: 'XX000', severity: 'FATAL' }));
@@ -203,7 +203,7 @@ test.each(['unable to read data from DB node 0', 'failed to create a backend 0 c
   },
 );
 
-test('reads tell Pgpool-II to leave standbys alone', async () => {
+test('reads tell Pgpool-II not to use a standby', async () => {
   const asked: string[] = [];
   await postgres({ query: async (text: string) => ({ rows: [], rowCount: asked.push(text) }) }).backend.records.get(
     'x',
@@ -211,7 +211,7 @@ test('reads tell Pgpool-II to leave standbys alone', async () => {
   expect(asked).toEqual([expect.stringMatching(/^\/\*NO LOAD BALANCE\*\/ select/)]);
 });
 
-test('bytes are handed to the client as digits', async () => {
+test('bytes are sent as hexadecimal text', async () => {
   const given: unknown[] = [];
   const query = async (_text: string, values: unknown[] = []) => ({
     rows: [{ may: true, done: 1 }],
@@ -224,18 +224,18 @@ test('bytes are handed to the client as digits', async () => {
 test.each([
   ['GetNewTransactionId', 'unavailable'],
   ['index_form_tuple', 'refused'],
-])('a limit that %s meets is %s', async (routine, code) => {
+])('a limit exceeded in %s is %s', async (routine, code) => {
   const query = () => Promise.reject(Object.assign(new Error('as it is'), { code: '54000', routine }));
   await expect(postgres({ query }).prepare()).rejects.toMatchObject({ code });
 });
 
-test('columns that pg was made to rename are found', async () => {
+test('columns that pg is configured to rename are found', async () => {
   const query = async () => ({ rows: [{ name: 'x', token: '1', since: 0, leftMs: 7 }], rowCount: 1 });
   expect(await postgres({ query }).locks()).toMatchObject([{ leftMs: 7 }]);
 });
 
 test.each([{ driverAdapterError: { cause: { originalCode: '40001' } } }, { code: '40001' }])(
-  "the server's code is found within an error of Prisma: %j",
+  'the SQLSTATE is found inside an error of Prisma: %j',
   async (meta) => {
     const tx = { query: () => Promise.reject(Object.assign(new Error('as it is'), { code: 'P2010', meta })) };
     await expect(postgres(tx).once('x', () => 1, { tx })).rejects.toMatchObject({ code: 'unavailable' });
@@ -243,7 +243,7 @@ test.each([{ driverAdapterError: { cause: { originalCode: '40001' } } }, { code:
   },
 );
 
-test('a plan that a connection has discarded is asked for again on a pool, and refused on that one alone', async () => {
+test('a discarded prepared statement is retried on a pool, and refused on a single connection', async () => {
   const discarding = (errors = [Object.assign(new Error('does not exist'), { code: '26000' })]) => ({
     query: async () => (errors.length > 0 ? Promise.reject(errors.pop()) : { rows: [], rowCount: 0 }),
   });
@@ -261,12 +261,12 @@ test.each([
   await expect(prepared).rejects.toMatchObject({ code: 'unavailable', message: expect.stringMatching(said) });
 });
 
-test('the event of a WebSocket, which has no words, is given some', async () => {
+test('a WebSocket error event gets a message', async () => {
   const client = { query: () => Promise.reject({ [Symbol.toStringTag]: 'ErrorEvent' }) };
   await expect(postgres(client).locks()).rejects.toThrow('the WebSocket connection failed');
 });
 
-test('a statement that has met the copy of an index is repeated, also on a pool that is opened at first use', async () => {
+test('a conflict with an index being rebuilt is retried, also on a lazily created pool', async () => {
   const message = 'duplicate key value violates unique constraint "quorate_expiry_pkey_ccnew"';
   const errors = [Object.assign(new Error(message), { code: '23505', severity: 'ERROR' })];
   const pool = { totalCount: 0, query: async () => (errors.length > 0 ? Promise.reject(errors.pop()) : { rows: [] }) };
@@ -274,13 +274,13 @@ test('a statement that has met the copy of an index is repeated, also on a pool 
   expect(await postgres(lazy).backend.records.get('k')).toBeUndefined();
 });
 
-test('a statement whose completion the server calls unknown is called so', async () => {
+test('statement_completion_unknown has an unknown outcome', async () => {
   const query = () => Promise.reject(Object.assign(new Error('ambiguous'), { code: '40003', severity: 'ERROR' }));
   const put = postgres({ query }).backend.records.put('x', Uint8Array.of(1), 0n);
   await expect(put).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
 });
 
-test('a connection that a pool has given is asked, though a tool for tests has never connected it', async () => {
+test('a pooled client is used even if a test tool has never connected it', async () => {
   const client = {
     _connecting: false,
     _connected: false,

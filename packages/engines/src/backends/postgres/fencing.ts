@@ -9,9 +9,9 @@ import type { Tables } from './schema.ts';
  *
  * @param first The number of the first of the two `fenceParams`.
  */
-export const whileHeld = ({ lease, impatient }: Tables, first: number): string => `held as materialized (
+export const whileHeld = ({ lease, lockTimeout }: Tables, first: number): string => `held as materialized (
   select 1 from ${lease} where name = $${first} and token = $${first + 1}::bigint and owner is not null for key share
-), may as materialized (select 1 where ${impatient} and ($${first}::text is null or exists (select from held)))`;
+), may as materialized (select 1 where ${lockTimeout} and ($${first}::text is null or exists (select from held)))`;
 
 export const fenceParams = (under: Fence | undefined): unknown[] => [under?.name ?? null, String(under?.token ?? 0n)];
 

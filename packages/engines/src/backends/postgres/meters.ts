@@ -2,9 +2,9 @@
 import { LruMap } from '@quorate/patterns/resilience';
 import type { ConsumeResult, PoolLimits, Quota, RateLimitStore, TokenBucket } from '../../ports/backend.ts';
 import { moreRows, RACES_MAX, ROWS_FIRST, type Rows } from '../sql/quota-rows.ts';
-import { LIMITS_LOOK_AT, UNUSED_MS, UnusedNames } from '../sql/unused-names.ts';
+import { SCAN_LIMITS, UNUSED_MS, UnusedNames } from '../sql/unused-names.ts';
 import type { Query } from './client.ts';
-import { END } from './expressions.ts';
+import { TIME_AFTER } from './expressions.ts';
 import type { Tables } from './schema.ts';
 
 interface Statements {
@@ -24,9 +24,9 @@ const APART_MAX = 400;
 const ROUNDING_MS = 0.001;
 
 /** Of new rows: free, and not yet taken for unused. */
-const A_WHILE_AGO = END(`(${-UNUSED_MS / 2})`);
+const A_WHILE_AGO = TIME_AFTER(`(${-UNUSED_MS / 2})`);
 
-const LONG_AGO = END(`(${-UNUSED_MS})`);
+const LONG_AGO = TIME_AFTER(`(${-UNUSED_MS})`);
 
 /** A row whose time has passed says no more than one that is not there. */
 function unusedIn(query: Query, table: string, time: string): UnusedNames {
@@ -34,14 +34,14 @@ function unusedIn(query: Query, table: string, time: string): UnusedNames {
   select name, max(${time}) as used from ${table} where name > $1 group by name order by name limit $2::int
 ), removed as (
   delete from ${table} where ctid = any (array(
-    select ctid from ${table} where name = any (array(select name from looked where used < ${END('$3')})) and ${time} < ${END('$3')} for update skip locked
+    select ctid from ${table} where name = any (array(select name from looked where used < ${TIME_AFTER('$3')})) and ${time} < ${TIME_AFTER('$3')} for update skip locked
   ))
 )
 select max(name) as last from looked having count(*) = $2::int`;
   return new UnusedNames(async (after) => {
-    const [row] = await query(remove, [after, LIMITS_LOOK_AT, -UNUSED_MS]);
+    const [row] = await query(remove, [after, SCAN_LIMITS, -UNUSED_MS]);
     return row?.['last'] as string | undefined;
-  }, LIMITS_LOOK_AT);
+  }, SCAN_LIMITS);
 }
 
 const msUntil = (time: string): string => `extract(epoch from ${time} - clock_timestamp())::float8 * 1000`;
@@ -64,7 +64,7 @@ export class PostgresMeters implements RateLimitStore {
 
   /** `random`: from 0 to 1. */
   constructor(query: Query, tables: Tables, random: () => number, pool?: PoolLimits) {
-    const { meter, quota, forgetful } = tables;
+    const { meter, quota, asyncCommit } = tables;
     this.#query = query;
     this.#tables = tables;
     this.#random = random;
@@ -72,18 +72,18 @@ export class PostgresMeters implements RateLimitStore {
     const end = `greatest(tat, clock_timestamp()) + $2::float8 * interval '1 millisecond'`;
     const wait = `${msUntil(`(${end})`)} - $3::float8`;
     this.#rate = {
-      acquire: `update ${meter} set tat = ${end} where name = $1 and tat < ${END('$3')} returning ${forgetful} as taken`,
+      acquire: `update ${meter} set tat = ${end} where name = $1 and tat < ${TIME_AFTER('$3')} returning ${asyncCommit} as taken`,
       consume: `with spent as (
-  update ${meter} set tat = ${end} where name = $1 and ${wait} < ${ROUNDING_MS} + case when $4::boolean then $2::float8 else 0 end returning tat, ${forgetful}
+  update ${meter} set tat = ${end} where name = $1 and ${wait} < ${ROUNDING_MS} + case when $4::boolean then $2::float8 else 0 end returning tat, ${asyncCommit}
 ), made as (
   insert into ${meter} (name, tat) select $1, clock_timestamp() + $2::float8 * interval '1 millisecond'
-  where not exists (select from ${meter} where name = $1) on conflict (name) do nothing returning ${forgetful}
+  where not exists (select from ${meter} where name = $1) on conflict (name) do nothing returning ${asyncCommit}
 )
 select true as spent, false as made, greatest(0, ${msUntil('tat')} - $3::float8)::float8 as wait from spent
 union all select true, true, 0 from made
 union all select false, false, greatest(1, ${wait})::float8 from ${meter} where name = $1 and not exists (select from spent)`,
       unused: unusedIn(query, meter, 'tat'),
-      correct: `update ${meter} set tat = ${END('$2')} where name = $1 and tat > ${END('2 * $2')}`,
+      correct: `update ${meter} set tat = ${TIME_AFTER('$2')} where name = $1 and tat > ${TIME_AFTER('2 * $2')}`,
     };
     // Each place counts one call at a time, for the length of the window: so it does not matter where a window begins.
     // One that an earlier release has reset has been free since -infinity, from which some versions cannot subtract: others may be just taking it.
@@ -93,21 +93,21 @@ union all select false, false, greatest(1, ${wait})::float8 from ${meter} where 
     const free = `${places} and free_at <= clock_timestamp()`;
     this.#afterSweep = `select from ${quota} where name = $1 and free_at < ${LONG_AGO} limit 1 for key share`;
     this.#quota = {
-      acquire: `update ${quota} set free_at = ${END('$3')}
+      acquire: `update ${quota} set free_at = ${TIME_AFTER('$3')}
 where name = $1 and place = $2::int and free_at <= clock_timestamp() returning 1 as taken`,
       consume: `with free as materialized (
   select place ${free} and (select count(*) from (select ${free} limit $2::int) as some_free) = $2::int limit $2::int for update skip locked
 ), spent as (
-  update ${quota} q set free_at = ${END('$4')}
+  update ${quota} q set free_at = ${TIME_AFTER('$4')}
   where q.name = $1 and q.place = any (array(select place from free)) and (select count(*) from free) = $2::int returning q.place
 )
 select 0::float8 as wait, $3::int as places, max(place) + 1 as next, false as outlasts, false as swept from spent having count(*) > 0
 union all select greatest(1, ${msUntil('greatest(max(free_at), clock_timestamp())')}), (select count(*)::int ${places}), (array_agg(place order by free_at))[1],
-  exists (select ${places} and free_at > ${END('$4')}), max(free_at) < ${LONG_AGO}
+  exists (select ${places} and free_at > ${TIME_AFTER('$4')}), max(free_at) < ${LONG_AGO}
 from (select place, free_at ${places} order by free_at limit $2::int) as first where not exists (select from spent)`,
       insert: `insert into ${quota} (name, place, free_at) select $1, generate_series($2::int, $3::int - 1), ${A_WHILE_AGO} on conflict (name, place) do nothing`,
       unused: unusedIn(query, quota, 'free_at'),
-      correct: `update ${quota} set free_at = ${END('$2')} where name = $1 and free_at > ${END('$2')}`,
+      correct: `update ${quota} set free_at = ${TIME_AFTER('$2')} where name = $1 and free_at > ${TIME_AFTER('$2')}`,
     };
   }
 

@@ -49,7 +49,7 @@ export class PostgresOutboxes implements OutboxStore<PostgresClient> {
   readonly #unpark: string;
   readonly #list: string;
 
-  constructor(query: Query, within: QueryWithin, { outbox, number, lease, impatient }: Tables) {
+  constructor(query: Query, within: QueryWithin, { outbox, number, lease, lockTimeout }: Tables) {
     this.#query = query;
     this.#within = within;
     const sequence = `'${number.replaceAll("'", "''")}'`;
@@ -98,7 +98,7 @@ select not exists (select from fresh) or exists (select from held) as may, exist
 select pos::text as pos, id, key, body::text as body, exists (select from fitting) as cut
 from (select * from found order by pos limit (select count from fitting)) f order by f.pos`;
     this.#remove = `delete from ${outbox}
-where ${impatient} and name = $1 and why is null and pos = any (array(select one::bigint from json_array_elements_text($2::text::json) one))
+where ${lockTimeout} and name = $1 and why is null and pos = any (array(select one::bigint from json_array_elements_text($2::text::json) one))
   and ($3::text is null or (id::text in (select json_array_elements_text($3::text::json))) is true)`;
     this.#park = `with held as materialized (${held(5, 'true')}), ${turn}, parked as (
   update ${outbox} set why = $3, holds = $4::boolean where name = $1 and pos = $2::bigint and (select has from turn) returning 1)

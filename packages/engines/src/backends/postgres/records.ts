@@ -5,7 +5,7 @@ import { type PutResult, putResult } from '../../ports/put-result.ts';
 import { inProgress } from '../../runtime/errors/engine-error.ts';
 import type { Query } from './client.ts';
 import { bytesOf, hexOf } from './driver/rows.ts';
-import { BEGUN, beginning, END, GROWN } from './expressions.ts';
+import { NEXT_VERSION, prefixCondition, TIME_AFTER, TRANSACTION_START } from './expressions.ts';
 import { checkFence, fenceParams, whileHeld } from './fencing.ts';
 import type { Tables } from './schema.ts';
 
@@ -21,17 +21,17 @@ export function expiryTableCheck({ expiry }: Tables): HasExpiryTable {
 }
 
 /** At higher isolation levels, reading other transactions' rows can cause a serialization failure. */
-const SEES_ANEW = `current_setting('transaction_isolation') like 'read %'`;
+const IS_READ_COMMITTED = `current_setting('transaction_isolation') like 'read %'`;
 
 /** The number of expired records that are deleted for each new expiry. */
-const SWEPT = 10;
+const SWEEP_ROWS = 10;
 const BUSY_MAX = 10;
 
 /**
  * Parts of a `with` clause that delete expired records other than `$1`. Locked rows are left for the next sweep. It
  * compares with `statement_timestamp()`, because `clock_timestamp()` cannot be used for an index scan.
  */
-const swept = ({ record, lease, expiry }: Tables, most: number | '$2::int'): string => `due as materialized (
+const sweep = ({ record, lease, expiry }: Tables, most: number | '$2::int'): string => `due as materialized (
   select key from ${expiry} where until < statement_timestamp() and key <> $1 order by until limit ${most} for update skip locked
 ), old as materialized (
   select key from ${record} where key = any (array(select key from due)) for update skip locked
@@ -45,23 +45,25 @@ const swept = ({ record, lease, expiry }: Tables, most: number | '$2::int'): str
 export class PostgresRecords implements RecordStore {
   readonly #query: Query;
   readonly #record: string;
-  readonly #statements: Readonly<Record<'insert' | 'insertAnew' | 'update' | 'remove' | 'add' | 'addAnew', string>>;
+  readonly #statements: Readonly<
+    Record<'insert' | 'insertClearingExpiry' | 'update' | 'remove' | 'add' | 'addClearingExpiry', string>
+  >;
   /** Returns the write that also sets the expiry to `$6`. */
-  readonly #ending: (isNew: boolean) => string;
+  readonly #writeWithExpiry: (isNew: boolean) => string;
   readonly #outside: PostgresRecords | undefined;
   readonly #expire: string;
   readonly #sweep: string;
   readonly #removeIfOver: string;
   readonly #isOver: string;
   readonly #hasExpiryTable: HasExpiryTable;
-  #sweepsOwed = 0;
+  #pendingSweeps = 0;
 
   /**
    * @param hasExpiryTable Shared by all stores on the same tables.
    * @param outside For a store inside a transaction: the same store on the pool.
    */
   constructor(query: Query, tables: Tables, hasExpiryTable: HasExpiryTable, outside?: PostgresRecords) {
-    const { record, expiry, impatient } = tables;
+    const { record, expiry, lockTimeout } = tables;
     this.#outside = outside;
     this.#query = query;
     this.#record = record;
@@ -75,44 +77,44 @@ select exists (select from may) as may, (select rev::text from written) as rev`;
     // With a named column, the insert fails if the primary key is missing. It can also fail during `reindex
     // concurrently`, which would abort a transaction of the application, so those name no column.
     const column = outside === undefined ? '(key)' : '';
-    const insert = `insert into ${record} (key, value, rev) select $1, decode($2::text, 'hex'), ${GROWN('$3::bigint')} from may on conflict ${column} do nothing`;
-    const update = `update ${record} set value = decode($2::text, 'hex'), rev = ${GROWN('rev')} where key = $1 and rev = $3::bigint and exists (select from may)`;
+    const insert = `insert into ${record} (key, value, rev) select $1, decode($2::text, 'hex'), ${NEXT_VERSION('$3::bigint')} from may on conflict ${column} do nothing`;
+    const update = `update ${record} set value = decode($2::text, 'hex'), rev = ${NEXT_VERSION('rev')} where key = $1 and rev = $3::bigint and exists (select from may)`;
     // A deleted record leaves its expiry behind, which the next one must not inherit. A locked row is being deleted
     // anyway.
-    const anew = `, ended as (delete from ${expiry} where key = (
+    const clearExpiry = `, ended as (delete from ${expiry} where key = (
   select key from ${expiry} where key = $1 and exists (select from written) for update skip locked))`;
-    const same = `may as materialized (select 1 where ${BEGUN} = $4)`;
+    const same = `may as materialized (select 1 where ${TRANSACTION_START} = $4)`;
     this.#statements = {
       add: written(insert, '', same),
-      addAnew: written(insert, anew, same),
+      addClearingExpiry: written(insert, clearExpiry, same),
       insert: written(insert),
-      insertAnew: written(insert, anew),
+      insertClearingExpiry: written(insert, clearExpiry),
       update: written(update),
       remove: written(
         `delete from ${record} where key = $1 and $2::text is null and rev = $3::bigint and exists (select from may)`,
       ),
     };
     this.#removeIfOver = `with due as materialized (
-  select key from ${expiry} where ${impatient} and key = $1 and until < clock_timestamp() for update skip locked
+  select key from ${expiry} where ${lockTimeout} and key = $1 and until < clock_timestamp() for update skip locked
 ), ended as (delete from ${expiry} where key = any (array(select key from due))
 ), removed as (delete from ${record} where key = any (array(select key from due)) returning 1)
 select exists (select from removed) as done, not exists (select from due)
   and exists (select from ${expiry} where key = $1 and until < statement_timestamp()) as busy`;
     this.#isOver = `select 1 as done from ${expiry} where key = $1 and until < clock_timestamp()`;
-    this.#sweep = `with ${swept(tables, '$2::int')} select`;
+    this.#sweep = `with ${sweep(tables, '$2::int')} select`;
     // A transaction does not sweep. It would keep other keys locked, or fail on rows deleted since its snapshot.
     const rest =
       outside === undefined
-        ? `, ${swept(tables, SWEPT)} select true as done from noted`
-        : ` select ${SEES_ANEW} and coalesce((select min(until) from ${expiry}) >= statement_timestamp(), true) as done`;
+        ? `, ${sweep(tables, SWEEP_ROWS)} select true as done from noted`
+        : ` select ${IS_READ_COMMITTED} and coalesce((select min(until) from ${expiry}) >= statement_timestamp(), true) as done`;
     // The statement reads this part, so it runs before the sweep. In the other order, two statements could deadlock.
     const noted = (until: string): string => `noted as (
   insert into ${expiry} (key, until) select $1, ${until}
   on conflict (key) do update set until = excluded.until returning 1
 )`;
-    this.#expire = `with ${noted(`${END('$2')} where ${impatient}`)}${rest}`;
-    this.#ending = (isNew) => {
-      const also = `, ${noted(`${END('$6')} from written`)}, ${swept(tables, SWEPT)}`;
+    this.#expire = `with ${noted(`${TIME_AFTER('$2')} where ${lockTimeout}`)}${rest}`;
+    this.#writeWithExpiry = (isNew) => {
+      const also = `, ${noted(`${TIME_AFTER('$6')} from written`)}, ${sweep(tables, SWEEP_ROWS)}`;
       return `${written(isNew ? insert : update, also)}, exists (select from noted) as done`;
     };
   }
@@ -135,16 +137,16 @@ select exists (select from removed) as done, not exists (select from due)
   async expire(key: string, afterMs: number): Promise<void> {
     const [row] = await this.#query(this.#expire, [key, afterMs]);
     // Not awaited, because the sweep may have to wait for this transaction's connection.
-    if (row?.['done'] === false) void this.#outside!.#sweepInTurn();
+    if (row?.['done'] === false) void this.#outside!.#sweepInBackground();
   }
 
   /** Uses one connection for all the sweeps requested meanwhile. What it fails to delete is left for the next one. */
-  async #sweepInTurn(): Promise<void> {
-    if (++this.#sweepsOwed > 1) return;
-    while (this.#sweepsOwed > 0) {
-      const owed = this.#sweepsOwed;
-      await this.#query(this.#sweep, ['', SWEPT * owed]).catch(() => {});
-      this.#sweepsOwed -= owed;
+  async #sweepInBackground(): Promise<void> {
+    if (++this.#pendingSweeps > 1) return;
+    while (this.#pendingSweeps > 0) {
+      const pending = this.#pendingSweeps;
+      await this.#query(this.#sweep, ['', SWEEP_ROWS * pending]).catch(() => {});
+      this.#pendingSweeps -= pending;
     }
   }
 
@@ -162,11 +164,11 @@ select exists (select from removed) as done, not exists (select from due)
   ): Promise<PutResult> {
     const isNew = ifRevision === 0n;
     // Inside a transaction, a separate `expire` is atomic with the write anyway.
-    const mayEnd = typeof expiry === 'number' && value !== undefined && this.#outside === undefined;
-    const end = mayEnd && (await this.#hasExpiryTable(this.#query)) ? [expiry] : [];
+    const setsExpiry = typeof expiry === 'number' && value !== undefined && this.#outside === undefined;
+    const end = setsExpiry && (await this.#hasExpiryTable(this.#query)) ? [expiry] : [];
     // Deleting a record that must not exist changes nothing, so only a fence needs the statement.
     if (!(isNew && value === undefined) || under !== undefined) {
-      const statement = end.length > 0 ? this.#ending(isNew) : await this.#writing(value, isNew);
+      const statement = end.length > 0 ? this.#writeWithExpiry(isNew) : await this.#writeStatement(value, isNew);
       const parameters = [key, value ? hexOf(value) : null, String(ifRevision), ...fenceParams(under), ...end];
       const { rev } = checkFence(await this.#query(statement, parameters), under);
       if (typeof rev === 'string') return putResult(true, value === undefined ? 0n : BigInt(rev), end[0]);
@@ -175,14 +177,14 @@ select exists (select from removed) as done, not exists (select from due)
     return putResult(isNew && value === undefined && revision === 0n, revision, end[0]);
   }
 
-  async #writing(value: Uint8Array | undefined, isNew: boolean): Promise<string> {
-    const { insert, insertAnew, update, remove } = this.#statements;
+  async #writeStatement(value: Uint8Array | undefined, isNew: boolean): Promise<string> {
+    const { insert, insertClearingExpiry, update, remove } = this.#statements;
     return value === undefined
       ? remove
       : !isNew
         ? update
         : (await this.#hasExpiryTable(this.#query))
-          ? insertAnew
+          ? insertClearingExpiry
           : insert;
   }
 
@@ -191,8 +193,8 @@ select exists (select from removed) as done, not exists (select from due)
    * `begun`.
    */
   async addWithin(begun: string, key: string, value: Uint8Array): Promise<boolean | undefined> {
-    const { add, addAnew } = this.#statements;
-    const [row] = await this.#query((await this.#hasExpiryTable(this.#query)) ? addAnew : add, [
+    const { add, addClearingExpiry } = this.#statements;
+    const [row] = await this.#query((await this.#hasExpiryTable(this.#query)) ? addClearingExpiry : add, [
       key,
       hexOf(value),
       '0',
@@ -207,7 +209,7 @@ select exists (select from removed) as done, not exists (select from due)
   }
 
   async list(prefix: string): Promise<readonly { key: string; revision: bigint }[]> {
-    const [begins, bounds] = beginning('key', prefix);
+    const [begins, bounds] = prefixCondition('key', prefix);
     const rows = await this.#query(
       `select key, rev::text as rev from ${this.#record} where ${begins} order by key`,
       bounds,

@@ -1,6 +1,6 @@
 /** The names of Quorate's tables as they appear in SQL. `migrations/list.ts` has their definitions. */
 import { checkName } from '../../runtime/validation/arguments.ts';
-import { DURABLE, FORGETFUL, IMPATIENT, PATIENT } from './expressions.ts';
+import { ASYNC_COMMIT, DURABLE, LOCK_TIMEOUT, NO_LOCK_TIMEOUT } from './expressions.ts';
 
 export interface Tables {
   readonly lease: string;
@@ -17,10 +17,10 @@ export interface Tables {
   readonly number: string;
   /** One row for each migration that has been applied. */
   readonly migration: string;
-  /** An expression for statements that need not wait for the disk: `FORGETFUL` or `DURABLE`. */
-  readonly forgetful: string;
-  /** A condition for statements that the caller retries: `IMPATIENT` or `PATIENT`. */
-  readonly impatient: string;
+  /** An expression for statements that need not wait for the disk: `ASYNC_COMMIT` or `DURABLE`. */
+  readonly asyncCommit: string;
+  /** A condition for statements that the caller retries: `LOCK_TIMEOUT` or `NO_LOCK_TIMEOUT`. */
+  readonly lockTimeout: string;
 }
 
 export const quoteIdentifier = (name: string): string => `"${name.replaceAll('"', '""')}"`;
@@ -45,7 +45,7 @@ export function tablesIn(schema: string | undefined, isAutocommit: boolean = fal
     outbox: named('outbox'),
     number: named('outbox_number'),
     migration: named('migration'),
-    forgetful: isAutocommit ? FORGETFUL : DURABLE,
-    impatient: isAutocommit ? IMPATIENT : PATIENT,
+    asyncCommit: isAutocommit ? ASYNC_COMMIT : DURABLE,
+    lockTimeout: isAutocommit ? LOCK_TIMEOUT : NO_LOCK_TIMEOUT,
   };
 }

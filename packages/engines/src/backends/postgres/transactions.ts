@@ -12,13 +12,13 @@ import { type EngineEnv, withTimeout } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Warnings } from '../../runtime/warnings.ts';
 import { has } from '../sql/pool.ts';
-import { Loan, lend } from '../sql/transaction-scope.ts';
+import { scoped, TransactionScope } from '../sql/transaction-scope.ts';
 import { type PgClient, type PostgresClient, type Query, queryOf } from './client.ts';
 import { isInTransaction, queryWithin } from './driver/in-transaction.ts';
 import { type PostgresJs, withPostgresJs } from './driver/postgres-js-transaction.ts';
 import { expectCommitted } from './driver/rows.ts';
 import { isInFailedTransaction, isNotQueryable, isReadOnly, translatingErrors } from './errors.ts';
-import { BEGUN } from './expressions.ts';
+import { TRANSACTION_START } from './expressions.ts';
 import type { PostgresRecords } from './records.ts';
 
 interface PgPoolClient extends PgClient {
@@ -30,10 +30,10 @@ interface PgPool extends PgClient {
   connect(): Promise<PgPoolClient>;
 }
 
-interface Known {
+interface ClaimState {
   readonly begun: string;
   /** Storing a result may fail: the transaction is read-only, lacks the privilege, or has a fixed snapshot. */
-  readonly isDoubtful: boolean;
+  readonly mayNotStore: boolean;
   /** The server has a synchronous standby, and the transaction may lock rows, which makes its commit wait for it. */
   readonly isSynchronous: boolean;
 }
@@ -43,7 +43,7 @@ const SCHEMA = `(pg_identify_object('pg_class'::regclass, $2::text::regclass, 0)
  * The text that is hashed for a claim. Advisory locks span the database, so it includes the table's actual schema,
  * whether that is configured or found through `search_path`. Released processes use exactly this spelling.
  */
-const CLAIMED = `concat('"' || nullif(btrim(${SCHEMA}, '"'), 'public') || '".', 'quorate_record ', $1::text)`;
+const CLAIM_KEY = `concat('"' || nullif(btrim(${SCHEMA}, '"'), 'public') || '".', 'quorate_record ', $1::text)`;
 
 export interface TransactionOptions {
   readonly env: EngineEnv;
@@ -60,7 +60,7 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
   readonly #warnings: Warnings;
   readonly #record: string;
   /** What the latest `claim` found out about each transaction. */
-  readonly #known = new WeakMap<PostgresClient, Known>();
+  readonly #claims = new WeakMap<PostgresClient, ClaimState>();
   readonly #recordsIn: (tx: PostgresClient) => PostgresRecords;
 
   constructor({ env, warnings, client, recordTable: record, recordsIn }: TransactionOptions) {
@@ -90,20 +90,24 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
    * briefly.
    */
   async claim(tx: PostgresClient, name: string): Promise<boolean> {
-    const statement = `select pg_try_advisory_xact_lock(hashtextextended(${CLAIMED}, 0)) as done, ${BEGUN} as begun,
+    const statement = `select pg_try_advisory_xact_lock(hashtextextended(${CLAIM_KEY}, 0)) as done, ${TRANSACTION_START} as begun,
   current_setting('transaction_isolation') in ('repeatable read', 'serializable')
   or current_setting('transaction_read_only')::boolean or not has_table_privilege($2::text, 'insert') as doubtful,
   current_setting('synchronous_standby_names') <> ''
   and not current_setting('transaction_read_only')::boolean and has_table_privilege($2::text, 'update') as synchronous`;
     const [row] = await queryWithin(tx, this.#warnings)(statement, [name, this.#record]);
     const { done, begun, doubtful, synchronous } = row ?? {};
-    this.#known.set(tx, { begun: begun as string, isDoubtful: doubtful === true, isSynchronous: synchronous === true });
+    this.#claims.set(tx, {
+      begun: begun as string,
+      mayNotStore: doubtful === true,
+      isSynchronous: synchronous === true,
+    });
     return done === true;
   }
 
   /** A row lock is written to the WAL after the row itself, so the commit waits until the standby has both. */
   async confirm(tx: PostgresClient, name: string): Promise<void> {
-    if (!this.#known.get(tx)!.isSynchronous) return;
+    if (!this.#claims.get(tx)!.isSynchronous) return;
     await queryWithin(tx, this.#warnings)(
       `select 1 as done from ${this.#record} where key = $1 for key share skip locked`,
       [name],
@@ -111,16 +115,16 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
   }
 
   add(tx: PostgresClient, name: string, value: Uint8Array): Promise<boolean> {
-    return this.#add(tx, this.#known.get(tx)!.begun, name, value);
+    return this.#add(tx, this.#claims.get(tx)!.begun, name, value);
   }
 
   async pin(tx: PostgresClient, name: string): Promise<Pinned> {
-    const { begun } = this.#known.get(tx)!;
+    const { begun } = this.#claims.get(tx)!;
     // If the driver does not report the transaction status, ask now. Otherwise the error would come only after the
     // work.
     if (
       !isInTransaction(tx) &&
-      (await queryWithin(tx, this.#warnings)(`select ${BEGUN} as begun`))[0]?.['begun'] !== begun
+      (await queryWithin(tx, this.#warnings)(`select ${TRANSACTION_START} as begun`))[0]?.['begun'] !== begun
     )
       throw anotherTransaction();
     return { add: (value) => this.#add(tx, begun, name, value) };
@@ -137,14 +141,14 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
    * transaction may not write. A new transaction needs this too, because its snapshot predates the claim.
    */
   async latest(tx: PostgresClient, name: string): Promise<undefined> {
-    const { isDoubtful, begun } = this.#known.get(tx)!;
-    if (!isDoubtful) return;
+    const { mayNotStore, begun } = this.#claims.get(tx)!;
+    if (!mayNotStore) return;
     const query = queryWithin(tx, this.#warnings);
     await query(
-      `insert into ${this.#record} (key, value, rev) select $1, '', 0 where ${BEGUN} = $2 on conflict do nothing`,
+      `insert into ${this.#record} (key, value, rev) select $1, '', 0 where ${TRANSACTION_START} = $2 on conflict do nothing`,
       [name, begun],
     );
-    await query(`delete from ${this.#record} where key = $1 and ${BEGUN} = $2`, [name, begun]);
+    await query(`delete from ${this.#record} where key = $1 and ${TRANSACTION_START} = $2`, [name, begun]);
   }
 }
 
@@ -161,31 +165,31 @@ async function begin(query: Query): Promise<void> {
 async function withPool<T>(env: EngineEnv, pool: PgPool, work: TransactionWork<PostgresClient, T>): Promise<T> {
   const client = await translatingErrors(() => pool.connect());
   const query = queryOf(client, 'client');
-  const loan = new Loan();
+  const scope = new TransactionScope();
   // A query on a broken connection does not report the cause. Without a listener, the event would also end the process.
   let ending: unknown;
   const note = (error?: unknown): void => {
     ending ??= error;
   };
   client.on('error', note);
-  const giveBack = (broken?: unknown): void => {
+  const checkIn = (broken?: unknown): void => {
     client.off('error', note);
     client.release(broken);
   };
   let result: T;
   try {
     await begin(query);
-    result = await work(lend(loan, client, ['query']), loan).finally(loan.end);
+    result = await work(scoped(scope, client, ['query']), scope).finally(scope.end);
     expectCommitted(await translatingErrors(() => client.query('commit')));
   } catch (error) {
     // A connection that is read-only or cannot roll back is discarded. A slow one keeps its slot in the pool, because
     // its session would keep waiting on the server beside its replacement.
     const rollBack = (): Promise<unknown> => query('rollback');
-    const rolledBack = loan.hadCursor ? withTimeout(env, ROLLBACK_MS, 'rolling back', rollBack) : rollBack();
-    await undoing(env, () => rolledBack.then(() => giveBack(isReadOnly(error) ? error : undefined), giveBack));
+    const rolledBack = scope.hadCursor ? withTimeout(env, ROLLBACK_MS, 'rolling back', rollBack) : rollBack();
+    await undoing(env, () => rolledBack.then(() => checkIn(isReadOnly(error) ? error : undefined), checkIn));
     if (ending !== undefined && isNotQueryable(error)) error.message += `: ${reasonOf(ending)}`;
     throw error;
   }
-  giveBack();
+  checkIn();
   return result;
 }

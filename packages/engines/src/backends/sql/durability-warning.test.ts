@@ -5,7 +5,7 @@ import { postgres } from '../postgres/index.ts';
 const onPostgres = (commits: string) =>
   postgres({ query: async () => ({ rows: [{ usable: true, commits }], rowCount: 1 }) });
 
-/** It answers the first question only. */
+/** Responds only to the query for the settings. */
 const onMysql = (flushes: number, syncs: number) =>
   mysql({
     query: async ({ sql }: { sql: string }) =>
@@ -19,7 +19,7 @@ test.each([
   ['innodb_flush_log_at_trx_commit 2', onMysql(2, 1), 1],
   ['sync_binlog 0', onMysql(1, 0), 1],
   ['innodb_flush_log_at_trx_commit 1', onMysql(1, 1), 0],
-])('prepare() warns once of a server that forgets in a crash: %s', async (_setting, shared, count) => {
+])('prepare() warns once if a crash can lose writes: %s', async (_setting, shared, count) => {
   using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
   await Promise.allSettled([shared.prepare(), shared.prepare()]);
   expect(warn.mock.calls.filter(([text]) => `${text}`.includes('a crash'))).toHaveLength(count);

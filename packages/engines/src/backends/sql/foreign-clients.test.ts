@@ -7,15 +7,15 @@ const query = (): Promise<never> => Promise.reject(new TypeError('sql.trim is no
 test.each([
   ['Sequelize', { query, getQueryInterface() {}, getDialect() {} }],
   ['@databases', { query, addPostCommitStep() {}, queryStream() {} }],
-  ['what gives only rows', { query: async () => [{ name: 'a' }, { name: 'b' }] }],
-])('%s is no outage', async (_, client) => {
+  ['a client that returns only rows', { query: async () => [{ name: 'a' }, { name: 'b' }] }],
+])('%s is not mistaken for an outage', async (_, client) => {
   for (const shared of [postgres(client as never), mysql(client as never)]) {
     const error = { code: 'invalid-argument', message: expect.stringContaining('with an ORM') };
     await expect(shared.prepare()).rejects.toMatchObject(error);
   }
 });
 
-test('a transaction that gives only rows, as that of pg-promise, can send', async () => {
+test('a transaction that returns only rows, like that of pg-promise, can send messages', async () => {
   const asked: string[] = [];
   const tx = {
     async query(text: string) {

@@ -14,12 +14,12 @@ test.each([
   ['pg', pg(0, 1), pg(0, 0), pg(1, 1)],
   ['mysql2', mysql2(0, 1), mysql2(0, 0), mysql2(1, 1)],
   ['mysql2/promise', { pool: mysql2(0, 1) }, { pool: mysql2(0, 0) }, { pool: mysql2(1, 1) }],
-])('a pool of %s is an obstacle when somebody waits for one of its connections', (_what, full, ...others) => {
+])('a pool of %s is exhausted while a request waits for a connection', (_what, full, ...others) => {
   expect(describeExhaustion(full)).toContain('none of the 2 connections');
   for (const each of [...others, { options: { max: 1 } }]) expect(describeExhaustion(each)).toBeUndefined();
 });
 
-test('a job that loses its lease while the pool has no connection is one warning, and one that ends in order is none', () =>
+test('a job that loses its lease on an exhausted pool causes one warning, and one that completes causes none', () =>
   simulated(async (shared, env, { leases }) => {
     const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     Object.assign(leases, { unavailableReason: 'no connection is free' });
@@ -33,7 +33,7 @@ test('a job that loses its lease while the pool has no connection is one warning
     warnings.mockRestore();
   }));
 
-test('a single connection is asked as little as the smallest pool, and a client of unknown size as a usual one', () => {
+test('a single connection counts as the smallest pool, and an unknown client as a default pool', () => {
   expect([{ connectionParameters: {} }, { threadId: 1 }, pg(0, 0, 1), {}].map(saturatingRequests)).toEqual([
     16, 16, 16, 40,
   ]);

@@ -4,7 +4,7 @@ import { Coordinator } from '../../coordinator.ts';
 import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import type { MemoryBackend } from '../memory/index.ts';
 
-/** One that gets through a question in 50 ms; where it `pipelines`, through any number. */
+/** A backend that serves one request per 50 ms, or any number if it `pipelines`. */
 function behindPool(env: EngineEnv, engine: MemoryBackend, pipelines = false): Coordinator {
   let line = Promise.resolve();
   const slow = <Port extends object>(port: Port, ...methods: (keyof Port)[]): void => {
@@ -34,7 +34,7 @@ const kinds: Record<string, (shared: Coordinator, name: string) => (key: string)
   forgets: (shared, name) => (key) => shared.cache(name, () => 1, { freshMs: 60_000 }).invalidate(key),
 };
 
-test.each(Object.keys(kinds))('%s of many names on a small pool all end, and cost no lock', (kind) =>
+test.each(Object.keys(kinds))('%s of many names all complete on a small pool, and no lock is lost', (kind) =>
   simulated(async (_shared, env, engine) => {
     const shared = behindPool(env, engine);
     const held = await shared.lock('other').acquire();
@@ -46,7 +46,7 @@ test.each(Object.keys(kinds))('%s of many names on a small pool all end, and cos
   }),
 );
 
-test('a burst of claims is served as far as the pool gets in half a minute, and costs no lock', () =>
+test('a burst of claims is served for half a minute, and no lock is lost', () =>
   simulated(async (_shared, env, engine) => {
     const shared = behindPool(env, engine);
     const held = await shared.lock('other').acquire();
@@ -89,7 +89,7 @@ test.each(Object.keys(kinds))('%s are not held to the size of a pool that pipeli
   }),
 );
 
-test('steps that go on together take turns with their once', () =>
+test('steps that resume together queue for their once', () =>
   simulated(async (_shared, env, engine) => {
     const [shared, back] = [behindPool(env, engine), sleep(env, 200_000)];
     const sagas = shared.sagas('orders', [{ name: 'pay', run: (_, { once }) => back.then(() => once(() => 1)) }]);
@@ -100,7 +100,7 @@ test('steps that go on together take turns with their once', () =>
     await shared.close();
   }));
 
-test('steps that wait for their turn at close use up no attempt', () =>
+test('steps that are queued at close use up no attempt', () =>
   simulated(async (next, env, engine) => {
     const [shared, work] = [behindPool(env, engine, true), vi.fn(() => sleep(env, 3000))];
     const runAll = (on: Coordinator) => {
@@ -118,7 +118,7 @@ test('steps that wait for their turn at close use up no attempt', () =>
     await next.close();
   }));
 
-test('on a pool without a bound, no step waits for the transactions of others', () =>
+test('on an unlimited pool, no step waits for other transactions', () =>
   simulated(async (_shared, env, engine) => {
     const [shared, work] = [behindPool(env, engine, true), vi.fn(() => sleep(env, 20_000))];
     Object.assign(engine.meters.pool!, { connectionsMax: undefined });
@@ -129,7 +129,7 @@ test('on a pool without a bound, no step waits for the transactions of others', 
     await ends;
   }));
 
-test('a large pool that leads to a pooler with few connections costs no lock', () =>
+test('no lock is lost on a large pool in front of a pooler with few connections', () =>
   simulated(async (_shared, env, engine) => {
     const shared = behindPool(env, engine);
     Object.assign(engine.leases, { maxConcurrentAcquires: 400 });

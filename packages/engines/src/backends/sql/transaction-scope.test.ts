@@ -1,13 +1,13 @@
 import { expect, test, vi } from 'vitest';
 import { mysql } from '../mysql/index.ts';
 import { PostgresBackend } from '../postgres/index.ts';
-import { Loan, lend } from './transaction-scope.ts';
+import { scoped, TransactionScope } from './transaction-scope.ts';
 
-/** A pool of one connection, as `pg` has it. */
-const poolOf = (asked: string[]) => {
+/** A `pg.Pool` with one connection. */
+const poolOf = (sent: string[]) => {
   const connection = {
     query: async (text: string) => {
-      asked.push(text);
+      sent.push(text);
       return { rows: [], rowCount: 0 };
     },
     on: () => {},
@@ -17,21 +17,21 @@ const poolOf = (asked: string[]) => {
   return { ...connection, totalCount: 1, connect: async () => connection };
 };
 
-test('a query that nobody awaited is refused once its transaction has ended, since the connection is somebody else’s by then', async () => {
-  const asked: string[] = [];
-  const { transactions } = new PostgresBackend(poolOf(asked));
+test('a query is refused after its transaction has ended, on PostgreSQL', async () => {
+  const sent: string[] = [];
+  const { transactions } = new PostgresBackend(poolOf(sent));
   const tx = await transactions.run(async (own) => {
     await (own as ReturnType<typeof poolOf>).query('in time');
     return own as ReturnType<typeof poolOf>;
   });
   await expect(tx.query('late')).rejects.toThrow('the transaction has ended: await all queries');
-  expect(asked).toEqual(['begin', 'in time', 'commit']);
+  expect(sent).toEqual(['begin', 'in time', 'commit']);
 });
 
-test('the same on MySQL', async () => {
-  const asked: unknown[] = [];
+test('a query is refused after its transaction has ended, on MySQL', async () => {
+  const sent: unknown[] = [];
   const query = async (sql: unknown) => {
-    asked.push((sql as { sql?: string }).sql ?? sql);
+    sent.push((sql as { sql?: string }).sql ?? sql);
     return [[], []] as [unknown, unknown];
   };
   const connection = {
@@ -47,27 +47,29 @@ test('the same on MySQL', async () => {
   const [tx, bound, statement] = await transactions.run(
     async (own) => [own, own.query.bind(own), await own.prepare()] as const,
   );
-  for (const ask of [tx.query, tx.execute, bound, statement.execute])
-    await expect(ask('late')).rejects.toThrow('the transaction has ended');
-  expect(asked).toEqual([
+  for (const send of [tx.query, tx.execute, bound, statement.execute])
+    await expect(send('late')).rejects.toThrow('the transaction has ended');
+  expect(sent).toEqual([
     ...['set autocommit = 0', 'savepoint quorate_begun', 'release savepoint quorate_begun'],
     ...['commit and no chain no release', 'set autocommit = 1'],
   ]);
 });
 
 test.each(['release', 'end', Symbol.asyncDispose] as const)(
-  'the work cannot give its connection back by %s',
+  'the work cannot release its connection with %s',
   async (way) => {
     let isBack = false;
-    await lend(new Loan(), { [way]: () => (isBack = true) } as Record<typeof way, () => unknown>, [])[way]();
+    await scoped(new TransactionScope(), { [way]: () => (isBack = true) } as Record<typeof way, () => unknown>, [])[
+      way
+    ]();
     expect(isBack).toBe(false);
   },
 );
 
-test('a query that the work has wrapped is its own', async () => {
+test('a query method that the work replaces does not outlive the transaction', async () => {
   const query = async (): Promise<number> => 1;
   const connection = { query, release: query };
-  const tx = lend(new Loan(), connection, ['query']);
+  const tx = scoped(new TransactionScope(), connection, ['query']);
   const plain = tx.query;
   tx.query = async () => (await plain()) + 1;
   Object.defineProperty(tx, 'release', { value: plain });
@@ -76,11 +78,11 @@ test('a query that the work has wrapped is its own', async () => {
   expect(await tx.query()).toBe(1);
 });
 
-test('spies reach no more than the work does', async () => {
-  const [loan, real] = [new Loan(), vi.fn()];
-  const tx = lend(loan, Object.assign(Object.create({ query: () => real() }), { release: () => real() }), ['query']);
+test('spies cannot bypass the transaction scope', async () => {
+  const [scope, real] = [new TransactionScope(), vi.fn()];
+  const tx = scoped(scope, Object.assign(Object.create({ query: () => real() }), { release: () => real() }), ['query']);
   for (const name of ['query', 'release']) vi.spyOn(tx, name);
-  loan.end();
+  scope.end();
   await Promise.allSettled([tx.query(), tx.release()]);
   expect(real).not.toHaveBeenCalled();
 });

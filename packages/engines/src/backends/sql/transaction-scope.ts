@@ -1,6 +1,6 @@
 import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 
-export type Ask = (...parameters: unknown[]) => unknown;
+export type Call = (...parameters: unknown[]) => unknown;
 
 const ENDED = 'the transaction has ended: await all queries inside the function that received tx';
 const NESTED =
@@ -17,10 +17,10 @@ export const isControl = (text: unknown): boolean => typeof text === 'string' &&
  * awaited would run in another caller's transaction. The scope therefore refuses late queries, and also statements that
  * could commit the work without its result.
  */
-export class Loan {
+export class TransactionScope {
   #isOver = false;
   /** Set when a query has shown that the transaction can only be rolled back. */
-  undone: EngineError | undefined;
+  abortReason: EngineError | undefined;
   /** Whether the work used a cursor or stream of `pg`. One that was left open blocks the connection indefinitely. */
   hadCursor = false;
   /** Counts accesses to the connection. See `TransactionUsage`. */
@@ -29,8 +29,9 @@ export class Loan {
   /** Returns the error for a statement that must not be sent. */
   refusal(text: unknown): EngineError | undefined {
     if (this.#isOver) return invalid(ENDED);
-    if (isControl(text)) this.undone ??= new EngineError('invalid-argument', NESTED, { reason: 'nested-transaction' });
-    return this.undone;
+    if (isControl(text))
+      this.abortReason ??= new EngineError('invalid-argument', NESTED, { reason: 'nested-transaction' });
+    return this.abortReason;
   }
 
   readonly end = (): void => {
@@ -46,58 +47,58 @@ const SHORTHANDS = new Map<unknown, string>([
 ]);
 
 /** With mysql2, each of these would hand the open transaction to the pool's next user. */
-const GIVINGS_BACK = new Set<unknown>(['release', 'end', Symbol.dispose, Symbol.asyncDispose]);
+const RELEASE_METHODS = new Set<unknown>(['release', 'end', Symbol.dispose, Symbol.asyncDispose]);
 const keep = async (callback?: unknown): Promise<void> => void (typeof callback === 'function' && callback());
 
 /** Wraps a connection of `pg` or `mysql2`, so that its query methods work only within the scope. */
-export function lend<C extends object>(
-  loan: Loan,
+export function scoped<C extends object>(
+  scope: TransactionScope,
   connection: C,
-  asks: readonly string[],
+  queryMethods: readonly string[],
   /** If a driver error has ended the transaction on the server, returns the error for later queries. */
-  undoneBy?: (error: unknown) => EngineError | undefined,
+  abortedBy?: (error: unknown) => EngineError | undefined,
 ): C {
-  const watched = async (asked: unknown): Promise<unknown> => {
+  const watched = async (sent: unknown): Promise<unknown> => {
     try {
-      const answer = await asked;
+      const answer = await sent;
       // The result of `prepare` has its own `execute` method.
-      const { execute } = Object(answer) as { execute?: Ask };
-      return execute === undefined ? answer : Object.assign(answer as object, { execute: lent(answer, execute) });
+      const { execute } = Object(answer) as { execute?: Call };
+      return execute === undefined ? answer : Object.assign(answer as object, { execute: scopedCall(answer, execute) });
     } catch (error) {
-      loan.undone ??= undoneBy!(error);
+      scope.abortReason ??= abortedBy!(error);
       throw error;
     }
   };
-  const lent =
-    (owner: unknown, ask: Ask): Ask =>
+  const scopedCall =
+    (owner: unknown, send: Call): Call =>
     (...parameters) => {
       const { text, sql, submit } = Object(parameters[0]) as Readonly<Record<string, unknown>>;
-      const refusal = loan.refusal(text ?? sql ?? parameters[0]);
+      const refusal = scope.refusal(text ?? sql ?? parameters[0]);
       if (refusal !== undefined) return refuse(refusal, parameters.at(-1));
-      loan.hadCursor ||= submit !== undefined;
-      if (undoneBy === undefined) return ask.apply(owner, parameters);
+      scope.hadCursor ||= submit !== undefined;
+      if (abortedBy === undefined) return send.apply(owner, parameters);
       const callback = parameters.at(-1);
-      if (typeof callback !== 'function') return watched(ask.apply(owner, parameters));
+      if (typeof callback !== 'function') return watched(send.apply(owner, parameters));
       // A promise-based connection of mysql2 would never call the callback.
-      return void watched(ask.apply(owner, parameters.slice(0, -1))).then(
+      return void watched(send.apply(owner, parameters.slice(0, -1))).then(
         (answer) => callback(null, ...(answer as unknown[])),
         (error) => callback(error),
       );
     };
   /** Methods that the work has replaced, for example to log queries. On the connection they would outlive the scope. */
   const replaced = new Map<unknown, unknown>();
-  const isLent = (property: string | symbol): boolean =>
-    asks.includes(property as string) || GIVINGS_BACK.has(property) || SHORTHANDS.has(property);
+  const isScoped = (property: string | symbol): boolean =>
+    queryMethods.includes(property as string) || RELEASE_METHODS.has(property) || SHORTHANDS.has(property);
   const tx: C = new Proxy(connection, {
     defineProperty(target, property, descriptor) {
-      if (isLent(property)) replaced.set(property, descriptor.value);
-      return isLent(property) || Reflect.defineProperty(target, property, descriptor);
+      if (isScoped(property)) replaced.set(property, descriptor.value);
+      return isScoped(property) || Reflect.defineProperty(target, property, descriptor);
     },
     deleteProperty: (target, property) => replaced.delete(property) || Reflect.deleteProperty(target, property),
     // Test spies read the method that they wrap from here.
     getOwnPropertyDescriptor(target, property) {
       const own = Reflect.getOwnPropertyDescriptor(target, property);
-      if (!isLent(property) || !(property in target) || own?.configurable === false) return own;
+      if (!isScoped(property) || !(property in target) || own?.configurable === false) return own;
       return {
         value: Reflect.get(tx, property),
         writable: true,
@@ -106,14 +107,14 @@ export function lend<C extends object>(
       };
     },
     get(target, property) {
-      loan.uses += 1;
+      scope.uses += 1;
       if (replaced.has(property)) return replaced.get(property);
       const own = Reflect.get(target, property, target);
       // The connection is released only when the transaction has ended.
-      if (own !== undefined && GIVINGS_BACK.has(property)) return keep;
+      if (own !== undefined && RELEASE_METHODS.has(property)) return keep;
       if (own !== undefined && SHORTHANDS.has(property))
-        return () => Promise.reject(loan.refusal(SHORTHANDS.get(property)));
-      return asks.includes(property as string) ? lent(target, own as Ask) : own;
+        return () => Promise.reject(scope.refusal(SHORTHANDS.get(property)));
+      return queryMethods.includes(property as string) ? scopedCall(target, own as Call) : own;
     },
   });
   return tx;
@@ -122,6 +123,6 @@ export function lend<C extends object>(
 /** Knex passes a callback, and would leave a rejected promise unhandled. */
 function refuse(refusal: EngineError, callback: unknown): Promise<never> | undefined {
   if (typeof callback !== 'function') return Promise.reject(refusal);
-  void Promise.resolve(refusal).then(callback as Ask);
+  void Promise.resolve(refusal).then(callback as Call);
   return undefined;
 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { UnusedNames } from './unused-names.ts';
 
-test('names are looked at by one statement at a time, and from the beginning when none is behind the new one', async () => {
+test('cleanups run one at a time, and wrap around at the end of the table', async () => {
   const looks: string[] = [];
   const unused = new UnusedNames(async (after) => void looks.push(after), 20);
   unused.added('z');

@@ -1,7 +1,7 @@
 /** The number of names that one cleanup scans. A cleanup is due whenever a tenth as many have been added. */
-export const LOOK_AT = 1000;
+export const SCAN_NAMES = 1000;
 /** The same for rate limits, which may have thousands of rows per name. */
-export const LIMITS_LOOK_AT = 100;
+export const SCAN_LIMITS = 100;
 
 /**
  * A name that has not been used for this long may be deleted. Early builds do not know the token floor and rely on the
@@ -20,21 +20,21 @@ export class UnusedNames {
   #added = 0;
   #isDue = false;
   #isTidying = false;
-  #isAt: string | undefined;
+  #cursor: string | undefined;
 
   /**
    * `remove` scans the names after the given one. It returns the last that it saw, or undefined at the end of the
    * table.
    */
-  constructor(remove: (after: string) => Promise<string | undefined>, lookAt: number = LOOK_AT) {
+  constructor(remove: (after: string) => Promise<string | undefined>, scanSize: number = SCAN_NAMES) {
     this.#remove = remove;
-    this.#every = lookAt / 10;
+    this.#every = scanSize / 10;
   }
 
   added(name: string): void {
     this.#added += 1;
     // This makes each process start its scan at a different name.
-    this.#isAt ??= name;
+    this.#cursor ??= name;
     if (this.#added % this.#every === 1) this.#isDue = true;
   }
 
@@ -52,9 +52,9 @@ export class UnusedNames {
     if (!this.#isDue || this.#isTidying) return;
     [this.#isDue, this.#isTidying] = [false, true];
     const removeAfter = (name: string): Promise<string | undefined> => this.#remove(name).catch(() => '');
-    const from = this.#isAt ?? '';
+    const from = this.#cursor ?? '';
     // Wrap around immediately. Names may only ascend, as dates do, and the process may exit before its next cleanup.
-    this.#isAt = (await removeAfter(from)) ?? (from === '' ? undefined : await removeAfter('')) ?? '';
+    this.#cursor = (await removeAfter(from)) ?? (from === '' ? undefined : await removeAfter('')) ?? '';
     this.#isTidying = false;
   }
 }

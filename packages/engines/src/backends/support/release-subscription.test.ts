@@ -12,7 +12,7 @@ function listened(): { readonly turns: ReleaseSubscription; readonly all: Listen
   return { turns, all };
 }
 
-test('who begins to listen a moment late still hears of its turn', async () => {
+test('a waiter that starts listening a moment late is still notified', async () => {
   const { turns, all } = listened();
   const { signal } = new AbortController();
   const first = turns.of('a', signal).next();
@@ -24,7 +24,7 @@ test('who begins to listen a moment late still hears of its turn', async () => {
   expect([all.length, turns.isLive]).toEqual([1, true]);
 });
 
-test('a connection that has ended sends all away once, and the next one who waits subscribes again', async () => {
+test('an ended connection ends all listeners once, and the next waiter subscribes again', async () => {
   const { turns, all } = listened();
   const { signal } = new AbortController();
   const waiting = turns.of('a', signal).next();
@@ -40,7 +40,7 @@ test('a connection that has ended sends all away once, and the next one who wait
   expect(await again).toEqual({ value: undefined, done: false });
 });
 
-test('who has missed a turn asks more often, until it hears again', () => {
+test('after a missed turn, waiters poll faster until a notification arrives', () => {
   const { turns, all } = listened();
   void turns.of('a', new AbortController().signal).next();
   turns.missed();

@@ -25,7 +25,7 @@ function lazyClient(handler: PropertyKey, strings: PropertyKey, kept: (text: str
 test.each([
   ['postgres.js', () => lazyClient('handler', 'strings', (text) => [text])],
   ["Bun's client", () => lazyClient(Symbol('handler'), Symbol('strings'), (text) => text)],
-])('%s sends no commit of the work, and nothing after it', async (_client, make) => {
+])('%s refuses a commit by the work, and queries after the transaction', async (_client, make) => {
   const { sent, sql } = make();
   await withPostgresJs(
     sql,

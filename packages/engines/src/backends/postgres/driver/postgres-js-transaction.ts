@@ -7,7 +7,7 @@ import type { TransactionWork } from '../../../ports/transactions.ts';
 import { settleAll } from '../../../runtime/async/settled.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
-import { type Ask, Loan } from '../../sql/transaction-scope.ts';
+import { type Call, TransactionScope } from '../../sql/transaction-scope.ts';
 import type { PostgresClient, PostgresJsClient } from '../client.ts';
 import { isInFailedTransaction, isUnsafeTransaction, translatingErrors } from '../errors.ts';
 import { watchCancels } from './cancelled-waits.ts';
@@ -29,7 +29,7 @@ interface LazyQuery {
   reject(error: unknown): void;
 }
 
-type Scope = (sql: object) => unknown;
+type SavepointCallback = (sql: object) => unknown;
 
 /** The default of `max_pipeline`. */
 const PIPELINE = 100;
@@ -45,22 +45,22 @@ export async function withPostgresJs<T>(
       'with a small max_pipeline, postgres.js 3 leaves transactions open in its pool and loses later writes: use postgres.js 4 or pg';
     throw new EngineError('unsupported', message);
   }
-  const loan = new Loan();
+  const scope = new TransactionScope();
   let isEnded = false;
   let done: { readonly result: T } | undefined;
-  let expectKept: (() => void) | undefined;
+  let checkReplicated: (() => void) | undefined;
   let failure: { readonly error: unknown } | undefined;
   // If the transaction has ended behind the driver's back, the driver must not see the work settle. It would send a
   // `commit` or `rollback` into another caller's transaction.
-  const unheardIfEnded = (): Promise<never> | undefined => (isEnded ? new Promise(() => {}) : undefined);
+  const hangIfEnded = (): Promise<never> | undefined => (isEnded ? new Promise(() => {}) : undefined);
   const end = (): void => {
     isEnded = true;
-    loan.end();
+    scope.end();
   };
-  const kept = async (tx: PostgresJsClient, endWith: (committed: Promise<void>) => void): Promise<void> => {
+  const runWork = async (tx: PostgresJsClient, endWith: (committed: Promise<void>) => void): Promise<void> => {
     try {
-      done = { result: await work(lend(loan, tx, unheardIfEnded), loan) };
-      expectKept = watchCancels(sql, warnings);
+      done = { result: await work(scoped(scope, tx, hangIfEnded), scope) };
+      checkReplicated = watchCancels(sql, warnings);
       if (isEnded || !isVersion3(sql)) return;
       end();
       endWith(commit(tx));
@@ -68,24 +68,26 @@ export async function withPostgresJs<T>(
       failure = { error };
       throw error;
     } finally {
-      loan.end();
-      await unheardIfEnded();
+      scope.end();
+      await hangIfEnded();
     }
   };
   const transact = (): Promise<unknown> =>
     new Promise((resolve, reject) => {
       sql
-        .begin((tx) => kept(tx, resolve))
+        .begin((tx) => runWork(tx, resolve))
         .finally(end)
         .catch((error) =>
-          failure === undefined && isUnsafeTransaction(error) ? endStray(sql, warnings) : Promise.reject(error),
+          failure === undefined && isUnsafeTransaction(error)
+            ? commitStrayTransaction(sql, warnings)
+            : Promise.reject(error),
         )
         .then(resolve, reject);
     });
   await translatingErrors(transact).catch((error: unknown) => {
     throw failure === undefined ? error : failure.error;
   });
-  expectKept?.();
+  checkReplicated?.();
   return done!.result;
 }
 
@@ -93,7 +95,7 @@ export async function withPostgresJs<T>(
  * Version 3 does not set a connection aside if `begin` fills its pipeline. Everything that the pool later sends there
  * is acknowledged but never committed. That connection cannot be addressed, so this sends `commit` to all in turn.
  */
-async function endStray(sql: PostgresJs, warnings: Warnings): Promise<never> {
+async function commitStrayTransaction(sql: PostgresJs, warnings: Warnings): Promise<never> {
   const message =
     'postgres.js 3 began a transaction on a shared connection because its pipelines are full, so other writes on it are not durable until that transaction commits: use postgres.js 4 or pg';
   warnings.emit('QUORATE_POOL', message);
@@ -119,48 +121,53 @@ async function commit(tx: PostgresJsClient): Promise<void> {
   expectCommitted(await tx.unsafe('commit'));
 }
 
-function lend<Sql extends object>(loan: Loan, sql: Sql, unheardIfEnded: () => unknown, isNested: boolean = false): Sql {
-  const savepoint = async (own: Ask, parameters: readonly unknown[]): Promise<unknown> => {
-    const refusal = loan.refusal('savepoint');
+function scoped<Sql extends object>(
+  scope: TransactionScope,
+  sql: Sql,
+  hangIfEnded: () => unknown,
+  isNested: boolean = false,
+): Sql {
+  const savepoint = async (own: Call, parameters: readonly unknown[]): Promise<unknown> => {
+    const refusal = scope.refusal('savepoint');
     if (refusal !== undefined) throw refusal;
     return new Promise((resolve, reject) => {
-      const within = (scope: Scope) => async (inner: object) => {
+      const within = (callback: SavepointCallback) => async (inner: object) => {
         try {
-          const result = scope(lend(loan, inner, unheardIfEnded, true));
+          const result = callback(scoped(scope, inner, hangIfEnded, true));
           return await (Array.isArray(result) ? Promise.all(result) : result);
         } catch (error) {
-          const unheard = unheardIfEnded();
-          if (unheard !== undefined) reject(error);
-          await unheard;
+          const hanging = hangIfEnded();
+          if (hanging !== undefined) reject(error);
+          await hanging;
           throw error;
         }
       };
-      const scoped = parameters.map((each) => (typeof each === 'function' ? within(each as Scope) : each));
-      (own(...scoped) as Promise<unknown>).then(resolve, reject);
+      const wrapped = parameters.map((each) => (typeof each === 'function' ? within(each as SavepointCallback) : each));
+      (own(...wrapped) as Promise<unknown>).then(resolve, reject);
     });
   };
   return new Proxy(sql, {
     apply(target, _, parameters) {
-      loan.uses += 1;
-      return guarded(loan, (target as Ask)(...parameters));
+      scope.uses += 1;
+      return guarded(scope, (target as Call)(...parameters));
     },
     get(target, property) {
-      loan.uses += 1;
+      scope.uses += 1;
       if (property === IS_SCOPED) return true;
-      const own = Reflect.get(target, property) as Ask;
+      const own = Reflect.get(target, property) as Call;
       if (own === undefined) return own;
-      if (property === 'rollback' && !isNested) return () => refusedRollback(loan);
+      if (property === 'rollback' && !isNested) return () => refusedRollback(scope);
       if (property === 'savepoint' || property === 'begin')
         return (...parameters: unknown[]) => savepoint(own, parameters);
       if (property !== 'unsafe' && property !== 'file' && property !== 'batch') return own;
-      return (...parameters: unknown[]) => guarded(loan, own.apply(target, parameters));
+      return (...parameters: unknown[]) => guarded(scope, own.apply(target, parameters));
     },
   });
 }
 
 /** The driver's `rollback()` need not be awaited, so this rejection is marked as handled. `once()` rejects anyway. */
-function refusedRollback(loan: Loan): Promise<never> {
-  const refused = Promise.reject(loan.refusal('rollback'));
+function refusedRollback(scope: TransactionScope): Promise<never> {
+  const refused = Promise.reject(scope.refusal('rollback'));
   refused.catch(() => {});
   return refused;
 }
@@ -171,15 +178,15 @@ const fieldOf = (query: LazyQuery, name: string): PropertyKey =>
 
 const beginningOf = (query: LazyQuery): unknown => [query[fieldOf(query, 'strings')]].flat()[0];
 
-/** `made` is whatever `sql` returned: a query, an identifier or a list of values. */
-function guarded(loan: Loan, made: unknown): unknown {
-  const query = made as LazyQuery;
+/** `value` is whatever `sql` returned: a query, an identifier or a list of values. */
+function guarded(scope: TransactionScope, value: unknown): unknown {
+  const query = value as LazyQuery;
   const field = fieldOf(query, 'handler');
   const handler = query[field];
-  if (typeof handler !== 'function') return made;
+  if (typeof handler !== 'function') return value;
   query[field] = new Proxy(handler, {
     apply(send, _, parameters) {
-      const refusal = (query.parts ?? [query]).map((part) => loan.refusal(beginningOf(part))).at(-1);
+      const refusal = (query.parts ?? [query]).map((part) => scope.refusal(beginningOf(part))).at(-1);
       return refusal === undefined ? Reflect.apply(send, query, parameters) : query.reject(refusal);
     },
   });

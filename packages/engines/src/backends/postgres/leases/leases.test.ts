@@ -9,7 +9,7 @@ function heapBytes(): number {
   return process.memoryUsage().heapUsed;
 }
 
-test('a name that is remembered does not keep the text that it was cut out of', async () => {
+test('a cached name does not retain the string that it was sliced from', async () => {
   await using shared = postgres({ query: async () => ({ rows: [{ token: '1' }], rowCount: 1 }) } as PostgresClient);
   const before = heapBytes();
   for (let i = 0; i < 100; i++) await shared.lock(`${i}`.padEnd(1_000_000, 'x').slice(0, 40)).run(() => {});

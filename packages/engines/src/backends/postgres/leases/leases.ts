@@ -12,11 +12,11 @@ import { stateOf } from '../../../runtime/process/shared-state.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
 import { describeExhaustion, has, saturatingRequests } from '../../sql/pool.ts';
-import { LOOK_AT, UNUSED_MS, UnusedNames } from '../../sql/unused-names.ts';
+import { SCAN_NAMES, UNUSED_MS, UnusedNames } from '../../sql/unused-names.ts';
 import { type PostgresClient, type Query, queryOf, type Row } from '../client.ts';
 import { isInTransaction, queryWithin } from '../driver/in-transaction.ts';
 import { isConcurrentUpdate, isUnknownStatement } from '../errors.ts';
-import { beginning } from '../expressions.ts';
+import { prefixCondition } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 import { PollerCourtesy } from './poller-courtesy.ts';
 import { PoolListener } from './pool-listener.ts';
@@ -200,7 +200,7 @@ export class PostgresLeases implements LeaseStore {
   }
 
   async held(prefix: string): Promise<readonly HeldLease[]> {
-    const [hasPrefix, bounds] = beginning('name', prefix);
+    const [hasPrefix, bounds] = prefixCondition('name', prefix);
     const rows = await this.#query(`${this.#sql.held} and ${hasPrefix} order by name`, bounds);
     return rows.map((row) => ({
       name: row['name'] as string,
@@ -227,7 +227,7 @@ export class PostgresLeases implements LeaseStore {
   }
 
   async #removeUnused(after: string): Promise<string | undefined> {
-    const [row] = await this.#query(this.#sql.removeUnused, [after, LOOK_AT, UNUSED_MS]);
+    const [row] = await this.#query(this.#sql.removeUnused, [after, SCAN_NAMES, UNUSED_MS]);
     await this.#queue?.removeExpired();
     return row?.['last'] as string | undefined;
   }

@@ -7,7 +7,7 @@
  * - The guard's `for key share` blocks `for update`, but not renewals and releases, which change no key.
  * - `clock_timestamp()` is used because `now()` does not advance within a transaction.
  */
-import { END, GROWN, LEFT } from '../expressions.ts';
+import { MS_UNTIL, NEXT_VERSION, TIME_AFTER } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 
 /** The name of the row whose token is the lower bound for new names. It is too long for a lock, and has no owner. */
@@ -22,18 +22,18 @@ const FLOOR = `repeat('floor ', 101)`;
 export const acquireStatement = ({ lease }: Tables, more: string = ''): string => `with free as (
   select name from ${lease} where name = $1 and (until < clock_timestamp() or owner = $2) for update skip locked
 ), taken as (
-  update ${lease} l set owner = $2, until = ${END('$3')},
-    token = case when l.owner = $2 and l.until >= clock_timestamp() then l.token else ${GROWN('l.token')} end
+  update ${lease} l set owner = $2, until = ${TIME_AFTER('$3')},
+    token = case when l.owner = $2 and l.until >= clock_timestamp() then l.token else ${NEXT_VERSION('l.token')} end
   from free where l.name = free.name returning l.token
 ), born as (
   insert into ${lease} (name, owner, token, until)
-  select $1, $2, ${GROWN(`coalesce((select token from ${lease} where name = ${FLOOR}), 0)`)}, ${END('$3')}
+  select $1, $2, ${NEXT_VERSION(`coalesce((select token from ${lease} where name = ${FLOOR}), 0)`)}, ${TIME_AFTER('$3')}
   where not exists (select from ${lease} where name = $1) on conflict (name) do nothing returning token
 )${more}
 select token::text as token, null::float8 as wait, null as holder, false as is_new from taken
 union all select token::text, null, null, true from born
 union all
-select null, ${LEFT('until')}, token::text, false
+select null, ${MS_UNTIL('until')}, token::text, false
 from ${lease} where name = $1 and not exists (select from taken)`;
 
 export type LeaseStatements = Readonly<
@@ -41,18 +41,18 @@ export type LeaseStatements = Readonly<
 >;
 
 export function leaseStatements(tables: Tables): LeaseStatements {
-  const { lease, forgetful } = tables;
-  const oldestToken = `(extract(epoch from ${END('-$3')}) * 1e6)::bigint`;
+  const { lease, asyncCommit } = tables;
+  const oldestToken = `(extract(epoch from ${TIME_AFTER('-$3')}) * 1e6)::bigint`;
   return {
     acquire: acquireStatement(tables),
     // For a free name that already has a row. It takes half the time, most of which is planning.
-    acquireKnown: `update ${lease} set owner = $2, until = ${END('$3')}, token = ${GROWN('token')}
+    acquireKnown: `update ${lease} set owner = $2, until = ${TIME_AFTER('$3')}, token = ${NEXT_VERSION('token')}
 where name = (select name from ${lease} where name = $1 and until < clock_timestamp() for update skip locked) returning token::text as token`,
-    renew: `update ${lease} set until = ${END('$3')}
+    renew: `update ${lease} set until = ${TIME_AFTER('$3')}
 where name = $1 and token = $2::bigint and owner is not null and until > clock_timestamp() returning 1 as done`,
     // It need not wait for the disk. The next acquisition does, and if a crash loses the release, the lease expires.
     release: `update ${lease} set until = '-infinity', owner = null where name = $1 and owner = $2
-returning ${forgetful} as done`,
+returning ${asyncCommit} as done`,
     // A token is the time of the grant in microseconds.
     held: `select name, token::text as token, token / 1000.0 as since,
   extract(epoch from until - clock_timestamp())::float8 * 1000 as left_ms
@@ -63,10 +63,10 @@ from ${lease} where owner is not null and until > clock_timestamp()`,
   select name from ${lease} where name > $1 order by name limit $2::int
 ), floor as (
   insert into ${lease} as l (name, token) values (${FLOOR}, ${oldestToken}) on conflict (name) do update set token = greatest(l.token, excluded.token)
-  returning ${forgetful}
+  returning ${asyncCommit}
 ), due as (
   select name from ${lease} where name in (select name from looked) and name <> ${FLOOR} and token < ${oldestToken}
-    and until < ${END('-$3')} for update skip locked
+    and until < ${TIME_AFTER('-$3')} for update skip locked
 ), gone as (delete from ${lease} where name in (select name from due))
 select max(name) as last from looked having count(*) = $2::int`,
   };

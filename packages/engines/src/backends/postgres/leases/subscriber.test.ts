@@ -20,7 +20,7 @@ class Connection extends EventEmitter {
 
 const { signal } = new AbortController();
 
-test('a connection that cannot listen is ended when the next one is there, which is not taken for ended', async () => {
+test('a connection that cannot listen is ended when it is replaced, without affecting its replacement', async () => {
   const made = [new Connection(), new Connection()];
   made[0]!.query = () => Promise.reject(new Error('cannot execute LISTEN during recovery'));
   const next = [...made];
@@ -31,7 +31,7 @@ test('a connection that cannot listen is ended when the next one is there, which
   expect([made.map(({ isOpen }) => isOpen), turns.isLive]).toEqual([[false, true], true]);
 });
 
-test('a connection that is made while everything is being closed is ended', async () => {
+test('a connection that is created during close is ended', async () => {
   const made = new Connection();
   const own = owning(async () => made)!;
   const connecting = own.connect();
@@ -40,19 +40,19 @@ test('a connection that is made while everything is being closed is ended', asyn
   expect([made.isOpen, made.unref.mock.calls.length]).toEqual([false, 1]);
 });
 
-test('what the application has connected itself stays its own', () => {
+test('a subscriber that the application has connected is not owned', () => {
   const postgresJs = Object.assign(() => new Connection(), { listen: async () => {} });
   expect([owning(new Connection()), owning(postgresJs)]).toEqual([undefined, undefined]);
 });
 
-test('engines that come and go on one subscriber leave one listener, on one channel', () => {
+test('coordinators that share a subscriber leave one listener, on one channel', () => {
   const made = new Connection();
   const all = [1, 2, 3].map(() => listenerOn(made, processEnv(), new Warnings()));
   for (const { subscription: turns } of all) void turns.of('a', signal).next();
   expect([made.listenerCount('notification'), new Set(all.map(({ channel }) => channel)).size]).toEqual([1, 1]);
 });
 
-test('a client that a function has only made is connected, and may break at once', async () => {
+test('an unconnected client from a function is connected, and may fail immediately', async () => {
   const made = Object.assign(new Connection(), { _connecting: false, _connected: false });
   const connect = vi.fn(async () => made.emit('error', new Error('terminating connection')));
   const ended = vi.fn();
@@ -60,7 +60,7 @@ test('a client that a function has only made is connected, and may break at once
   expect([connect.mock.calls.length, ended.mock.calls.length]).toEqual([1, 1]);
 });
 
-test('a subscriber that keeps failing is one warning, with the reason', async () => {
+test('a subscriber that keeps failing causes one warning, with the reason', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
   const turns = new ReleaseSubscription(() => Promise.reject(new Error('role "ann" does not exist')));
   const counts: number[] = [];
@@ -72,7 +72,7 @@ test('a subscriber that keeps failing is one warning, with the reason', async ()
   expect(warn).toHaveBeenCalledWith(expect.stringContaining('does not exist'), { code: 'QUORATE_POOL' });
 });
 
-test('one that fails is made twice a second, however many wait', () =>
+test('a failing subscriber is created twice a second, however many callers wait', () =>
   simulated(async (_shared, env) => {
     const make = vi.fn(() => Promise.reject(new Error('role "ann" does not exist')));
     const { subscription: turns } = listenerOn(make, env, new Warnings());
@@ -80,7 +80,7 @@ test('one that fails is made twice a second, however many wait', () =>
     expect(make).toHaveBeenCalledTimes(4);
   }));
 
-test('one whose stream has no unref is ended all the same, and one of a pool is left to that', async () => {
+test('a client without unref is still ended, and a pooled one is discarded through its pool', async () => {
   const [own, lent] = [new Connection(), Object.assign(new Connection(), { release: vi.fn() })];
   own.unref.mockImplementation(() => {
     throw new TypeError('this.stream.unref is not a function');

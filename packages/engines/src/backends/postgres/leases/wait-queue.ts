@@ -11,7 +11,7 @@ import { Awaited } from '../../support/contended-leases.ts';
 import { type ReleaseSubscription, TURN_MS } from '../../support/release-subscription.ts';
 import type { Query, Row } from '../client.ts';
 import { isNull } from '../driver/rows.ts';
-import { END, GROWN, LEFT } from '../expressions.ts';
+import { MS_UNTIL, NEXT_VERSION, TIME_AFTER } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 import { acquireStatement } from './statements.ts';
 import type { Listener } from './subscriber.ts';
@@ -19,13 +19,13 @@ import type { Listener } from './subscriber.ts';
 const WAITERS_MAX = 10_000;
 
 const statementsFor = (tables: Tables) => {
-  const { lease, waiting, forgetful } = tables;
+  const { lease, waiting, asyncCommit } = tables;
   return {
     // A refused caller gets a queue position, and keeps it by asking again.
     acquireOrEnqueue: acquireStatement(
       tables,
       `, standing as (
-  insert into ${waiting} (name, attempt, channel, until) select $1, $2, $4, ${END('$3')}
+  insert into ${waiting} (name, attempt, channel, until) select $1, $2, $4, ${TIME_AFTER('$3')}
   where not exists (select from taken) and not exists (select from born)
   on conflict (name, attempt) do update set until = excluded.until
 ), leaving as (delete from ${waiting} where name = $1 and attempt = $2 and exists (select from taken))`,
@@ -34,19 +34,19 @@ const statementsFor = (tables: Tables) => {
     enqueue: `with held as (
   select until, token from ${lease} where name = $1 and owner <> $2 and until > clock_timestamp()
 ), standing as (
-  insert into ${waiting} (name, attempt, channel, until) select $1, $2, $4, ${END('$3')} from held
+  insert into ${waiting} (name, attempt, channel, until) select $1, $2, $4, ${TIME_AFTER('$3')} from held
   on conflict (name, attempt) do update set until = excluded.until
 )
-select ${LEFT('until')} as wait, token::text as holder,
+select ${MS_UNTIL('until')} as wait, token::text as holder,
   exists (select from ${waiting} where name = $1 and attempt <> $2 and until > clock_timestamp()) as behind from held`,
     // Reads only. `lasts` is false if the queue position needs a refresh, and null if it is gone.
-    poll: `select ${LEFT('until')} as wait, token::text as holder,
-  (select until > ${END('$3 / 2')} from ${waiting} where name = $1 and attempt = $2) as lasts
+    poll: `select ${MS_UNTIL('until')} as wait, token::text as holder,
+  (select until > ${TIME_AFTER('$3 / 2')} from ${waiting} where name = $1 and attempt = $2) as lasts
 from ${lease} where name = $1 and owner <> $2 and until > clock_timestamp()`,
-    accept: `update ${lease} set until = ${END('$3')}
+    accept: `update ${lease} set until = ${TIME_AFTER('$3')}
 where name = $1 and owner = $2 and until > clock_timestamp() returning token::text as token`,
     release: `update ${lease} set until = '-infinity', owner = null where name = $1 and owner = $2
-returning ${forgetful}, exists (select from ${waiting} where name = $1) as awaited`,
+returning ${asyncCommit}, exists (select from ${waiting} where name = $1) as awaited`,
     // While a guarded transaction has the row locked, `free` is empty, and the lease is released but not handed over.
     handOver: `with free as (
   select from ${lease} where name = $1 and (owner = $2 or until < clock_timestamp()) for update skip locked
@@ -55,10 +55,10 @@ returning ${forgetful}, exists (select from ${waiting} where name = $1) as await
     select attempt from ${waiting} where name = $1 and attempt <> $2 and until > clock_timestamp() and exists (select from free)
     order by since limit 1 for update skip locked) returning attempt, channel
 )
-update ${lease} set owner = (select attempt from next), until = coalesce((select ${END('$3')} from next), '-infinity'),
-  token = case when exists (select from next) then ${GROWN('token')} else token end
+update ${lease} set owner = (select attempt from next), until = coalesce((select ${TIME_AFTER('$3')} from next), '-infinity'),
+  token = case when exists (select from next) then ${NEXT_VERSION('token')} else token end
 where name = $1 and (owner = $2 or exists (select from next))
-returning owner is not null as passed, ${forgetful}, (select pg_notify(channel, attempt)::text from next)`,
+returning owner is not null as passed, ${asyncCommit}, (select pg_notify(channel, attempt)::text from next)`,
     leave: `delete from ${waiting} where name = $1 and attempt = $2 returning 1`,
     removeExpired: `delete from ${waiting} where (name, attempt) in (
   select name, attempt from ${waiting} where until < clock_timestamp() for update skip locked)`,
