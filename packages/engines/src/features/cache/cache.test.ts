@@ -1,40 +1,41 @@
-import type { Env } from '@quorate/env';
+import { type Env } from '@quorate/env';
 import { WallTime } from '@quorate/patterns/base';
 import { describe, expect, test } from 'vitest';
+import { simulated } from '../../api/simulated.fixture.ts';
 import { MemoryBackend, memory } from '../../backends/memory/index.ts';
 import { Coordinator } from '../../coordinator.ts';
-import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { simulated } from './instances.fixture.ts';
 import { cacheInTrouble } from './stampede.fixture.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { withInstances } from './instances.fixture.ts';
 
 describe('a cache', () => {
-  test('keeps nobody waiting for a fresh value that was read before its lease had its full time', () =>
-    simulated(0, async (env) => {
-      const engine = new MemoryBackend(env);
-      const renew = engine.leases.renew.bind(engine.leases);
-      engine.leases.renew = (...lease) => sleep(env, 100).then(() => renew(...lease));
-      const [a, b] = [1, 2].map((n) => new Coordinator(engine, env).cache('c', () => n, { freshMs: 18_000 }));
+  test('serves a fresh value immediately that it first read before the lease had its full duration', () =>
+    withInstances(0, async (env) => {
+      const backend = new MemoryBackend(env);
+      const renew = backend.leases.renew.bind(backend.leases);
+      backend.leases.renew = (...lease) => sleep(env, 100).then(() => renew(...lease));
+      const [a, b] = [1, 2].map((n) => new Coordinator(backend, env).cache('c', () => n, { freshMs: 18_000 }));
       await Promise.all([a!.get('a'), sleep(env, 50).then(() => b!.get('a'))]);
       await sleep(env, 11_000);
       const askedAt = env.clock.monotonic();
       expect([await b!.get('a'), env.clock.monotonic() - askedAt < 100]).toEqual([1, true]);
     }));
 
-  test('fetches anew what was kept while the engine’s clock was ahead', () =>
-    simulated(0, async (env) => {
+  test("reloads a value that was stored while the server's clock was ahead", () =>
+    withInstances(0, async (env) => {
       let aheadMs = 3_600_000;
       const [wall, monotonic] = [() => env.clock.wall() + aheadMs, () => env.clock.monotonic() + aheadMs];
-      const engine = new MemoryBackend({ ...env, clock: { wall, monotonic } as Env['clock'] });
-      const get = (value: string) => new Coordinator(engine, env).cache('c', () => value, { freshMs: 500 }).get('a');
+      const backend = new MemoryBackend({ ...env, clock: { wall, monotonic } as Env['clock'] });
+      const get = (value: string) => new Coordinator(backend, env).cache('c', () => value, { freshMs: 500 }).get('a');
       expect(await get('old')).toBe('old');
       await sleep(env, 100);
       aheadMs = 0;
       expect([await get('new'), await get('newer')]).toEqual(['new', 'new']);
     }));
 
-  test('refreshes behind outside the lock of who asked, but refuses a load that would wait for its caller', () =>
-    simulated(1, async (env, { shared }) => {
+  test("refreshes in the background outside the caller's lock, but refuses a load that would wait for its caller", () =>
+    withInstances(1, async (env, { shared }) => {
       const lock = shared.lock('k');
       let loads = 0;
       const cache = shared.cache('c', () => lock.run(() => ++loads), { freshMs: 1000, staleMs: 60_000 });
@@ -49,8 +50,8 @@ describe('a cache', () => {
       expect(loads).toBe(2);
     }));
 
-  test('gives no value that is older than its own freshMs, though that was longer when the value was fetched', () =>
-    simulated(2, async (env, before, after) => {
+  test('serves no value older than its own freshMs, even if that was longer when the value was loaded', () =>
+    withInstances(2, async (env, before, after) => {
       let count = 0;
       await before.shared.cache('rates', () => ++count, { freshMs: 86_400_000 }).get('EUR');
       const rates = after.shared.cache('rates', () => ++count, { freshMs: 1000 });
@@ -60,24 +61,24 @@ describe('a cache', () => {
       expect(await rates.get('EUR')).toBe(2);
     }));
 
-  test('stays fresh for all though the connection breaks once while it says for how long', () =>
-    simulated(0, async (env) => {
-      const engine = new MemoryBackend(env);
-      const { leases } = engine;
+  test('keeps a value fresh for all instances if the connection breaks once while the lease is extended', () =>
+    withInstances(0, async (env) => {
+      const backend = new MemoryBackend(env);
+      const { leases } = backend;
       const renew = leases.renew.bind(leases);
       leases.renew = () => {
         leases.renew = renew;
         return Promise.reject(new EngineError('unavailable', 'the connection broke'));
       };
       let loads = 0;
-      const get = () => new Coordinator(engine, env).cache('x', () => ++loads, { freshMs: 60_000 }).get('a');
+      const get = () => new Coordinator(backend, env).cache('x', () => ++loads, { freshMs: 60_000 }).get('a');
       await get();
       await sleep(env, 30_000);
       expect([await get(), await sleep(env, 100), loads]).toEqual([1, undefined, 1]);
     }));
 
-  test('tells its load to stop at close, and another instance that waits for the value fetches it at once', () =>
-    simulated(2, async (env, leaving, staying) => {
+  test('aborts its load at close, and a waiting instance takes over immediately', () =>
+    withInstances(2, async (env, leaving, staying) => {
       const errors: unknown[] = [];
       const options = { freshMs: 1000, onError: (_key: string, error: unknown) => void errors.push(error) };
       const untilTold = (_key: string, { signal }: { signal: AbortSignal }): Promise<string> =>
@@ -94,8 +95,8 @@ describe('a cache', () => {
       expect(errors).toEqual([]);
     }));
 
-  test('keeps nobody waiting for a load that begins after close', () =>
-    simulated(2, async (env, leaving, staying) => {
+  test('does not make others wait for a load that starts after close', () =>
+    withInstances(2, async (env, leaving, staying) => {
       const options = { freshMs: 1000 };
       void Promise.allSettled([leaving.shared.cache('rates', () => sleep(env, 20_000), options).get('EUR')]);
       await leaving.shared.close();
@@ -105,8 +106,8 @@ describe('a cache', () => {
       expect(env.clock.monotonic() - askedAt).toBeLessThan(300);
     }));
 
-  test('still answers who finishes its work while everything is closed', () =>
-    simulated(1, async (env, { shared }) => {
+  test('still serves work that is finishing after close', () =>
+    withInstances(1, async (env, { shared }) => {
       const load = (_key: string, { signal }: { signal: AbortSignal }) => sleep(env, 500).then(() => signal.aborted);
       const cache = shared.cache('told', load, { freshMs: 1000 });
       const before = cache.get('before');
@@ -115,8 +116,8 @@ describe('a cache', () => {
       expect([await before, await cache.get('after')]).toEqual([true, false]);
     }));
 
-  test('is filled once for all instances, and refreshed by one of them while all go on with the old value', () =>
-    simulated(5, async (env, ...instances) => {
+  test('is filled once for all instances, and refreshed by one while all serve the stale value', () =>
+    withInstances(5, async (env, ...instances) => {
       let loads = 0;
       const load = async (key: string): Promise<string> => {
         loads += 1;
@@ -141,8 +142,8 @@ describe('a cache', () => {
       expect(before - startedAt).toBeGreaterThan(12_000);
     }));
 
-  test('is shared also when it is fresh for longer than a lease may last, as on Consul', () =>
-    simulated(1, async (env, { shared }) => {
+  test('shares a value that is fresh for longer than a lease can last, as on Consul', () =>
+    withInstances(1, async (env, { shared }) => {
       const { leases } = shared.backend;
       Object.assign(leases, { isTimeFixed: true });
       leases.renew = () => Promise.reject(new EngineError('unsupported', 'its time is fixed'));
@@ -153,8 +154,8 @@ describe('a cache', () => {
       expect([values, loads]).toEqual([[1, 1], 1]);
     }));
 
-  test('is fetched once where leases have a fixed time that is shorter than the load, and holds none afterwards', () =>
-    simulated(1, async (env, { shared }) => {
+  test('loads once if leases have a fixed duration shorter than the load, and holds no lease afterwards', () =>
+    withInstances(1, async (env, { shared }) => {
       Object.assign(shared.backend.leases, { isTimeFixed: true });
       let loads = 0;
       const load = (): Promise<number> => sleep(env, 45_000).then(() => ++loads);
@@ -166,8 +167,8 @@ describe('a cache', () => {
       expect(await get()).toBe(2);
     }));
 
-  test('keeps nobody waiting for a value that could not be stored', () =>
-    simulated(1, async (env, { shared }) => {
+  test('does not make others wait for a value that could not be stored', () =>
+    withInstances(1, async (env, { shared }) => {
       const { records } = shared.backend;
       const put = records.put.bind(records);
       records.put = () => {
@@ -178,7 +179,7 @@ describe('a cache', () => {
       const [release, backAt] = [leases.release.bind(leases), env.clock.monotonic() + 100];
       leases.release = (name, attempt) =>
         env.clock.monotonic() < backAt
-          ? Promise.reject(new EngineError('unavailable', 'away'))
+          ? Promise.reject(new EngineError('unavailable', 'unreachable'))
           : release(name, attempt);
       const get = () => shared.cache('x', () => 1, { freshMs: 60_000 }).get('a');
       await get();
@@ -187,8 +188,8 @@ describe('a cache', () => {
       expect(env.clock.monotonic() - since).toBeLessThan(500);
     }));
 
-  test('answers all, though it is forgotten faster than it can be fetched', () =>
-    simulated(10, async (env, ...instances) => {
+  test('serves every caller even if the key is invalidated faster than it can be loaded', () =>
+    withInstances(10, async (env, ...instances) => {
       const load = (): Promise<number> => sleep(env, 3000).then(() => 1);
       const caches = instances.map(({ shared }) => shared.cache('x', load, { freshMs: 60_000 }));
       const other = instances[0]!.shared.cache('x', load, { freshMs: 60_000 });
@@ -197,14 +198,14 @@ describe('a cache', () => {
       expect(await values).toEqual(Array(10).fill(1));
     }));
 
-  test('says that it is its source which takes too long, not the engine', () =>
-    simulated(1, async (_env, { shared }) => {
+  test('blames a timeout on the loader, not on the backend', () =>
+    withInstances(1, async (_env, { shared }) => {
       const cache = shared.cache('x', () => new Promise(() => {}), { freshMs: 1000, loadMs: 200 });
       await expect(cache.get('a')).rejects.toThrow('no response within 200 ms: the loader exceeded loadMs');
     }));
 
-  test('is as fresh where the clock is wrong', () =>
-    simulated(1, async (env, { shared }) => {
+  test('measures freshness correctly on an instance with a wrong clock', () =>
+    withInstances(1, async (env, { shared }) => {
       let loads = 0;
       const load = async (): Promise<number> => ++loads;
       const at = (aheadMs: number) => {
@@ -219,8 +220,8 @@ describe('a cache', () => {
       expect(await slow.get('a')).toBe(2);
     }));
 
-  test('an instance that has just started gets the old value while another fetches', () =>
-    simulated(2, async (env, first, second) => {
+  test('serves the stale value on a new instance while another refreshes it', () =>
+    withInstances(2, async (env, first, second) => {
       const load = async (): Promise<number> => {
         await sleep(env, 500);
         return env.clock.monotonic();
@@ -233,8 +234,8 @@ describe('a cache', () => {
       expect(env.clock.monotonic()).toBe(before);
     }));
 
-  test('that there is no such thing is kept like any other answer', () =>
-    simulated(2, async (_env, ...instances) => {
+  test('caches undefined like any other value', () =>
+    withInstances(2, async (_env, ...instances) => {
       let loads = 0;
       const load = async (): Promise<undefined> => {
         loads += 1;
@@ -243,8 +244,8 @@ describe('a cache', () => {
       expect([await caches[0]!.get('x'), await caches[1]!.get('x'), loads]).toEqual([undefined, undefined, 1]);
     }));
 
-  test('what somebody has written by hand is no value, and a listener that fails harms nobody', () =>
-    simulated(1, async (_env, first) => {
+  test('ignores a malformed record, and survives a failing onError', () =>
+    withInstances(1, async (_env, first) => {
       const { shared } = first!;
       await shared.backend.records.put('cache/a/x', new TextEncoder().encode('by hand'), 0n);
       const onError = (): Promise<never> => Promise.reject(new Error('broken listener'));
@@ -254,8 +255,8 @@ describe('a cache', () => {
       expect(await cache.get('y')).toBe(1);
     }));
 
-  test('without its engine each instance fetches for itself, and a forgotten key is fetched anew', () =>
-    simulated(2, async (_env, first, second) => {
+  test('loads per instance while the backend is unreachable, and reloads an invalidated key', () =>
+    withInstances(2, async (_env, first, second) => {
       let loads = 0;
       const caches = [first!, second!].map(({ shared }) => shared.cache('a', () => ++loads, { freshMs: 60_000 }));
       first!.link.set('cut');
@@ -265,10 +266,10 @@ describe('a cache', () => {
       expect([await caches[1]!.get('x'), await caches[0]!.get('x')]).toEqual([3, 1]);
     }));
 
-  test.each(['that fetches itself', 'beside the one that fetches'])(
-    'what was being fetched when a key was forgotten is given to nobody who asks afterwards: on an instance %s',
+  test.each(['that loads', 'that does not load'])(
+    'does not serve a load that started before an invalidation to later callers, on the instance %s',
     (where) =>
-      simulated(2, async (env, first, second) => {
+      withInstances(2, async (env, first, second) => {
         let price = 'old';
         let takesMs = 0;
         const load = async (): Promise<string> => {
@@ -278,7 +279,7 @@ describe('a cache', () => {
         };
         const options = { freshMs: 2000, staleMs: 60_000 };
         const [own, other] = [first!, second!].map(({ shared }) => shared.cache('prices', load, options));
-        const forgetting = where === 'that fetches itself' ? own! : other!;
+        const forgetting = where === 'that loads' ? own! : other!;
         for (const known of [false, true]) {
           const key = known ? 'known' : 'new';
           price = 'old';
@@ -295,12 +296,12 @@ describe('a cache', () => {
           await sleep(env, 1000);
           expect(await forgetting.get(key)).toBe('new');
         }
-        expect(await first!.shared.backend.records.list('cache/')).toHaveLength(2);
+        expect(await first!.shared.backend.records.list('cache/prices/')).toHaveLength(2);
       }),
   );
 
-  test('who asks while a key is being forgotten does not keep the old value for those who ask afterwards', () =>
-    simulated(1, async (_env, first) => {
+  test('does not cache the old value for a caller that reads during an invalidation', () =>
+    withInstances(1, async (_env, first) => {
       let price = 'old';
       const cache = first!.shared.cache('prices', () => price, { freshMs: 60_000 });
       await cache.get('tea');
@@ -310,17 +311,17 @@ describe('a cache', () => {
       expect(await cache.get('tea')).toBe('new');
     }));
 
-  test('a key that nobody has fetched leaves nothing behind when it is forgotten', () =>
-    simulated(1, async (_env, first) => {
+  test('leaves no entry or lease behind when an unused key is invalidated', () =>
+    withInstances(1, async (_env, first) => {
       const { shared } = first!;
       await shared.cache('a', () => 1, { freshMs: 1000 }).invalidate('x');
-      expect([await shared.backend.records.list(''), await shared.backend.leases.held!('')]).toEqual([[], []]);
+      expect([await shared.backend.records.list('cache/a/'), await shared.backend.leases.held!('')]).toEqual([[], []]);
     }));
 
   test.each([100, 500, 10_000])(
-    'an old value does not become fresh by the failure of its source, which may take %i ms',
+    'does not treat a stale value as fresh after a failed load, with a loadMs of %i',
     (loadMs) =>
-      simulated(2, async (env, ...instances) => {
+      withInstances(2, async (env, ...instances) => {
         let isDown = false;
         const load = (): string => {
           if (isDown) throw new Error('down');
@@ -334,8 +335,8 @@ describe('a cache', () => {
       }),
   );
 
-  test('an old value does not become fresh because another instance gives its source more time', () =>
-    simulated(2, async (env, first, second) => {
+  test('does not treat a stale value as fresh because another instance has a longer loadMs', () =>
+    withInstances(2, async (env, first, second) => {
       let loads = 0;
       const load = async (): Promise<number> => {
         await sleep(env, 300);
@@ -350,11 +351,11 @@ describe('a cache', () => {
       expect([await fast.get('x'), await fetching]).toEqual([2, 2]);
     }));
 
-  test('whatever stands still, dies or is lost: no stampede', async () => {
+  test('causes no stampede under pauses, crashes and lost requests', async () => {
     for (let seed = 1n; seed <= 10n; seed++) await cacheInTrouble(seed);
   });
 
-  test('bad arguments are refused by their names', async () => {
+  test('names the argument that is invalid', async () => {
     const shared = memory();
     expect(() => shared.cache('a/b', () => 1, { freshMs: 1 })).toThrow('name must not contain "/"');
     expect(() => shared.cache('a', () => 1, {} as never)).toThrow('freshMs must be a number > 0');
@@ -367,7 +368,7 @@ describe('a cache', () => {
   });
 });
 
-test('a key that does not say as text what it is, is refused', async () => {
+test('a key without a distinct text form is refused', async () => {
   const cache = memory().cache('c', (key) => `${key}`, { freshMs: 1000 });
   for (const key of [{ user: 1 }, [{ user: 1 }], new Date(0), 'a\0b'] as unknown as string[]) {
     await expect(cache.get(key)).rejects.toMatchObject({ code: 'invalid-argument' });
@@ -375,3 +376,76 @@ test('a key that does not say as text what it is, is refused', async () => {
   }
   expect(await cache.get(7 as unknown as string)).toBe('7');
 });
+
+
+const TIMES = { freshMs: 500, staleMs: 600_000 };
+
+test.each([0, 50])('an instance that finds a stale value caches its background refresh, which takes %i ms', (ms) =>
+  withInstances(2, async (env, first, second) => {
+    let version = 0;
+    const load = async () => (ms === 0 ? ++version : sleep(env, ms).then(() => ++version));
+    await first!.shared.cache('rates', load, TIMES).get('EUR');
+    const rates = second!.shared.cache('rates', load, TIMES);
+    for (const expected of [1, 2, 3]) {
+      await sleep(env, 2000);
+      expect(await rates.get('EUR')).toBe(expected);
+    }
+  }),
+);
+
+test('the result of a background refresh is discarded if the key was invalidated meanwhile', () =>
+  withInstances(2, async (env, first, second) => {
+    let version = 0;
+    const load = () => sleep(env, 500).then(() => ++version);
+    await first!.shared.cache('rates', load, TIMES).get('EUR');
+    await sleep(env, 2000);
+    const rates = second!.shared.cache('rates', load, TIMES);
+    expect(await rates.get('EUR')).toBe(1);
+    await rates.invalidate('EUR');
+    await sleep(env, 700);
+    expect(await rates.get('EUR')).toBe(3);
+  }));
+
+test('a background refresh after a failure is cached, even if the stale value was served again meanwhile', () =>
+  withInstances(2, async (env, first, second) => {
+    let version = 0;
+    const load = () => sleep(env, 200).then(() => (++version === 2 ? Promise.reject(new Error('503')) : version));
+    const [early, late] = [first, second].map((each) =>
+      each!.shared.cache('rates', load, { ...TIMES, staleIfErrorMs: 600_000 }),
+    );
+    for (const [rates, pauseMs] of [
+      [early, 3000],
+      [early, 3000],
+      [late, 50],
+      [late, 3000],
+    ] as const) {
+      expect(await rates!.get('EUR')).toBe(1);
+      await sleep(env, pauseMs);
+    }
+    expect(await late!.get('EUR')).toBe(3);
+  }));
+
+
+test.each([1, 50])('every caller gets a value that takes a second to load and is fresh for %i ms', (freshMs) =>
+  simulated(async (shared, env) => {
+    const random = env.random.stream('loads');
+    const load = (): Promise<string> => sleep(env, 900 + random.below(300)).then(() => 'rate');
+    const instances = [1, 2, 3, 4, 5].map(async () => {
+      const cache = shared.cache('rates', load, { freshMs, loadMs: 2000 });
+      for (let i = 0; i < 100; i++)
+        expect(await sleep(env, 1 + random.below(20)).then(() => cache.get('a'))).toBe('rate');
+    });
+    await Promise.all(instances);
+  }),
+);
+
+test('instances that have waited for a value accept it, even if it is fresh for only a millisecond', () =>
+  simulated(async (_shared, env, backend) => {
+    let loads = 0;
+    const load = (): Promise<number> => sleep(env, 500).then(() => ++loads);
+    const caches = [1, 2, 3, 4].map(() => new Coordinator(backend, env).cache('rates', load, { freshMs: 1 }));
+    for (const round of [1, 2]) {
+      const got = caches.map((cache, i) => sleep(env, 10 + 23 * i).then(() => cache.get('a')));
+      expect(await Promise.all(got)).toEqual(Array(4).fill(round));
+    }
+  }));

@@ -9,8 +9,8 @@ export interface Instance {
   readonly link: PortLink;
 }
 
-/** Several instances around one engine, simulated in one process. */
-export async function simulated(
+/** Simulates several instances on one backend. */
+export async function withInstances(
   count: number,
   run: (env: Env, ...instances: Instance[]) => Promise<void>,
 ): Promise<void> {

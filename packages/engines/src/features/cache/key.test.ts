@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 
-test('an address that is changed is another key', () =>
+test('a URL that is modified after the call is a different key', () =>
   simulated(async (shared) => {
     const pages = shared.cache('c', (key) => (key as unknown as URL).search, { freshMs: 60_000 });
     const url = new URL('http://127.0.0.1/');
@@ -18,7 +18,7 @@ test('a number is the same key as its text', () =>
     expect(await users.get(7 as never)).toBe(2);
   }));
 
-test('lists that differ are different keys', () =>
+test('different arrays are different keys', () =>
   simulated(async (shared) => {
     const cache = shared.cache('c', (key) => JSON.stringify(key), { freshMs: 60_000 });
     for (const key of [['a', 'b,c'], ['a,b', 'c'], [['a', 'b'], 'c'], [new Date(1)], [new Date(2)]])

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import { troubledWorld } from '../../backends/memory/faulty-world.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
 
-/** Readers in all processes, and few loads. */
+/** Checks that readers in all processes cause only a few loads. */
 export async function cacheInTrouble(seed: bigint): Promise<void> {
   let [loads, answers] = [0, 0];
   await troubledWorld({
@@ -27,7 +27,7 @@ export async function cacheInTrouble(seed: bigint): Promise<void> {
     },
     until: () => true,
   });
-  // Once in two seconds, and once more for each question to the engine that was lost.
+  // One load every two seconds, and one more for each lost request.
   const what = `seed ${seed}: ${loads} loads, ${answers} answers`;
   expect([loads > 15, loads < 100, answers > 1000], what).toEqual([true, true, true]);
 }

@@ -48,7 +48,6 @@ test('a result with such a part raises one warning, because the work has been do
   }
   expect(warn.mock.calls.map(([message]) => String(message).split(',')[0])).toEqual([
     '[0] in the result of a is a Map',
-    'prices in the value loaded for a is a Map',
     'the result of step ask is a Map',
   ]);
 });

@@ -88,12 +88,3 @@ export function checkResult(owner: object, what: string, value: unknown): string
   warnOfLoss(owner, what, value, text);
   return text;
 }
-
-/** Warns if a cache loader returns a fetch `Response`. */
-export function warnOfResponse(owner: object, value: unknown): void {
-  if (kindOf(value) !== 'Response' || warned.has(owner)) return;
-  warned.add(owner);
-  const message =
-    'the cache loader returned a Response, which other instances receive as {}: throw unless it is ok, and return its json()';
-  globalThis.process?.emitWarning?.(message, { code: 'QUORATE_JSON' });
-}

@@ -1,14 +1,15 @@
 import { describe, expect, test } from 'vitest';
-import { Coordinator } from '../../coordinator.ts';
-import type { AcquireRequest } from '../../ports/backend.ts';
-import { sleep } from '../../runtime/async/time.ts';
-import { type Instance, simulated } from './instances.fixture.ts';
+import { Coordinator } from '../../../coordinator.ts';
+import { failureOf } from '../entry.ts';
+import { type AcquireRequest } from '../../../ports/backend.ts';
+import { sleep } from '../../../runtime/async/time.ts';
+import { type Instance, withInstances } from '../instances.fixture.ts';
 
-describe('a cache', () => {
-  test('gives the old value to a new instance for all of staleMs, though its source has failed', () =>
-    simulated(3, async (env, ...instances) => {
+describe('a cache with a failing loader', () => {
+  test('serves the stale value on a new instance for all of staleMs', () =>
+    withInstances(3, async (env, ...instances) => {
       let loads = 0;
-      const load = async (): Promise<string> => (loads++ === 0 ? 'old' : Promise.reject(new Error('away')));
+      const load = async (): Promise<string> => (loads++ === 0 ? 'old' : Promise.reject(new Error('unreachable')));
       for (const { shared } of instances) {
         expect(await shared.cache('c', load, { freshMs: 1000, staleMs: 600_000 }).get('a')).toBe('old');
         await sleep(env, 120_000);
@@ -16,8 +17,8 @@ describe('a cache', () => {
       expect(loads).toBe(3);
     }));
 
-  test('a source that fails is asked once a second for all, and the old value stands in while it may', () =>
-    simulated(3, async (env, ...instances) => {
+  test('calls it once a second for all instances, and serves the stale value within staleIfErrorMs', () =>
+    withInstances(3, async (env, ...instances) => {
       let loads = 0;
       let isDown = false;
       const errors: string[] = [];
@@ -51,9 +52,9 @@ describe('a cache', () => {
     [600_000, 'old'],
     [0, expect.stringContaining('exceeded loadMs')],
   ])(
-    'a source that hangs is asked by one, and with staleIfErrorMs %i all get what that one gets',
+    'calls it on one instance if it hangs, and with staleIfErrorMs %i all get the same outcome',
     (staleIfErrorMs, expected) =>
-      simulated(6, async (env, ...instances) => {
+      withInstances(6, async (env, ...instances) => {
         const options = { freshMs: 100, staleIfErrorMs, loadMs: 2000 };
         await instances[0]!.shared.cache('a', () => 'old', options).get('x');
         await sleep(env, 300);
@@ -69,8 +70,8 @@ describe('a cache', () => {
       }),
   );
 
-  test('an old value stands in for no longer because its source takes long to fail', () =>
-    simulated(1, async (env, first) => {
+  test('does not serve a stale value for longer because the loader is slow to fail', () =>
+    withInstances(1, async (env, first) => {
       let isDown = false;
       const load = async (): Promise<string> => {
         if (!isDown) return 'old';
@@ -80,15 +81,15 @@ describe('a cache', () => {
       const cache = first!.shared.cache('a', load, { freshMs: 1000, staleMs: 5000, staleIfErrorMs: 5000 });
       await cache.get('x');
       isDown = true;
-      // Fetched behind the old value, which is 6 seconds old when that fails.
+      // This starts a background refresh. The stale value is 6 seconds old when that fails.
       await sleep(env, 2900);
       expect(await cache.get('x')).toBe('old');
       await sleep(env, 4100);
       await expect(cache.get('x')).rejects.toThrow('down');
     }));
 
-  test('a source that is down keeps nobody waiting for longer than until it is asked the next time, on whichever instance', () =>
-    simulated(8, async (env, ...instances) => {
+  test('makes no instance wait for longer than until the next attempt', () =>
+    withInstances(8, async (env, ...instances) => {
       let loads = 0;
       const load = (): never => {
         loads += 1;
@@ -109,17 +110,17 @@ describe('a cache', () => {
       expect(loads).toBeLessThan(30);
     }));
 
-  test('a source that has failed is asked again as soon on an engine whose leases cannot be made shorter', () =>
-    simulated(1, async (env, first) => {
-      const engine = first!.shared.backend;
-      const { leases } = engine;
+  test('retries it just as soon on a backend whose leases cannot be shortened', () =>
+    withInstances(1, async (env, first) => {
+      const backend = first!.shared.backend;
+      const { leases } = backend;
       const long = {
         acquire: (request: AcquireRequest) => leases.acquire({ ...request, ttlMs: Math.max(request.ttlMs, 10_000) }),
         renew: async () => true,
         release: (name: string, attempt: string) => leases.release(name, attempt),
       };
-      const guarantees = { ...engine.guarantees, ttlMinMs: 10_000 };
-      const shared = new Coordinator({ ...engine, guarantees, leases: long }, env);
+      const guarantees = { ...backend.guarantees, ttlMinMs: 10_000 };
+      const shared = new Coordinator({ ...backend, guarantees, leases: long }, env);
       let isDown = true;
       const load = (): string => {
         if (isDown) throw new Error('down');
@@ -137,8 +138,8 @@ describe('a cache', () => {
 test.each([
   [500, { message: 'no such rate', status: 404 }],
   [5000, { code: 'timed-out', retryable: true }],
-])('who has waited in another instance for a load of %d ms can tell its error as well', (ms, marks) =>
-  simulated(2, async (env, ...instances) => {
+])('an instance that has waited for a load of %d ms receives the fields of its error', (ms, marks) =>
+  withInstances(2, async (env, ...instances) => {
     const error = Object.assign(new Error('no such rate'), { status: 404, code: 1n });
     const load = () => sleep(env, ms).then(() => Promise.reject(error));
     const told = instances.map(async ({ shared }, i) => {
@@ -148,3 +149,9 @@ test.each([
     expect(await Promise.allSettled(told)).toMatchObject([{ reason: marks }, { reason: marks }]);
   }),
 );
+
+
+test('a very long error message is truncated for other instances', () => {
+  expect(failureOf(new Error('x'.repeat(600_000))).message).toHaveLength(20_000);
+  expect(failureOf(new Error(`x${'🎈'.repeat(20_000)}`)).message).toHaveLength(19_999);
+});

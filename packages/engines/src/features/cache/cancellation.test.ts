@@ -1,10 +1,10 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { Coordinator } from '../../coordinator.ts';
+import { type Cache } from './cache.ts';
 import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
-import type { Cache } from './cache.ts';
 
-/** Ten callers in turn, each for 300 ms. */
+/** Makes ten calls in sequence, and aborts each after 300 ms. */
 async function impatiently(env: EngineEnv, cache: Cache<number>): Promise<number[]> {
   const answers: number[] = [];
   for (let i = 0; i < 10; i++) {
@@ -15,11 +15,11 @@ async function impatiently(env: EngineEnv, cache: Cache<number>): Promise<number
   return answers;
 }
 
-test('those who have given up leave one fetch behind, for who still waits at close', () =>
-  simulated(async (shared, env, engine) => {
+test('aborted callers leave one fetch running, which serves a caller that still waits at close', () =>
+  simulated(async (shared, env, backend) => {
     let loads = 0;
     const slow = () => sleep(env, 8000).then(() => 1);
-    const first = new Coordinator(engine, env).cache('c', slow, { freshMs: 60_000 }).get('k');
+    const first = new Coordinator(backend, env).cache('c', slow, { freshMs: 60_000 }).get('k');
     await sleep(env, 10);
     const cache = shared.cache('c', () => ++loads, { freshMs: 60_000 });
     await impatiently(env, cache);
@@ -29,7 +29,7 @@ test('those who have given up leave one fetch behind, for who still waits at clo
     expect([await patient, loads]).toEqual([1, 1]);
   }));
 
-test('without an engine, too, the next gets what was fetched for one who has given up', () =>
+test('after close, the next caller also gets the load that an aborted caller started', () =>
   simulated(async (shared, env) => {
     let loads = 0;
     const cache = shared.cache('c', () => sleep(env, 500).then(() => ++loads), { freshMs: 60_000 });
@@ -37,7 +37,7 @@ test('without an engine, too, the next gets what was fetched for one who has giv
     expect(await impatiently(env, cache)).toEqual([0, ...Array(9).fill(1)]);
   }));
 
-test('a load that aborts itself fails once, for all who wait', () =>
+test('a load that aborts itself fails once, for all waiting callers', () =>
   simulated(async (shared) => {
     const { reason } = AbortSignal.abort();
     const load = vi.fn(() => Promise.reject(reason));
@@ -47,14 +47,14 @@ test('a load that aborts itself fails once, for all who wait', () =>
     expect(load).toHaveBeenCalledOnce();
   }));
 
-test('a refresh that nobody waits for does not begin after close', () =>
-  simulated(async (shared, env, engine) => {
+test('a background refresh does not start after close', () =>
+  simulated(async (shared, env, backend) => {
     const options = { freshMs: 1000, staleMs: 60_000 };
     const load = vi.fn(() => 1);
     const cache = shared.cache('c', load, options);
     await cache.get('k');
     await sleep(env, 1500);
-    await new Coordinator(engine, env).cache('c', () => sleep(env, 5000), options).get('k');
+    await new Coordinator(backend, env).cache('c', () => sleep(env, 5000), options).get('k');
     await cache.get('k');
     await sleep(env, 500);
     await shared.close();
@@ -62,15 +62,15 @@ test('a refresh that nobody waits for does not begin after close', () =>
     expect(load).toHaveBeenCalledTimes(1);
   }));
 
-test('who has waited in vain for others fetches for himself', () =>
-  simulated(async (shared, _env, engine) => {
-    vi.spyOn(engine.leases, 'acquire').mockResolvedValue({ kind: 'busy', retryAfterMs: 100 });
+test('an instance that has waited in vain for another loads the value itself', () =>
+  simulated(async (shared, _env, backend) => {
+    vi.spyOn(backend.leases, 'acquire').mockResolvedValue({ kind: 'busy', retryAfterMs: 100 });
     const onError = vi.fn();
     expect(await shared.cache('users', async () => 'ada', { freshMs: 500, onError }).get('7')).toBe('ada');
     expect(onError).toHaveBeenCalledOnce();
   }));
 
-test('who asks just after close does not get the end of the fetch that this has aborted', () =>
+test('a caller just after close does not get the error of the fetch that close has aborted', () =>
   simulated(async (shared, env) => {
     const load = (_key: string, { signal }: { signal: AbortSignal }) =>
       sleep(env, 500).then(() => (signal.aborted ? Promise.reject(signal.reason) : 'ada'));
@@ -81,7 +81,7 @@ test('who asks just after close does not get the end of the fetch that this has 
     expect([await cache.get('k'), await early]).toEqual(['ada', 'closed']);
   }));
 
-test('who gives up at once does not take the refresh from the others', () =>
+test('a caller that aborts immediately does not cancel the refresh for others', () =>
   simulated(async (shared, env) => {
     let loads = 0;
     const cache = shared.cache('c', () => ++loads, { freshMs: 1000, staleMs: 60_000 });

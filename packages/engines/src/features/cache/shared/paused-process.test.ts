@@ -1,14 +1,14 @@
 import { Instant, WallTime } from '@quorate/patterns/base';
 import { expect, test, vi } from 'vitest';
-import { simulated } from '../../api/simulated.fixture.ts';
-import { memory } from '../../backends/memory/index.ts';
-import { Coordinator } from '../../coordinator.ts';
-import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
-import { encode } from './kept.ts';
+import { simulated } from '../../../api/simulated.fixture.ts';
+import { memory } from '../../../backends/memory/index.ts';
+import { Coordinator } from '../../../coordinator.ts';
+import { bytesOfEntry } from '../entry.ts';
+import { type EngineEnv, sleep } from '../../../runtime/async/time.ts';
 
 const options = { freshMs: 2000, staleMs: 2000, onError() {} };
 
-/** `freeze` lets time pass in which nothing runs. */
+/** `freeze` advances the clock without running anything. */
 function freezing({ clock, timers, random }: EngineEnv) {
   let frozenMs = 0;
   const frozen: EngineEnv = {
@@ -26,7 +26,7 @@ function freezing({ clock, timers, random }: EngineEnv) {
   return { shared, freeze, frozen };
 }
 
-test('a value grows old while its process is frozen in storing it', () =>
+test('a value ages while the process is paused during its write', () =>
   simulated(async (_other, env) => {
     const { shared, freeze } = freezing(env);
     const { records } = shared.backend;
@@ -37,7 +37,7 @@ test('a value grows old while its process is frozen in storing it', () =>
     expect([await cache.get('k'), await cache.get('k')]).toEqual([1, 2]);
   }));
 
-test.each([0, 600_000])('after a freeze nobody joins a refresh whose time is up (%d)', (staleIfErrorMs) =>
+test.each([0, 600_000])('after a pause, no caller joins a refresh that has timed out (%d)', (staleIfErrorMs) =>
   simulated(async (_other, env) => {
     const { shared, freeze } = freezing(env);
     let loads = 0;
@@ -55,7 +55,7 @@ test.each([0, 600_000])('after a freeze nobody joins a refresh whose time is up 
 );
 
 test.each(['loading', 'reading', 'reading the server time'])(
-  'no value is fresh for longer after a freeze in %s',
+  'a pause while %s does not extend the freshness of a value',
   (when) =>
     simulated(async (_other, env) => {
       const { shared, freeze, frozen } = freezing(env);
@@ -72,12 +72,12 @@ test.each(['loading', 'reading', 'reading the server time'])(
           onError() {},
         });
       if (when !== 'loading') await open().get('k');
-      const engine = shared.backend;
-      const [get, now] = [engine.records.get.bind(engine.records), engine.now!.bind(engine)];
+      const backend = shared.backend;
+      const [get, now] = [backend.records.get.bind(backend.records), backend.now!.bind(backend)];
       const stall = (): void => freeze(25_000);
-      if (when === 'reading') vi.spyOn(engine.records, 'get').mockImplementationOnce((key) => get(key).finally(stall));
+      if (when === 'reading') vi.spyOn(backend.records, 'get').mockImplementationOnce((key) => get(key).finally(stall));
       if (when === 'reading the server time')
-        Object.assign(engine, { now: vi.fn(now).mockImplementationOnce(() => now().finally(stall)) });
+        Object.assign(backend, { now: vi.fn(now).mockImplementationOnce(() => now().finally(stall)) });
       const cache = open();
       await cache.get('k');
       expect(await cache.get('k')).toBe(2);
@@ -87,14 +87,14 @@ test.each(['loading', 'reading', 'reading the server time'])(
 test.each([
   ['value', 600_000, {}],
   ['error', 0, { isFailing: true, failure: { name: 'Error', message: 'long ago' } }],
-])('who was frozen while he waited for another is given no old %s', (_what, staleIfErrorMs, kept) =>
+])('a process that was paused while waiting for another does not get an outdated %s', (_what, staleIfErrorMs, kept) =>
   simulated(async (_other, env) => {
     const { shared, freeze } = freezing(env);
     const { leases, records } = shared.backend;
     const acquire = vi.spyOn(leases, 'acquire').mockResolvedValue({ kind: 'busy', retryAfterMs: 100 });
     const given = shared.cache('c', () => 'new', { freshMs: 1000, staleIfErrorMs }).get('k');
     await sleep(env, 500);
-    await records.put('cache/c/k', encode({ value: 'old', at: env.clock.wall(), attempt: 'a', ...kept }), 0n);
+    await records.put('cache/c/k', bytesOfEntry({ value: 'old', at: env.clock.wall(), attempt: 'a', ...kept }), 0n);
     freeze(25_000);
     await sleep(env, 500);
     acquire.mockRestore();
@@ -102,19 +102,19 @@ test.each([
   }),
 );
 
-test('who stands still for good within a forget keeps others from fetching for two seconds, not for loadMs', () =>
-  simulated(async (shared, env, engine) => {
+test('a process that hangs during an invalidation blocks loads for two seconds, not for loadMs', () =>
+  simulated(async (shared, env, backend) => {
     const slow = { ...options, loadMs: 60_000 };
-    const { acquire } = engine.leases;
-    vi.spyOn(engine.leases, 'acquire').mockImplementationOnce((request) =>
-      acquire.call(engine.leases, request).then(() => new Promise(() => {})),
+    const { acquire } = backend.leases;
+    vi.spyOn(backend.leases, 'acquire').mockImplementationOnce((request) =>
+      acquire.call(backend.leases, request).then(() => new Promise(() => {})),
     );
     const failed = expect(shared.cache('c', () => 1, slow).invalidate('k')).rejects.toMatchObject({
       code: 'timed-out',
     });
     await sleep(env, 10);
     const since = env.clock.monotonic();
-    expect(await new Coordinator(engine, env).cache('c', () => 2, slow).get('k')).toBe(2);
+    expect(await new Coordinator(backend, env).cache('c', () => 2, slow).get('k')).toBe(2);
     expect(env.clock.monotonic() - since).toBeLessThan(2500);
     await failed;
   }));

@@ -1,0 +1,42 @@
+import { expect, test, vi } from 'vitest';
+import { simulated } from '../../api/simulated.fixture.ts';
+import { Coordinator } from '../../coordinator.ts';
+import { entryIn } from './entry.ts';
+import { withInstances } from './instances.fixture.ts';
+
+const row = () => ({
+  createdAt: new Date(5),
+  text: '1970-01-01T00:00:00.005Z',
+  history: [{ at: new Date(Number.NaN) }, null, Number.POSITIVE_INFINITY],
+  prices: new Map([['tea', new Set([new Date(7)])]]),
+  bytes: [Buffer.of(1, 2), Uint8Array.of(3), Float32Array.of(0.5)],
+  ...JSON.parse('{"__proto__":{"own":true}}'),
+});
+
+test.each([row, () => new Date(1), () => undefined, () => null])('every instance gets the same types: %#', (load) =>
+  withInstances(3, async (_env, ...instances) => {
+    instances[2]!.link.set('cut');
+    for (const { shared } of instances)
+      expect(await shared.cache<unknown>('c', load, { freshMs: 60_000 }).get('k')).toStrictEqual(load());
+  }),
+);
+
+test('an instance of a class is plain data on the loading instance too, with one warning', () =>
+  simulated(async (_shared, env, backend) => {
+    class Price {
+      cents = 300;
+      format(): void {}
+    }
+    const onWarning = vi.fn();
+    const cache = new Coordinator(backend, env, undefined, { onWarning }).cache('c', () => [new Price()], { freshMs: 9 });
+    expect([await cache.get('a'), await cache.get('b')]).toStrictEqual([[{ cents: 300 }], [{ cents: 300 }]]);
+    expect(onWarning.mock.calls).toMatchObject([[{ message: expect.stringContaining('is a Price') }]]);
+  }));
+
+test.each([
+  ['{"value":{"at":"1970-01-01T00:00:00.005Z"},"at":0,"attempt":"a"}', '1970-01-01T00:00:00.005Z'],
+  ['{"value":{"at":"1970-01-01T00:00:00.005Z"},"at":0,"attempt":"a","types":{"at":["Date"]}}', new Date(5)],
+  ['{"value":{"at":1},"at":0,"attempt":"a","types":{"at":["a future type"],"__proto__":{"x":["Date"]}}}', 1],
+])('the stored entry %s is readable', (text, at) => {
+  expect(entryIn({ value: new TextEncoder().encode(text), revision: 1n }).value).toEqual({ at });
+});
