@@ -49,6 +49,17 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
     expect(rows).toEqual([]);
   });
 
+  test('list and clear the key of an interrupted request', async () => {
+    const shared = postgres(pool, { schema: 'requests' });
+    await shared.prepare();
+    await shared.once('request [7,"5f0c"]', () => 'interrupted');
+    const run = (...args: string[]): Promise<Ended> => ask('idempotency', ...args, '--prefix', 'requests');
+    expect((await run('5f0c')).out).toMatch(/5f0c +7/);
+    expect(await run('clear', '5f0c')).toMatchObject({ status: 1, err: expect.stringContaining('--sender') });
+    expect(await run('clear', '5f0c', '--sender', '7')).toMatchObject({ status: 0 });
+    expect(await shared.backend.records.list('once/')).toEqual([]);
+  });
+
   test('respect a short and a long --timeout when tables are locked', async () => {
     await postgres(pool, { schema: 'locked' }).prepare();
     const all = (seconds: string): Promise<Ended[]> =>

@@ -4,7 +4,6 @@ import type { AddressInfo } from 'node:net';
 import { Readable } from 'node:stream';
 import { Coordinator, EngineError, type IdempotencyOptions, idempotency } from '@quorate/engines';
 import { PortLink } from '@quorate/engines/conformance';
-import { consul } from '@quorate/engines/consul';
 import { memory } from '@quorate/engines/memory';
 import { createNodeEnv } from '@quorate/env/node';
 import express from 'express';
@@ -169,6 +168,20 @@ describe.each(Object.entries(frameworks))('idempotency with %s', (_name, serve) 
     ]);
   });
 
+  test.each([
+    ['of an HTTP client', { isAxiosError: true, response: { status: 429 } }, 1],
+    ['of the handler itself', {}, 2],
+  ])('a thrown 429 %s runs the handler this often for two requests: %#', async (_, fields, expected) => {
+    let runs = 0;
+    const getResponse = () => new Response(null, { status: 429 });
+    const ask = await served({}, async () => {
+      runs += 1;
+      throw Object.assign(new Error('too many requests'), { status: 429, getResponse }, fields);
+    });
+    const statuses = [(await ask('a')).status, (await ask('a')).status];
+    expect([statuses, runs]).toEqual([[429, expected === 1 ? 500 : 429], expected]);
+  });
+
   test('the sender may be resolved asynchronously, and a missing sender is an error', async () => {
     let paid = 0;
     const senders = ['ann', 'bob', undefined, 'ann'];
@@ -297,7 +310,9 @@ test.each([
 });
 
 test('keepMs is rejected at setup if the engine cannot expire records', () => {
-  expect(() => idempotency(consul({ endpoints: ['127.0.0.1:1'] }), { keepMs: 1000 })).toThrow('remove keepMs');
+  const shared = memory();
+  Object.assign(shared.backend.records, { expire: undefined });
+  expect(() => idempotency(shared, { keepMs: 1000 })).toThrow('remove keepMs');
 });
 
 test("headers passed to Node.js's writeHead are stored with the response", async () => {

@@ -4,6 +4,7 @@ import pg from 'pg';
 import postgresJs from 'postgres';
 import postgresJs3 from 'postgres-3';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
+import { testRequestTransactions } from './idempotency-transaction.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 
 const programs = postgresPrograms();
@@ -24,6 +25,17 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
   afterAll(async () => {
     await pool?.end();
     await server?.stop();
+  });
+
+  testRequestTransactions(async () => {
+    const own = new pg.Pool({ ...settings(), max: 5 });
+    onTestFinished(() => own.end());
+    await pool.query('create table if not exists payments (id int); truncate payments');
+    return {
+      shared: postgres(own, { onWarning() {} }) as never,
+      count: async () => (await pool.query('select from payments')).rowCount!,
+      disconnect: 'select pg_terminate_backend(pg_backend_pid())',
+    };
   });
 
   test.each(['pg', 3, 4])(
@@ -164,6 +176,29 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     onTestFinished(() => wide.end());
     return wide;
   };
+
+  test('may query the pool and nest, however many calls arrive together', async () => {
+    const own = new pg.Pool({ ...settings(), max: 5 });
+    onTestFinished(() => own.end());
+    const shared = postgres(own);
+    const insert = (n: number) => own.query('insert into t values ($1)', [n]).then(() => {});
+    const pay = (n: number) => shared.once(`outer ${n}`, () => shared.once(`inner ${n}`, () => insert(n)));
+    await shared.lock('report').run(() => Promise.all(Array.from({ length: 12 }, (_, n) => pay(n))));
+    expect(await kept()).toHaveLength(12);
+  });
+
+  test.each(['pg', 'postgres.js'])('is not repeated if it never used the connection that it lost: %s', async (client) => {
+    const options = { ...settings(), max: 2 };
+    const own = client === 'pg' ? new pg.Pool(options) : postgresJs(options);
+    onTestFinished(() => own.end());
+    const shared = postgres(own as PostgresClient);
+    let charges = 0;
+    const charge = async (): Promise<number> => {
+      await pool.query("select pg_terminate_backend(pid, 5000) from pg_stat_activity where state like 'idle in%'");
+      return ++charges;
+    };
+    expect([await shared.once('charge', charge), await shared.once('charge', charge)]).toEqual([1, 1]);
+  });
 
   test('does not fail in repeatable read because another call has removed expired results', async () => {
     const shared = postgres(widePool('repeatable read'));

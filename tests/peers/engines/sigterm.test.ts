@@ -1,5 +1,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
+import { request } from 'node:http';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { postgres } from '@quorate/engines/postgres';
 import pg from 'pg';
@@ -34,6 +37,42 @@ describe.skipIf(programs === undefined)('SIGTERM', () => {
     await pool?.end();
     await server?.stop();
   });
+
+  const page = readFileSync(new URL('../../../docs/production/graceful-shutdown.md', import.meta.url), 'utf8');
+  const examples = [...page.matchAll(/### (\w+)\n\n```ts run postgres\n(.*?)await shutDown\(\);/gs)];
+
+  test.each(examples.map(([, name, code]) => [name!, code!]))(
+    "the manual's %s example finishes a request in flight and exits by itself",
+    async (name, code) => {
+      const probe = createServer().listen(0, '127.0.0.1');
+      await once(probe, 'listening');
+      const { port } = probe.address() as AddressInfo;
+      await new Promise((resolve) => probe.close(resolve));
+      const program = code.replace(/import type .*| as Server|: Promise<void> \| undefined/g, '');
+      const database = { PGHOST: server.host, PGPORT: String(server.port), PGUSER: 'postgres' };
+      const child = spawn(process.execPath, ['--input-type=module', '-e', `${program}; console.log('ready')`], {
+        cwd: fileURLToPath(new URL('../..', import.meta.url)),
+        env: { ...process.env, ...database, HOST: '127.0.0.1', PORT: String(port) },
+        stdio: ['ignore', 'pipe', 'inherit'],
+      });
+      onTestFinished(() => void child.kill('SIGKILL'));
+      const exited = once(child, 'exit');
+      await once(child.stdout, 'data');
+      const isListening = (): Promise<boolean> =>
+        new Promise((resolve) => {
+          const socket = connect(port, '127.0.0.1', () => resolve(socket.destroy().destroyed));
+          socket.on('error', () => resolve(false));
+        });
+      await expect.poll(isListening, { timeout: 20_000 }).toBe(true);
+      const headers = { 'idempotency-key': name, 'content-type': 'application/json', expect: '100-continue' };
+      const post = request({ host: '127.0.0.1', port, method: 'POST', path: '/orders', headers });
+      await once(post, 'continue');
+      child.kill('SIGTERM');
+      await expect.poll(isListening, { timeout: 20_000 }).toBe(false);
+      const [response] = await once(post.end('{}'), 'response');
+      expect([response.resume().statusCode, await exited]).toEqual([201, [0, null]]);
+    },
+  );
 
   /**
    * Runs a program and sends SIGTERM each time it prints "ready". Returns its exit code or signal, its other output,

@@ -1,6 +1,7 @@
 /** `locks`, `jobs`, `outbox` and `sagas`: commands that inspect and control what applications store in a backend. */
 import type { Command } from 'commander';
 import { engineCommand, type Listing, listed } from './engine-command.ts';
+import { idempotencyCommand } from './idempotency.ts';
 import { jobs } from './jobs.ts';
 import { outbox } from './outbox.ts';
 import { sagas } from './sagas.ts';
@@ -21,5 +22,5 @@ const locks: Listing = {
 };
 
 export function engineCommands(): Command[] {
-  return [locks, jobs, outbox, sagas].map(engineCommand);
+  return [...[locks, jobs, outbox, sagas].map(engineCommand), idempotencyCommand()];
 }
