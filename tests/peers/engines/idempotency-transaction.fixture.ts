@@ -27,7 +27,8 @@ const frameworks: Record<string, (shared: Shared, handler: Handler) => Promise<P
     const server = app.listen(0, '127.0.0.1');
     await once(server, 'listening');
     onTestFinished(() => server.close().closeAllConnections());
-    return (headers) => fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, { method: 'POST', headers });
+    return (headers) =>
+      fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}`, { method: 'POST', headers });
   },
   async Fastify(shared, handler) {
     const app = fastify({ forceCloseConnections: true });
@@ -36,7 +37,7 @@ const frameworks: Record<string, (shared: Shared, handler: Handler) => Promise<P
       reply.code(await handler(requestTransaction(shared, request) as Queryable));
       return 'paid';
     });
-    const url = await app.listen({ host: '127.0.0.1' });
+    const url = await app.listen({ host: '127.0.0.1', port: 0 });
     onTestFinished(() => app.close());
     return (headers) => fetch(url, { method: 'POST', headers });
   },

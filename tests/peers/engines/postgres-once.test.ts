@@ -187,18 +187,21 @@ describe.skipIf(programs === undefined)('the work of once on PostgreSQL', () => 
     expect(await kept()).toHaveLength(12);
   });
 
-  test.each(['pg', 'postgres.js'])('is not repeated if it never used the connection that it lost: %s', async (client) => {
-    const options = { ...settings(), max: 2 };
-    const own = client === 'pg' ? new pg.Pool(options) : postgresJs(options);
-    onTestFinished(() => own.end());
-    const shared = postgres(own as PostgresClient);
-    let charges = 0;
-    const charge = async (): Promise<number> => {
-      await pool.query("select pg_terminate_backend(pid, 5000) from pg_stat_activity where state like 'idle in%'");
-      return ++charges;
-    };
-    expect([await shared.once('charge', charge), await shared.once('charge', charge)]).toEqual([1, 1]);
-  });
+  test.each(['pg', 'postgres.js'])(
+    'is not repeated if it never used the connection that it lost: %s',
+    async (client) => {
+      const options = { ...settings(), max: 2 };
+      const own = client === 'pg' ? new pg.Pool(options) : postgresJs(options);
+      onTestFinished(() => own.end());
+      const shared = postgres(own as PostgresClient);
+      let charges = 0;
+      const charge = async (): Promise<number> => {
+        await pool.query("select pg_terminate_backend(pid, 5000) from pg_stat_activity where state like 'idle in%'");
+        return ++charges;
+      };
+      expect([await shared.once('charge', charge), await shared.once('charge', charge)]).toEqual([1, 1]);
+    },
+  );
 
   test('does not fail in repeatable read because another call has removed expired results', async () => {
     const shared = postgres(widePool('repeatable read'));

@@ -1,13 +1,13 @@
-import { type Env } from '@quorate/env';
+import type { Env } from '@quorate/env';
 import { WallTime } from '@quorate/patterns/base';
 import { describe, expect, test } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { MemoryBackend, memory } from '../../backends/memory/index.ts';
 import { Coordinator } from '../../coordinator.ts';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { cacheInTrouble } from './stampede.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { withInstances } from './instances.fixture.ts';
+import { cacheInTrouble } from './stampede.fixture.ts';
 
 describe('a cache', () => {
   test('serves a fresh value immediately that it first read before the lease had its full duration', () =>
@@ -377,7 +377,6 @@ test('a key without a distinct text form is refused', async () => {
   expect(await cache.get(7 as unknown as string)).toBe('7');
 });
 
-
 const TIMES = { freshMs: 500, staleMs: 600_000 };
 
 test.each([0, 50])('an instance that finds a stale value caches its background refresh, which takes %i ms', (ms) =>
@@ -424,7 +423,6 @@ test('a background refresh after a failure is cached, even if the stale value wa
     }
     expect(await late!.get('EUR')).toBe(3);
   }));
-
 
 test.each([1, 50])('every caller gets a value that takes a second to load and is fresh for %i ms', (freshMs) =>
   simulated(async (shared, env) => {

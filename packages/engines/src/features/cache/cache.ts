@@ -190,7 +190,8 @@ export class Cache<V> {
     for (;;) {
       // The backend has the old value until this process's own removal has finished.
       const removal = this.#group.removals.last(request.name);
-      const removed = removal && (await settle(withTimeout(context.env, BACKEND_TIMEOUT_MS, request.name, () => removal)));
+      const removed =
+        removal && (await settle(withTimeout(context.env, BACKEND_TIMEOUT_MS, request.name, () => removal)));
       if (removed?.status === 'rejected') return refill.alone(request.key);
       const result = await new Fetch(this.#scope, request, this.#copies.peek(text)).run();
       if (result !== 'restart') return result;

@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { Coordinator } from '../../coordinator.ts';
-import { type Cache } from './cache.ts';
 import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
+import type { Cache } from './cache.ts';
 
 /** Makes ten calls in sequence, and aborts each after 300 ms. */
 async function impatiently(env: EngineEnv, cache: Cache<number>): Promise<number[]> {

@@ -28,7 +28,9 @@ test('an instance of a class is plain data on the loading instance too, with one
       format(): void {}
     }
     const onWarning = vi.fn();
-    const cache = new Coordinator(backend, env, undefined, { onWarning }).cache('c', () => [new Price()], { freshMs: 9 });
+    const cache = new Coordinator(backend, env, undefined, { onWarning }).cache('c', () => [new Price()], {
+      freshMs: 9,
+    });
     expect([await cache.get('a'), await cache.get('b')]).toStrictEqual([[{ cents: 300 }], [{ cents: 300 }]]);
     expect(onWarning.mock.calls).toMatchObject([[{ message: expect.stringContaining('is a Price') }]]);
   }));

@@ -1,5 +1,5 @@
 /** `shared.once()`: runs a callback once per key, in a transaction if the backend has them and otherwise under a lease. */
-import { isBytes } from '@quorate/patterns/base';
+import { fieldOf, isBytes } from '@quorate/patterns/base';
 import type { TransactionalEngine, Transactions } from '../../ports/transactions.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
@@ -133,27 +133,35 @@ async function inOwnTransaction<Tx, T>(
   const name = recordName(request.key);
   const { running } = context.state(OpenWork);
   let hasUsedTransaction = (): boolean => true;
+  let isCommitting = false;
   let result: TransactionResult;
   try {
-    result = await withTransaction(context, transactions, request.key, timeoutMs, ({ tx, usage, start }) =>
-      onceWithin(context, transactions, { tx, isNew: true }, request, () =>
-        start(async () => {
-          running.add(name);
-          if (usage === undefined) return callback.run(tx);
-          const usesBefore = usage.uses;
-          hasUsedTransaction = () => usage.uses > usesBefore;
-          const completion = await callback.run(tx);
-          // Storing the result is about to use the transaction too.
-          if (!hasUsedTransaction()) hasUsedTransaction = () => false;
-          return completion;
-        }),
-      ),
-    );
+    result = await withTransaction(context, transactions, request.key, timeoutMs, async ({ tx, usage, start }) => {
+      const work = async (): Promise<Completion> => {
+        running.add(name);
+        if (usage === undefined) return callback.run(tx);
+        const usesBefore = usage.uses;
+        hasUsedTransaction = () => usage.uses > usesBefore;
+        const completion = await callback.run(tx);
+        // Storing the result is about to use the transaction too.
+        if (!hasUsedTransaction()) hasUsedTransaction = () => false;
+        return completion;
+      };
+      const uncommitted = await onceWithin(context, transactions, { tx, isNew: true }, request, () => start(work));
+      isCommitting = true;
+      return uncommitted;
+    });
   } catch (error) {
     // The transaction may have failed while the callback is still running.
     const completion = hasUsedTransaction() ? undefined : await callback.completion?.catch(() => undefined);
     if (completion === undefined || hasUsedTransaction()) throw callback.failureOf(error);
-    await storeSeparately(context, request, completion);
+    const storing = storeSeparately(context, request, completion);
+    // An unconfirmed commit may have left a record that no standby has yet, so finding that record proves nothing.
+    if (isCommitting && fieldOf(error, 'outcome') === 'unknown') {
+      await storing.catch(() => {});
+      throw error;
+    }
+    await storing;
     result = completion;
   } finally {
     if (callback.completion !== undefined) running.delete(name);

@@ -1,23 +1,25 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../../api/simulated.fixture.ts';
 import { Coordinator } from '../../../coordinator.ts';
-import { InvalidationGroups } from './group.ts';
 import { sleep } from '../../../runtime/async/time.ts';
 import { withInstances } from '../instances.fixture.ts';
+import { InvalidationGroups } from './group.ts';
 
-test.each(['staleMs', 'staleIfErrorMs'])('a value that another instance has invalidated is not served within %s', (option) =>
-  simulated(async (shared, env, backend) => {
-    await using other = new Coordinator(backend, env);
-    const load = vi.fn().mockResolvedValueOnce('ada').mockRejectedValue(new Error('no such user'));
-    const options = { freshMs: 500, [option]: 3_600_000 };
-    const users = shared.cache('users', load, options);
-    await users.get('7');
-    await other.cache('users', load, options).invalidate('7');
-    await sleep(env, 1000);
-    await users.get('7').catch(() => {});
-    await sleep(env, 2000);
-    await expect(users.get('7')).rejects.toThrow('no such user');
-  }),
+test.each(['staleMs', 'staleIfErrorMs'])(
+  'a value that another instance has invalidated is not served within %s',
+  (option) =>
+    simulated(async (shared, env, backend) => {
+      await using other = new Coordinator(backend, env);
+      const load = vi.fn().mockResolvedValueOnce('ada').mockRejectedValue(new Error('no such user'));
+      const options = { freshMs: 500, [option]: 3_600_000 };
+      const users = shared.cache('users', load, options);
+      await users.get('7');
+      await other.cache('users', load, options).invalidate('7');
+      await sleep(env, 1000);
+      await users.get('7').catch(() => {});
+      await sleep(env, 2000);
+      await expect(users.get('7')).rejects.toThrow('no such user');
+    }),
 );
 
 test('on a backend that can lose records, the local copy stands in until it is invalidated', () =>
@@ -66,7 +68,6 @@ test('an invalidation applies to every cache of the same name in the process', (
     await one!.invalidate('eur');
     expect([await same!.get('eur'), await other!.get('eur')]).toEqual([2, 1]);
   }));
-
 
 const options = { freshMs: 60_000 };
 const times = <T>(length: number, call: (i: number) => Promise<T>): Promise<T[]> =>
@@ -128,20 +129,22 @@ test('close waits briefly for an invalidation', () =>
     expect(await get('cache/c/k')).toBeUndefined();
   }));
 
-test.each([0, 10_000])('a cache of the same name reloads after an invalidation that is not awaited, with %i others', (others) =>
-  simulated(async (shared) => {
-    let value = 'old';
-    const open = () => shared.cache('c', () => value, options);
-    const [reader, writer] = [open(), open()];
-    await Promise.all([reader.get('0'), reader.get('kept')]);
-    value = 'new';
-    const forgetting = times(1 + others, (i) => writer.invalidate(`${i}`));
-    expect(await reader.get('0')).toBe('new');
-    await forgetting;
-    const get = vi.spyOn(shared.backend.records, 'get');
-    expect([await reader.get('0'), await reader.get('kept')]).toEqual(['new', 'old']);
-    expect(get).not.toHaveBeenCalled();
-  }),
+test.each([0, 10_000])(
+  'a cache of the same name reloads after an invalidation that is not awaited, with %i others',
+  (others) =>
+    simulated(async (shared) => {
+      let value = 'old';
+      const open = () => shared.cache('c', () => value, options);
+      const [reader, writer] = [open(), open()];
+      await Promise.all([reader.get('0'), reader.get('kept')]);
+      value = 'new';
+      const forgetting = times(1 + others, (i) => writer.invalidate(`${i}`));
+      expect(await reader.get('0')).toBe('new');
+      await forgetting;
+      const get = vi.spyOn(shared.backend.records, 'get');
+      expect([await reader.get('0'), await reader.get('kept')]).toEqual(['new', 'old']);
+      expect(get).not.toHaveBeenCalled();
+    }),
 );
 
 test.each([100, 30_000])('an instance that reads every %i ms sees an invalidation within two seconds', (intervalMs) =>

@@ -137,7 +137,13 @@ export class InvalidationLog {
     const before = this.#apply(stored) ?? { id: randomId(this.#context.env), count: 0, keys: [] };
     const log: Log = { id: before.id, count: before.count + keys.length, keys: latestOf([...before.keys, ...keys]) };
     const ifRevision = stored?.revision ?? 0n;
-    const result = await records.put(name, new TextEncoder().encode(JSON.stringify(log)), ifRevision, undefined, expiryMs);
+    const result = await records.put(
+      name,
+      new TextEncoder().encode(JSON.stringify(log)),
+      ifRevision,
+      undefined,
+      expiryMs,
+    );
     if (!result.stored) return false;
     // This process has already forgotten its own keys.
     if (this.#applied?.id !== log.id || this.#applied.revision < result.revision)

@@ -2,9 +2,9 @@ import { expect, test, vi } from 'vitest';
 import { simulated } from '../../../api/simulated.fixture.ts';
 import { PortLink } from '../../../conformance/index.ts';
 import { Coordinator } from '../../../coordinator.ts';
+import { sleep } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { bytesOfEntry } from '../entry.ts';
-import { sleep } from '../../../runtime/async/time.ts';
 import { withInstances } from '../instances.fixture.ts';
 
 test('while the backend is unresponsive each refresh is served, and no older value afterwards', () =>
@@ -120,7 +120,6 @@ test('a slow response does not extend the freshness of a value that was still lo
     expect(await cache.get('k')).toBeGreaterThan(bornAt);
   }));
 
-
 test.each(['arrived', 'was lost'])(
   'no instance waits for the lease of one that lost its connection just after the grant, whose response %s',
   (end) =>
@@ -191,7 +190,6 @@ test('only one instance takes over from one that crashes at the end of a long lo
     expect(await Promise.all([1, 2].map(() => get(new Coordinator(backend, env))))).toEqual([1, 1]);
     expect(load).toHaveBeenCalledTimes(2);
   }));
-
 
 test.each(['not-prepared', 'invalid-argument'] as const)(
   'a cache whose backend fails with %s keeps working, with one warning',

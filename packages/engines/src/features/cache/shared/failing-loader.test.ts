@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { Coordinator } from '../../../coordinator.ts';
-import { failureOf } from '../entry.ts';
-import { type AcquireRequest } from '../../../ports/backend.ts';
+import type { AcquireRequest } from '../../../ports/backend.ts';
 import { sleep } from '../../../runtime/async/time.ts';
+import { failureOf } from '../entry.ts';
 import { type Instance, withInstances } from '../instances.fixture.ts';
 
 describe('a cache with a failing loader', () => {
@@ -149,7 +149,6 @@ test.each([
     expect(await Promise.allSettled(told)).toMatchObject([{ reason: marks }, { reason: marks }]);
   }),
 );
-
 
 test('a very long error message is truncated for other instances', () => {
   expect(failureOf(new Error('x'.repeat(600_000))).message).toHaveLength(20_000);

@@ -111,7 +111,8 @@ export class Fetch<V> {
     const { stored, entry, copy, ageMs, isNew, isServable } = found;
     this.#request.orphanedRevision = entry === undefined ? this.#local?.revision : undefined;
     // Accept the value that this fetch has waited for, even if it has gone stale between two lookups.
-    const isAwaited = isNew && entry?.isFailing !== true && stored!.revision !== (this.#firstRevision ?? stored!.revision);
+    const isAwaited =
+      isNew && entry?.isFailing !== true && stored!.revision !== (this.#firstRevision ?? stored!.revision);
     if (isAwaited && !isServable && ageMs <= settings.freshMs + settings.staleMs + BACKEND_TIMEOUT_MS) {
       if (lease.kind === 'taken') void leases.abandon(this.#lookup);
       return copy!;
@@ -178,12 +179,15 @@ export class Fetch<V> {
     const goesByAge = (entry?.freshMs ?? 0) > freshMs || leases.goesByAge;
     const freshForMs = entry !== undefined && !goesByAge && isLeaseOf(entry, lease) ? leftMs : 0;
     // The lease of a stale value must not block a load. Its holder may have failed to release it.
-    const isStale = goesByAge && lease !== NOT_DUE && entry !== undefined && ageMs > freshMs && entry.isFailing !== true;
+    const isStale =
+      goesByAge && lease !== NOT_DUE && entry !== undefined && ageMs > freshMs && entry.isFailing !== true;
     // A lease that is longer than any we request means that the server's clock has been set back.
     const isTooLong = freshForMs > freshMs + leases.ttlMs + LOADER_RETRY_MS;
     if ((isStale || isTooLong) && this.#released !== entry!.attempt) {
       this.#released = entry!.attempt;
-      await leases.release(this.#lookup.name, this.#released).catch((error) => settings.report(this.#request.key, error));
+      await leases
+        .release(this.#lookup.name, this.#released)
+        .catch((error) => settings.report(this.#request.key, error));
       return 'look-again';
     }
     // Where the backend does not name the holder, a lease longer than any load must be that of a fresh value.
@@ -210,7 +214,8 @@ export class Fetch<V> {
     this.#firstRevision ??= stored?.revision ?? 0n;
     if (context.env.clock.monotonic() - this.#startedAt > loadMs) {
       // The key is invalidated, or goes stale, faster than a value can be loaded and seen. Instances would take turns.
-      const wasMissed = record?.isForgotten === true || (stored !== undefined && stored.revision !== this.#firstRevision);
+      const wasMissed =
+        record?.isForgotten === true || (stored !== undefined && stored.revision !== this.#firstRevision);
       if (wasMissed && record?.failure === undefined) return refill.alone(key, INVALIDATED, freshMs, copy);
       // The lease is that of a fresh value, but its record has been deleted.
       const wasDeleted = stored === undefined && !goesByAge && leftMs > leases.ttlMs + LOADER_RETRY_MS;

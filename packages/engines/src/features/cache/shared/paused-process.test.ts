@@ -3,8 +3,8 @@ import { expect, test, vi } from 'vitest';
 import { simulated } from '../../../api/simulated.fixture.ts';
 import { memory } from '../../../backends/memory/index.ts';
 import { Coordinator } from '../../../coordinator.ts';
-import { bytesOfEntry } from '../entry.ts';
 import { type EngineEnv, sleep } from '../../../runtime/async/time.ts';
+import { bytesOfEntry } from '../entry.ts';
 
 const options = { freshMs: 2000, staleMs: 2000, onError() {} };
 

@@ -30,7 +30,13 @@ export class Refill<V> {
   readonly #leases: LoadLeases;
   readonly #writer: Writer;
 
-  constructor(context: Context<unknown>, settings: CacheSettings, loader: Loader<V>, leases: LoadLeases, writer: Writer) {
+  constructor(
+    context: Context<unknown>,
+    settings: CacheSettings,
+    loader: Loader<V>,
+    leases: LoadLeases,
+    writer: Writer,
+  ) {
     this.#context = context;
     this.#settings = settings;
     this.#loader = loader;
@@ -69,7 +75,11 @@ export class Refill<V> {
     const allowExit = shutdown.whileQueued(handOver);
     if (shutdown.closing.aborted) handOver();
     try {
-      const { value, loadedAt, ageMs: lateMs } = await this.#leases.renewDuring(lease, this.#loader.load(key, handOver));
+      const {
+        value,
+        loadedAt,
+        ageMs: lateMs,
+      } = await this.#leases.renewDuring(lease, this.#loader.load(key, handOver));
       if (isHandedOver) return { value, ageMs: 0, revision: UNSHARED };
       const entry = { value, at: serverClock.now() - lateMs, freshMs, ...writerOf(lease) };
       const stored = await this.#writer.storeValue(key, lease, entry, revision);

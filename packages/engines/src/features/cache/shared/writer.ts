@@ -90,7 +90,12 @@ export class Writer {
    * Stores a value and returns its revision. Returns undefined if the key was invalidated meanwhile, and `0n` if the
    * backend failed; other instances then load the value themselves.
    */
-  async storeValue(key: string, lease: LoadLease, entry: Entry<unknown>, ifRevision: bigint): Promise<bigint | undefined> {
+  async storeValue(
+    key: string,
+    lease: LoadLease,
+    entry: Entry<unknown>,
+    ifRevision: bigint,
+  ): Promise<bigint | undefined> {
     const { env, shutdown, serverClock } = this.#context;
     const { freshMs, usefulMs, report } = this.#settings;
     const freshUntil = env.clock.monotonic() + freshMs - Math.max(0, serverClock.now() - entry.at);
@@ -114,7 +119,12 @@ export class Writer {
     }
   }
 
-  async #put(lease: LoadLease, bytes: Uint8Array, isFailing: boolean, ifRevision: bigint): Promise<PutResult | undefined> {
+  async #put(
+    lease: LoadLease,
+    bytes: Uint8Array,
+    isFailing: boolean,
+    ifRevision: bigint,
+  ): Promise<PutResult | undefined> {
     const records = this.#records;
     const { name, attempt } = lease;
     const { usefulMs } = this.#settings;
