@@ -7,12 +7,12 @@ import {
   type PoolOptions,
   type RowDataPacket,
 } from 'mysql2/promise';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { testConformance } from './conformance.fixture.ts';
-import { testRequestTransactions } from './idempotency-transaction.fixture.ts';
 import { expectRemovalAroundBacklog } from './mysql-backlog.fixture.ts';
 import { testLimitRows } from './mysql-limits.fixture.ts';
 import { testPool } from './mysql-pool.fixture.ts';
+import { testRequestsOnMysql } from './mysql-requests.fixture.ts';
 import { testSchema } from './mysql-schema.fixture.ts';
 import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
 import { testSessions } from './mysql-sessions.fixture.ts';
@@ -126,19 +126,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
   if (program !== programs[0]) return;
 
   testPool(() => server.port);
-  testRequestTransactions(async () => {
-    const admin = createPromisePool(settings(server.port));
-    await mysql(admin, { database: 'requests' }).prepare();
-    await admin.query('create table if not exists requests.payments (id int)');
-    await admin.query('delete from requests.payments');
-    const pool = createPromisePool({ ...settings(server.port), connectionLimit: 5, database: 'requests' });
-    onTestFinished(async () => void (await Promise.all([pool.end(), admin.end()])));
-    return {
-      shared: mysql(pool, { onWarning() {} }) as never,
-      count: async () => (await admin.query<RowDataPacket[]>('select id from requests.payments'))[0].length,
-      disconnect: 'kill connection_id()',
-    };
-  });
+  testRequestsOnMysql(() => server.port);
 
   test('a callback-style pool works too, and errors say what is missing', async () => {
     const pool = createPool(settings(server.port));

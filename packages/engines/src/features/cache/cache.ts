@@ -1,6 +1,6 @@
 /**
  * A cache that one instance fills for all. Each process serves its local copies from a `StaleWhileRevalidate`. On a
- * miss, `shared/fetch.ts` gets the value through the backend, and `invalidation/` removes copies that are outdated.
+ * miss, `loading/fetch.ts` gets the value through the backend, and `invalidation/` removes copies that are outdated.
  */
 import { StaleWhileRevalidate } from '@quorate/patterns/resilience';
 import { orAborted } from '../../runtime/async/or-aborted.ts';
@@ -13,13 +13,13 @@ import { type InvalidationGroup, InvalidationGroups, type Member } from './inval
 import { Tombstones } from './invalidation/tombstones.ts';
 import { copyOfKey, recordName, textOfKey } from './key.ts';
 import { Loader } from './loader.ts';
+import { Fetch, type FetchRequest, type FetchScope } from './loading/fetch.ts';
+import { LoadLeases } from './loading/load-leases.ts';
+import { Lookups } from './loading/lookup.ts';
+import { type Copy, Refill } from './loading/refill.ts';
+import { Writer } from './loading/writer.ts';
 import type { CacheGetOptions, CacheLoader, CacheOptions } from './options.ts';
 import { BACKEND_TIMEOUT_MS, settingsOf } from './settings.ts';
-import { Fetch, type FetchRequest, type FetchScope } from './shared/fetch.ts';
-import { LoadLeases } from './shared/load-leases.ts';
-import { Lookups } from './shared/lookup.ts';
-import { type Copy, Refill } from './shared/refill.ts';
-import { Writer } from './shared/writer.ts';
 
 const GET_OPTIONS: Names<CacheGetOptions> = { signal: true };
 
