@@ -50,11 +50,13 @@ export type {
 } from './features/outbox/outbox.ts';
 export type {
   ConsumeOptions,
-  RateLimiter,
   RateLimiterOptions,
+  RateLimitKeyOptions,
   RateLimitResult,
   WaitOptions,
-} from './features/rate-limit/limit.ts';
+} from './features/rate-limit/options.ts';
+export { type LimitRequestsOptions, limitRequests, type RateLimitMiddleware } from './integrations/http/rate-limit/limit-requests.ts';
+export type { RateLimiter } from './features/rate-limit/rate-limiter.ts';
 export { limitDispatch } from './features/rate-limit/limit-dispatch.ts';
 export { type Fetch, limitFetch } from './features/rate-limit/limit-fetch.ts';
 export type { Instance, Instances, InstancesOptions } from './features/registry/instances.ts';
@@ -88,6 +90,7 @@ export type {
   PoolLimits,
   Quota,
   RateLimitStore,
+  RateLimitUsage,
   RecordStore,
   StoredRecord,
   TokenBucket,

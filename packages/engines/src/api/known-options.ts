@@ -4,7 +4,7 @@ import type { IdsOptions } from '../features/ids/ids.ts';
 import type { LockOptions } from '../features/lock/lock.ts';
 import { READ_WRITE_LOCK, type ReadWriteLockOptions } from '../features/lock/read-write-lock.ts';
 import type { OnceOptions } from '../features/once/once.ts';
-import type { RateLimiterOptions } from '../features/rate-limit/limit.ts';
+import type { RateLimiterOptions } from '../features/rate-limit/options.ts';
 import type { InstancesOptions } from '../features/registry/instances.ts';
 import type { RegisterOptions } from '../features/registry/registration.ts';
 import type { SettingsOptions } from '../features/registry/settings.ts';

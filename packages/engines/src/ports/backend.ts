@@ -227,8 +227,16 @@ export interface Quota {
   readonly windowMs: number;
 }
 
+/** The state of a rate limit after a request. */
+export interface RateLimitUsage {
+  /** The amount that is still available. It may be fractional or negative. */
+  readonly remaining: number;
+  /** Milliseconds until the full capacity is available again, without further calls. */
+  readonly resetMs: number;
+}
+
 /** The result of {@link RateLimitStore.consume}. */
-export interface ConsumeResult {
+export interface ConsumeResult extends Partial<RateLimitUsage> {
   /** 0 if the amount was consumed. Otherwise the milliseconds to wait. */
   readonly waitMs: number;
   /** True if the amount was reserved from future tokens, as `ahead` allows. It may be used after `waitMs`. */
@@ -245,13 +253,22 @@ export interface RateLimitStore {
    *
    * With `ahead`, reserves future tokens unless another caller already has, so that small requests cannot starve a
    * large one. A backend may ignore `ahead`.
+   *
+   * With `withUsage`, the result should include `remaining` and `resetMs`.
    */
-  consume(name: string, amount: number, limit: TokenBucket, ahead?: boolean): Promise<ConsumeResult>;
+  consume(name: string, amount: number, limit: TokenBucket, ahead?: boolean, withUsage?: boolean): Promise<ConsumeResult>;
   /**
    * Like `consume`, for a sliding window. Without this method, only `perSecond` limits are supported. The backend calls
    * `again` when it has counted nothing yet and repeats its request.
    */
-  consumeWithin?(name: string, amount: number, quota: Quota, again?: () => void): Promise<{ readonly waitMs: number }>;
+  consumeWithin?(name: string, amount: number, quota: Quota, again?: () => void, withUsage?: boolean): Promise<ConsumeResult>;
+  /**
+   * Like `consumeWithin`, in constant space and with separate state. A call may stay counted for up to 1% longer than
+   * the window, but never shorter. An `amount` of 0 only reads. It serves quotas with keys, and those above 10,000.
+   */
+  consumeBucketed?(name: string, amount: number, quota: Quota, again?: () => void): Promise<ConsumeResult & RateLimitUsage>;
+  /** Restores the full capacity of a quota that `consumeBucketed` counts. */
+  resetBucketed?(name: string): Promise<void>;
   /** Returns the amount available now, without consuming any. It may be fractional or negative. */
   left?(name: string, limit: TokenBucket | Quota): Promise<number>;
   /** Restores the full capacity of a limit. */

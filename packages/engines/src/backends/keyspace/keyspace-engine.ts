@@ -1,4 +1,4 @@
-import type { Backend, Guarantees, LogStore, RecordStore } from '../../ports/backend.ts';
+import type { Backend, Guarantees, LogStore, RateLimitStore, RecordStore } from '../../ports/backend.ts';
 import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import { invalid } from '../../runtime/errors/engine-error.ts';
 import type { BackendOptions } from '../../runtime/options.ts';
@@ -6,6 +6,7 @@ import { checkName } from '../../runtime/validation/arguments.ts';
 import { ExpiryLeases } from './expiry-leases.ts';
 import type { Keyspace } from './keyspace.ts';
 import { KeyspaceLeases } from './keyspace-leases.ts';
+import { KeyspaceMeters } from './keyspace-meters.ts';
 import { KeyspaceLogs, KeyspaceRecords } from './keyspace-store.ts';
 
 /** Delay before a watch that has ended is restarted. */
@@ -17,16 +18,14 @@ export interface KeyspaceOptions extends BackendOptions {
   readonly prefix?: string;
 }
 
-/**
- * The backend logic shared by etcd and Quorate clusters. It has no rate limits, because every call would need a quorum
- * write.
- */
+/** The backend logic shared by etcd and Quorate clusters. */
 export class KeyspaceEngine implements Backend {
   readonly name: string;
   readonly guarantees: Guarantees;
   readonly leases: KeyspaceLeases;
   readonly records: RecordStore;
   readonly logs: LogStore;
+  readonly meters: RateLimitStore;
 
   constructor(
     name: string,
@@ -42,5 +41,6 @@ export class KeyspaceEngine implements Backend {
     const parts = { keyspace, leases: this.leases, expiries: new ExpiryLeases(keyspace, env), prefix };
     this.records = new KeyspaceRecords(parts, () => sleep(env, WATCH_RETRY_MS));
     this.logs = new KeyspaceLogs(parts);
+    this.meters = new KeyspaceMeters(keyspace, parts.expiries, prefix, env.clock);
   }
 }

@@ -7,7 +7,7 @@ import {
   semaphoreUnderFaults,
 } from '../../features/lock/spans.fixture.ts';
 import { onceInTrouble } from '../../features/once/under-faults.fixture.ts';
-import { quotaInTrouble, rateInTrouble } from '../../features/rate-limit/calls.fixture.ts';
+import { quotaInTrouble, rateInTrouble } from '../../features/rate-limit/under-faults.fixture.ts';
 import { registryUnderFaults, settingsUnderFaults } from '../../features/registry/agreement.fixture.ts';
 
 test.each<[string, (seed: bigint) => Promise<unknown>]>([

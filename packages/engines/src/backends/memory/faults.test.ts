@@ -5,7 +5,7 @@ import {
   semaphoreUnderFaults,
 } from '../../features/lock/spans.fixture.ts';
 import { onceInTrouble } from '../../features/once/under-faults.fixture.ts';
-import { quotaInTrouble, rateInTrouble } from '../../features/rate-limit/calls.fixture.ts';
+import { quotaInTrouble, rateInTrouble } from '../../features/rate-limit/under-faults.fixture.ts';
 
 // The last number is a minimum that some run must reach, since a run in which nothing happens passes trivially.
 test.each([

@@ -1,62 +1,87 @@
 import type { Clock } from '@quorate/env';
-import { TokenBucket as Bucket } from '@quorate/patterns/resilience';
+import { TokenBucket as Tokens } from '@quorate/patterns/resilience';
 import type { ConsumeResult, Quota, RateLimitStore, TokenBucket } from '../../ports/backend.ts';
+import { type Bucket, consumeInWindow, type WindowResult } from '../support/bucketed-window.ts';
 
 interface Rate {
-  readonly bucket: Bucket;
+  readonly tokens: Tokens;
   limit: TokenBucket;
 }
 
-interface Window {
-  /** When each that still counts was spent, the oldest first. */
-  readonly spentAt: number[];
+interface ExactWindow {
+  /** The time of each unit that still counts, oldest first. */
+  readonly times: number[];
   windowMs: number;
 }
 
-/** Below this none that nobody uses any more is looked for. */
+/** Unused names are removed only when there are at least this many names. */
 const SWEEP_MIN = 1024;
 
 export class MemoryMeters implements RateLimitStore {
   readonly #clock: Clock;
   readonly #rates = new Map<string, Rate>();
-  readonly #windows = new Map<string, Window>();
-  #sweepAt = SWEEP_MIN;
+  readonly #windows = new Map<string, ExactWindow>();
+  readonly #bucketed = new Map<string, { readonly buckets: readonly Bucket[]; readonly until: number }>();
+  #sweepAtSize = SWEEP_MIN;
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  async consume(name: string, amount: number, limit: TokenBucket, ahead: boolean = false): Promise<ConsumeResult> {
+  async consume(
+    name: string,
+    amount: number,
+    limit: TokenBucket,
+    ahead: boolean = false,
+    withUsage: boolean = false,
+  ): Promise<ConsumeResult> {
     const now = this.#clock.monotonic();
-    const { bucket } = this.#rate(name, limit, now);
-    if (bucket.take(amount, now)) return { waitMs: 0 };
-    if (ahead && bucket.tokens(now) >= 0) return { waitMs: bucket.reserve(amount, now), isAhead: true };
-    return { waitMs: Math.max(1, bucket.waitMs(amount, now)) };
+    const { tokens } = this.#rate(name, limit, now);
+    let result: ConsumeResult;
+    if (tokens.take(amount, now)) result = { waitMs: 0 };
+    else if (ahead && tokens.tokens(now) >= 0) result = { waitMs: tokens.reserve(amount, now), isAhead: true };
+    else result = { waitMs: Math.max(1, tokens.waitMs(amount, now)) };
+    return withUsage ? { ...result, remaining: tokens.tokens(now), resetMs: tokens.waitMs(limit.burst, now) } : result;
   }
 
-  async consumeWithin(name: string, amount: number, { max, windowMs }: Quota): Promise<{ waitMs: number }> {
+  async consumeWithin(
+    name: string,
+    amount: number,
+    { max, windowMs }: Quota,
+    _again?: () => void,
+    withUsage: boolean = false,
+  ): Promise<ConsumeResult> {
     const now = this.#clock.monotonic();
     let window = this.#windows.get(name);
     if (window === undefined) {
       this.#sweep(now);
-      window = { spentAt: [], windowMs };
+      window = { times: [], windowMs };
       this.#windows.set(name, window);
     }
     window.windowMs = windowMs;
-    const { spentAt } = window;
-    const stillCounts = spentAt.findIndex((at) => at + windowMs > now);
-    spentAt.splice(0, stillCounts < 0 ? spentAt.length : stillCounts);
-    const tooMany = spentAt.length + amount - max;
-    if (tooMany > 0) return { waitMs: Math.max(1, spentAt[tooMany - 1]! + windowMs - now) };
-    for (let i = 0; i < amount; i++) spentAt.push(now);
-    return { waitMs: 0 };
+    const { times } = window;
+    const firstLive = times.findIndex((at) => at + windowMs > now);
+    times.splice(0, firstLive < 0 ? times.length : firstLive);
+    const excess = times.length + amount - max;
+    const waitMs = excess > 0 ? Math.max(1, times[excess - 1]! + windowMs - now) : 0;
+    if (waitMs === 0) for (let i = 0; i < amount; i++) times.push(now);
+    return withUsage ? { waitMs, remaining: max - times.length, resetMs: windowMs - (now - times.at(-1)!) } : { waitMs };
+  }
+
+  async consumeBucketed(name: string, amount: number, quota: Quota): Promise<WindowResult> {
+    const now = this.#clock.monotonic();
+    const stored = this.#bucketed.get(name);
+    if (stored === undefined) this.#sweep(now);
+    const { buckets, result } = consumeInWindow(stored?.buckets ?? [], amount, quota, now);
+    if (amount > 0) this.#bucketed.set(name, { buckets, until: now + result.resetMs });
+    return result;
   }
 
   async left(name: string, limit: TokenBucket | Quota): Promise<number> {
     const now = this.#clock.monotonic();
-    if ('perSecond' in limit) return this.#rate(name, limit, now).bucket.tokens(now);
-    const { spentAt = [] } = this.#windows.get(name) ?? {};
-    return limit.max - spentAt.filter((at) => at + limit.windowMs > now).length;
+    if ('perSecond' in limit) return this.#rate(name, limit, now).tokens.tokens(now);
+    const { times = [] } = this.#windows.get(name) ?? {};
+    return limit.max - times.filter((at) => at + limit.windowMs > now).length;
   }
 
   async reset(name: string): Promise<void> {
@@ -64,28 +89,37 @@ export class MemoryMeters implements RateLimitStore {
     this.#windows.delete(name);
   }
 
-  /** One for a name, whatever its limit was before. */
+  async resetBucketed(name: string): Promise<void> {
+    this.#bucketed.delete(name);
+  }
+
+  /** A name has one token bucket, which keeps its tokens when the parameters change. */
   #rate(name: string, limit: TokenBucket, now: number): Rate {
     const { perSecond, burst } = limit;
     let rate = this.#rates.get(name);
     if (rate === undefined) {
       this.#sweep(now);
-      rate = { bucket: new Bucket({ ratePerSecond: perSecond, burst }), limit };
+      rate = { tokens: new Tokens({ ratePerSecond: perSecond, burst }), limit };
       this.#rates.set(name, rate);
     }
-    if (rate.limit.perSecond !== perSecond) rate.bucket.setRate(perSecond, now);
-    if (rate.limit.burst !== burst) rate.bucket.setBurst(burst, now);
+    if (rate.limit.perSecond !== perSecond) rate.tokens.setRate(perSecond, now);
+    if (rate.limit.burst !== burst) rate.tokens.setBurst(burst, now);
     rate.limit = limit;
     return rate;
   }
 
-  /** Who has spent nothing for long is as one who never came. */
+  get #size(): number {
+    return this.#rates.size + this.#windows.size + this.#bucketed.size;
+  }
+
+  /** Removes the limits that have their full capacity, which is the same as having no entry. */
   #sweep(now: number): void {
-    if (this.#rates.size + this.#windows.size < this.#sweepAt) return;
-    for (const [name, { bucket, limit }] of this.#rates)
-      if (bucket.waitMs(limit.burst, now) === 0) this.#rates.delete(name);
-    for (const [name, { spentAt, windowMs }] of this.#windows)
-      if (!(spentAt.at(-1)! + windowMs > now)) this.#windows.delete(name);
-    this.#sweepAt = Math.max(SWEEP_MIN, 2 * (this.#rates.size + this.#windows.size));
+    if (this.#size < this.#sweepAtSize) return;
+    for (const [name, { tokens, limit }] of this.#rates)
+      if (tokens.waitMs(limit.burst, now) === 0) this.#rates.delete(name);
+    for (const [name, { times, windowMs }] of this.#windows)
+      if (!(times.at(-1)! + windowMs > now)) this.#windows.delete(name);
+    for (const [name, { until }] of this.#bucketed) if (until <= now) this.#bucketed.delete(name);
+    this.#sweepAtSize = Math.max(SWEEP_MIN, 2 * this.#size);
   }
 }

@@ -28,7 +28,7 @@ import { NOW } from './expressions.ts';
 import { checkHeld, guard } from './fencing.ts';
 import { MysqlLeases } from './leases.ts';
 import { MysqlLogs } from './logs.ts';
-import { MysqlMeters } from './meters.ts';
+import { MysqlMeters } from './meters/mysql-meters.ts';
 import { prepareSchema } from './migrations/prepare.ts';
 import { migrationScript } from './migrations/script.ts';
 import { MysqlOutboxes } from './outboxes.ts';

@@ -11,6 +11,8 @@ export interface Tables {
   readonly log: string;
   readonly meter: string;
   readonly quota: string;
+  /** Sliding windows that are counted in buckets. */
+  readonly window: string;
   /** A fixed set of rows, which `once()` locks to claim a key. */
   readonly claim: string;
   readonly outbox: string;
@@ -37,6 +39,7 @@ export function tablesIn(database: string | undefined): Tables {
     log: named('log'),
     meter: named('meter'),
     quota: named('quota'),
+    window: named('window'),
     claim: named('claim'),
     outbox: named('outbox'),
     number: named('outbox_number'),

@@ -30,7 +30,7 @@ import { MICROSECONDS } from './expressions.ts';
 import { PostgresLeases } from './leases/leases.ts';
 import { owning, type PostgresSubscriber } from './leases/subscriber.ts';
 import { PostgresLogs } from './logs.ts';
-import { PostgresMeters } from './meters.ts';
+import { PostgresMeters } from './meters/postgres-meters.ts';
 import { prepareSchema } from './migrations/prepare.ts';
 import { migrationScript } from './migrations/script.ts';
 import { PostgresOutboxes } from './outboxes.ts';

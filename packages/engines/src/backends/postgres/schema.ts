@@ -10,6 +10,8 @@ export interface Tables {
   readonly log: string;
   readonly meter: string;
   readonly quota: string;
+  /** Sliding windows that are counted in buckets. */
+  readonly window: string;
   /** The expiry times of records. */
   readonly expiry: string;
   readonly outbox: string;
@@ -41,6 +43,7 @@ export function tablesIn(schema: string | undefined, isAutocommit: boolean = fal
     log: named('log'),
     meter: named('meter'),
     quota: named('quota'),
+    window: named('window'),
     expiry: named('expiry'),
     outbox: named('outbox'),
     number: named('outbox_number'),

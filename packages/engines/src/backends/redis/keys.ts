@@ -19,6 +19,7 @@ export interface Keys {
   removal(id: string): string;
   meter(name: string): string;
   quota(name: string): string;
+  window(name: string): string;
 }
 
 /**
@@ -43,5 +44,6 @@ export function keysIn(prefix: string): Keys {
     removal: (id) => `${tag}:removal:${id}`,
     meter: (name) => `${prefix}:meter:${name}`,
     quota: (name) => `${prefix}:quota:${name}`,
+    window: (name) => `${prefix}:window:${name}`,
   };
 }

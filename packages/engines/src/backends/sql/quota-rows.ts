@@ -1,19 +1,26 @@
-/** In a table a quota has a row for each call that it counts. They are made as they are needed: of a thousand customers, few use theirs up. */
+/**
+ * An exact sliding window has one row, called a slot, for each unit of its quota. A call takes a free slot for the
+ * length of the window. Rows are created on demand, because few of many customers use up their quota.
+ */
 
-export const ROWS_FIRST = 100;
-/** All instances that are short of rows make the same ones, and wait for each other: then there is to be enough for all, and not much more. */
+export const INITIAL_ROWS = 100;
+/** Instances that are short of rows all insert the same ones and wait for each other, so one insert serves this many. */
 const CALLS_AHEAD = 500;
 
-/** Places from one up to before another. */
+/** A range of slot numbers. The end is exclusive. */
 export type Rows = readonly [from: number, to: number];
 
-/** Those to make when among `found` there were not `amount` free; undefined when it has all. `made`: the last that this call has made. */
-export function moreRows(found: number, made: Rows | undefined, amount: number, max: number): Rows | undefined {
+/**
+ * Returns the rows to insert when fewer than `amount` of the `found` rows were free, or undefined if all exist.
+ *
+ * @param inserted The range that this call inserted last.
+ */
+export function moreRows(found: number, inserted: Rows | undefined, amount: number, max: number): Rows | undefined {
   if (found >= max) return undefined;
-  // There are gaps, where some were taken while the others were removed as unused.
-  if (made !== undefined && found < made[1]) return made[0] === 0 ? undefined : [0, made[1]];
-  return [found, Math.min(max, found + Math.max(ROWS_FIRST, Math.min(3 * found, CALLS_AHEAD * amount), amount))];
+  // There are gaps, because some slots were taken while the others were being deleted as unused.
+  if (inserted !== undefined && found < inserted[1]) return inserted[0] === 0 ? undefined : [0, inserted[1]];
+  return [found, Math.min(max, found + Math.max(INITIAL_ROWS, Math.min(3 * found, CALLS_AHEAD * amount), amount))];
 }
 
-/** How often a statement is repeated that took nothing though there is enough: others were just making the rows, or had them locked. */
+/** How often a statement is repeated that found enough capacity but took none, because others had locked the rows. */
 export const RACES_MAX = 10;

@@ -1,9 +1,10 @@
 import { checkKnown, copyOf, type Names } from '../../runtime/validation/arguments.ts';
-import { asGiven, watchBody } from './as-given.ts';
-import { checkLimit, type RateLimiter, type WaitOptions } from './limit.ts';
+import { snapshotOf, watchBody } from './request-snapshot.ts';
+import type { WaitOptions } from './options.ts';
+import { checkLimit, type RateLimiter } from './rate-limiter.ts';
 import { signalOf } from './limit-fetch.ts';
 
-const OPTIONS: Names<Omit<WaitOptions, 'signal'>> = { amount: true, priority: true, waitMaxMs: true };
+const OPTIONS: Names<Omit<WaitOptions, 'signal'>> = { key: true, amount: true, priority: true, waitMaxMs: true };
 
 interface ErrorHandler {
   onResponseError?(controller: never, error: Error): unknown;
@@ -31,17 +32,17 @@ export function limitDispatch(
   checkKnown('limitDispatch', options, OPTIONS);
   return (dispatch) => (request, handler) => {
     const send = async (): Promise<void> => {
-      const given = asGiven(request);
-      const expectBody = watchBody(request);
+      const given = snapshotOf(request);
+      const throwIfBodyFailed = watchBody(request);
       await limit.acquire({ ...copyOf(options, OPTIONS), signal: signalOf(request) });
-      expectBody();
+      throwIfBodyFailed();
       dispatch(given, handler);
     };
     send().catch((error: Error) => {
-      const told = handler as ErrorHandler;
-      // The second is how it was before version 7.
-      if (told.onResponseError !== undefined) told.onResponseError(undefined as never, error);
-      else told.onError?.(error);
+      const listener = handler as ErrorHandler;
+      // undici before version 7 has only `onError`.
+      if (listener.onResponseError !== undefined) listener.onResponseError(undefined as never, error);
+      else listener.onError?.(error);
     });
     return true;
   };

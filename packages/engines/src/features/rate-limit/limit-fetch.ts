@@ -1,8 +1,10 @@
+import { stateOf } from '../../runtime/process/shared-state.ts';
 import { checkFunction, checkKnown, copyOf, type Names } from '../../runtime/validation/arguments.ts';
-import { asGiven, headersNow, watchBody } from './as-given.ts';
-import { checkLimit, type RateLimiter, type WaitOptions } from './limit.ts';
+import { snapshotOf, snapshotHeaders, watchBody } from './request-snapshot.ts';
+import type { WaitOptions } from './options.ts';
+import { checkLimit, type RateLimiter } from './rate-limiter.ts';
 
-const OPTIONS: Names<Omit<WaitOptions, 'signal'>> = { amount: true, priority: true, waitMaxMs: true };
+const OPTIONS: Names<Omit<WaitOptions, 'signal'>> = { key: true, amount: true, priority: true, waitMaxMs: true };
 
 /** The signature of `fetch`, including those of undici and other packages. */
 export type Fetch<Input, Init, Answer> = (input: Input, init?: Init) => Promise<Answer>;
@@ -27,37 +29,34 @@ export function limitFetch<Input, Init extends object, Answer>(
   checkLimit(limit);
   checkKnown('limitFetch', options, OPTIONS);
   return async (input, init) => {
-    // It calls nobody. So clients of OpenAI and others find out which `fetch` they have, before an upload.
+    // The clients of OpenAI and others fetch this URL before an upload, to detect the implementation. It sends nothing.
     if (input === 'data:,') return fetch(input, init);
-    // A `Request` has one of its own, which `signal: null` takes away.
+    // `signal: null` overrides the signal of a `Request`.
     const signal =
       (init as { signal?: unknown } | undefined)?.signal === null ? undefined : (signalOf(init) ?? signalOf(input));
-    const [address, given] = [asGiven(input), asGiven(init)];
-    const [formerHeaders, expectBody] = [headersNow(input), watchBody(init)];
+    const [url, given] = [snapshotOf(input), snapshotOf(init)];
+    const [originalHeaders, throwIfBodyFailed] = [snapshotHeaders(input), watchBody(init)];
     await limit.acquire({ ...copyOf(options, OPTIONS), signal });
-    expectBody();
-    const headers = (given as { headers?: unknown } | undefined)?.headers === undefined ? formerHeaders() : undefined;
-    return fetch(address, headers === undefined ? given : ({ ...given, headers } as Init));
+    throwIfBodyFailed();
+    const headers = (given as { headers?: unknown } | undefined)?.headers === undefined ? originalHeaders() : undefined;
+    return fetch(url, headers === undefined ? given : ({ ...given, headers } as Init));
   };
 }
 
-/** Of a request, or of what it is made by. */
+/** Returns the signal of a `Request` or of request options. */
 export function signalOf(value: unknown): AbortSignal | undefined {
   const { signal } = (value ?? {}) as { signal?: AbortSignal | null };
-  // That of a browser in tests is of another class, and undici also takes emitters.
+  // Check the shape: jsdom has its own class, and undici also accepts event emitters.
   if (typeof signal?.throwIfAborted === 'function') return signal;
-  return typeof signal?.addEventListener === 'function' ? followerOf(signal) : undefined;
+  return typeof signal?.addEventListener === 'function' ? modernSignalOf(signal) : undefined;
 }
 
-const followers = new WeakMap<object, AbortSignal>();
-
-/** Of a signal of the package `abort-controller`, which has no reason. */
-function followerOf(older: AbortSignal): AbortSignal {
-  if (older.aborted) return AbortSignal.abort();
-  if (!followers.has(older)) {
-    const own = new AbortController();
-    older.addEventListener('abort', () => own.abort());
-    followers.set(older, own.signal);
-  }
-  return followers.get(older)!;
+/** Wraps a signal of the `abort-controller` package, which has no `reason`. Each gets only one listener. */
+function modernSignalOf(legacy: AbortSignal): AbortSignal {
+  if (legacy.aborted) return AbortSignal.abort();
+  return stateOf(legacy, modernSignalOf, () => {
+    const controller = new AbortController();
+    legacy.addEventListener('abort', () => controller.abort());
+    return controller.signal;
+  });
 }

@@ -75,9 +75,9 @@ export class GuardedRequest<T> {
   }
 
   send(request: () => Promise<T>): Promise<T> {
-    const { queue, timeoutMs } = this.#options;
+    const { queue, timeoutMs, overloadedMaxMs = 0 } = this.#options;
     if (queue === undefined) void this.#send(request);
-    else this.#queued = queue.submit(() => this.#send(request), timeoutMs);
+    else this.#queued = queue.submit(() => this.#send(request), Math.max(timeoutMs, overloadedMaxMs));
     this.#wasQueued ||= this.#queued !== undefined;
     // After sending, so that the server works in the meantime.
     if (!this.#isOver) this.#startStep(this.#startedAt);

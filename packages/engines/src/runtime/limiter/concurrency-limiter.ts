@@ -60,6 +60,11 @@ export class ConcurrencyLimiter {
     return gate.running >= gate.limit;
   }
 
+  /** The number of slots in use. */
+  get inFlight(): number {
+    return this.#source.gate.running;
+  }
+
   /** Changes a fixed limit. Raising it admits waiters immediately. */
   setLimit(limit: number): void {
     this.#source.gate.limit = limit;

@@ -51,4 +51,14 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
       ),
     ],
   },
+  {
+    version: 3,
+    steps: [
+      table(
+        tables.window,
+        `name varbinary(600) primary key, older blob not null, opened_at bigint not null,
+        last_at bigint not null, last_amount bigint not null, until bigint not null`,
+      ),
+    ],
+  },
 ];

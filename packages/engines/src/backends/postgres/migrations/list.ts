@@ -89,4 +89,17 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
       ),
     ],
   },
+  {
+    version: 3,
+    steps: [
+      table(
+        tables.window,
+        `name text collate "C" primary key,
+        times bigint[] not null,
+        amounts bigint[] not null,
+        until timestamptz not null`,
+        { fillfactor: 50 },
+      ),
+    ],
+  },
 ];

@@ -2,7 +2,7 @@ import { expect } from 'vitest';
 import { troubledWorld } from '../../backends/memory/faulty-world.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import type { RateLimiterOptions } from './limit.ts';
+import type { RateLimiterOptions } from './options.ts';
 
 const TROUBLE_MS = 20_000;
 

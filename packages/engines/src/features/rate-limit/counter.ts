@@ -1,0 +1,148 @@
+import type { ConsumeResult, Quota } from '../../ports/backend.ts';
+import { sleepUnlessAborted } from '../../runtime/async/time.ts';
+import { asUnknown, EngineError } from '../../runtime/errors/engine-error.ts';
+import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import { storedNameOf } from './keys.ts';
+import { EXACT_MAX, type Policy, unsupported } from './policy.ts';
+import { DENIAL_TTL_MS } from './recent-denials.ts';
+import type { RateLimitState } from './state.ts';
+
+/** A call whose grant arrives this late would run too close to those of the next window, so it is counted again. */
+const LATE_MS = 1000;
+/** In a long window the threshold is this fraction of it, because a second count costs more than it protects. */
+const LATE_FRACTION = 0.01;
+/** The average time between two polls for a reset, over all limits. Thousands of them may have waiters. */
+const POLL_SPACING_MS = 10;
+
+/** How long a request may take. */
+export interface Timeout {
+  readonly timeoutMs: number;
+  /** Whether the caller passes uncounted in an outage. Under overload, it then waits longer for the real result. */
+  readonly failsOpen: boolean;
+}
+
+export interface CounterRequest extends Timeout {
+  readonly amount: number;
+  /** Whether to reserve future tokens. See `RateLimitStore.consume`. */
+  readonly ahead: boolean;
+  readonly needsUsage: boolean;
+}
+
+export interface CounterResponse {
+  readonly sentAt: number;
+  readonly result: ConsumeResult;
+}
+
+/** The stored counter of a limit, or of one of its keys. Every request to the backend is sent from here. */
+export class Counter {
+  /** Equal for counters with the same name, key and parameters. */
+  readonly id: string;
+  readonly storedName: string;
+  readonly policy: Policy;
+  readonly hasKey: boolean;
+  readonly #state: RateLimitState;
+  /** For error messages. It omits the key, which may be a credential. */
+  readonly #what: string;
+  /** The quota, if it is counted in buckets. */
+  readonly #bucketed: Quota | undefined;
+
+  constructor(state: RateLimitState, policy: Policy, name: string, key: unknown) {
+    const { rule, store } = policy;
+    this.hasKey = key !== undefined;
+    this.storedName = this.hasKey ? storedNameOf(name, key) : name;
+    this.id = `${policy.id} ${this.storedName}`;
+    this.policy = policy;
+    this.#state = state;
+    this.#what = `request for ${name}`;
+    const prefersBuckets = 'max' in rule && (this.hasKey || rule.max > EXACT_MAX);
+    this.#bucketed = prefersBuckets && store.consumeBucketed !== undefined ? rule : undefined;
+  }
+
+  async consume(request: CounterRequest): Promise<CounterResponse> {
+    const { rule, store } = this.policy;
+    if ('max' in rule) return this.#consumeQuota(request, rule);
+    const { amount, ahead, needsUsage } = request;
+    const sentAt = this.#state.env.clock.monotonic();
+    const result = await this.#send(request, () => store.consume(this.storedName, amount, rule, ahead, needsUsage));
+    return { sentAt, result };
+  }
+
+  async remaining(timeoutMs: number): Promise<number> {
+    const [{ rule, store }, quota, timeout] = [this.policy, this.#bucketed, { timeoutMs, failsOpen: false }];
+    if (quota !== undefined)
+      return (await this.#send(timeout, () => store.consumeBucketed!(this.storedName, 0, quota))).remaining;
+    if (store.left === undefined)
+      throw unsupported(`${this.#state.backendName} cannot report the remaining capacity of a rate limit`);
+    return this.#send(timeout, () => store.left!(this.storedName, rule));
+  }
+
+  async reset(timeoutMs: number): Promise<void> {
+    const { store } = this.policy;
+    const method = this.#bucketed === undefined ? 'reset' : 'resetBucketed';
+    if (store[method] === undefined) throw unsupported(`${this.#state.backendName} cannot reset rate limits`);
+    await this.#send({ timeoutMs, failsOpen: false }, () => store[method]!(this.storedName));
+  }
+
+  /** Applies a shorter timeout to a request that is in flight. */
+  follow<T>({ timeoutMs, failsOpen }: Timeout, response: Promise<T>): Promise<T> {
+    const { guard, poolQueue: queue } = this.#state;
+    return guard.follow({ what: this.#what, timeoutMs, overloadedMaxMs: overloadedMaxMs(failsOpen), queue }, response);
+  }
+
+  /**
+   * Sleeps until `until`, or until `stop` aborts. Returns true early if `amount` becomes available, which means that
+   * the limit was reset. Later callers queue behind the sleeping one, so it must not sleep through a reset.
+   */
+  async sleepUnlessReset(until: number, amount: number, stop: AbortSignal): Promise<boolean> {
+    const [state, { env }] = [this.#state, this.#state];
+    const canPoll = this.policy.store.left !== undefined;
+    // Leave time for a pause and a poll that times out, so that an outage cannot delay the waiter.
+    for (let dueInMs = 0; canPoll && until - env.clock.monotonic() > 2 * DENIAL_TTL_MS; ) {
+      const roundMs = ++state.pollers * POLL_SPACING_MS;
+      dueInMs = (dueInMs > 0 ? Math.min(dueInMs, roundMs) : roundMs) - DENIAL_TTL_MS;
+      await sleepUnlessAborted(env, DENIAL_TTL_MS, stop);
+      state.pollers -= 1;
+      if (stop.aborted) return false;
+      if (dueInMs > 0) continue;
+      if ((await this.remaining(DENIAL_TTL_MS).catch(() => Number.NEGATIVE_INFINITY)) >= amount) return true;
+    }
+    await sleepUnlessAborted(env, Math.max(0, until - env.clock.monotonic()), stop);
+    return false;
+  }
+
+  #send<T>({ timeoutMs, failsOpen }: Timeout, request: () => Promise<T>): Promise<T> {
+    const { guard, poolQueue: queue } = this.#state;
+    return guard.send({ what: this.#what, timeoutMs, overloadedMaxMs: overloadedMaxMs(failsOpen), queue }, request);
+  }
+
+  async #consumeQuota(request: CounterRequest, quota: Quota): Promise<CounterResponse> {
+    const [state, { clock }, { store }] = [this.#state, this.#state.env, this.policy];
+    let sentAt = 0;
+    const noteSent = (): void => {
+      sentAt = clock.monotonic();
+    };
+    const send = (): Promise<ConsumeResult> => {
+      noteSent();
+      return this.#bucketed === undefined
+        ? store.consumeWithin!(this.storedName, request.amount, quota, noteSent, request.needsUsage)
+        : store.consumeBucketed!(this.storedName, request.amount, quota, noteSent);
+    };
+    for (let isRecount = false; ; isRecount = true) {
+      const result = await this.#send(request, send).catch((error: unknown) => {
+        // The first count has been applied.
+        throw isRecount && error instanceof EngineError ? asUnknown(error) : error;
+      });
+      const [tookMs, isGranted] = [clock.monotonic() - sentAt, result.waitMs === 0];
+      const isLate = tookMs > Math.max(LATE_MS, LATE_FRACTION * quota.windowMs);
+      // Only a grant shows that the backend is fast again, because a denial writes nothing.
+      if (isRecount && (isLate || !isGranted)) state.isBackendSlow = true;
+      else if (isGranted && tookMs <= LATE_MS) state.isBackendSlow = false;
+      if (isLate && isGranted && !state.isBackendSlow && !state.deniedRecounts.get(this.id)) continue;
+      if (isGranted) state.deniedRecounts.delete(this.id);
+      else if (isRecount) state.deniedRecounts.set(this.id, true);
+      return { sentAt, result };
+    }
+  }
+}
+
+const overloadedMaxMs = (failsOpen: boolean): number | undefined => (failsOpen ? REQUEST_TIMEOUT_MS : undefined);

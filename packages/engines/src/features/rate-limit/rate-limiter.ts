@@ -1,0 +1,219 @@
+import { sleep } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { isOverload, isTransient } from '../../runtime/errors/classify.ts';
+import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import { Operation } from '../../runtime/tracing/operation.ts';
+import { checkAbove, checkFunction, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import { Counter } from './counter.ts';
+import type {
+  ConsumeOptions,
+  RateLimiterOptions,
+  RateLimitKeyOptions,
+  RateLimitResult,
+  WaitOptions,
+} from './options.ts';
+import { Policy } from './policy.ts';
+import { RateLimitState } from './state.ts';
+import type { WaitQueue } from './wait-queue.ts';
+import { WaitQueues } from './wait-queues.ts';
+import type { Decision, Demand } from './waiters.ts';
+
+const KEY_OPTIONS: Names<RateLimitKeyOptions> = { key: true };
+const CONSUME_OPTIONS: Names<ConsumeOptions> = { key: true, amount: true };
+const WAIT_OPTIONS: Names<WaitOptions> = { key: true, amount: true, signal: true, priority: true, waitMaxMs: true };
+
+/** The result of a call that passes uncounted during an outage. */
+const UNCOUNTED: Decision = { waitMs: 0 };
+/** The result of a fail-open call that local overload kept from being counted. */
+const OVERLOADED: Decision = { waitMs: 1000 };
+
+const ACQUIRE = new Operation('limit.take');
+
+/** A rate limiter shared by all instances. Create it with `shared.limit()`. */
+export class RateLimiter {
+  /** The name of the limit. */
+  readonly name: string;
+  readonly #context: Context<unknown>;
+  readonly #state: RateLimitState;
+  readonly #queues: WaitQueues;
+  readonly #policy: Policy;
+  readonly #timeoutMs: number;
+  readonly #failsOpen: boolean;
+  /** The queue of calls without a key. It is kept while it is empty, because it remembers recent denials. */
+  #queue: WaitQueue | undefined;
+
+  /** @internal */
+  constructor(context: Context<unknown>, name: string, options: RateLimiterOptions) {
+    const { timeoutMs = REQUEST_TIMEOUT_MS, onFailure = 'reject' } = options ?? {};
+    this.#timeoutMs = checkAbove('timeoutMs', timeoutMs, 0);
+    if (onFailure !== 'reject' && onFailure !== 'allow')
+      throw invalid(`onFailure must be 'reject' or 'allow', not ${shown(onFailure)}`);
+    this.#failsOpen = onFailure === 'allow';
+    this.name = name;
+    this.#context = context;
+    this.#policy = new Policy(context.backend, options);
+    this.#state = context.state(RateLimitState);
+    this.#queues = context.state(WaitQueues);
+  }
+
+  /** The largest amount that is available at once: `max` or `burst`. */
+  get capacity(): number {
+    return this.#policy.capacity;
+  }
+
+  /** The time in which an exhausted limit regains its full capacity, in milliseconds. */
+  get windowMs(): number {
+    return this.#policy.refillMs(this.#policy.capacity);
+  }
+
+  /**
+   * Consumes the amount if it is available now. It never waits, so use `acquire` instead of calling it in a loop. An
+   * exhausted limit is reported in the result, not as an error.
+   *
+   * @example
+   * const { taken, remaining, retryAfterMs } = await limit.tryAcquire({ key: user.id });
+   */
+  tryAcquire(options: ConsumeOptions = {}): Promise<RateLimitResult> {
+    return this.#traced(options, false, async () => {
+      const { waitMs, remaining, resetMs } = await this.#try(options, true);
+      return {
+        taken: waitMs === 0,
+        retryAfterMs: Math.ceil(waitMs),
+        remaining: remaining === undefined ? undefined : wholeAmount(remaining),
+        resetMs: resetMs === undefined ? undefined : Math.ceil(resetMs),
+      };
+    });
+  }
+
+  /** @deprecated Use {@link RateLimiter.tryAcquire}, which also reports the remaining amount. */
+  tryTake(options: ConsumeOptions = {}): Promise<Pick<RateLimitResult, 'taken' | 'retryAfterMs'>> {
+    return this.#traced(options, false, async () => {
+      const { waitMs } = await this.#try(options, false);
+      return { taken: waitMs === 0, retryAfterMs: Math.ceil(waitMs) };
+    });
+  }
+
+  /**
+   * Waits until the amount is available, and consumes it. Waiters in one process are served by priority, then in
+   * arrival order. With `perSecond`, small amounts cannot starve a large one.
+   */
+  acquire(options: WaitOptions = {}): Promise<void> {
+    return this.#traced(options, true, () => this.#acquire(options));
+  }
+
+  /** @deprecated Use {@link RateLimiter.acquire}. */
+  take(options?: WaitOptions): Promise<void> {
+    return this.acquire(options);
+  }
+
+  /** Waits as `acquire` does, then runs `fn` and returns its result. */
+  async run<T>(fn: () => T | Promise<T>, options: WaitOptions = {}): Promise<T> {
+    checkFunction('fn', fn);
+    await this.acquire(options);
+    return fn();
+  }
+
+  /** Returns the amount available now to all instances together, without consuming any. */
+  async remaining(options: RateLimitKeyOptions = {}): Promise<number> {
+    checkKnown('limit.remaining', options, KEY_OPTIONS);
+    return wholeAmount(await this.#counterOf(options.key).remaining(this.#timeoutMs));
+  }
+
+  /** @deprecated Use {@link RateLimiter.remaining}. */
+  left(): Promise<number> {
+    return this.remaining();
+  }
+
+  /**
+   * Restores the full capacity of one `key`, or of the calls without a key. Other instances see this within a second,
+   * and their existing waiters within two. It takes longer in a process that waits on hundreds of limits.
+   */
+  async reset(options: RateLimitKeyOptions = {}): Promise<void> {
+    checkKnown('limit.reset', options, KEY_OPTIONS);
+    await this.#counterOf(options.key).reset(this.#timeoutMs);
+    this.#queueOf(options.key).forgetDenials();
+  }
+
+  /** For middleware, which has no coordinator. @internal */
+  warnOnce(message: string): void {
+    this.#context.warnings.once('QUORATE_RATE_LIMIT', message);
+  }
+
+  #traced<T>(options: ConsumeOptions, waits: boolean, work: () => Promise<T>): Promise<T> {
+    if (!ACQUIRE.isObserved) return work();
+    const { amount = 1 } = options;
+    return ACQUIRE.trace({ engine: this.#context.backend.name, name: this.name, amount, waits }, work);
+  }
+
+  #try(options: ConsumeOptions, needsUsage: boolean): Promise<Decision> {
+    checkKnown('limit.tryAcquire', options, CONSUME_OPTIONS);
+    const demand: Demand = {
+      amount: this.#policy.checkAmount(options.amount ?? 1),
+      priority: 0,
+      waits: false,
+      waitMaxMs: 0,
+      signal: undefined,
+      timeoutMs: this.#timeoutMs,
+      failsOpen: this.#failsOpen,
+      needsUsage,
+    };
+    return this.#enqueue(options.key, demand);
+  }
+
+  async #acquire(options: WaitOptions): Promise<void> {
+    checkKnown('limit.acquire', options, WAIT_OPTIONS);
+    const { env, shutdown } = this.#context;
+    const { key, signal, priority = 0, waitMaxMs = Number.POSITIVE_INFINITY } = options;
+    const amount = this.#policy.checkAmount(options.amount ?? 1);
+    if (typeof priority !== 'number' || Number.isNaN(priority))
+      throw invalid(`priority must be a number, not ${shown(priority)}`);
+    if (typeof waitMaxMs !== 'number' || !(waitMaxMs >= 0))
+      throw invalid(`waitMaxMs must be a number >= 0, not ${shown(waitMaxMs)}`);
+    signal?.throwIfAborted();
+    if (shutdown.closing.aborted) await shutdown.refuse();
+    const [timeoutMs, failsOpen] = [this.#timeoutMs, this.#failsOpen];
+    const demand: Demand = { amount, priority, waits: true, waitMaxMs, signal, timeoutMs, failsOpen, needsUsage: false };
+    const deadline = failsOpen ? env.clock.monotonic() + waitMaxMs : 0;
+    let decision = await this.#enqueue(key, demand);
+    while (decision === OVERLOADED && env.clock.monotonic() + decision.waitMs < deadline) {
+      await sleep(env, decision.waitMs, signal, shutdown.closing);
+      decision = await this.#enqueue(key, { ...demand, waitMaxMs: Math.max(0, deadline - env.clock.monotonic()) });
+    }
+    if (decision.waitMs === 0) return;
+    const retryAfterMs = Math.ceil(decision.waitMs);
+    const message = `${this.name}: rate limit reached, retry in ${retryAfterMs} ms`;
+    throw new EngineError('rate-limited', message, { outcome: 'not-applied', retryAfterMs });
+  }
+
+  /** Queues a call, and applies `onFailure` to its result. */
+  #enqueue(key: ConsumeOptions['key'], demand: Demand): Promise<Decision> {
+    const decision = this.#queueOf(key).enter(demand);
+    if (!this.#failsOpen) return decision;
+    return decision.catch((error: unknown) => {
+      // The reason of the caller's signal may itself be a transient error.
+      if (error === demand.signal?.reason || !isTransient(error)) throw error;
+      return isOverload(error) ? OVERLOADED : UNCOUNTED;
+    });
+  }
+
+  #counterOf(key: ConsumeOptions['key']): Counter {
+    return new Counter(this.#state, this.#policy, this.name, key);
+  }
+
+  #queueOf(key: ConsumeOptions['key']): WaitQueue {
+    if (key !== undefined) return this.#queues.of(this.#counterOf(key));
+    this.#queue = this.#queues.of(this.#queue?.counter ?? this.#counterOf(undefined), this.#queue);
+    return this.#queue;
+  }
+}
+
+/** Backends compute the amount from a time, so a whole number can come back slightly smaller. */
+const wholeAmount = (amount: number): number => Math.max(0, Math.floor(amount + 1e-6));
+
+/** Checks the shape instead of the class, because the limiter may come from another copy of this package. */
+export function checkLimit(limit: unknown): void {
+  const { acquire, remaining } = Object(limit) as Partial<RateLimiter>;
+  if (typeof acquire !== 'function' || typeof remaining !== 'function')
+    throw invalid(`limit must be a rate limiter from shared.limit(), not ${shown(limit)}`);
+}
