@@ -162,8 +162,7 @@ export const limitCases: readonly EngineCase[] = [
         for (const perSecond of [6, 7, 15, 17, 19, 22, 24, 26, 34, 36, 60, 1500]) {
           const limit = client!.shared.limit(`whole ${perSecond}`, { perSecond, burst: 1 });
           expectEqual(
-            await limit.tryAcquire(),
-            { taken: true, retryAfterMs: 0 },
+            (await limit.tryAcquire()).taken, true,
             `first call at ${perSecond} per second`,
           );
         }
@@ -299,6 +298,79 @@ export const limitCases: readonly EngineCase[] = [
           true,
           'admission of 10 more after raising the quota to 20',
         );
+      }),
+  },
+  {
+    name: 'each key of a limit has its own allowance, and the result reports what is left of it',
+    run: (subject) =>
+      withClients(subject, 2, async (first, second) => {
+        const { meters } = first!.shared.backend;
+        if (meters?.consumeBucketed === undefined) return;
+        const keys = ['ann', '', '{a}\0\ud800', 'é'.repeat(5000), undefined];
+        for (const rule of [{ perSecond: 0.001, burst: 3 }, { max: 3, windowMs: 3_000_000 }]) {
+          const [here, there] = [first!, second!].map(({ shared }) => shared.limit(`keys ${'max' in rule}`, rule));
+          for (const key of keys) {
+            const results = [
+              await here!.tryAcquire({ key }),
+              await there!.tryAcquire({ key }),
+              await here!.tryAcquire({ key, amount: 2 }),
+              await there!.tryAcquire({ key }),
+            ];
+            expectEqual(
+              results.map(({ taken, remaining }) => `${taken} ${remaining}`),
+              ['true 2', 'true 1', 'false 1', 'true 0'],
+              'admission and remaining amount',
+            );
+            const { resetMs = 0 } = results[3]!;
+            expectThat(resetMs > 2_900_000 && resetMs <= 3_000_001, `resetMs must be about 3,000 s, got ${resetMs} ms`);
+          }
+          await here!.reset({ key: 'ann' });
+          expectEqual(
+            [await there!.remaining({ key: 'ann' }), await there!.remaining({ key: '' }), await there!.remaining()],
+            [3, 0, 0],
+            'remaining amounts after resetting one key',
+          );
+        }
+      }),
+  },
+  {
+    name: 'a large quota admits exactly its maximum among concurrent clients',
+    run: (subject) =>
+      withClients(subject, 3, async (...clients) => {
+        if (clients[0]!.shared.backend.meters?.consumeBucketed === undefined) return;
+        const monthly = { max: 50_000, windowMs: 30 * 86_400_000, timeoutMs: 20_000 };
+        const limits = clients.map(({ shared }) => shared.limit('monthly', monthly));
+        let admitted = 0;
+        const exhaust = async (limit: (typeof limits)[number]): Promise<void> => {
+          while ((await limit.tryAcquire({ amount: 2500 })).taken) admitted += 2500;
+        };
+        await Promise.all(limits.map(exhaust));
+        expectEqual([admitted, await limits[0]!.remaining()], [50_000, 0], 'admitted and remaining amount');
+        const { retryAfterMs } = await limits[0]!.tryAcquire();
+        expectThat(
+          retryAfterMs > monthly.windowMs - 600_000 && retryAfterMs <= monthly.windowMs,
+          `retryAfterMs must be just under the window, got ${retryAfterMs} ms`,
+        );
+      }),
+  },
+  {
+    name: 'a quota with keys releases each call one window after it was counted',
+    run: (subject) =>
+      withClients(subject, 2, async (...clients) => {
+        if (clients[0]!.shared.backend.meters?.consumeBucketed === undefined) return;
+        const { clock } = subject.env;
+        const limits = clients.map(({ shared }) => shared.limit('sliding', { max: 3, windowMs: 400 }));
+        const calls: { readonly startedAt: number; readonly endedAt: number }[] = [];
+        for (let i = 0; i < 9; i++) {
+          const startedAt = clock.monotonic();
+          await limits[i % 2]!.acquire({ key: 'ann' });
+          calls.push({ startedAt, endedAt: clock.monotonic() });
+          await sleep(subject.env, 30);
+        }
+        for (const [i, { endedAt }] of calls.slice(3).entries()) {
+          const lengthMs = endedAt - calls[i]!.startedAt;
+          expectThat(lengthMs >= 399, `at most 3 calls are allowed in 400 ms, but 4 were admitted in ${lengthMs} ms`);
+        }
       }),
   },
   {

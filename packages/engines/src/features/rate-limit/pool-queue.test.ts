@@ -80,6 +80,7 @@ test('few questions pile up in a silence, and all pass afterwards', () =>
     pool.freeAt = env.clock.monotonic() + 25_000;
     await calls(1000, 20);
     expect(pool.sent).toBeLessThanOrEqual(200);
+    await sleep(env, pool.freeAt - env.clock.monotonic());
     expect(await calls(500, 20)).toEqual({ taken: 500 });
   }));
 

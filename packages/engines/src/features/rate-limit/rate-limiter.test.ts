@@ -265,7 +265,7 @@ describe('a limit', () => {
       // There may be enough for who wants less.
       expect((await limit.tryAcquire()).taken).toBe(true);
       await sleep(env, 2000);
-      expect(await limit.tryAcquire({ amount: 3 })).toEqual({ taken: false, retryAfterMs: 1000 });
+      expect(await limit.tryAcquire({ amount: 3 })).toEqual({ taken: false, retryAfterMs: 1000, remaining: 2, resetMs: 3000 });
       await sleep(env, 1000);
       expect((await limit.tryAcquire({ amount: 3 })).taken).toBe(true);
     }));
@@ -347,7 +347,7 @@ describe('a limit', () => {
     simulated(async (shared) => {
       await shared.limit('x', { perSecond: 1, burst: 10 }).acquire({ amount: 10 });
       const faster = shared.limit('x', { perSecond: 100, burst: 10 });
-      expect(await faster.tryAcquire()).toEqual({ taken: false, retryAfterMs: 10 });
+      expect(await faster.tryAcquire()).toMatchObject({ taken: false, retryAfterMs: 10 });
     }));
 
   test.each([
@@ -355,7 +355,7 @@ describe('a limit', () => {
     [{ perSecond: 1, max: 1, windowMs: 1 }, 'a limit needs either perSecond, or both max and windowMs'],
     [{ max: 100 }, 'a limit needs either perSecond, or both max and windowMs'],
     [{ perSecond: 0 }, 'perSecond must be a number > 0, not 0'],
-    [{ max: 1.5, windowMs: 1 }, 'max must be an integer from 1 to 10000, not 1.5: use perSecond for higher limits'],
+    [{ max: 1.5, windowMs: 1 }, 'max must be an integer from 1 to 100000000000000, not 1.5'],
     [
       { max: 1, windowMs: 1, burst: 1 },
       'burst applies only to perSecond: with max, the whole quota can be used at once',

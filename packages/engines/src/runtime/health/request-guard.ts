@@ -31,8 +31,7 @@ export class RequestGuard implements GuardScope {
     const ticket = availability.admit(this.env.clock.monotonic());
     if (ticket === REFUSED) return this.#refuse(options, request);
     if (!availability.isOpen) return new GuardedRequest<T>(this, options, ticket).send(request);
-    // A probe bypasses the queue, whose slots may be held by requests on dead connections.
-    const probe = { what: options.what, timeoutMs: Math.min(options.timeoutMs, PROBE_TIMEOUT_MS) };
+    const probe = { ...options, timeoutMs: Math.min(options.timeoutMs, PROBE_TIMEOUT_MS), overloadedMaxMs: undefined };
     const response = new GuardedRequest<T>(this, probe, ticket).send(request);
     const done = (): void => {
       availability.probe = undefined;

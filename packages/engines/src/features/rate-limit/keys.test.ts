@@ -1,0 +1,59 @@
+import { expect, test, vi } from 'vitest';
+import { simulated } from '../../api/simulated.fixture.ts';
+import { observe } from '../../runtime/tracing/observe.ts';
+import { storedNameOf } from './keys.ts';
+
+const RULE = { max: 3, windowMs: 60_000 };
+
+test('distinct keys get distinct names that every backend can store', () => {
+  const keys = ['', 'a', 'a\0', '\ud800', '\ud801', 'x'.repeat(128), 'x'.repeat(129), '\x1fa'];
+  const names = ['api', '€'.repeat(150), '€'.repeat(200)].flatMap((name) => keys.map((key) => storedNameOf(name, key)));
+  expect(new Set(names).size).toBe(names.length);
+  for (const name of names) expect(Buffer.byteLength(name)).toBeLessThanOrEqual(600);
+  expect(names.join()).not.toMatch(/[\0\p{Surrogate}]/u);
+});
+
+test.each([null, {}, Number.NaN, ['a']])('the key %j is rejected', (key) =>
+  simulated(async (shared) => {
+    const call = shared.limit('api', { ...RULE, onFailure: 'allow' }).tryAcquire({ key: key as never });
+    await expect(call).rejects.toMatchObject({ code: 'invalid-argument' });
+  }),
+);
+
+test('concurrent calls with one key share a request, and each gets its own remaining amount', () =>
+  simulated(async (shared, _env, { meters }) => {
+    const [limit, consume] = [shared.limit('api', RULE), vi.spyOn(meters, 'consumeBucketed')];
+    const results = await Promise.all([7, '7', 7n].map((key) => limit.tryAcquire({ key })));
+    expect(results.map(({ remaining }) => remaining)).toEqual([2, 1, 0]);
+    expect(consume).toHaveBeenCalledOnce();
+  }));
+
+test('a flood on an exhausted key is denied without requests, until the key is reset', () =>
+  simulated(async (shared, _env, { meters }) => {
+    const [limit, consume] = [shared.limit('api', RULE), vi.spyOn(meters, 'consumeBucketed')];
+    for (let i = 0; i < 100; i++) expect((await limit.tryAcquire({ key: 'ann' })).taken).toBe(i < 3);
+    expect(consume).toHaveBeenCalledTimes(4);
+    await limit.reset({ key: 'ann' });
+    expect(await limit.tryAcquire({ key: 'ann' })).toMatchObject({ taken: true });
+  }));
+
+test('traces and metrics carry the name of the limit, and not the key', () =>
+  simulated(async (shared) => {
+    const calls: string[] = [];
+    const observer = observe((_kind, call) => {
+      calls.push(JSON.stringify(call));
+      return () => {};
+    });
+    for (const key of ['ann', 'bob']) await shared.limit('api', RULE).tryAcquire({ key });
+    observer[Symbol.dispose]();
+    expect(new Set(calls).size).toBe(1);
+  }));
+
+test('a custom backend without bucketed windows counts keys exactly, and rejects large quotas', () =>
+  simulated(async (shared, _env, { meters }) => {
+    Object.assign(meters, { consumeBucketed: undefined });
+    const limit = shared.limit('api', RULE);
+    await limit.acquire({ key: 'ann' });
+    expect([await limit.remaining({ key: 'ann' }), await limit.remaining({ key: 'bob' })]).toEqual([2, 3]);
+    expect(() => shared.limit('large', { ...RULE, max: 10_001 })).toThrow('from 1 to 10000');
+  }));
