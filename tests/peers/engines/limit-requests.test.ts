@@ -1,7 +1,6 @@
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { createAdaptorServer } from '@hono/node-server';
 import { EngineError, limitRequests, type RateLimitMiddleware, type Warning } from '@quorate/engines';
 import { memory } from '@quorate/engines/memory';
 import express from 'express';
@@ -36,7 +35,14 @@ async function onFastify(layers: RateLimitMiddleware[], as: 'plugin' | 'hook') {
 
 function onHono(layers: RateLimitMiddleware[]) {
   const app = new Hono().use(...layers).get('/', () => new Response('ok'));
-  return listen(createAdaptorServer({ fetch: app.fetch, overrideGlobalObjects: false }) as Server);
+  // As `@hono/node-server` does, pass the request of Node.js in the environment.
+  return listen(
+    createServer(async (incoming, outgoing) => {
+      const request = new Request('http://localhost/', { headers: incoming.headers as Record<string, string> });
+      const response = await app.fetch(request, { incoming });
+      outgoing.writeHead(response.status, Object.fromEntries(response.headers)).end(await response.text());
+    }),
+  );
 }
 
 // biome-ignore lint/suspicious/noExplicitAny: the request of any of the frameworks
