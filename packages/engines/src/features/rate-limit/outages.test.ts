@@ -69,9 +69,6 @@ test('a pause of this process does not let a call pass', async () => {
         .then(() => consume(...all));
     return limit.tryAcquire();
   });
-  await world.runFor(100);
-  node.pause();
-  await world.runFor(20_000);
-  node.resume();
+  world.at(100, 'pause', () => node.pause(20_000));
   expect(await world.settle(result, 60_000)).toMatchObject({ taken: false, remaining: 0 });
 });

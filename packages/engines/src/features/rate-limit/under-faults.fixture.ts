@@ -6,13 +6,13 @@ import type { RateLimiterOptions } from './options.ts';
 
 const TROUBLE_MS = 20_000;
 
-/** Its turn was somewhere between the two, by the true time. */
+/** A call was counted between these two moments, in the simulation's true time. */
 interface Call {
-  readonly askedAt: number;
-  readonly passedAt: number;
+  readonly startedAt: number;
+  readonly admittedAt: number;
 }
 
-/** The calls of processes that want more than they may, in the order in which they passed. */
+/** Returns the admitted calls of processes that exceed the limit while faults are injected. */
 async function callsUnder(seed: bigint, options: RateLimiterOptions): Promise<Call[]> {
   const calls: Call[] = [];
   const recovered = new Set<string>();
@@ -24,12 +24,12 @@ async function callsUnder(seed: bigint, options: RateLimiterOptions): Promise<Ca
       const random = env.random.stream('calls');
       for (;;) {
         await sleep(env, random.below(200));
-        const askedAt = nowMs();
+        const startedAt = nowMs();
         try {
           if (random.below(4) === 0) await limit.acquire();
           else if (!(await limit.tryAcquire()).taken) continue;
-          calls.push({ askedAt, passedAt: nowMs() });
-          if (askedAt > TROUBLE_MS) recovered.add(name);
+          calls.push({ startedAt, admittedAt: nowMs() });
+          if (startedAt > TROUBLE_MS) recovered.add(name);
         } catch (error) {
           if (!(error instanceof EngineError && error.retryable)) throw error;
         }
@@ -41,22 +41,22 @@ async function callsUnder(seed: bigint, options: RateLimiterOptions): Promise<Ca
   return calls;
 }
 
-/** The most calls that were asked for and passed within `ms`. */
+/** The largest number of calls that both started and were admitted within `ms`. */
 const mostWithin = (calls: readonly Call[], ms: number): number =>
   Math.max(
     ...calls.map(
-      ({ askedAt: from }) => calls.filter(({ askedAt, passedAt }) => askedAt >= from && passedAt < from + ms).length,
+      ({ startedAt: from }) => calls.filter(({ startedAt, admittedAt }) => startedAt >= from && admittedAt < from + ms).length,
     ),
   );
 
-/** Never more than `max` in a window. Gives the most that there were. */
+/** Checks that no window contains more than `max` calls. Returns the largest number. */
 export async function quotaInTrouble(seed: bigint): Promise<number> {
   const most = mostWithin(await callsUnder(seed, { max: 5, windowMs: 2000 }), 2000);
   expect(most, `seed ${seed}: calls in a window`).toBeLessThanOrEqual(5);
   return most;
 }
 
-/** Never more than the burst and the rate. Gives the most that there were in two seconds. */
+/** Checks that the burst and the rate are never exceeded. Returns the most calls in two seconds. */
 export async function rateInTrouble(seed: bigint): Promise<number> {
   const calls = await callsUnder(seed, { perSecond: 2, burst: 3 });
   for (const seconds of [1, 2, 10])

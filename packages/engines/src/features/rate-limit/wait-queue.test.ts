@@ -1,4 +1,3 @@
-/** The line of a limit, with an engine that is near and one that is slower than the rate. */
 import { describe, expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
@@ -6,18 +5,18 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 const HOUR = { max: 100, windowMs: 3_600_000 };
 
-describe.each([1, 20])('with an engine that is %i ms away', (awayMs) => {
-  const away: typeof simulated = (run) =>
-    simulated((shared, env, engine) => {
-      const { meters } = engine;
+describe.each([1, 20])('with a backend latency of %i ms', (latencyMs) => {
+  const withLatency: typeof simulated = (run) =>
+    simulated((shared, env, backend) => {
+      const { meters } = backend;
       const [consume, within] = [meters.consume.bind(meters), meters.consumeWithin!.bind(meters)];
-      meters.consume = (...all) => sleep(env, awayMs).then(() => consume(...all));
-      meters.consumeWithin = (...all) => sleep(env, awayMs).then(() => within(...all));
-      return run(shared, env, engine);
+      meters.consume = (...all) => sleep(env, latencyMs).then(() => consume(...all));
+      meters.consumeWithin = (...all) => sleep(env, latencyMs).then(() => within(...all));
+      return run(shared, env, backend);
     });
 
-  test('who gives up before the engine is asked has spent nothing', () =>
-    away(async (shared, env) => {
+  test('a call that is cancelled before the request consumes nothing', () =>
+    withLatency(async (shared, env) => {
       const [limit, stop] = [shared.limit('x', HOUR), new AbortController()];
       const all = Promise.allSettled(Array.from({ length: 100 }, () => limit.acquire(stop)));
       stop.abort();
@@ -25,16 +24,16 @@ describe.each([1, 20])('with an engine that is %i ms away', (awayMs) => {
       expect(await limit.remaining()).toBe(100);
     }));
 
-  test('those who do not wait and ask together get what they would get one after the other', () =>
-    away(async (shared, env) => {
+  test('concurrent tryAcquire calls get the same results as sequential ones', () =>
+    withLatency(async (shared, env) => {
       const random = env.random.stream('amounts');
       for (let round = 0; round < 300; round++) {
         const limit = shared.limit(`x${round}`, HOUR);
         let left = random.below(100);
         await limit.acquire({ amount: 100 - left });
         const amounts = Array.from({ length: random.below(60) }, () => 1 + random.below(random.below(3) ? 3 : 100));
-        const verdicts = await Promise.all(amounts.map((amount) => limit.tryAcquire({ amount })));
-        for (const [i, { taken, retryAfterMs }] of verdicts.entries()) {
+        const results = await Promise.all(amounts.map((amount) => limit.tryAcquire({ amount })));
+        for (const [i, { taken, retryAfterMs }] of results.entries()) {
           expect(taken).toBe(amounts[i]! <= left);
           if (taken) left -= amounts[i]!;
           else expect(retryAfterMs).toBeGreaterThan(3_500_000);
@@ -45,8 +44,8 @@ describe.each([1, 20])('with an engine that is %i ms away', (awayMs) => {
   test.each([
     { perSecond: 200, burst: 5 },
     { max: 5, windowMs: 25 },
-  ])('%j answers all, those of one priority in their order, whoever gives up, and is never exceeded', (rule) =>
-    away(async (shared, env) => {
+  ])('%j decides every call, keeps the order within a priority despite cancellations, and is never exceeded', (rule) =>
+    withLatency(async (shared, env) => {
       const random = env.random.stream('calls');
       const passed: { i: number; priority: number; amount: number; at: number }[] = [];
       const calls: Promise<unknown>[] = [];
@@ -60,7 +59,7 @@ describe.each([1, 20])('with an engine that is %i ms away', (awayMs) => {
           () => passed.push({ i, priority, amount, at: env.clock.monotonic() }),
           ({ code }) => expect(['enough', 'rate-limited']).toContain(code),
         );
-        calls.push(ended.then(() => expect(env.clock.monotonic() - since).toBeLessThan(waitMaxMs + 15 * awayMs)));
+        calls.push(ended.then(() => expect(env.clock.monotonic() - since).toBeLessThan(waitMaxMs + 15 * latencyMs)));
         if (random.below(3) === 0) await sleep(env, random.below(50));
       }
       await Promise.all(calls);
@@ -76,8 +75,8 @@ describe.each([1, 20])('with an engine that is %i ms away', (awayMs) => {
     }),
   );
 
-  test('nobody who waited passes after close, also where failures let all pass', () =>
-    away(async (shared, env) => {
+  test('no waiter is admitted after close(), even with onFailure: allow', () =>
+    withLatency(async (shared, env) => {
       const limit = shared.limit('x', { perSecond: 100, burst: 1, onFailure: 'allow' });
       let passed = 0;
       const all = Promise.all(Array.from({ length: 200 }, () => limit.run(() => passed++).catch(({ code }) => code)));
@@ -87,8 +86,8 @@ describe.each([1, 20])('with an engine that is %i ms away', (awayMs) => {
       expect((await all).slice(before)).toEqual(Array(200 - before).fill('closed'));
     }));
 
-  test('what is granted for who has given up reaches another', () =>
-    away(async (shared, env) => {
+  test('the grant of a cancelled call goes to the next waiter', () =>
+    withLatency(async (shared, env) => {
       const limit = shared.limit('x', { perSecond: 100 });
       let passed = 0;
       for (let i = 0; i < 2500; i++) {
@@ -100,8 +99,8 @@ describe.each([1, 20])('with an engine that is %i ms away', (awayMs) => {
       expect(passed).toBeGreaterThan(1050);
     }));
 
-  test('who does not wait is answered while more urgent ones keep coming', () =>
-    away(async (shared) => {
+  test('a call that may not wait gets its result while higher priorities keep arriving', () =>
+    withLatency(async (shared) => {
       const limit = shared.limit('x', { perSecond: 100, burst: 1 });
       let served = 0;
       const tried = [limit.tryAcquire(), limit.acquire({ waitMaxMs: 0 }).catch(() => {})];
@@ -116,19 +115,19 @@ describe.each([1, 20])('with an engine that is %i ms away', (awayMs) => {
   test.each([
     { perSecond: 1, burst: 1 },
     { max: 1, windowMs: 1000 },
-  ])('who is refused behind a long line for %j hears when that is served', (rule) =>
-    away(async (shared, env) => {
+  ])('retryAfterMs behind a long queue for %j is the time until that queue is served', (rule) =>
+    withLatency(async (shared, env) => {
       const limit = shared.limit('x', rule);
-      const line = Promise.all(Array.from({ length: 20 }, () => limit.acquire()));
+      const queue = Promise.all(Array.from({ length: 20 }, () => limit.acquire()));
       const { retryAfterMs } = await limit.acquire({ waitMaxMs: 200 }).catch((error) => error);
       const since = env.clock.monotonic();
-      await line;
+      await queue;
       expect(Math.abs(env.clock.monotonic() - since - retryAfterMs)).toBeLessThan(1000);
     }),
   );
 });
 
-test('each bears a silence for the timeoutMs of the limit that he has asked', () =>
+test('each call times out after the timeoutMs of its own RateLimiter object', () =>
   simulated(async (shared, env, { meters }) => {
     meters.consume = () => new Promise(() => {});
     const since = env.clock.monotonic();
@@ -141,7 +140,7 @@ test('each bears a silence for the timeoutMs of the limit that he has asked', ()
     expect(times).toEqual([100, 3000, 600]);
   }));
 
-test('who does not wait is answered soon while another process takes all that comes', () =>
+test('tryAcquire returns promptly while another process consumes the whole rate', () =>
   simulated(async (shared, env, { meters }) => {
     meters.consume = (_name, amount) => sleep(env, 20).then(() => ({ waitMs: 5 * amount }));
     const limit = shared.limit('x', { perSecond: 200, burst: 20 });
@@ -153,7 +152,7 @@ test('who does not wait is answered soon while another process takes all that co
     expect(Math.max(...(await Promise.all(calls)))).toBeLessThan(200);
   }));
 
-test('nobody sits through more than two failures that take their time', () =>
+test('no call waits through more than two slow failures', () =>
   simulated(async (shared, env, { meters }) => {
     meters.consume = () => sleep(env, 1000).then(() => Promise.reject(new EngineError('unavailable', 'away')));
     const limit = shared.limit('x', { perSecond: 50, burst: 5, onFailure: 'allow' });
@@ -163,7 +162,7 @@ test('nobody sits through more than two failures that take their time', () =>
     await expect(limit.acquire({ waitMaxMs: '5000' as never })).rejects.toThrow('waitMaxMs must be a number');
   }));
 
-test('a thousand limits at which somebody waits look for a reset a hundred times a second, and find it', () =>
+test('a thousand limits with waiters poll for a reset 100 times per second in total, and notice it', () =>
   simulated(async (shared, env, { meters }) => {
     const limits = Array.from({ length: 1000 }, (_, i) => shared.limit(`customer ${i}`, { ...HOUR, max: 1 }));
     await Promise.all(limits.map((limit) => limit.acquire()));

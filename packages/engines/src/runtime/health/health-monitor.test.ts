@@ -18,7 +18,7 @@ afterEach(() => void vi.restoreAllMocks());
 test.each([
   ['only reads', () => Promise.reject(new EngineError('unavailable', 'it only reads'))],
   ['is not responding', () => new Promise<never>(() => {})],
-])('a server that %s for ten seconds is one warning, and another after it has worked', (why, fail) =>
+])('a server that %s for ten seconds causes one warning, and another only after a recovery', (why, fail) =>
   simulated(async (_shared, env, engine) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
@@ -40,7 +40,7 @@ test.each([
   }),
 );
 
-test.each(['is full, and renews leases', 'does not tell the time'])('a job whose server %s is a warning', (why) =>
+test.each(['is full, and renews leases', 'does not tell the time'])('a job causes a warning if its server %s', (why) =>
   simulated(async (_shared, env, engine) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
@@ -55,12 +55,12 @@ test.each(['is full, and renews leases', 'does not tell the time'])('a job whose
   }),
 );
 
-test('limits that work do not hide that jobs fail', () =>
+test('working rate limits do not hide failing jobs', () =>
   simulated(async (_shared, env, engine) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
     await shared.job('often', { everyMs: 1000 }, () => {});
-    Object.assign(engine, { now: () => Promise.reject(new EngineError('unavailable', 'its master is away')) });
+    Object.assign(engine, { now: () => Promise.reject(new EngineError('unavailable', 'its master is unreachable')) });
     for (let i = 0; i < 60; i++)
       await Promise.all([shared.limit('calls', { perSecond: 9 }).acquire(), sleep(env, 500)]);
     expect(warn.mock.calls).toEqual([[expect.stringContaining('its master'), { code: 'QUORATE_UNAVAILABLE' }]]);
@@ -77,17 +77,17 @@ test.each([
   ['serializable', ofPostgres('cannot use serializable mode in a hot standby', { code: '0A000' }), 'max_lifetime'],
   ['Redis', redis({ call: failing('READONLY You cannot write', {}) }), 'reconnectOnError'],
   ['MySQL', mysql({ query: failing('--read-only', { errno: 1290, sqlState: 'HY000' }) }), 'must reconnect'],
-])('what a server that only reads says may pass, and the error says what to do: %s', async (_what, shared, advice) => {
+])('a read-only server is unavailable, and the error says what to do: %s', async (_what, shared, advice) => {
   const error = { code: 'unavailable', outcome: 'not-applied', message: expect.stringContaining(advice) };
   await expect(shared.backend.leases.renew('x', 1n, 1000)).rejects.toMatchObject(error);
 });
 
-test('what PostgreSQL does not support anywhere is refused', async () => {
+test('a feature that PostgreSQL never supports is refused', async () => {
   const { leases } = ofPostgres('not supported', { code: '0A000' }).backend;
   await expect(leases.renew('x', 1n, 1000)).rejects.toMatchObject({ code: 'refused' });
 });
 
-test('sagas that stand still on a full disk are a warning, though locks are still given', () =>
+test('sagas blocked by a full disk cause a warning although locks still work', () =>
   simulated(async (_shared, env, engine) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
@@ -114,7 +114,7 @@ test.each([
   fromMysql({ errno: 3955, sqlState: 'HY000', message: 'Account is blocked due to 5 failed logins' }, []),
   fromMysql({ errno: 1045, sqlState: '28000', message: "Access denied for user 'app'@'localhost'" }, []),
   fromRedis(new Error('WRONGPASS invalid username-password pair or user is disabled.')),
-])('a password that is refused ends an election at the start, and not once it has worked: %s', (refusal) =>
+])('a rejected login ends an election at startup, but not after a login has succeeded: %s', (refusal) =>
   simulated(async (_shared, env, engine) => {
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
     const acquire = vi.spyOn(engine.leases, 'acquire');
@@ -140,7 +140,7 @@ test('two failures twelve seconds apart are no outage', () =>
     expect(warn).not.toHaveBeenCalled();
   }));
 
-test.each([0, 5000])('limits whose names never come again tell of each outage, with failures after %i ms', (ms) =>
+test.each([0, 5000])('each outage is reported even if no limit name repeats, with failures after %i ms', (ms) =>
   simulated(async (_shared, env, engine) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
@@ -163,7 +163,7 @@ test.each([
   ['get', 'goes on'],
   ['put', 'ends'],
   ['put', 'goes on'],
-] as const)('a wait of %s for one table that %s is one warning, which does not hide an outage of all', (method, how) =>
+] as const)('a stall of %s on one table that %s causes one warning, and does not hide a later outage', (method, how) =>
   simulated(async (_shared, env, engine) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
@@ -185,7 +185,7 @@ test.each([
   }),
 );
 
-test('a second outage is told, though one kind of question was not asked in between', () =>
+test('a second outage is reported although the failed method was not called in between', () =>
   simulated(async (_shared, env, engine) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const { records } = new Context(engine, env).backend;
@@ -197,7 +197,7 @@ test('a second outage is told, though one kind of question was not asked in betw
     }
   }));
 
-test('a second outage is told to who has only read since the first', () =>
+test('a second outage is reported if there were only reads since the first', () =>
   simulated(async (_shared, env, engine) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const { records } = new Context(engine, env).backend;
@@ -210,7 +210,7 @@ test('a second outage is told to who has only read since the first', () =>
     }
   }));
 
-test('a pooler that takes no transactions is no login that is being changed', () =>
+test('a pooler that rejects transactions is not mistaken for a credential rotation', () =>
   simulated(async (_shared, env, engine) => {
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
     await shared.lock('x').run(() => {});

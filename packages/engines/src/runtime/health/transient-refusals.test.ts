@@ -18,7 +18,7 @@ test.each([
   [fromMysql({ message: 'expired', errno: 1820, sqlState: 'HY000' }, []), 0],
   [fromRedis({ name: 'ClientClosedError', message: 'The client is closed' }), 1],
   [fromRedis(new Error('NOPERM')), 0],
-])('"%s" ends an election that has worked after %i minutes', (refusal, minutes) =>
+])('"%s" ends a previously working election after %i minutes', (refusal, minutes) =>
   simulated(async (_shared, env, engine) => {
     using _quiet = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
@@ -29,7 +29,7 @@ test.each([
     await elect();
     acquire.mockRejectedValue(refusal);
     const since = env.clock.monotonic();
-    // Nobody knows what became of the questions that were doubted.
+    // The outcome of the reclassified requests is unknown.
     const outcome = minutes > 0 ? 'unknown' : 'not-applied';
     const error = await elect().catch((thrown: unknown) => thrown);
     expect(error).toMatchObject({ code: 'refused', retryable: false, message, reason, outcome });
@@ -38,7 +38,7 @@ test.each([
   }),
 );
 
-test('the minute begins anew after an outage, and after a time without questions', () => {
+test('the minute restarts after an outage, and after a period without requests', () => {
   const refusals = new TransientRefusals();
   const request = { port: 'leases', method: 'acquire', key: () => 'x' } as const;
   const [refused, away] = [

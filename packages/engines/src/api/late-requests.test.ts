@@ -1,12 +1,12 @@
-/** A question that was given up may be carried out all the same, and later than what was to undo it. */
+/** A request that has timed out may still be applied, even after the request that was meant to undo it. */
 import { expect, test } from 'vitest';
-import { simulated } from '../../api/simulated.fixture.ts';
-import { sleep } from '../async/time.ts';
-import { EngineError, leaseLost } from '../errors/engine-error.ts';
+import { simulated } from './simulated.fixture.ts';
+import { sleep } from '../runtime/async/time.ts';
+import { EngineError, leaseLost } from '../runtime/errors/engine-error.ts';
 
 const away = (outcome: 'unknown' | 'not-applied'): EngineError => new EngineError('unavailable', 'away', { outcome });
 
-test('a take whose answer was lost is given back, whatever the attempts after it have failed with', () =>
+test('a lease whose grant was lost is released, however the later attempts fail', () =>
   simulated(async (shared, env, { leases }) => {
     const acquire = leases.acquire.bind(leases);
     leases.acquire = async (request) => {
@@ -19,7 +19,7 @@ test('a take whose answer was lost is given back, whatever the attempts after it
     expect(await shared.locks()).toEqual([]);
   }));
 
-test('the turn to fetch that a cache gets after it has given up is given back', () =>
+test('a cache releases a load lease that is granted after its timeout', () =>
   simulated(async (shared, env, { leases }) => {
     const acquire = leases.acquire.bind(leases);
     leases.acquire = (request) => sleep(env, 3000).then(() => acquire(request));
@@ -28,7 +28,7 @@ test('the turn to fetch that a cache gets after it has given up is given back', 
     expect(await leases.held('cache/')).toEqual([]);
   }));
 
-test('a request that was told to come again is carried out then, however late its beginning was noted', () =>
+test("the retry of an idempotent request runs, however late the first attempt's start marker is stored", () =>
   simulated(async (shared, env, { records }) => {
     const put = records.put.bind(records);
     records.put = (key, value, revision) => {
@@ -42,14 +42,14 @@ test('a request that was told to come again is carried out then, however late it
     await shared.close({ timeoutMs: 0 });
   }));
 
-test('a request whose lease is over before it has begun is told to come again', () =>
+test('an idempotent request whose lease expires before it starts can be retried', () =>
   simulated(async (shared, _env, { records }) => {
     records.put = (name) => Promise.reject(leaseLost({ name, token: 1n }));
     const claim = shared.claim('x', '', undefined, undefined, 'broken off');
     await expect(claim).rejects.toMatchObject({ retryable: true, outcome: 'not-applied' });
   }));
 
-test('a full engine holds up no caller whose work is done, and gets the answer when it has room', () =>
+test('a full backend does not block a finished once(), and stores the result when it has room', () =>
   simulated(async (shared, env, { records }) => {
     const put = records.put.bind(records);
     records.put = () => Promise.reject(away('not-applied'));
@@ -60,7 +60,7 @@ test('a full engine holds up no caller whose work is done, and gets the answer w
     expect(await shared.once('x', () => 'again')).toBe('paid');
   }));
 
-test('a job that is resumed stays so when a pause that has timed out arrives later', () =>
+test('a resumed job stays active when a timed-out pause arrives later', () =>
   simulated(async (shared, env, { records }) => {
     const job = await shared.job('x', { everyMs: 3_600_000 }, () => {});
     const put = records.put.bind(records);
@@ -75,7 +75,7 @@ test('a job that is resumed stays so when a pause that has timed out arrives lat
     await job.stop();
   }));
 
-test('calls whose answer comes late are no nearer to those of the next window', () =>
+test('a rate limit grant that arrives late does not move its call closer to the next window', () =>
   simulated(async (shared, env, { meters }) => {
     const consume = meters.consumeWithin!.bind(meters);
     meters.consumeWithin = (...asked) => {
