@@ -48,6 +48,8 @@ export type {
   RelayOptions,
   TxOf,
 } from './features/outbox/outbox.ts';
+export { limitDispatch } from './features/rate-limit/limit-dispatch.ts';
+export { type Fetch, limitFetch } from './features/rate-limit/limit-fetch.ts';
 export type {
   ConsumeOptions,
   RateLimiterOptions,
@@ -55,10 +57,7 @@ export type {
   RateLimitResult,
   WaitOptions,
 } from './features/rate-limit/options.ts';
-export { type LimitRequestsOptions, limitRequests, type RateLimitMiddleware } from './integrations/http/rate-limit/limit-requests.ts';
 export type { RateLimiter } from './features/rate-limit/rate-limiter.ts';
-export { limitDispatch } from './features/rate-limit/limit-dispatch.ts';
-export { type Fetch, limitFetch } from './features/rate-limit/limit-fetch.ts';
 export type { Instance, Instances, InstancesOptions } from './features/registry/instances.ts';
 export type { RegisterOptions, Registration } from './features/registry/registration.ts';
 export type { Settings, SettingsOptions } from './features/registry/settings.ts';
@@ -77,6 +76,11 @@ export { requestTransaction } from './integrations/http/idempotency/exchange.ts'
 export { type ClearIdempotencyKeyOptions, clearIdempotencyKey } from './integrations/http/idempotency/keys.ts';
 export { type IdempotencyMiddleware, idempotency } from './integrations/http/idempotency/middleware.ts';
 export type { IdempotencyOptions } from './integrations/http/idempotency/options.ts';
+export {
+  type LimitRequestsOptions,
+  limitRequests,
+  type RateLimitMiddleware,
+} from './integrations/http/rate-limit/limit-requests.ts';
 export type {
   AcquireRequest,
   AcquireResult,

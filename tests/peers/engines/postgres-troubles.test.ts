@@ -40,20 +40,23 @@ describe.skipIf(programs === undefined)('PostgreSQL under adverse conditions', (
     await relaying;
   });
 
-  test.each([{}, { connectionTimeoutMillis: 50 }])('a full pool does not switch a fail-open limit off: %j', async (options) => {
-    const pool = open({ max: 2, ...options });
-    const rule = { max: 1, windowMs: 3_600_000, onFailure: 'allow', timeoutMs: 200 } as const;
-    const keys = [1, 2, 3, 4, 5].map((key) => ({ key: `${JSON.stringify(options)} ${key}` }));
-    const exhausted = postgres(open()).limit('full pool', { ...rule, onFailure: 'reject', timeoutMs: 20_000 });
-    for (const key of keys) await exhausted.acquire(key);
-    const connect = (): Promise<pg.PoolClient> => pool.connect().catch(connect);
-    const busy = [await connect(), await connect()];
-    const limit = postgres(pool).limit('full pool', rule);
-    const results = Promise.all(keys.map((key) => limit.tryAcquire(key)));
-    await Promise.race([results, pause(1500)]);
-    for (const client of busy) client.release();
-    expect((await results).filter(({ taken }) => taken)).toEqual([]);
-  });
+  test.each([{}, { connectionTimeoutMillis: 50 }])(
+    'a full pool does not switch a fail-open limit off: %j',
+    async (options) => {
+      const pool = open({ max: 2, ...options });
+      const rule = { max: 1, windowMs: 3_600_000, onFailure: 'allow', timeoutMs: 200 } as const;
+      const keys = [1, 2, 3, 4, 5].map((key) => ({ key: `${JSON.stringify(options)} ${key}` }));
+      const exhausted = postgres(open()).limit('full pool', { ...rule, onFailure: 'reject', timeoutMs: 20_000 });
+      for (const key of keys) await exhausted.acquire(key);
+      const connect = (): Promise<pg.PoolClient> => pool.connect().catch(connect);
+      const busy = [await connect(), await connect()];
+      const limit = postgres(pool).limit('full pool', rule);
+      const results = Promise.all(keys.map((key) => limit.tryAcquire(key)));
+      await Promise.race([results, pause(1500)]);
+      for (const client of busy) client.release();
+      expect((await results).filter(({ taken }) => taken)).toEqual([]);
+    },
+  );
 
   test('a quota with keys keeps one row per key, survives a clock that is set back, and deletes idle rows', async () => {
     const pool = open();

@@ -1,8 +1,8 @@
 /** A request that has timed out may still be applied, even after the request that was meant to undo it. */
 import { expect, test } from 'vitest';
-import { simulated } from './simulated.fixture.ts';
 import { sleep } from '../runtime/async/time.ts';
 import { EngineError, leaseLost } from '../runtime/errors/engine-error.ts';
+import { simulated } from './simulated.fixture.ts';
 
 const away = (outcome: 'unknown' | 'not-applied'): EngineError => new EngineError('unavailable', 'away', { outcome });
 

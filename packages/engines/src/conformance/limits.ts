@@ -161,10 +161,7 @@ export const limitCases: readonly EngineCase[] = [
         // errors.
         for (const perSecond of [6, 7, 15, 17, 19, 22, 24, 26, 34, 36, 60, 1500]) {
           const limit = client!.shared.limit(`whole ${perSecond}`, { perSecond, burst: 1 });
-          expectEqual(
-            (await limit.tryAcquire()).taken, true,
-            `first call at ${perSecond} per second`,
-          );
+          expectEqual((await limit.tryAcquire()).taken, true, `first call at ${perSecond} per second`);
         }
       }),
   },
@@ -307,7 +304,10 @@ export const limitCases: readonly EngineCase[] = [
         const { meters } = first!.shared.backend;
         if (meters?.consumeBucketed === undefined) return;
         const keys = ['ann', '', '{a}\0\ud800', 'é'.repeat(5000), undefined];
-        for (const rule of [{ perSecond: 0.001, burst: 3 }, { max: 3, windowMs: 3_000_000 }]) {
+        for (const rule of [
+          { perSecond: 0.001, burst: 3 },
+          { max: 3, windowMs: 3_000_000 },
+        ]) {
           const [here, there] = [first!, second!].map(({ shared }) => shared.limit(`keys ${'max' in rule}`, rule));
           for (const key of keys) {
             const results = [

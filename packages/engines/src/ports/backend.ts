@@ -256,17 +256,34 @@ export interface RateLimitStore {
    *
    * With `withUsage`, the result should include `remaining` and `resetMs`.
    */
-  consume(name: string, amount: number, limit: TokenBucket, ahead?: boolean, withUsage?: boolean): Promise<ConsumeResult>;
+  consume(
+    name: string,
+    amount: number,
+    limit: TokenBucket,
+    ahead?: boolean,
+    withUsage?: boolean,
+  ): Promise<ConsumeResult>;
   /**
    * Like `consume`, for a sliding window. Without this method, only `perSecond` limits are supported. The backend calls
    * `again` when it has counted nothing yet and repeats its request.
    */
-  consumeWithin?(name: string, amount: number, quota: Quota, again?: () => void, withUsage?: boolean): Promise<ConsumeResult>;
+  consumeWithin?(
+    name: string,
+    amount: number,
+    quota: Quota,
+    again?: () => void,
+    withUsage?: boolean,
+  ): Promise<ConsumeResult>;
   /**
    * Like `consumeWithin`, in constant space and with separate state. A call may stay counted for up to 1% longer than
    * the window, but never shorter. An `amount` of 0 only reads. It serves quotas with keys, and those above 10,000.
    */
-  consumeBucketed?(name: string, amount: number, quota: Quota, again?: () => void): Promise<ConsumeResult & RateLimitUsage>;
+  consumeBucketed?(
+    name: string,
+    amount: number,
+    quota: Quota,
+    again?: () => void,
+  ): Promise<ConsumeResult & RateLimitUsage>;
   /** Restores the full capacity of a quota that `consumeBucketed` counts. */
   resetBucketed?(name: string): Promise<void>;
   /** Returns the amount available now, without consuming any. It may be fractional or negative. */

@@ -97,7 +97,10 @@ export class KeyspaceMeters implements RateLimitStore {
 
   async reset(name: string): Promise<void> {
     const keys = [this.#rateKey(name), this.#windowKey(name)];
-    await this.#keyspace.txn([], keys.map((key) => ({ kind: 'delete', key })));
+    await this.#keyspace.txn(
+      [],
+      keys.map((key) => ({ kind: 'delete', key })),
+    );
     for (const key of keys) this.#cache.delete(key);
   }
 

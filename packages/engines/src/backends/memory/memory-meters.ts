@@ -65,7 +65,9 @@ export class MemoryMeters implements RateLimitStore {
     const excess = times.length + amount - max;
     const waitMs = excess > 0 ? Math.max(1, times[excess - 1]! + windowMs - now) : 0;
     if (waitMs === 0) for (let i = 0; i < amount; i++) times.push(now);
-    return withUsage ? { waitMs, remaining: max - times.length, resetMs: windowMs - (now - times.at(-1)!) } : { waitMs };
+    return withUsage
+      ? { waitMs, remaining: max - times.length, resetMs: windowMs - (now - times.at(-1)!) }
+      : { waitMs };
   }
 
   async consumeBucketed(name: string, amount: number, quota: Quota): Promise<WindowResult> {

@@ -6,7 +6,8 @@ test('no window exceeds the quota, and a denial is justified by a window that is
   simulated(async (_shared, env) => {
     const [random, quota] = [env.random.stream('calls'), { max: 400, windowMs: 1000 }];
     const admitted: Bucket[] = [];
-    const usedSince = (from: number): number => admitted.reduce((sum, [at, amount]) => sum + (at > from ? amount : 0), 0);
+    const usedSince = (from: number): number =>
+      admitted.reduce((sum, [at, amount]) => sum + (at > from ? amount : 0), 0);
     let buckets: readonly Bucket[] = [];
     for (let now = 0; now < 8000; now += random.below(8)) {
       const amount = 1 + random.below(3);

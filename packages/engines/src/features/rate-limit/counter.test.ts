@@ -10,7 +10,9 @@ test('a large amount that is always slow to count is admitted while small ones a
     const consume = meters.consumeWithin!.bind(meters);
     meters.consumeWithin = (name, amount, quota) => consume(name, amount, quota).finally(() => sleep(env, amount));
     let hasPassed = false;
-    const acquiring = shared.limit('tokens', { max: 2000, windowMs: 10_000 }).acquire({ amount: 2000, waitMaxMs: 20_000 });
+    const acquiring = shared
+      .limit('tokens', { max: 2000, windowMs: 10_000 })
+      .acquire({ amount: 2000, waitMaxMs: 20_000 });
     const passing = acquiring.then(() => {
       hasPassed = true;
     });

@@ -1,8 +1,8 @@
 import { checkKnown, copyOf, type Names } from '../../runtime/validation/arguments.ts';
-import { snapshotOf, watchBody } from './request-snapshot.ts';
+import { signalOf } from './limit-fetch.ts';
 import type { WaitOptions } from './options.ts';
 import { checkLimit, type RateLimiter } from './rate-limiter.ts';
-import { signalOf } from './limit-fetch.ts';
+import { snapshotOf, watchBody } from './request-snapshot.ts';
 
 const OPTIONS: Names<Omit<WaitOptions, 'signal'>> = { key: true, amount: true, priority: true, waitMaxMs: true };
 

@@ -5,25 +5,25 @@ import { sleep } from '../../runtime/async/time.ts';
 import { limitDispatch } from './limit-dispatch.ts';
 import { limitFetch } from './limit-fetch.ts';
 
-  test('limitFetch sends each request when it is admitted, and none whose signal has aborted', () =>
-    simulated(async (shared, env) => {
-      const sent: [string, number][] = [];
-      const start = env.clock.monotonic();
-      const bank = limitFetch(
-        async (path: string, _init?: { signal?: AbortSignal }) => sent.push([path, env.clock.monotonic() - start]),
-        shared.limit('bank', { max: 2, windowMs: 60_000 }),
-      );
-      const controller = new AbortController();
-      const requests = [bank('/a'), bank('/b'), bank('/c', { signal: controller.signal }), bank('/d')];
-      controller.abort(new Error('enough'));
-      const results = await Promise.allSettled(requests);
-      expect(results.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled', 'rejected', 'fulfilled']);
-      expect(sent).toEqual([
-        ['/a', 0],
-        ['/b', 0],
-        ['/d', 60_000],
-      ]);
-    }));
+test('limitFetch sends each request when it is admitted, and none whose signal has aborted', () =>
+  simulated(async (shared, env) => {
+    const sent: [string, number][] = [];
+    const start = env.clock.monotonic();
+    const bank = limitFetch(
+      async (path: string, _init?: { signal?: AbortSignal }) => sent.push([path, env.clock.monotonic() - start]),
+      shared.limit('bank', { max: 2, windowMs: 60_000 }),
+    );
+    const controller = new AbortController();
+    const requests = [bank('/a'), bank('/b'), bank('/c', { signal: controller.signal }), bank('/d')];
+    controller.abort(new Error('enough'));
+    const results = await Promise.allSettled(requests);
+    expect(results.map(({ status }) => status)).toEqual(['fulfilled', 'fulfilled', 'rejected', 'fulfilled']);
+    expect(sent).toEqual([
+      ['/a', 0],
+      ['/b', 0],
+      ['/d', 60_000],
+    ]);
+  }));
 
 test('limitFetch sends a request as it was passed, even if the caller modifies it', () =>
   simulated(async (shared) => {

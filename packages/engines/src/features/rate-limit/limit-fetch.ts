@@ -1,8 +1,8 @@
 import { stateOf } from '../../runtime/process/shared-state.ts';
 import { checkFunction, checkKnown, copyOf, type Names } from '../../runtime/validation/arguments.ts';
-import { snapshotOf, snapshotHeaders, watchBody } from './request-snapshot.ts';
 import type { WaitOptions } from './options.ts';
 import { checkLimit, type RateLimiter } from './rate-limiter.ts';
+import { snapshotHeaders, snapshotOf, watchBody } from './request-snapshot.ts';
 
 const OPTIONS: Names<Omit<WaitOptions, 'signal'>> = { key: true, amount: true, priority: true, waitMaxMs: true };
 

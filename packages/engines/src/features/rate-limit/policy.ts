@@ -56,7 +56,8 @@ function ruleOf({ name, meters }: Backend<unknown>, options: RateLimiterOptions)
   const largest = meters.consumeBucketed === undefined ? EXACT_MAX : QUOTA_MAX;
   if (!Number.isInteger(max) || max! < 1 || max! > largest)
     throw invalid(`max must be an integer from 1 to ${largest}, not ${shown(max)}`);
-  if (meters.consumeWithin === undefined) throw unsupported(`${name} supports only limits with perSecond, not with max`);
+  if (meters.consumeWithin === undefined)
+    throw unsupported(`${name} supports only limits with perSecond, not with max`);
   return { max: max!, windowMs: clampDuration(checkAbove('windowMs', windowMs!, 0)) };
 }
 

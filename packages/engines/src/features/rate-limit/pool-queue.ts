@@ -64,7 +64,8 @@ export class PoolQueue implements RequestQueue {
     return {
       [Symbol.dispose]: () => {
         const now = this.#env.clock.monotonic();
-        if (now - permit.queuedAt >= timeoutMs) this.#overloadedUntil = Math.max(this.#overloadedUntil, now + timeoutMs);
+        if (now - permit.queuedAt >= timeoutMs)
+          this.#overloadedUntil = Math.max(this.#overloadedUntil, now + timeoutMs);
         if (!isSent) permit[Symbol.dispose]();
       },
     };

@@ -203,7 +203,12 @@ describe('a limit', () => {
       // A smaller amount may still be available.
       expect((await limit.tryAcquire()).taken).toBe(true);
       await sleep(env, 2000);
-      expect(await limit.tryAcquire({ amount: 3 })).toEqual({ taken: false, retryAfterMs: 1000, remaining: 2, resetMs: 3000 });
+      expect(await limit.tryAcquire({ amount: 3 })).toEqual({
+        taken: false,
+        retryAfterMs: 1000,
+        remaining: 2,
+        resetMs: 3000,
+      });
       await sleep(env, 1000);
       expect((await limit.tryAcquire({ amount: 3 })).taken).toBe(true);
     }));

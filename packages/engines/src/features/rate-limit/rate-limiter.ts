@@ -173,7 +173,16 @@ export class RateLimiter {
     signal?.throwIfAborted();
     if (shutdown.closing.aborted) await shutdown.refuse();
     const [timeoutMs, failsOpen] = [this.#timeoutMs, this.#failsOpen];
-    const demand: Demand = { amount, priority, waits: true, waitMaxMs, signal, timeoutMs, failsOpen, needsUsage: false };
+    const demand: Demand = {
+      amount,
+      priority,
+      waits: true,
+      waitMaxMs,
+      signal,
+      timeoutMs,
+      failsOpen,
+      needsUsage: false,
+    };
     const deadline = failsOpen ? env.clock.monotonic() + waitMaxMs : 0;
     let decision = await this.#enqueue(key, demand);
     while (decision === OVERLOADED && env.clock.monotonic() + decision.waitMs < deadline) {

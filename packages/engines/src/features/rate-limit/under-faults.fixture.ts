@@ -45,7 +45,8 @@ async function callsUnder(seed: bigint, options: RateLimiterOptions): Promise<Ca
 const mostWithin = (calls: readonly Call[], ms: number): number =>
   Math.max(
     ...calls.map(
-      ({ startedAt: from }) => calls.filter(({ startedAt, admittedAt }) => startedAt >= from && admittedAt < from + ms).length,
+      ({ startedAt: from }) =>
+        calls.filter(({ startedAt, admittedAt }) => startedAt >= from && admittedAt < from + ms).length,
     ),
   );
 

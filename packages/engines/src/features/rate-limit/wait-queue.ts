@@ -3,8 +3,9 @@
  * one request at a time. No call has a request of its own, so order, priority, cancellation and `close()` work the same
  * whether the limit or the backend's latency causes the wait. See docs/decisions/0016.
  */
-import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
+
 import type { Clock } from '@quorate/env';
+import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import { BatchSize } from './batch-size.ts';
 import type { Counter, CounterResponse, Timeout } from './counter.ts';
 import { AMOUNTS_MAX, DENIAL_TTL_MS, RecentDenials } from './recent-denials.ts';

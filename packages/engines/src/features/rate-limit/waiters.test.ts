@@ -45,21 +45,19 @@ test.each([
     }),
 );
 
-test.each([0, 8])(
-  'calls in quick succession are admitted in order, with a latency of %i ms',
-  (latencyMs) =>
-    simulated(async (shared, env, { meters }) => {
-      const consume = meters.consume.bind(meters);
-      if (latencyMs > 0) meters.consume = (...all) => consume(...all).finally(() => sleep(env, latencyMs));
-      const limit = shared.limit('mail', { perSecond: 200, burst: 1 });
-      const [order, calls] = [[] as number[], [] as Promise<unknown>[]];
-      for (let i = 0; i < 40; i++) {
-        calls.push(limit.run(() => order.push(i)));
-        await (latencyMs > 0 ? sleep(env, 1) : undefined);
-      }
-      await Promise.all(calls);
-      expect(order).toEqual([...calls.keys()]);
-    }),
+test.each([0, 8])('calls in quick succession are admitted in order, with a latency of %i ms', (latencyMs) =>
+  simulated(async (shared, env, { meters }) => {
+    const consume = meters.consume.bind(meters);
+    if (latencyMs > 0) meters.consume = (...all) => consume(...all).finally(() => sleep(env, latencyMs));
+    const limit = shared.limit('mail', { perSecond: 200, burst: 1 });
+    const [order, calls] = [[] as number[], [] as Promise<unknown>[]];
+    for (let i = 0; i < 40; i++) {
+      calls.push(limit.run(() => order.push(i)));
+      await (latencyMs > 0 ? sleep(env, 1) : undefined);
+    }
+    await Promise.all(calls);
+    expect(order).toEqual([...calls.keys()]);
+  }),
 );
 
 test.each([{ perSecond: 1 }, { max: 1, windowMs: 1000 }])(

@@ -66,7 +66,14 @@ export class ExactWindows {
 from (select free_at from ${table} where name = ? and place < ? order by free_at limit ?) f`;
     for (let inserted: Rows | undefined, races = 0; ; ) {
       again?.();
-      const { count } = await this.#query(unchecked(take(isLarge && races > 0)), [key, max, amount, key, window, amount]);
+      const { count } = await this.#query(unchecked(take(isLarge && races > 0)), [
+        key,
+        max,
+        amount,
+        key,
+        window,
+        amount,
+      ]);
       if (count > 0) return 0;
       const [row] = (await this.#query(inspect, [key, max, key, key, max, amount])).rows;
       const [slots, wait] = [Number(row?.['slots'] ?? 0), Number(row?.['wait'] ?? 0)];
@@ -80,7 +87,8 @@ from (select free_at from ${table} where name = ? and place < ? order by free_at
       if (inserted === undefined) {
         // The server's clock was set back, or the window has been shortened.
         const shorten = `update ${table} set free_at = ${NOW} + ? where name = ? and free_at > ${NOW} + ?`;
-        if (Number(row?.['longest']) / 1000 > windowMs + 1) await this.#query(unchecked(shorten), [window, key, window]);
+        if (Number(row?.['longest']) / 1000 > windowMs + 1)
+          await this.#query(unchecked(shorten), [window, key, window]);
         return Math.max(1, Math.min(wait / 1000, windowMs));
       }
       await this.#query(

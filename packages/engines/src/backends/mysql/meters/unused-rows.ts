@@ -21,7 +21,10 @@ export function unusedRowsOf(query: Query, table: string, time: string): UnusedN
     while (unused.length > 0) {
       const names = unused.splice(0, DELETE_BATCH);
       const named = `name in (${names.map(() => '?').join(', ')})`;
-      await query(unchecked(`delete ${table} from ${table} force index (primary) where ${named} and ${isOld(time)}`), names);
+      await query(
+        unchecked(`delete ${table} from ${table} force index (primary) where ${named} and ${isOld(time)}`),
+        names,
+      );
     }
     return rows.length < LIMITS_LOOK_AT ? undefined : String(rows.at(-1)!['name']);
   }, LIMITS_LOOK_AT);

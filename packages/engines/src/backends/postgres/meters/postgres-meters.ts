@@ -21,11 +21,23 @@ export class PostgresMeters implements RateLimitStore {
     this.#bucketedWindows = new BucketedWindows(query, tables);
   }
 
-  consume(name: string, amount: number, limit: TokenBucket, ahead: boolean = false, withUsage: boolean = false): Promise<ConsumeResult> {
+  consume(
+    name: string,
+    amount: number,
+    limit: TokenBucket,
+    ahead: boolean = false,
+    withUsage: boolean = false,
+  ): Promise<ConsumeResult> {
     return this.#tokenBuckets.consume(name, amount, limit, ahead, withUsage);
   }
 
-  consumeWithin(name: string, amount: number, quota: Quota, again?: () => void, withUsage: boolean = false): Promise<ConsumeResult> {
+  consumeWithin(
+    name: string,
+    amount: number,
+    quota: Quota,
+    again?: () => void,
+    withUsage: boolean = false,
+  ): Promise<ConsumeResult> {
     return this.#exactWindows.consume(name, amount, quota, again, withUsage);
   }
 

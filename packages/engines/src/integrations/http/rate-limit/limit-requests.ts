@@ -30,7 +30,8 @@ export type RateLimitMiddleware = (...parameters: any[]) => any;
 
 const OPTIONS: Names<LimitRequestsOptions> = { key: true, amount: true };
 
-const NO_ADDRESS = "limitRequests() cannot find the client's address, so such requests share one limit: pass a key function";
+const NO_ADDRESS =
+  "limitRequests() cannot find the client's address, so such requests share one limit: pass a key function";
 const EXEMPT: Admission = { headers: [] };
 
 type Next = (error?: unknown) => void;
@@ -92,7 +93,10 @@ class RequestGate {
     this.#options = options;
   }
 
-  async admit<R>(request: R, addressOf: (request: R, warn: (message: string) => void) => string | undefined): Promise<Admission> {
+  async admit<R>(
+    request: R,
+    addressOf: (request: R, warn: (message: string) => void) => string | undefined,
+  ): Promise<Admission> {
     const [limit, options] = [this.#limit, this.#options];
     const amount = typeof options.amount === 'function' ? await options.amount(request) : options.amount;
     if (amount === 0) return EXEMPT;
@@ -161,4 +165,5 @@ function continueIf(isAdmitted: Promise<boolean>, next: Next): void {
   isAdmitted.then((admitted) => admitted && next(), fail);
 }
 
-const appended = (existing: unknown, value: string): string => (existing === undefined ? value : `${existing}, ${value}`);
+const appended = (existing: unknown, value: string): string =>
+  existing === undefined ? value : `${existing}, ${value}`;
