@@ -13,8 +13,7 @@ export function keyOfAddress(address: string): string {
   const [head, tail] = new URL(url).hostname
     .slice(1, -1)
     .split('::')
-    .map((part) => part.split(':').map((group) => group && group.padStart(4, '0')))
-    .map((groups) => groups.join(''));
+    .map((part) => part.replace(/(\w+):?/g, (_, group: string) => group.padStart(4, '0')));
   const digits = head! + (tail ?? '').padStart(32 - head!.length, '0');
   if (digits.startsWith('00000000000000000000ffff'))
     return [24, 26, 28, 30].map((at) => Number.parseInt(digits.slice(at, at + 2), 16)).join('.');
