@@ -7,9 +7,9 @@ import type { AcquireOptions, LockAcquireOptions } from '../features/lock/lock.t
 import type { LockHandle } from '../features/lock/lock-handle.ts';
 import type { MultiLock, MultiLockHandle } from '../features/lock/multi-lock.ts';
 import type { DeadLetter } from '../features/outbox/outbox.ts';
-import type { SagaResult } from '../features/saga/results.ts';
 import type { ConsumeOptions, RateLimiterOptions, RateLimitResult } from '../features/rate-limit/options.ts';
 import type { RateLimiter } from '../features/rate-limit/rate-limiter.ts';
+import type { SagaResult } from '../features/saga/results.ts';
 import type { ExpiryOptions, WatchableStore } from '../ports/sharing.ts';
 
 /** @deprecated Use {@link LockHandle}. */
