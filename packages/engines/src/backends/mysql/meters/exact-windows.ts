@@ -2,8 +2,8 @@
 import type { ConsumeResult, Quota, RateLimitUsage } from '../../../ports/backend.ts';
 import { moreRows, RACES_MAX, type Rows } from '../../sql/quota-rows.ts';
 import { UNUSED_MS, type UnusedNames } from '../../sql/unused-names.ts';
-import { type Query, untilDone } from '../client.ts';
-import { bytes, microseconds, NOW, NUMBERS, unchecked } from '../expressions.ts';
+import { type Query, repeatOnConflict } from '../client.ts';
+import { bytes, microseconds, NOW, NUMBERS, withoutSafeUpdates } from '../expressions.ts';
 import { RECENT_PAST, unusedRowsOf } from './unused-rows.ts';
 
 /**
@@ -49,7 +49,7 @@ export class ExactWindows {
     // Use the index that callers lock first, or they deadlock. Without the limit, the next name's row is locked too.
     const free = `update ${table} force index (free) set free_at = ${RECENT_PAST} ${taken} order by free_at limit ?`;
     // A reset that waits behind another can be rolled back once for each row that the other one moves.
-    if (count > 0) await untilDone(() => this.#query(unchecked(free), [key, count]), count);
+    if (count > 0) await repeatOnConflict(() => this.#query(withoutSafeUpdates(free), [key, count]), count);
   }
 
   /** Takes all the slots or none. Returns 0 if it took them, or else the time to wait. */
@@ -66,7 +66,7 @@ export class ExactWindows {
 from (select free_at from ${table} where name = ? and place < ? order by free_at limit ?) f`;
     for (let inserted: Rows | undefined, races = 0; ; ) {
       again?.();
-      const { count } = await this.#query(unchecked(take(isLarge && races > 0)), [
+      const { count } = await this.#query(withoutSafeUpdates(take(isLarge && races > 0)), [
         key,
         max,
         amount,
@@ -88,7 +88,7 @@ from (select free_at from ${table} where name = ? and place < ? order by free_at
         // The server's clock was set back, or the window has been shortened.
         const shorten = `update ${table} set free_at = ${NOW} + ? where name = ? and free_at > ${NOW} + ?`;
         if (Number(row?.['longest']) / 1000 > windowMs + 1)
-          await this.#query(unchecked(shorten), [window, key, window]);
+          await this.#query(withoutSafeUpdates(shorten), [window, key, window]);
         return Math.max(1, Math.min(wait / 1000, windowMs));
       }
       await this.#query(

@@ -7,7 +7,7 @@ import type { ConsumeResult, TokenBucket } from '../../../ports/backend.ts';
 import { RACES_MAX } from '../../sql/quota-rows.ts';
 import type { UnusedNames } from '../../sql/unused-names.ts';
 import { tokenBucketUsage } from '../../support/bucketed-window.ts';
-import { broughtBack, type Query } from '../client.ts';
+import { type Query, returnedId } from '../client.ts';
 import { bytes, NOW } from '../expressions.ts';
 import { RECENT_PAST, unusedRowsOf } from './unused-rows.ts';
 
@@ -40,7 +40,7 @@ export class TokenBuckets {
     for (let isCapped = false, races = 0; ; ) {
       const { count, id } = await this.#query(charge, [Math.ceil(cost), key, ahead ? 0 : Math.floor(cost), debtMax]);
       if (count > 0) {
-        const newDebt = Number(cost > 0 ? broughtBack(id, table) : id);
+        const newDebt = Number(cost > 0 ? returnedId(id, table) : id);
         const waitMs = (newDebt - debtMax) / 1000;
         return report(ahead && waitMs > 0 ? { waitMs, isAhead: true } : { waitMs: 0 }, newDebt);
       }

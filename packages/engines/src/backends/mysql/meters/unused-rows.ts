@@ -1,6 +1,6 @@
-import { LIMITS_LOOK_AT, UNUSED_MS, UnusedNames } from '../../sql/unused-names.ts';
+import { SCAN_LIMITS, UNUSED_MS, UnusedNames } from '../../sql/unused-names.ts';
 import type { Query } from '../client.ts';
-import { bytes, microseconds, NOW, unchecked } from '../expressions.ts';
+import { bytes, microseconds, NOW, withoutSafeUpdates } from '../expressions.ts';
 
 /** The time for a new or reset row: in the past, but too recent to be deleted as unused. */
 export const RECENT_PAST: string = `${NOW} - ${microseconds(UNUSED_MS / 2)}`;
@@ -16,16 +16,16 @@ export function unusedRowsOf(query: Query, table: string, time: string): UnusedN
   const isOld = (column: string): string => `${column} < ${NOW} - ${microseconds(UNUSED_MS)}`;
   const scan = `select name, ${isOld(`max(${time})`)} as is_unused from ${table} where name > ? group by name order by name limit ?`;
   return new UnusedNames(async (after) => {
-    const { rows } = await query(scan, [bytes(after), LIMITS_LOOK_AT]);
+    const { rows } = await query(scan, [bytes(after), SCAN_LIMITS]);
     const unused = rows.filter(({ is_unused }) => Number(is_unused) === 1).map(({ name }) => name);
     while (unused.length > 0) {
       const names = unused.splice(0, DELETE_BATCH);
       const named = `name in (${names.map(() => '?').join(', ')})`;
       await query(
-        unchecked(`delete ${table} from ${table} force index (primary) where ${named} and ${isOld(time)}`),
+        withoutSafeUpdates(`delete ${table} from ${table} force index (primary) where ${named} and ${isOld(time)}`),
         names,
       );
     }
-    return rows.length < LIMITS_LOOK_AT ? undefined : String(rows.at(-1)!['name']);
-  }, LIMITS_LOOK_AT);
+    return rows.length < SCAN_LIMITS ? undefined : String(rows.at(-1)!['name']);
+  }, SCAN_LIMITS);
 }

@@ -11,7 +11,7 @@ import {
   type WindowResult,
 } from '../../support/bucketed-window.ts';
 import type { Query } from '../client.ts';
-import { END } from '../expressions.ts';
+import { TIME_AFTER } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 import { unusedRowsOf } from './unused-rows.ts';
 
@@ -24,7 +24,7 @@ function statementsFor({ window }: Tables) {
   return {
     /** Returns no row if the amount does not fit. */
     consume: `insert into ${window} as w (name, times, amounts, until)
-values ($1, array[${NOW}], array[$2::bigint], ${END('($4::bigint / 1000)')})
+values ($1, array[${NOW}], array[$2::bigint], ${TIME_AFTER('($4::bigint / 1000)')})
 on conflict (name) do update set until = excluded.until, (times, amounts) = (
   select array_agg(t order by t), array_agg(n order by t) from (
     select max(t) as t, sum(n)::bigint as n from (select t, n ${live} union all select ${now}, $2::bigint) as calls

@@ -4,7 +4,7 @@ import type { ConsumeResult, Quota, RateLimitUsage } from '../../../ports/backen
 import { INITIAL_ROWS, moreRows, RACES_MAX, type Rows } from '../../sql/quota-rows.ts';
 import { UNUSED_MS, type UnusedNames } from '../../sql/unused-names.ts';
 import type { Query } from '../client.ts';
-import { END } from '../expressions.ts';
+import { TIME_AFTER } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 import { msUntil, RECENT_PAST, unusedRowsOf } from './unused-rows.ts';
 
@@ -14,11 +14,11 @@ const HINTS_MAX = 1024;
 const SKIP_MAX = 400;
 
 function statementsFor({ quota }: Tables) {
-  const longAgo = END(`(${-UNUSED_MS})`);
+  const longAgo = TIME_AFTER(`(${-UNUSED_MS})`);
   // There is no join with the free slots: for a name that the statistics lack, it would scan all slots for each one.
   const slots = `from ${quota} where name = $1 and place < $3::int`;
   const free = `${slots} and free_at <= clock_timestamp()`;
-  const takeSlot = `update ${quota} set free_at = ${END('$3')}
+  const takeSlot = `update ${quota} set free_at = ${TIME_AFTER('$3')}
 where name = $1 and place = $2::int and free_at <= clock_timestamp() returning`;
   return {
     /** The common case, in a statement that is cheap to plan. It changes nothing if the slot is taken. */
@@ -29,17 +29,17 @@ where name = $1 and place = $2::int and free_at <= clock_timestamp() returning`;
     consume: `with free as materialized (
   select place ${free} and (select count(*) from (select ${free} limit $2::int) as some_free) = $2::int limit $2::int for update skip locked
 ), taken as (
-  update ${quota} q set free_at = ${END('$4')}
+  update ${quota} q set free_at = ${TIME_AFTER('$4')}
   where q.name = $1 and q.place = any (array(select place from free)) and (select count(*) from free) = $2::int returning q.place
 )
 select 0::float8 as wait, $3::int as slots, max(place) + 1 as next, false as outlasts, false as unused from taken having count(*) > 0
 union all select greatest(1, ${msUntil('greatest(max(free_at), clock_timestamp())')}), (select count(*)::int ${slots}), (array_agg(place order by free_at))[1],
-  exists (select ${slots} and free_at > ${END('$4')}), max(free_at) < ${longAgo}
+  exists (select ${slots} and free_at > ${TIME_AFTER('$4')}), max(free_at) < ${longAgo}
 from (select place, free_at ${slots} order by free_at limit $2::int) as first where not exists (select from taken)`,
     /** `consume` also skips rows that are being deleted as unused. This waits until they are gone. */
     awaitCleanup: `select from ${quota} where name = $1 and free_at < ${longAgo} limit 1 for key share`,
     insert: `insert into ${quota} (name, place, free_at) select $1, generate_series($2::int, $3::int - 1), ${RECENT_PAST} on conflict (name, place) do nothing`,
-    shorten: `update ${quota} set free_at = ${END('$2')} where name = $1 and free_at > ${END('$2')}`,
+    shorten: `update ${quota} set free_at = ${TIME_AFTER('$2')} where name = $1 and free_at > ${TIME_AFTER('$2')}`,
     usage: `select count(*)::int as taken, ${msUntil('max(free_at)')} as reset from ${quota} where name = $1 and place < $2::int and free_at > clock_timestamp()`,
     /** Free slots stay unlocked, or concurrent callers would skip them. */
     reset: `update ${quota} set free_at = ${RECENT_PAST} where name = $1 and free_at > clock_timestamp()`,

@@ -7,31 +7,31 @@ import type { ConsumeResult, TokenBucket } from '../../../ports/backend.ts';
 import type { UnusedNames } from '../../sql/unused-names.ts';
 import { tokenBucketUsage } from '../../support/bucketed-window.ts';
 import type { Query } from '../client.ts';
-import { END } from '../expressions.ts';
+import { TIME_AFTER } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 import { msUntil, RECENT_PAST, unusedRowsOf } from './unused-rows.ts';
 
 /** Times are stored in whole microseconds. A cost that is rounded up must still fit into a burst of the same size. */
 const ROUNDING_MS = 0.001;
 
-function statementsFor({ meter, forgetful }: Tables) {
+function statementsFor({ meter, asyncCommit }: Tables) {
   const charged = `greatest(tat, clock_timestamp()) + $2::float8 * interval '1 millisecond'`;
   const wait = `${msUntil(`(${charged})`)} - $3::float8`;
-  const take = `update ${meter} set tat = ${charged} where name = $1 and tat < ${END('$3')} returning ${forgetful} as taken`;
+  const take = `update ${meter} set tat = ${charged} where name = $1 and tat < ${TIME_AFTER('$3')} returning ${asyncCommit} as taken`;
   return {
     /** The common case, in a statement that is cheap to plan. It changes nothing if the call is not allowed. */
     take,
     takeWithDebt: `${take}, ${msUntil('tat')} as debt`,
     consume: `with charged as (
-  update ${meter} set tat = ${charged} where name = $1 and ${wait} < ${ROUNDING_MS} + case when $4::boolean then $2::float8 else 0 end returning tat, ${forgetful}
+  update ${meter} set tat = ${charged} where name = $1 and ${wait} < ${ROUNDING_MS} + case when $4::boolean then $2::float8 else 0 end returning tat, ${asyncCommit}
 ), created as (
   insert into ${meter} (name, tat) select $1, clock_timestamp() + $2::float8 * interval '1 millisecond'
-  where not exists (select from ${meter} where name = $1) on conflict (name) do nothing returning ${forgetful}
+  where not exists (select from ${meter} where name = $1) on conflict (name) do nothing returning ${asyncCommit}
 )
 select true as charged, false as created, ${msUntil('tat')} as debt from charged
 union all select true, true, $2::float8 from created
 union all select false, false, ${msUntil('greatest(tat, clock_timestamp())')} from ${meter} where name = $1 and not exists (select from charged)`,
-    capDebt: `update ${meter} set tat = ${END('$2')} where name = $1 and tat > ${END('2 * $2')}`,
+    capDebt: `update ${meter} set tat = ${TIME_AFTER('$2')} where name = $1 and tat > ${TIME_AFTER('2 * $2')}`,
     debt: `select ${msUntil('greatest(tat, clock_timestamp())')} as debt from ${meter} where name = $1`,
     reset: `update ${meter} set tat = ${RECENT_PAST} where name = $1`,
   };
