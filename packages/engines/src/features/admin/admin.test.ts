@@ -1,22 +1,23 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
+import { memory } from '../../backends/memory/index.ts';
 import { Coordinator } from '../../coordinator.ts';
 import { sleep } from '../../runtime/async/time.ts';
 
 const NOT_FOUND = { code: 'invalid-argument', reason: 'not-found' };
 const DAY_MS = 86_400_000;
 
-test('lists the schedule and the next run of a job that has never run', () =>
-  simulated(async (shared, env) => {
+test('lists the schedule and the next run of a job that has never run', async () => {
+  const shared = memory();
     await shared.job('report', { cron: '30 3 * * *', timeZone: 'Asia/Tokyo' }, () => {});
     const [job] = await shared.jobs();
     expect(job).toMatchObject({ runs: [], schedule: { cron: '30 3 * * *', timeZone: 'Asia/Tokyo' } });
     expect(job?.nextRunAt?.toISOString()).toContain('T18:30:00');
-    expect(job!.nextRunAt!.getTime() - env.clock.wall()).toBeLessThanOrEqual(DAY_MS);
+    expect(job!.nextRunAt!.getTime() - Date.now()).toBeLessThanOrEqual(DAY_MS);
     await shared.admin.pauseJob('report');
     expect((await shared.jobs())[0]?.nextRunAt).toBeUndefined();
     await shared.close();
-  }));
+});
 
 test.each(['this', 'the previous'])('runs, pauses and resumes a job that %s release declared', (release) =>
   simulated(async (shared, env, backend) => {
