@@ -9,14 +9,14 @@ const DAY_MS = 86_400_000;
 
 test('lists the schedule and the next run of a job that has never run', async () => {
   const shared = memory();
-    await shared.job('report', { cron: '30 3 * * *', timeZone: 'Asia/Tokyo' }, () => {});
-    const [job] = await shared.jobs();
-    expect(job).toMatchObject({ runs: [], schedule: { cron: '30 3 * * *', timeZone: 'Asia/Tokyo' } });
-    expect(job?.nextRunAt?.toISOString()).toContain('T18:30:00');
-    expect(job!.nextRunAt!.getTime() - Date.now()).toBeLessThanOrEqual(DAY_MS);
-    await shared.admin.pauseJob('report');
-    expect((await shared.jobs())[0]?.nextRunAt).toBeUndefined();
-    await shared.close();
+  await shared.job('report', { cron: '30 3 * * *', timeZone: 'Asia/Tokyo' }, () => {});
+  const [job] = await shared.jobs();
+  expect(job).toMatchObject({ runs: [], schedule: { cron: '30 3 * * *', timeZone: 'Asia/Tokyo' } });
+  expect(job?.nextRunAt?.toISOString()).toContain('T18:30:00');
+  expect(job!.nextRunAt!.getTime() - Date.now()).toBeLessThanOrEqual(DAY_MS);
+  await shared.admin.pauseJob('report');
+  expect((await shared.jobs())[0]?.nextRunAt).toBeUndefined();
+  await shared.close();
 });
 
 test.each(['this', 'the previous'])('runs, pauses and resumes a job that %s release declared', (release) =>
