@@ -102,14 +102,16 @@ export class KeySpace {
     let reached: StoredVersion | undefined;
     const visitCell = (cell: KeyCell): boolean => {
       let version = reached?.cell === cell ? reached : cell.newest;
-      for (; !meter.isSpent; version = version.previous) {
+      for (; version !== undefined; version = version.previous) {
+        if (meter.isSpent) {
+          from = cell.key;
+          reached = version;
+          return false;
+        }
         meter.spend(Cost.visit);
-        if (version === undefined) return true;
         if (version.revision <= revision) return version.deleted || visit(version);
       }
-      from = cell.key;
-      reached = version;
-      return false;
+      return true;
     };
     for (;;) {
       const low: string = from;

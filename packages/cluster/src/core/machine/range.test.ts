@@ -41,3 +41,14 @@ test('yields while searching a long version history', () => {
   expect([...read()].length).toBeGreaterThan(10);
   expect(runToEnd(read())).toMatchObject({ kvs: [{ modRevision: 5 }] });
 });
+
+test('a scan ends when a slice ends exactly at the oldest version of a key that is too new', () => {
+  const space = new KeySpace(new ReplicatedLeases());
+  for (let i = 0; i < 4; i++) {
+    space.put('new', spanOf(new Uint8Array(1)), 0);
+    space.commit();
+  }
+  const request = { kind: 'range', key: new TextEncoder().encode('new'), revision: 1 } as const;
+  const reading = readRange(space, request, space.revision, new WorkMeter(4));
+  expect([reading.next(), reading.next()].find(({ done }) => done)?.value).toMatchObject({ count: 0 });
+});
