@@ -351,7 +351,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     const write = (tx: PoolConnection) => tx.query('insert into undone.t values (9, 0)');
     for (const last of [async () => {}, send, write]) {
       const paid = shared.once('pay', (tx) => loseDeadlock(tx).then(() => last(tx).then(() => 'paid')));
-      await expect(paid).rejects.toMatchObject({ code: 'unavailable', outcome: 'not-applied' });
+      await expect(paid).rejects.toMatchObject({ code: 'unavailable', outcome: 'unknown' });
     }
     expect((await pool.query('select id from undone.t where id >= 9'))[0]).toEqual([]);
     expect([await shared.once('pay', () => 'anew'), await shared.outboxes()]).toEqual(['anew', []]);

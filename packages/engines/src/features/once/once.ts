@@ -162,6 +162,8 @@ async function inOwnTransaction<Tx, T>(
       throw error;
     }
     await storing;
+    // The result is stored, but without the expiry that the caller has asked for.
+    if (fieldOf(error, 'code') === 'not-prepared') throw notStored(error);
     result = completion;
   } finally {
     if (callback.completion !== undefined) running.delete(name);
