@@ -50,7 +50,7 @@ export function testSchema(port: () => number): void {
       expect(await cache.get('a')).toBe(1);
       await cache.invalidate('a');
       await vi.waitUntil(() => codes.includes('QUORATE_SCHEMA'), { timeout: 20_000 });
-      const expiring = () => shared.once('y', () => 'done', { keepMs: 60_000 });
+      const expiring = () => shared.once('y', async (tx) => void (await tx.query('do 1')), { keepMs: 60_000 });
       await expect(expiring()).rejects.toMatchObject({
         reason: 'schema-outdated',
         message: expect.stringContaining('shared.migration'),

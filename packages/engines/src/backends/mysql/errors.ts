@@ -32,7 +32,8 @@ const TRANSIENT = new Set<unknown>([
 
 /** Transient errors after which the statement may have taken effect. */
 const OUTCOME_UNKNOWN = new Set<unknown>([
-  // A network error, an interrupted commit, a shutdown or `kill` that may follow a commit, or a proxy losing its server.
+  // A network error, an interrupted commit, a shutdown or `kill` that may follow a commit, or a proxy losing its
+  // server.
   ...[1043, 1053, 1152, 1154, 1156, 1158, 1159, 1160, 1161, 1180, 1927, 2006, 2013],
   // A file cannot be created or written, as in a full `tmpdir`. This can also happen during a commit.
   ...[1, 3, 14, 20, 23, 1004, 1026, 3675, 3884],
@@ -75,7 +76,9 @@ export const isDuplicateKey = (error: unknown): boolean => errnoOf(error) === DU
 export const isMissingSavepoint = (error: unknown): boolean => errnoOf(error) === NO_SUCH_SAVEPOINT;
 export const isOutOfRange = (error: unknown): boolean => errnoOf(error) === OUT_OF_RANGE;
 
-/** A user with grants on single tables is denied access to a missing table, instead of being told that it is missing. */
+/**
+ * A user with grants on single tables is denied access to a missing table, instead of being told that it is missing.
+ */
 export const isTableUnusable = (error: unknown): boolean =>
   errnoOf(error) === NO_SUCH_TABLE || errnoOf(error) === TABLE_ACCESS_DENIED;
 

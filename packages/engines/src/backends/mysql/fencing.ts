@@ -24,7 +24,9 @@ export function whileHeld(tables: Tables, under: Fence | undefined): [sql: strin
   return [sql, [name, token, name, token, token]];
 }
 
-/** If `kill query` hits a statement with `exists`, MySQL may change nothing and report no error. So this tries twice. */
+/**
+ * If `kill query` hits a statement with `exists`, MySQL may change nothing and report no error. So this tries twice.
+ */
 export async function conditionalWrite(query: Query, sql: string, values: unknown[]): Promise<Result> {
   const result = await query(sql, values);
   return result.count === 0 && sql.includes(' exists (') ? query(sql, values) : result;

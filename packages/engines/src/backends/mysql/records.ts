@@ -83,7 +83,9 @@ export class MysqlRecords implements RecordStore {
     }, false);
   }
 
-  /** Rejects with `in-progress` if another transaction keeps the expired record locked for longer than a sweep would. */
+  /**
+   * Rejects with `in-progress` if another transaction keeps the expired record locked for longer than a sweep would.
+   */
   async removeIfOver(key: string): Promise<boolean> {
     for (let attempt = 1; await this.isOver(key); attempt++) {
       if ((await this.#expiry.removeExpired(this.#query, [bytes(key)])) > 0) return true;

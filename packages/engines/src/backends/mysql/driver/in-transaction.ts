@@ -81,7 +81,8 @@ const isEnding = ({ _command, _commands }: Connection): boolean =>
   [_command, ...(_commands?.toArray() ?? [])].some((command) => isControl(command?.sql));
 
 /**
- * Asks the server for its transaction state. The cached flags can be stale: `begin` may still be in flight, and an error
+ * Asks the server for its transaction state. The cached flags can be stale: `begin` may still be in flight, and an
+ * error
  * that rolls the transaction back, such as a deadlock, carries no flags. Concurrent writers share one probe.
  */
 class TransactionProbe {

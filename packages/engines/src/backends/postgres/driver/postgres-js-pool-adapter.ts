@@ -148,7 +148,9 @@ class PostgresJsCheckout implements Checkout<PostgresClient> {
     this.client = { unsafe } as PostgresJsClient;
   }
 
-  /** Version 3 corrupts its pool if a closed connection is released. Only `onexecute` gives access to the connection. */
+  /**
+   * Version 3 corrupts its pool if a closed connection is released. Only `onexecute` gives access to the connection.
+   */
   async watchVersion3(): Promise<void> {
     const onexecute = (connection: Version3): boolean => {
       connection.onclose = () => {

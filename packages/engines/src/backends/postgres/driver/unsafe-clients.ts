@@ -1,4 +1,6 @@
-/** Warns about clients that may run statements in the wrong transaction or garble results. Only the user can fix them. */
+/**
+ * Warns about clients that may run statements in the wrong transaction or garble results. Only the user can fix them.
+ */
 import { stateOf } from '../../../runtime/process/shared-state.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
 import { has, hasOnlyOne } from '../../sql/pool.ts';
@@ -13,7 +15,9 @@ interface Pool {
   on?(event: 'acquire', listener: (connection: Connection | undefined) => void): unknown;
 }
 
-/** Adds one listener per `pg.Pool`. A pool of one is exempt, because test suites deliberately leave a transaction open. */
+/**
+ * Adds one listener per `pg.Pool`. A pool of one is exempt, because test suites deliberately leave a transaction open.
+ */
 export function watchOpenTransactions(pool: object, warnings: Warnings): void {
   if (!has(pool, 'totalCount') || hasOnlyOne(pool)) return;
   stateOf(pool, watchOpenTransactions, () =>

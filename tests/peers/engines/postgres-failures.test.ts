@@ -349,7 +349,7 @@ describe.skipIf(programs === undefined)('PostgreSQL under adverse conditions', (
       }),
     );
     expect(await taken).toBe(false);
-    expect(String(await warning)).toContain('use a pool with two connections');
+    expect(String(await warning)).toContain('use a pool with three connections');
     expect(reason).toContain("none of the 1 connections of the application's pool was free");
   });
 
