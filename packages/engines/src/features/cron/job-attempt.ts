@@ -34,7 +34,8 @@ export async function runAttempt<Tx>(
     },
   };
   const wasAskedToStop = (): boolean => signal.aborted && fieldOf(signal.reason, 'code') !== 'timed-out';
-  // An orderly shutdown is not the handler's fault, so another instance repeats the attempt, unless only one is allowed.
+  // An orderly shutdown is not the handler's fault, so another instance repeats the attempt, unless only one is
+  // allowed.
   const isInterrupted = (): boolean =>
     wasAskedToStop() && job.isStopping && rules.attemptsMax > 1 && uncaughtError === undefined;
 

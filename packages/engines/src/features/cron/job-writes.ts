@@ -72,7 +72,8 @@ export async function claimRun<Tx>(
   const time = { now, at: env.clock.monotonic() };
   let claimed: ClaimedRun | undefined;
   const write = async (attempt: number): Promise<void> => {
-    // Asking the holder to stop does not end the lease, so the delay ends early only for a signal that aborts during it.
+    // Asking the holder to stop does not end the lease, so the delay ends early only for a signal that aborts during
+    // it.
     if (attempt > 1) {
       await sleepUnlessAborted(env, job.requestDelayMs(attempt - 1), held.signal.aborted ? undefined : held.signal);
       if (held.hasEnded) held.signal.throwIfAborted();

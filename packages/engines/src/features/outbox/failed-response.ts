@@ -4,7 +4,8 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { isFailedResponse } from '../../runtime/validation/results.ts';
 
 /**
- * Returns the result of a delivery, or throws a retryable error if it is a `Response` that is not `ok`. `fetch` resolves
+ * Returns the result of a delivery, or throws a retryable error if it is a `Response` that is not `ok`. `fetch`
+ * resolves
  * for every HTTP status, so without this check the relay would delete a message that the receiver has refused.
  */
 export function rejectFailedResponse<T>({ clock }: EngineEnv, result: T): T {

@@ -36,7 +36,9 @@ const WATCH_MS = 60_000;
 const TURNS_MAX = 128;
 /** After this time the next delivery starts anyway, since a receiver may hang. It doubles with each further crash. */
 const TURN_MS = 2500;
-/** A failed delivery keeps its turn for this fraction of that time, because what it left behind may throw soon after. */
+/**
+ * A failed delivery keeps its turn for this fraction of that time, because what it left behind may throw soon after.
+ */
 const LINGER_FRACTION = 0.1;
 /** The total of that for messages that were never blamed. Many failures must not keep the culprit from its turn. */
 const LINGER_TOTAL_MS = 3000;
@@ -116,7 +118,8 @@ export class PoisonDetector<Tx> {
     // Let the other messages of the same read join the queue.
     await undefined;
     while (this.#queue.length > 0 && !signal.aborted) {
-      // Suspects go first. One that was blamed for a late crash of its predecessor is then delivered before that recurs.
+      // Suspects go first. One that was blamed for a late crash of its predecessor is then delivered before that
+      // recurs.
       const next = this.#queue.reduce((first, each) => (crashesOf(each) > crashesOf(first) ? each : first));
       this.#queue.splice(this.#queue.indexOf(next), 1);
       await this.#deliverAlone(record, next, crashesOf(next));

@@ -9,7 +9,9 @@ const MAX_BYTES = 8 * 1024 * 1024;
 
 /** The size doubles after a full read that took less than this. */
 const FAST_MS = 500;
-/** A read within this multiple of the fastest recent one is fast too: a distant or busy store may still have capacity. */
+/**
+ * A read within this multiple of the fastest recent one is fast too: a distant or busy store may still have capacity.
+ */
 const FASTEST_FACTOR = 1.5;
 /** A read that took this long is never fast, because one of twice the size might time out. */
 const SLOW_MS = 4500;

@@ -35,7 +35,9 @@ export class RelayWarnings {
     this.#warn(`the last ${streak.failures} deliveries of outbox ${this.#outbox} have all failed: ${why}`);
   }
 
-  /** @param inFlight Set if other deliveries succeeded meanwhile, so that this one may only have waited for its turn. */
+  /**
+   * @param inFlight Set if other deliveries succeeded meanwhile, so that this one may only have waited for its turn.
+   */
   timedOut(id: string, sendMs: number, inFlight: number | undefined): void {
     if (!this.#isDue(inFlight === undefined ? 'timeout' : 'queued')) return;
     const advice =

@@ -217,7 +217,8 @@ export class Relay<Tx, M> {
     if (isFound === true) this.#warnings.deadLettered(effect.why);
     if (!this.#isRunning) return;
     if (isFound === true || !effect.holdsKey) this.#step({ kind: 'parked', position: effect.position, isDone: true });
-    // A former relay or an operator has deleted it. Nothing blocks the later messages, but this relay has read past them.
+    // A former relay or an operator has deleted it. Nothing blocks the later messages, but this relay has read past
+    // them.
     else this.#drain('restart');
   }
 

@@ -7,7 +7,8 @@ const SUSPECT_AFTER = 2;
 const ALONE_MS = 5000;
 
 /**
- * Finds a step that crashes the process. All sagas of that process are interrupted with it and resumed together, so they
+ * Finds a step that crashes the process. All sagas of that process are interrupted with it and resumed together, so
+ * they
  * would all use up their attempts. Suspects therefore resume one at a time, and the next crash counts against only one.
  */
 export class CrashIsolation {

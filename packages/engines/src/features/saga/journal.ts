@@ -1,4 +1,6 @@
-/** The stored form of sagas, and the writes of the process that runs them. The property names are part of the format. */
+/**
+ * The stored form of sagas, and the writes of the process that runs them. The property names are part of the format.
+ */
 import type { SagaLog, SagaRecord } from '@quorate/patterns/transactions';
 import type { StoredRecord } from '../../ports/backend.ts';
 import { retry } from '../../runtime/async/retry.ts';
@@ -55,7 +57,9 @@ export async function readJournal<I, R>(
   }
 }
 
-/** Reads and writes journals and records under one lease. Writes are fenced, and requests are retried while it lasts. */
+/**
+ * Reads and writes journals and records under one lease. Writes are fenced, and requests are retried while it lasts.
+ */
 export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
   readonly #context: Context<Tx>;
   readonly #lease: LockHandle<Tx>;

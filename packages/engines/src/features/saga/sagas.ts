@@ -50,7 +50,9 @@ const POLLING = { baseMs: 50, capMs: 1000, jitter: { kind: 'none' } } as const;
 const FAILURES_MAX = 8;
 const UNCONFIRMED_MAX = 1000;
 
-/** The result of one try at resuming a saga. `deferred` is a verdict to apply if the saga is stuck at its step again. */
+/**
+ * The result of one try at resuming a saga. `deferred` is a verdict to apply if the saga is stuck at its step again.
+ */
 interface Resumed<R> {
   readonly result: SagaResult<R>;
   readonly deferred?: StepVerdict<R> | undefined;
@@ -213,7 +215,8 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   /** Waits for the result of a saga that another runner has resumed. */
   async #await({ journal }: SagaWorker<Tx, I, R>, id: string, input: I): Promise<SagaResult<R>> {
     for (;;) {
-      // `run` may join a call of this process that is about to return `stuck`, although the saga has been resumed since.
+      // `run` may join a call of this process that is about to return `stuck`, although the saga has been resumed
+      // since.
       const last = (await journal.read(this.#definition.keys.log(id))).at(-1);
       const result = await this.run(id, input);
       if (result.kind !== 'stuck' || last?.kind === 'stuck') return result;

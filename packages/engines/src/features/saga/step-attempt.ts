@@ -157,7 +157,9 @@ export class StepAttempt<Tx> {
     return retry(env, attempt, { delayMs: BLOCKED_RETRY_MS, retryIf, signals: [this.signal] });
   }
 
-  /** Hundreds of steps may continue together after an outage, and lease renewals would wait behind their transactions. */
+  /**
+   * Hundreds of steps may continue together after an outage, and lease renewals would wait behind their transactions.
+   */
   async #withConnection<T>(transaction: () => Promise<T>): Promise<T> {
     const limiter = this.#context.limiters.pool('step transaction');
     if (limiter === undefined) return transaction();

@@ -10,7 +10,9 @@ import type { SagaDefinition } from './saga-definition.ts';
 
 /** The number of inherited sagas that resume concurrently. */
 const RESUMING_MAX = 50;
-/** After this time a resumed saga makes room for the next. It may wait for a service for an hour, or for a later saga. */
+/**
+ * After this time a resumed saga makes room for the next. It may wait for a service for an hour, or for a later saga.
+ */
 const RESUMING_MS = 2000;
 
 type Execution<R> = Promise<SagaResult<R> | undefined>;
