@@ -52,6 +52,7 @@ test('a fresh value whose record was deleted is loaded on demand', () =>
 test('invalidating a value during its load does not shorten the expiry of the next one', () =>
   swept(async (shared, minute) => {
     using expire = vi.spyOn(shared.backend.records as Required<RecordStore>, 'expire');
+    using put = vi.spyOn(shared.backend.records, 'put');
     const options = { freshMs: 3_600_000, loadMs: 200_000 };
     const open = () =>
       shared.cache(
@@ -63,5 +64,7 @@ test('invalidating a value during its load does not shorten the expiry of the ne
         options,
       );
     await Promise.all([open().get('EUR'), minute().then(() => open().invalidate('EUR'))]);
-    expect(new Set(expire.mock.calls.map(([, afterMs]) => afterMs))).toEqual(new Set([3_601_000]));
+    const writes = put.mock.calls.filter(([key, value]) => key === 'cache/rates/EUR' && value !== undefined);
+    const expiries = [...writes.map((call) => call[4]), ...expire.mock.calls.map(([, afterMs]) => afterMs)];
+    expect(new Set(expiries)).toEqual(new Set([3_601_000]));
   }));
