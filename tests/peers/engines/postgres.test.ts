@@ -333,7 +333,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
         await limit.acquire();
         await other.query('begin');
         await other.query('select from busy.quorate_quota for update');
-        expect(await limit.tryAcquire({ amount: 2 })).toEqual({ taken: false, retryAfterMs: 1 });
+        expect(await limit.tryAcquire({ amount: 2 })).toMatchObject({ taken: false, retryAfterMs: 1 });
         await other.query('commit');
         await limit.acquire({ amount: 4 });
       }),

@@ -41,6 +41,6 @@ export class KeyspaceEngine implements Backend {
     const parts = { keyspace, leases: this.leases, expiries: new ExpiryLeases(keyspace, env), prefix };
     this.records = new KeyspaceRecords(parts, () => sleep(env, WATCH_RETRY_MS));
     this.logs = new KeyspaceLogs(parts);
-    this.meters = new KeyspaceMeters(keyspace, parts.expiries, prefix, env.clock);
+    this.meters = new KeyspaceMeters(keyspace, parts.expiries, prefix, env);
   }
 }

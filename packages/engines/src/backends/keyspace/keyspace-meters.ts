@@ -4,10 +4,13 @@
  *
  * These servers have no clock that a client can read, so the time is that of the callers' wall clocks. It never goes
  * backwards within one limit. A clock that is ahead therefore frees capacity early once, rather than on every call.
+ *
+ * A process that writes continuously would win every conflict. So a process that keeps losing leaves a marker key, and
+ * the next winner that finds it pauses before its own next write.
  */
-import type { Clock } from '@quorate/env';
 import { LruMap } from '@quorate/patterns/resilience';
 import type { ConsumeResult, Quota, RateLimitStore, TokenBucket } from '../../ports/backend.ts';
+import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import {
   type Bucket,
   CONFLICTS_MAX,
@@ -17,13 +20,17 @@ import {
   type WindowResult,
 } from '../support/bucketed-window.ts';
 import type { ExpiryLeases } from './expiry-leases.ts';
-import { type Keyspace, type KeyValue, one } from './keyspace.ts';
+import { type Keyspace, type KeyValue, one, type Step } from './keyspace.ts';
 
 /** The number of limits whose last state is remembered, which saves a read before the next write. */
 const CACHED_MAX = 1000;
 /** A key outlives its state by at least this much, which covers the difference between the callers' clocks. */
 const LEASE_MARGIN_MS = 30_000;
 const ROUNDING_MS = 0.001;
+const MARKER_TTL_MS = 60_000;
+/** The pause in favour of a losing process, in round trips of a write, and its upper bound. */
+const YIELD_ROUND_TRIPS = 2;
+const YIELD_MAX_MS = 500;
 
 /** The JSON value of a key. Times are milliseconds since the Unix epoch. */
 interface Stored<State> {
@@ -37,6 +44,8 @@ interface Stored<State> {
 interface Snapshot<State> {
   readonly revision: bigint;
   readonly stored: Stored<State> | undefined;
+  /** Until when this process lets others write, by the monotonic clock. */
+  readonly yieldUntil?: number;
 }
 
 /** Returns the result of a call at the time `now`, and the state to store, if any. */
@@ -48,14 +57,14 @@ export class KeyspaceMeters implements RateLimitStore {
   readonly #keyspace: Keyspace;
   readonly #expiries: ExpiryLeases;
   readonly #prefix: string;
-  readonly #clock: Clock;
+  readonly #env: EngineEnv;
   readonly #cache = new LruMap<Snapshot<unknown>>(CACHED_MAX);
 
-  constructor(keyspace: Keyspace, expiries: ExpiryLeases, prefix: string, clock: Clock) {
+  constructor(keyspace: Keyspace, expiries: ExpiryLeases, prefix: string, env: EngineEnv) {
     this.#keyspace = keyspace;
     this.#expiries = expiries;
     this.#prefix = prefix;
-    this.#clock = clock;
+    this.#env = env;
   }
 
   /** The generic cell rate algorithm. The state is the time at which the bucket is full again. */
@@ -120,6 +129,12 @@ export class KeyspaceMeters implements RateLimitStore {
     // A write validates the cached state through its condition. Any other result needs the current one.
     let snapshot = this.#cache.get(key) as Snapshot<State> | undefined;
     let isCurrent = false;
+    const { clock } = this.#env;
+    const yieldMs = (snapshot?.yieldUntil ?? Number.NEGATIVE_INFINITY) - clock.monotonic();
+    if (yieldMs > 0) await sleep(this.#env, yieldMs);
+    const marker = `${this.#prefix}/contended${key.slice(this.#prefix.length)}`;
+    let onConflict: Step[] = [one(key)];
+    let conflicts = 0;
     for (let attempt = 0; attempt < CONFLICTS_MAX; attempt++) {
       again?.();
       if (snapshot === undefined) {
@@ -127,7 +142,7 @@ export class KeyspaceMeters implements RateLimitStore {
         isCurrent = true;
       }
       const { stored, revision }: Snapshot<State> = snapshot;
-      const now = Math.max(this.#clock.wall(), stored?.writtenAt ?? 0);
+      const now = Math.max(clock.wall(), stored?.writtenAt ?? 0);
       const { result, next } = transition(stored?.state, now);
       if (next === undefined) {
         if (isCurrent) return result;
@@ -141,14 +156,22 @@ export class KeyspaceMeters implements RateLimitStore {
       const lease = keepsLease ? { keepsLease } : { lease: await this.#expiries.ending(leaseMs) };
       const leasedUntil = keepsLease ? stored.leasedUntil : now + leaseMs;
       const written: Stored<State> = { version: 1, writtenAt: now, leasedUntil, state: next };
+      const value = new TextEncoder().encode(JSON.stringify(written));
+      const sentAt = clock.monotonic();
       const response = await this.#keyspace.txn(
         [{ key, target: 'mod', result: 'equal', revision }],
-        [{ kind: 'put', key, value: new TextEncoder().encode(JSON.stringify(written)), ...lease }],
-        [one(key)],
+        [{ kind: 'put', key, value, ...lease }, one(marker), { kind: 'delete', key: marker }],
+        onConflict,
       );
       if (response.succeeded) {
-        this.#cache.set(key, { revision: response.revision, stored: written });
+        const isContended = response.found[0]!.length > 0;
+        const pauseMs = isContended ? Math.min(YIELD_MAX_MS, YIELD_ROUND_TRIPS * (clock.monotonic() - sentAt)) : 0;
+        this.#cache.set(key, { revision: response.revision, stored: written, yieldUntil: clock.monotonic() + pauseMs });
         return result;
+      }
+      if (++conflicts === 2) {
+        const markerLease = await this.#expiries.ending(MARKER_TTL_MS);
+        onConflict = [one(key), { kind: 'put', key: marker, value: new Uint8Array(0), lease: markerLease }];
       }
       snapshot = this.#remember<State>(key, response.found[0]?.[0]);
       isCurrent = true;

@@ -60,6 +60,8 @@ export class GuardedRequest<T> {
   #wasQueued = false;
   #queued: Disposable | undefined;
   #timer: Disposable | undefined;
+  /** The last step at whose end it was waiting for a connection. */
+  #poolFullAt = Number.NEGATIVE_INFINITY;
   #steps = 0;
   #repeats = 0;
 
@@ -139,8 +141,9 @@ export class GuardedRequest<T> {
       const now = clock.monotonic();
       if (now - dueAt > Math.max(stepMs, LATE_MS) && this.#repeats < REPEATS_MAX) this.#repeats += 1;
       else this.#steps += 1;
+      if (this.#isWaitingForConnection(now)) this.#poolFullAt = now;
       if (this.#steps < STEPS) return this.#startStep(now);
-      const isOverloaded = this.#isOverloaded(now);
+      const isOverloaded = this.#isOverloaded(now, from);
       if (isOverloaded && this.#steps * stepMs < overloadedMaxMs) return this.#startStep(now);
       this.#timeOut(isOverloaded, now);
     });
@@ -154,20 +157,29 @@ export class GuardedRequest<T> {
     return this.#respondedAt > (this.#startedAt + now) / 2;
   }
 
-  #isOverloaded(now: number): boolean {
-    const { availability, pool } = this.#scope;
-    const spare = pool?.spareConnections?.();
-    const sentAt = this.#sentAt ?? now;
+  #isQueued(now: number): boolean {
     // A request with several statements needs a connection for each.
-    const isQueued = this.#wasQueued || (spare !== undefined && spare <= 0 && this.#respondedAt > sentAt);
+    const isBetweenStatements = this.#respondedAt > (this.#sentAt ?? now);
+    return this.#wasQueued || (isBetweenStatements && (this.#scope.pool?.spareConnections?.() ?? 1) <= 0);
+  }
+
+  /** Whether other work may occupy every connection. Otherwise one of our requests has reached the server. */
+  #isWaitingForConnection(now: number): boolean {
+    const spare = this.#scope.pool?.spareConnections?.() ?? 0;
+    return spare < 0 && this.#scope.availability.inFlight <= -spare && this.#isQueued(now);
+  }
+
+  #isOverloaded(now: number, stepStartedAt: number): boolean {
+    const { availability } = this.#scope;
+    const isQueued = this.#isQueued(now);
     // If later requests were answered, this one is stuck on a dead connection, a failed shard or a locked row.
-    if (this.#isResponding(now)) return isQueued || availability.answeredUpTo <= sentAt;
+    if (this.#isResponding(now)) return isQueued || availability.answeredUpTo <= (this.#sentAt ?? now);
     const hasBacklog = isQueued || availability.inFlight > BACKLOG_FROM;
-    const silentMs = now - Math.max(this.#startedAt, this.#respondedAt);
-    if (hasBacklog && silentMs < SILENCE_MIN_MS && !availability.isOpen) return true;
-    if (availability.failure !== undefined || spare === undefined) return false;
-    // The silence is the server's only if one of our requests has a connection, rather than waiting for one.
-    return isQueued && spare < 0 && availability.inFlight <= -spare;
+    const silentMs = now - Math.max(this.#startedAt, this.#respondedAt, this.#poolFullAt);
+    // An outage fills the pool too, so a full pool is no excuse once the server has failed.
+    if (availability.isOpen || (availability.failure !== undefined && this.#poolFullAt === now)) return false;
+    // It may have got its connection only a moment ago.
+    return this.#poolFullAt >= stepStartedAt || (hasBacklog && silentMs < SILENCE_MIN_MS);
   }
 
   #timeOut(isOverloaded: boolean, now: Instant): void {
