@@ -8,7 +8,7 @@ import type { Env } from '@quorate/env';
 import { reasonOf } from '@quorate/patterns/base';
 import { idOf } from '../../protocol/id-of.ts';
 import { hasBegun, readDataDirectoryOwner } from '../../storage/index.ts';
-import { PRESENCE, Records, type Update } from '../records/records.ts';
+import { isBlock, PRESENCE, Records, type Update } from '../records/records.ts';
 import { writeUpdates } from '../replication/codec.ts';
 import { adoption } from './adoption.ts';
 import type { Write } from './content.ts';
@@ -35,6 +35,8 @@ export class StoreDisk implements AsyncDisposable {
   readonly #logBytesMin: number;
   #common!: DurableContent;
   #partitioned!: DurableContent;
+  /** The size of the bulk copies that were logged since the last snapshot. */
+  #bulkBytes = 0;
   #forgotten: string | undefined;
   /** The last pending change of the marker file. */
   #markerWrite: Promise<void> | undefined;
@@ -202,6 +204,7 @@ export class StoreDisk implements AsyncDisposable {
   #keep(change: Update): void {
     if (isAboutShares(change.namespace)) return this.shares.keepCommon(change);
     if (change.namespace === PRESENCE) return;
+    if (isBlock(change) && change.count > 1) this.#bulkBytes += change.records.length;
     this.#common.keep((to) => writeUpdates([change], to));
     this.#compactIfLarge();
   }
@@ -213,14 +216,13 @@ export class StoreDisk implements AsyncDisposable {
 
   /** Snapshots both contents together, because the shared log can be truncated only where neither needs it. */
   #compactIfLarge(): void {
-    const kept = [this.#common, this.#partitioned];
-    const sum = (of: (each: DurableContent) => number): number => kept.reduce((total, each) => total + of(each), 0);
-    const leastBytes = Math.max(
-      this.#logBytesMin,
-      sum(({ snapshotBytes }) => snapshotBytes),
-    );
-    if (this.#compacting !== undefined || sum(({ logBytes }) => logBytes) < leastBytes) return;
-    this.#compacting = Promise.all(kept.map((each) => each.compact())).then(() => {
+    if (this.#compacting !== undefined) return;
+    // A bulk copy holds only new keys, in the form that a snapshot would write, so it counts as part of the snapshot.
+    const snapshotBytes = this.#common.snapshotBytes + this.#partitioned.snapshotBytes + this.#bulkBytes;
+    const logBytes = this.#common.logBytes + this.#partitioned.logBytes - this.#bulkBytes;
+    if (logBytes < Math.max(this.#logBytesMin, snapshotBytes)) return;
+    this.#bulkBytes = 0;
+    this.#compacting = Promise.all([this.#common.compact(), this.#partitioned.compact()]).then(() => {
       this.#compacting = undefined;
     });
   }

@@ -123,6 +123,15 @@ export class EntryCache {
     if (namespace.size > this.#capacity) this.#recent ??= new Int32Array(this.#capacity);
   }
 
+  /**
+   * Returns the record of a cached entry without evicting it, valid until the next call. Returns undefined if the entry
+   * cannot be packed or its fingerprint is out of date.
+   */
+  recordOf(entry: DecodedEntry): Uint8Array | undefined {
+    if (this.#dirty.has(entry) || entry.fingerprint === undefined || !mayBePacked(entry)) return undefined;
+    return encodeRecord(entry.key, pack(entry, entry.encoded));
+  }
+
   get dirtyCount(): number {
     return this.#dirty.size;
   }

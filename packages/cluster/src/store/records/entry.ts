@@ -76,8 +76,7 @@ export class DecodedEntry<K extends KindName = KindName> implements Entry<K> {
  * change.
  *
  * Bit 0 of the flags says whether the key has a value. If a key of type `cells` has exactly one cell, with a name of
- * one
- * ASCII character, the other bits hold that character. This lets a gateway skip its plain strings without decoding.
+ * one ASCII character, the other bits hold that character. This lets a gateway skip its plain strings without decoding.
  */
 export type Packed = Uint8Array;
 

@@ -28,6 +28,8 @@ export class Namespace<K extends KindName = KindName> {
   readonly #cachedByBucket: Map<number, Set<DecodedEntry<K>>> = new Map();
   /** The packed keys. */
   readonly #shards: Map<number, PackedHashMap> = new Map();
+  /** The number of packed keys in each bucket. Allocated with the first packed key. */
+  #packedCounts: Uint32Array | undefined;
 
   constructor(name: string, kind: K, buckets: number) {
     this.name = name;
@@ -97,13 +99,13 @@ export class Namespace<K extends KindName = KindName> {
 
   /** Returns a copy of the packed keys of a bucket, or undefined if there are none. */
   blockOf(bucket: number): PackedBlock | undefined {
-    const copy = this.#shards.get(shardOf(bucket))?.copyBetween(bucket * this.#width, (bucket + 1) * this.#width);
-    return copy === undefined || copy.count === 0 ? undefined : { namespace: this.name, kind: this.kind, ...copy };
+    if ((this.#packedCounts?.[bucket] ?? 0) === 0) return undefined;
+    const copy = this.#shards.get(shardOf(bucket))!.copyBetween(bucket * this.#width, (bucket + 1) * this.#width);
+    return { namespace: this.name, kind: this.kind, ...copy };
   }
 
   countIn(bucket: number): number {
-    const packed = this.#shards.get(shardOf(bucket))?.countBetween(bucket * this.#width, (bucket + 1) * this.#width);
-    return (packed ?? 0) + (this.#cachedByBucket.get(bucket)?.size ?? 0);
+    return (this.#packedCounts?.[bucket] ?? 0) + (this.#cachedByBucket.get(bucket)?.size ?? 0);
   }
 
   find(key: string): Entry<K> | undefined {
@@ -139,7 +141,7 @@ export class Namespace<K extends KindName = KindName> {
   cache(entry: DecodedEntry<K>): void {
     const { bucket, hash, key } = entry;
     const shard = this.#shards.get(shardOf(bucket));
-    shard?.delete(hash, key);
+    if (shard?.delete(hash, key) === true) this.#countPacked(bucket, -1);
     if (shard?.size === 0) this.#shards.delete(shardOf(bucket));
     this.cached.set(key, entry);
     this.#cachedByBucket.set(bucket, (this.#cachedByBucket.get(bucket) ?? new Set()).add(entry));
@@ -149,15 +151,16 @@ export class Namespace<K extends KindName = KindName> {
   /** Stores an entry as `record`, an encoded record of a `PackedHashMap`, and removes it from the cache. */
   pack(entry: DecodedEntry<K>, record: Uint8Array): void {
     if (entry.isCached) this.#uncache(entry);
-    this.#shard(entry.bucket).setRecord(entry.hash, entry.key, record);
+    if (this.#shard(entry.bucket).setRecord(entry.hash, entry.key, record)) this.#countPacked(entry.bucket, 1);
   }
 
   /** Stores one record of `block` under a key that is not cached. The caller updates `size` and `held`. */
   putRecord(hash: number, key: string, record: Uint8Array, block: PackedBlock): void {
-    const shard = this.#shard(this.bucketOf(hash));
+    const bucket = this.bucketOf(hash);
+    const shard = this.#shard(bucket);
     // A block is one bucket, and hashing spreads the keys evenly, so the other buckets of the shard will be similar.
     if (shard.size === 0 && block.count >= SAMPLE_KEYS_MIN) shard.reserve(block.records.length * BUCKETS_PER_SHARD);
-    shard.setRecord(hash, key, record);
+    if (shard.setRecord(hash, key, record)) this.#countPacked(bucket, 1);
   }
 
   /** Removes a cached key. */
@@ -182,6 +185,11 @@ export class Namespace<K extends KindName = KindName> {
       this.#shards.set(shardOf(bucket), shard);
     }
     return shard;
+  }
+
+  #countPacked(bucket: number, change: 1 | -1): void {
+    this.#packedCounts ??= new Uint32Array(HASHES / this.#width);
+    this.#packedCounts[bucket]! += change;
   }
 
   #uncache(entry: DecodedEntry<K>): void {

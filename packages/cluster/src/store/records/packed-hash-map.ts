@@ -47,8 +47,8 @@ export class PackedHashMap {
     this.setRecord(hash, key, encodeRecord(key, value));
   }
 
-  /** Like {@link set}, for a record that is already encoded. */
-  setRecord(hash: number, key: string, record: Uint8Array): void {
+  /** Like {@link set}, for a record that is already encoded. Returns whether the key is new. */
+  setRecord(hash: number, key: string, record: Uint8Array): boolean {
     if ((this.size + 1) * SLOT > this.#table.length * LOAD_MAX) this.#rehash(this.#table.length * 2);
     const slot = this.#slotOf(hash, key);
     const before = this.#table[slot + 1] === 0 ? 0 : this.#lengthAt(this.#table[slot + 1]! - 1);
@@ -63,6 +63,7 @@ export class PackedHashMap {
     }
     this.#usedBytes += record.length;
     this.#bytes.set(record, this.#table[slot + 1]! - 1);
+    return before === 0;
   }
 
   /** Makes room for a total of `sizeBytes`, which avoids repeated copying during a bulk load. */
@@ -70,15 +71,17 @@ export class PackedHashMap {
     if (sizeBytes > this.#bytes.length) this.#compact(sizeBytes);
   }
 
-  delete(hash: number, key: string): void {
+  /** Returns whether the key existed. */
+  delete(hash: number, key: string): boolean {
     const slot = this.#slotOf(hash, key);
-    if (this.#table[slot + 1] === 0) return;
+    if (this.#table[slot + 1] === 0) return false;
     this.size -= 1;
     this.#usedBytes -= this.#lengthAt(this.#table[slot + 1]! - 1);
     this.#free(slot);
     if (this.#usedBytes < this.#bytes.length * USED_MIN) this.#compact(this.#usedBytes * GROWTH);
     const { length } = this.#table;
     if (length > SLOTS_MIN * SLOT && this.size * SLOT < (length * USED_MIN) / 2) this.#rehash(length / 2);
+    return true;
   }
 
   /** Returns the records in a hash range, in no particular order. `accepts` filters by the first byte of the value. */
@@ -93,19 +96,17 @@ export class PackedHashMap {
     return found;
   }
 
-  countBetween(from: number, to: number): number {
-    return this.#slotsBetween(from, to).length;
-  }
-
   /** Returns a copy of the encoded records in a hash range, back to back, without decoding their keys. */
   copyBetween(from: number, to: number): { readonly count: number; readonly records: Uint8Array } {
-    const starts = this.#slotsBetween(from, to).map((slot) => this.#table[slot + 1]! - 1);
+    const starts = Uint32Array.from(this.#slotsBetween(from, to).map((slot) => this.#table[slot + 1]! - 1)).sort();
     const records = new Uint8Array(starts.reduce((sum, start) => sum + this.#lengthAt(start), 0));
-    let at = 0;
-    for (const start of starts) {
-      const length = this.#lengthAt(start);
-      records.set(this.#bytes.subarray(start, start + length), at);
-      at += length;
+    // Records that were loaded in bulk are adjacent, and are copied in one piece.
+    for (let next = 0, at = 0; next < starts.length; ) {
+      const start = starts[next]!;
+      let end = start;
+      for (; next < starts.length && starts[next] === end; next++) end += this.#lengthAt(end);
+      records.set(this.#bytes.subarray(start, end), at);
+      at += end - start;
     }
     return { count: starts.length, records };
   }

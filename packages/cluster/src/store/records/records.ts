@@ -3,9 +3,9 @@
  * anti-entropy.
  *
  * A deleted key is dropped if its writes can be recorded as tombstones (see `tombstones.ts`). Otherwise it stays, with
- * a
- * state that has no value.
+ * a state that has no value.
  */
+import { ByteWriter } from '@quorate/patterns/base';
 import { type MerkleTree, sameBytes } from '@quorate/patterns/integrity';
 import type { DotContext } from '@quorate/patterns/time';
 import { typeMismatchText } from '../api/type-mismatch.ts';
@@ -37,6 +37,9 @@ const CACHED_MAX = 16_384;
 const EMPTIED_MAX = 1000;
 /** A write is logged in packed form only if that is at most twice the size of its delta, plus this much. */
 const PACKED_LOG_SLACK_BYTES = 64;
+
+/** Small blocks share a buffer, because allocating one for each would dominate their cost. */
+const exported: ByteWriter = new ByteWriter();
 
 /** The namespace of tombstone pages. */
 export const GONE = 'quorate/gone';
@@ -173,8 +176,7 @@ export class Records {
 
   /**
    * Replays this replica's own snapshot or log. Packed states replace what is there, so the updates must be complete
-   * and
-   * in their original order. Otherwise use {@link receive}.
+   * and in their original order. Otherwise use {@link receive}.
    */
   restore(update: Update): void {
     if (!isBlock(update)) return void this.receive(update);
@@ -281,12 +283,14 @@ export class Records {
     for (const namespace of this.#namespaces.values()) yield* namespace.in(bucket);
   }
 
-  /** Returns the contents of a bucket for a bulk copy: blocks for packed keys, and changes for cached ones. */
+  /** Returns the contents of a bucket for a bulk copy: blocks where possible, and changes for the other keys. */
   exportBucket(bucket: number, includes: (namespace: string) => boolean = () => true): Update[] {
     return [...this.#namespaces.values()].flatMap((namespace): Update[] => {
       if (!namespace.mayHaveIn(bucket) || !includes(namespace.name)) return [];
       const block = namespace.blockOf(bucket);
-      return [...(block === undefined ? [] : [block]), ...namespace.cachedIn(bucket).map(changeOf)];
+      // A small store is entirely cached, and should be cached at its destination too.
+      if (block === undefined) return namespace.cachedIn(bucket).map(changeOf);
+      return [block, ...this.#exportCached(namespace, bucket)];
     });
   }
 
@@ -299,6 +303,21 @@ export class Records {
 
   find({ namespace, key }: RecordName): Entry | undefined {
     return this.#namespaces.get(namespace)?.find(key);
+  }
+
+  #exportCached(namespace: Namespace, bucket: number): Update[] {
+    const changes: Change[] = [];
+    let count = 0;
+    for (const entry of namespace.cachedIn(bucket)) {
+      const record = this.#cache.recordOf(entry);
+      if (record === undefined) changes.push(changeOf(entry));
+      else {
+        exported.raw(record);
+        count += 1;
+      }
+    }
+    if (count === 0) return changes;
+    return [{ namespace: namespace.name, kind: namespace.kind, count, records: exported.take() }, ...changes];
   }
 
   #receiveState(namespace: Namespace, key: string, state: Uint8Array): boolean {

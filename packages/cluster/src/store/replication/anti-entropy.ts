@@ -28,8 +28,12 @@ const MESSAGE_BYTES = 1 << 20;
 const MESSAGE_KEYS = 1000;
 /** A request lists no further buckets once it has this many keys. */
 const LISTED_KEYS = 5000;
-/** The number of ranges into which the tree is split when most of it differs. */
-const RANGES = 16;
+/** Most of the tree is assumed to differ if the first round covers less than this fraction of it. */
+const FIRST_ROUND_MIN = 1 / 16;
+/** The number of ranges into which the tree is then split. With more, concurrent passes meet in one less often. */
+const RANGES_MAX = 64;
+/** The limit of bulk copies per round. */
+const BULK_COPIES_MAX = 3;
 /** Above this average bucket size, comparing a bucket's hash a second time is cheaper than listing its keys. */
 const HEAVY_BUCKET_BYTES = 2048;
 
@@ -87,7 +91,9 @@ class Pass {
   /** Resolves with the bucket at which to continue. */
   async #round(range: BucketRange): Promise<number> {
     let found = await this.#findDiffering(range);
-    if (await this.#copyInBulk(found.buckets)) found = await this.#findDiffering({ from: range.from, to: found.next });
+    // During a copy, either side may receive further buckets from a third replica.
+    for (let copies = 0; copies < BULK_COPIES_MAX && (await this.#copyInBulk(found.buckets)); copies++)
+      found = await this.#findDiffering({ from: range.from, to: found.next });
     const { buckets, next } = found;
     if (buckets.length === 0) return next;
     const { count, digests } = listDigests(this.#records, buckets);
@@ -151,9 +157,10 @@ class Pass {
  * depends on `seed`, so that a joining process does not fetch the same keys from all its peers at the same time.
  */
 function remainingRanges(first: number, buckets: number, seed: string): BucketRange[] {
-  const width = buckets / RANGES;
-  if (first >= width) return [{ from: first, to: buckets }];
-  return Array.from({ length: RANGES }, (_, at) => ({ at, rank: hashKey(seed, at) }))
+  if (first >= buckets * FIRST_ROUND_MIN) return [{ from: first, to: buckets }];
+  const length = Math.min(RANGES_MAX, buckets);
+  const width = buckets / length;
+  return Array.from({ length }, (_, at) => ({ at, rank: hashKey(seed, at) }))
     .sort((a, b) => a.rank - b.rank)
     .map(({ at }) => ({ from: Math.max(first, at * width), to: (at + 1) * width }));
 }

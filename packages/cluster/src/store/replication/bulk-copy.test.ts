@@ -32,6 +32,20 @@ test.each(['pull', 'push'])('a peer of release 0.1 exchanges only plain changes 
   expect([empty.digest, empty.receivedPacked]).toEqual([full.digest, 0]);
 });
 
+test('cached keys of a large store are exported in packed form, unless their fingerprint is out of date', () => {
+  const [full, empty] = fullAndEmpty();
+  for (const value of [1, 2, 3]) full.edit('register', 'key 5', 'set', value);
+  const { records } = full;
+  const buckets = Array.from({ length: records.buckets }, (_, bucket) => bucket);
+  const updates = buckets.flatMap((bucket) => records.exportBucket(bucket));
+  expect(updates.filter((update) => !isBlock(update))).toContainEqual(expect.objectContaining({ key: 'key 5' }));
+  expect(full.exported.every(isBlock)).toBe(true);
+  empty.take(updates);
+  expect(empty.digest).toBe(full.digest);
+  for (const { records: each } of [full, empty])
+    expect(buckets.map((bucket) => each.countIn(bucket))).toEqual(buckets.map((at) => [...each.bucket(at)].length));
+});
+
 test('a replica that missed a few writes receives only those', async () => {
   const [full, other] = fullAndEmpty();
   await other.compareWith(full);

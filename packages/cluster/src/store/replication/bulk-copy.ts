@@ -62,7 +62,7 @@ export async function copyInBulk(
   const [sent, received]: [number[], number[]] = [[], []];
   let toPush: readonly number[] | undefined;
   for (let rest = buckets; rest.length > 0; ) {
-    const sizes = rest.map((bucket) => ({ bucket, keys: records.countIn(bucket) }));
+    const sizes = sizesOf(records, rest);
     const response = readBulkResponse(await send(bulkRequest({ sizes, updates: [] })));
     if (response === undefined) return undefined;
     toPush ??= lopsided(sizes, response.counts);
@@ -71,9 +71,12 @@ export async function copyInBulk(
   }
   for (let rest = toPush ?? []; rest.length > 0; ) {
     const { updates, covered } = exportMessage(records, rest);
-    const response = readBulkResponse(await send(bulkRequest({ sizes: [], updates })));
+    // Ask for the counts again, because other replicas may be sending the same buckets.
+    const sizes = sizesOf(records, rest.slice(covered));
+    const response = readBulkResponse(await send(bulkRequest({ sizes, updates })));
     sent.push(response?.result ?? MergeResult.refused);
-    rest = rest.slice(covered);
+    if (response !== undefined && response.updates.length > 0) received.push(merge(response.updates));
+    rest = sizes.filter(({ keys }, at) => isLopsided(keys, response?.counts[at])).map(({ bucket }) => bucket);
   }
   return { hasCopied: sent.length + received.length > 0, sent, received };
 }
@@ -92,9 +95,15 @@ export function serveBulkCopy(records: Records, extension: ByteReader, merge: Me
   return bulkResponse({ result, counts: own.map(({ keys }) => keys), covered, updates });
 }
 
+function sizesOf(records: Records, buckets: readonly number[]): BucketSize[] {
+  return buckets.map((bucket) => ({ bucket, keys: records.countIn(bucket) }));
+}
+
+const isLopsided = (keys: number, peerKeys: number = keys): boolean => keys > 2 * peerKeys;
+
 /** Returns the buckets in which this replica has more than twice as many keys as the peer, if they are worth it. */
 function lopsided(own: readonly BucketSize[], peerCounts: readonly number[]): number[] {
-  const found = own.filter(({ keys }, at) => keys > 2 * (peerCounts[at] ?? keys));
+  const found = own.filter(({ keys }, at) => isLopsided(keys, peerCounts[at]));
   return found.reduce((sum, { keys }) => sum + keys, 0) < KEYS_MIN ? [] : found.map(({ bucket }) => bucket);
 }
 
