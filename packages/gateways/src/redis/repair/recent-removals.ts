@@ -31,7 +31,7 @@ export class RecentRemovals {
   }
 
   wasDeleted(key: string): boolean {
-    return this.#entriesOf(key).some(({ wasDeleted }) => wasDeleted);
+    return this.#current.get(key)?.wasDeleted === true || this.#previous.get(key)?.wasDeleted === true;
   }
 
   /** Records the shares that a change has removed. Returns whether the `RESETS` cell must be updated. */

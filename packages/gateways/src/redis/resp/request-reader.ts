@@ -67,7 +67,8 @@ export class RequestReader {
     this.#waiting.push(chunk);
     this.#waitingBytes += chunk.length;
     if (this.#input.length - this.#at + this.#waitingBytes < this.#needed) return commands;
-    this.#input = joined([this.#input.subarray(this.#at), ...this.#waiting]);
+    const isAlone = this.#at === this.#input.length && this.#waiting.length === 1;
+    this.#input = isAlone ? chunk : joined([this.#input.subarray(this.#at), ...this.#waiting]);
     this.#memory = this.#input.buffer;
     this.#memoryOffset = this.#input.byteOffset;
     this.#at = 0;
@@ -91,7 +92,8 @@ export class RequestReader {
         if (line !== undefined && words === undefined) throw new ProtocolError('unbalanced quotes in request');
         return words;
       }
-      const count = this.#number(ARRAY, ARGUMENTS_MAX, 'invalid multibulk length');
+      const count =
+        this.#shortNumber(ARRAY, ARGUMENTS_MAX) ?? this.#number(ARRAY, ARGUMENTS_MAX, 'invalid multibulk length');
       if (count === undefined) return undefined;
       this.#checkCount(count);
       this.#missing = Math.max(0, count);
@@ -119,7 +121,9 @@ export class RequestReader {
   #argument(): Uint8Array | undefined {
     const start = this.#at;
     const bytesMax = this.#bytesMax();
-    const length = this.#number(BULK, bytesMax - this.#argumentBytes, `the command exceeds ${bytesMax} bytes`);
+    const max = bytesMax - this.#argumentBytes;
+    // Try the fast path first, to avoid building the message.
+    const length = this.#shortNumber(BULK, max) ?? this.#number(BULK, max, `the command exceeds ${bytesMax} bytes`);
     if (length === undefined) return undefined;
     if (length < 0) throw new ProtocolError('invalid bulk length');
     const end = this.#at + length + 2;
@@ -135,8 +139,6 @@ export class RequestReader {
   }
 
   #number(marker: number, max: number, message: string): number | undefined {
-    const short = this.#shortNumber(marker, max);
-    if (short !== undefined) return short;
     const line = this.#line();
     if (line === undefined) return undefined;
     if (line[0] !== marker) {
