@@ -22,6 +22,8 @@ import { OpenWork } from './features/once/open-work.ts';
 import { RequestKeys } from './features/once/request-keys.ts';
 import { retentionFor } from './features/once/retention.ts';
 import { Outbox } from './features/outbox/outbox.ts';
+import { Queue } from './features/queue/queue.ts';
+import { Workers } from './features/queue/worker.ts';
 import type { RateLimiterOptions } from './features/rate-limit/options.ts';
 import { RateLimiter } from './features/rate-limit/rate-limiter.ts';
 import { Instances, type InstancesOptions } from './features/registry/instances.ts';
@@ -35,7 +37,7 @@ import { type Engine, withCurrentNames, withFormerNames } from './ports/deprecat
 import type { OutboxStatus } from './ports/outbox-store.ts';
 import { type EngineEnv, withTimeout } from './runtime/async/time.ts';
 import { Context } from './runtime/context.ts';
-import { EngineError } from './runtime/errors/engine-error.ts';
+import { EngineError, invalid } from './runtime/errors/engine-error.ts';
 import type { CoordinatorOptions } from './runtime/options.ts';
 import { quietWhenClosed } from './runtime/shutdown.ts';
 import { checkFrom, checkKnown, checkName, type Names, warnOfIgnored } from './runtime/validation/arguments.ts';
@@ -51,7 +53,7 @@ export interface CloseOptions {
    */
   readonly requestsMs?: number | undefined;
   /**
-   * Grace period for running jobs, in milliseconds, before their `signal` aborts. Concurrent with `requestsMs`. Default
+   * Grace period for running cron and queue jobs, in milliseconds, before their `signal` aborts. Concurrent with `requestsMs`. Default
    * 0.
    */
   readonly jobsMs?: number | undefined;
@@ -328,6 +330,20 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     return new Outbox(this.#context, name);
   }
 
+  /**
+   * Returns a job queue. `D` is the type of the payloads, and `R` that of the results. Throws `unsupported` unless the
+   * backend is PostgreSQL or memory.
+   *
+   * @example
+   * const emails = shared.queue<{ to: string }>('emails');
+   * await emails.add({ to: 'ann@example.com' });
+   * emails.work((job) => send(job.data));
+   */
+  queue<D = unknown, R = unknown>(name: string, ...none: []): Queue<D, R, Tx> {
+    if (none.length > 0) throw invalid('queue() takes only a name: pass options to add() or work()');
+    return new Queue(this.#context, name);
+  }
+
   /** Lists the outboxes that contain messages. */
   async outboxes(options?: ListOptions): Promise<readonly OutboxStatus[]> {
     return listOutboxes(this.#context.env, this.backend, timeOfList('outboxes', options));
@@ -397,9 +413,12 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     const { env, shutdown, holdings } = this.#context;
     const runs = this.#context.state(JobGroup).attempts;
     const { requests, transactions } = this.#context.state(OpenWork);
+    const workers = this.#context.state(Workers);
     shutdown.drain();
+    workers.drain();
     if (requestsMs > 0) this.#requests ??= withTimeout(env, requestsMs, 'requests', () => requests.emptied());
-    if (jobsMs > 0) this.#jobs ??= withTimeout(env, jobsMs, 'jobs', () => runs.emptied());
+    if (jobsMs > 0)
+      this.#jobs ??= withTimeout(env, jobsMs, 'jobs', () => runs.emptied().then(() => workers.all.emptied()));
     const { grace } = this;
     if (grace !== undefined) await grace;
     shutdown.stop();

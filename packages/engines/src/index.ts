@@ -48,6 +48,19 @@ export type {
   RelayOptions,
   TxOf,
 } from './features/outbox/outbox.ts';
+export type { QueueHandler, QueueJob, QueueJobInfo } from './features/queue/job.ts';
+export type {
+  QueueAddManyOptions,
+  QueueAddOptions,
+  QueueCountOptions,
+  QueueEntry,
+  QueueJobOptions,
+  QueueListOptions,
+  QueueResultOptions,
+  QueueWorkOptions,
+} from './features/queue/options.ts';
+export type { Queue } from './features/queue/queue.ts';
+export type { QueueWorker } from './features/queue/worker.ts';
 export { limitDispatch } from './features/rate-limit/limit-dispatch.ts';
 export { type Fetch, limitFetch } from './features/rate-limit/limit-fetch.ts';
 export type {
@@ -115,6 +128,22 @@ export type {
   TakeRequest,
 } from './ports/deprecated.ts';
 export type { OutboxStatus } from './ports/outbox-store.ts';
+export type {
+  ClaimedQueueJob,
+  FinishedJobState,
+  NewQueueJob,
+  QueueClaim,
+  QueueClaimRequest,
+  QueueCounts,
+  QueueExchange,
+  QueueExtension,
+  QueueJobState,
+  QueueOutcome,
+  QueueRetention,
+  QueueSettlement,
+  QueueStore,
+  StoredQueueJob,
+} from './ports/queue-store.ts';
 export type {
   ExpiryOptions,
   SessionOption,

@@ -5,6 +5,8 @@ import { listCases } from './lists.ts';
 import { lockCases } from './locks.ts';
 import { onceCases } from './once.ts';
 import { outboxCases } from './outboxes.ts';
+import { queueStoreCases } from './queue-store.ts';
+import { queueCases } from './queues.ts';
 import { registryCases } from './registry.ts';
 import { sagaCases } from './sagas.ts';
 import { storeCases } from './stores.ts';
@@ -28,4 +30,6 @@ export const engineConformance: readonly EngineCase[] = [
   ...registryCases,
   ...jobCases,
   ...listCases,
+  ...queueStoreCases,
+  ...queueCases,
 ];

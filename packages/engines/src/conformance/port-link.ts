@@ -27,7 +27,7 @@ export class PortLink implements Link {
   }
 
   #wrap<Tx>(engine: Backend<Tx>): Backend<Tx> {
-    const { leases, records, logs, meters, outboxes } = engine as OutboxEngine<Tx>;
+    const { leases, records, logs, meters, outboxes, queues } = engine as OutboxEngine<Tx>;
     const through = <Port extends object>(port: Port): Port => this.#through(port);
     return {
       ...engine,
@@ -38,6 +38,7 @@ export class PortLink implements Link {
       logs: through(logs),
       ...(meters && { meters: through(meters) }),
       ...(outboxes && { outboxes: through(outboxes) }),
+      ...(queues && { queues: through(queues) }),
       ...(engine.now && { now: () => this.#ask(() => engine.now!()) }),
     };
   }
@@ -47,7 +48,7 @@ export class PortLink implements Link {
       get: (_target, name) => {
         const method = Reflect.get(port, name) as unknown;
         if (typeof method !== 'function') return method;
-        if (name === 'released' || name === 'watch')
+        if (name === 'released' || name === 'watch' || name === 'wakeups')
           return (what: string, signal: AbortSignal, ...more: unknown[]) =>
             this.#follow(method.call(port, what, signal, ...more), signal, name === 'watch');
         if (LOCAL_METHODS.includes(name)) return method.bind(port);

@@ -1,4 +1,5 @@
 /** The interfaces that a backend implements: leases, records, logs and rate limit counters. See {@link Backend}. */
+import type { QueueStore } from './queue-store.ts';
 
 /** What a backend guarantees. Read it from `Coordinator.guarantees`. */
 export interface Guarantees {
@@ -334,6 +335,8 @@ export interface Backend<Tx = never> {
   readonly logs: LogStore;
   /** Rate limit counters. Without them, `limit()` is not supported. */
   readonly meters?: RateLimitStore;
+  /** Job queues. Without them, `queue()` is not supported. */
+  readonly queues?: QueueStore<Tx>;
   /** Operations inside the application's transactions, if the database has transactions. */
   readonly joined?: TransactionalStore<Tx>;
   /**

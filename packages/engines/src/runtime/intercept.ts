@@ -1,5 +1,6 @@
 import type { LeaseStore, LogStore, RecordStore } from '../ports/backend.ts';
 import type { OutboxStore } from '../ports/outbox-store.ts';
+import type { QueueStore } from '../ports/queue-store.ts';
 import { type EngineEnv, withTimeout } from './async/time.ts';
 
 /** The default timeout of one request to a backend. */
@@ -9,7 +10,11 @@ export const REQUEST_TIMEOUT_MS = 5000;
 export const LOCAL_METHODS: readonly PropertyKey[] = ['hadWaiters', 'renewalLagMs'] satisfies (keyof LeaseStore)[];
 
 /** Port methods that return a stream. */
-const STREAMS: readonly PropertyKey[] = ['released', 'watch'] satisfies (keyof LeaseStore | keyof RecordStore)[];
+const STREAMS: readonly PropertyKey[] = ['released', 'watch', 'wakeups'] satisfies (
+  | keyof LeaseStore
+  | keyof RecordStore
+  | keyof QueueStore
+)[];
 
 /** Wraps one request. `subject` is its first argument: a name or key, or an object with a name. */
 export type Interceptor = (method: string, subject: unknown, send: () => Promise<unknown>) => Promise<unknown>;

@@ -49,6 +49,7 @@ export class LossyLink {
       logs: this.#through(engine.logs),
       meters: this.#through(engine.meters),
       outboxes: this.#through(engine.outboxes),
+      queues: this.#through(engine.queues),
       now: () => this.ask(() => engine.now()),
       leases: {
         acquire: (request) =>
@@ -69,7 +70,7 @@ export class LossyLink {
       get: (_target, name) => {
         const method = Reflect.get(port, name) as unknown;
         if (typeof method !== 'function') return method;
-        if (name === 'watch') return undefined;
+        if (name === 'watch' || name === 'wakeups') return undefined;
         return (...parameters: unknown[]) => this.ask(() => method.apply(port, parameters));
       },
     });

@@ -1,9 +1,11 @@
 import type { Clock } from '@quorate/env';
 import type { Fence, Guarantees, LogStore, RateLimitStore, RecordStore } from '../../ports/backend.ts';
 import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
+import type { QueueStore } from '../../ports/queue-store.ts';
 import { MemoryLeases } from './memory-leases.ts';
 import { MemoryMeters } from './memory-meters.ts';
 import { MemoryOutboxes } from './memory-outboxes.ts';
+import { MemoryQueues } from './memory-queues.ts';
 import { MemoryRecords } from './memory-records.ts';
 
 class MemoryLogs implements LogStore {
@@ -50,6 +52,7 @@ export class MemoryBackend implements OutboxEngine<never> {
   readonly logs: LogStore;
   readonly meters: RateLimitStore;
   readonly outboxes: OutboxStore<never>;
+  readonly queues: QueueStore;
 
   readonly #clock: Clock;
 
@@ -59,6 +62,7 @@ export class MemoryBackend implements OutboxEngine<never> {
     this.records = new MemoryRecords(env.clock, this.leases);
     this.logs = new MemoryLogs(this.leases);
     this.meters = new MemoryMeters(env.clock);
+    this.queues = new MemoryQueues(env.clock);
     this.outboxes = new MemoryOutboxes(this.leases);
   }
 

@@ -93,11 +93,12 @@ function carried(engine: MemoryBackend, carry: Carry, hasHints: boolean): Backen
       get(_target, name) {
         const method = Reflect.get(port, name) as unknown;
         if (typeof method !== 'function') return method;
-        if (name === 'released' || name === 'watch') return hasHints ? method.bind(port) : undefined;
+        if (name === 'released' || name === 'watch' || name === 'wakeups')
+          return hasHints ? method.bind(port) : undefined;
         return (...parameters: unknown[]) => carry(String(name), parameters, () => method.apply(port, parameters));
       },
     });
-  const { name, guarantees, leases, records, logs, meters, outboxes } = engine;
+  const { name, guarantees, leases, records, logs, meters, outboxes, queues } = engine;
   const ports = {
     name,
     guarantees,
@@ -106,6 +107,7 @@ function carried(engine: MemoryBackend, carry: Carry, hasHints: boolean): Backen
     logs: through(logs),
     meters: through(meters),
     outboxes: through(outboxes),
+    queues: through(queues),
     now: () => carry('now', [], () => engine.now()) as Promise<number>,
   };
   return ports;

@@ -11,6 +11,7 @@ import type { OperationKind } from '../../runtime/tracing/operation.ts';
 const NAMED: readonly OperationKind[] = [
   'job.run',
   'outbox.deliver',
+  'queue.run',
   'saga.step',
   'cache.fill',
   'job.stall',

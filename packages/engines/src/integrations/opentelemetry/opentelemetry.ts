@@ -36,13 +36,20 @@ const typeOf = (error: Error): string =>
  * These operations are started by a timer, so the context that once declared them is not their parent. The same holds
  * for their locks, and for the locks of sagas, which last as long as the process.
  */
-const SCHEDULED: readonly OperationKind[] = ['job.run', 'outbox.deliver'];
+const SCHEDULED: readonly OperationKind[] = ['job.run', 'outbox.deliver', 'queue.run'];
 const BACKGROUND_LOCKS = /^(?:job|outbox|saga)\//;
 const isBackground = (kind: OperationKind, name: string): boolean =>
   SCHEDULED.includes(kind) || (kind.startsWith('lock.') && BACKGROUND_LOCKS.test(name));
 
 /** These operations run application code, whose spans become their children. */
-const ENCLOSING: readonly OperationKind[] = ['once', 'job.run', 'outbox.deliver', 'saga.step', 'cache.fill'];
+const ENCLOSING: readonly OperationKind[] = [
+  'once',
+  'job.run',
+  'outbox.deliver',
+  'queue.run',
+  'saga.step',
+  'cache.fill',
+];
 
 /**
  * Creates an OpenTelemetry span, such as `quorate job.run`, for each operation of the coordinators in this process.

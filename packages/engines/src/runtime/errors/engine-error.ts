@@ -44,6 +44,8 @@ export type EngineErrorCode =
  * - `nested-transaction`: work inside `once()` tried to begin or end a transaction.
  * - `serialization-failure`: the database rolled back a transaction because it conflicted with another.
  * - `not-found`: there is no job or saga with that name or id.
+ * - `job-failed`: the queue's job has been dead-lettered.
+ * - `job-cancelled`: the queue's job has been cancelled.
  * - `no-response`: the server did not respond in time.
  * - `connection-closed`: the connection was closed or reset.
  * - `overloaded`: the request waited too long behind others in this process. The server may be healthy.
@@ -60,6 +62,8 @@ export type EngineErrorReason =
   | 'nested-transaction'
   | 'serialization-failure'
   | 'not-found'
+  | 'job-failed'
+  | 'job-cancelled'
   | 'no-response'
   | 'overloaded'
   | 'connection-closed';

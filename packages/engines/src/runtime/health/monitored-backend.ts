@@ -3,7 +3,14 @@ import { intercept, viewOf } from '../intercept.ts';
 import type { HealthMonitor } from './health-monitor.ts';
 import type { PortName } from './request.ts';
 
-const PORTS: readonly PropertyKey[] = ['leases', 'records', 'logs', 'meters', 'outboxes'] satisfies PortName[];
+const PORTS: readonly PropertyKey[] = [
+  'leases',
+  'records',
+  'logs',
+  'meters',
+  'outboxes',
+  'queues',
+] satisfies PortName[];
 
 /** Returns a live view of `backend` that reports each request to `health`. */
 export function monitored<Tx>(backend: Backend<Tx>, health: HealthMonitor): Backend<Tx> {

@@ -20,7 +20,7 @@ export const LEASE_LANES = { handover: 0, first: 1, poll: 2 } as const;
 
 type Limited = Pick<Backend<unknown>, 'leases' | 'meters'>;
 type PoolTraffic = 'saga' | 'step transaction' | 'job' | 'claim';
-type CallTraffic = 'cache' | 'job' | 'outbox';
+type CallTraffic = 'cache' | 'job' | 'outbox' | 'queue';
 
 export class RequestLimiters {
   readonly #env: EngineEnv;

@@ -43,6 +43,10 @@ export function everything(within: (what: string) => void = () => {}): Promise<v
       stop.abort();
     };
     await outbox.relay(deliver, { signal: stop.signal });
+    const queue = shared.queue('thumbnails');
+    const worker = queue.work(() => {});
+    await queue.result(await queue.add(1));
+    await worker.stop();
     const job = await shared.job('report', { everyMs: 60_000, onError: () => {} }, () => {
       within('job');
       throw new Error('no paper');

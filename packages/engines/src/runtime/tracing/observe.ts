@@ -14,6 +14,7 @@ const REFUSALS = ['rate-limited', 'in-progress', 'mismatch', 'closed'];
 const OWN_REFUSALS: Partial<Record<OperationKind, readonly string[]>> = {
   once: ['in-progress', 'mismatch', 'closed'],
   'outbox.deliver': ['closed'],
+  'queue.run': ['closed'],
   'cache.fill': ['closed'],
   'saga.step': ['closed'],
 };

@@ -28,6 +28,8 @@ export interface OperationDetails {
   'name.duplicate': { readonly feature: 'job' | 'outbox' | 'saga' };
   /** One attempt to deliver an outbox message. */
   'outbox.deliver': { readonly id: string; readonly key: string; readonly attempt: number };
+  /** One attempt of a job in a queue. */
+  'queue.run': { readonly id: string; readonly key: string | undefined; readonly attempt: number };
   /** One attempt of a saga step or compensation. `key` is the step's idempotency key. */
   'saga.step': {
     readonly step: string;
@@ -62,6 +64,7 @@ export const OPERATION_KINDS: readonly OperationKind[] = [
   'once',
   'job.run',
   'outbox.deliver',
+  'queue.run',
   'saga.step',
   'limit.take',
   'cache.fill',

@@ -1,0 +1,231 @@
+/** One claimed job in a worker: runs the handler, and decides how the claim ends. */
+import { Instant, reasonOf } from '@quorate/patterns/base';
+import type { ClaimedQueueJob, QueueClaim, QueueOutcome, QueueStore } from '../../ports/queue-store.ts';
+import type { TransactionalEngine } from '../../ports/transactions.ts';
+import { withTimeout } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { isPermanent, requestedDelayMs } from '../../runtime/errors/classify.ts';
+import { EngineError, truncate } from '../../runtime/errors/engine-error.ts';
+import { fingerprintOf } from '../../runtime/fingerprint.ts';
+import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import { acquireTransactionSlot } from '../../runtime/limiter/transaction-slots.ts';
+import { Operation } from '../../runtime/tracing/operation.ts';
+import { checkFrom, checkFunction, clampDuration } from '../../runtime/validation/arguments.ts';
+import { isFailedResponse } from '../../runtime/validation/results.ts';
+import type { QueueHandler, QueueJob } from './job.ts';
+import { boundedJson, type StoredOptions, VALUE_MAX_BYTES } from './new-jobs.ts';
+import type { WorkSettings } from './options.ts';
+
+const RUN = new Operation('queue.run');
+
+/** A job is dead-lettered after this many crashes. From the third on, no other suspect was running in its worker. */
+const CRASHES_MAX = 5;
+const PROGRESS_MAX_BYTES = 16_384;
+const ERROR_MAX_LENGTH = 2000;
+/** A mistaken `Retry-After` must not block a key for longer than this. */
+const REQUESTED_DELAY_MAX_MS = 3_600_000;
+/** How long a job is put off if its rate limit cannot be checked. */
+const UNCHECKED_DELAY_MS = 1000;
+
+export const RELEASE: QueueOutcome = { kind: 'release', delayMs: 0 };
+
+/** What a worker and its attempts share. */
+export interface WorkerConfig<Tx> {
+  readonly context: Context<Tx>;
+  readonly name: string;
+  readonly store: QueueStore<Tx>;
+  readonly handler: QueueHandler<unknown, unknown, Tx>;
+  readonly settings: WorkSettings;
+}
+
+/** Why a handler was asked to stop. */
+export type Interruption = 'shutdown' | 'cancelled' | 'lost' | 'timeout';
+
+export class Attempt<Tx> {
+  readonly job: ClaimedQueueJob;
+  readonly claimId: string;
+  /** When the request that last granted or extended the claim was sent. The claim lasts `ttlMs` from then at least. */
+  renewedAt: Instant;
+  /** When the job was received, and once it has started, when that was. */
+  since: Instant;
+  /** Progress that the store has not confirmed yet. */
+  progress: string | undefined;
+  /** Set once a transaction may have completed the job. The end of the claim is then expected. */
+  mayBeCompleted = false;
+  /** Set once the store has reported that the claim has ended. */
+  isLost = false;
+  readonly #config: WorkerConfig<Tx>;
+  readonly #options: StoredOptions;
+  #interruption: { readonly kind: Interruption; readonly reason: unknown } | undefined;
+  /** Created on demand, because it costs more than a trivial job. */
+  #controller: AbortController | undefined;
+
+  constructor(config: WorkerConfig<Tx>, job: ClaimedQueueJob, claimId: string, claimedAt: Instant) {
+    this.#config = config;
+    this.job = job;
+    this.claimId = claimId;
+    this.renewedAt = claimedAt;
+    this.since = config.context.env.clock.monotonic();
+    this.#options = (job.options === undefined ? undefined : JSON.parse(job.options)) ?? {};
+  }
+
+  get claim(): QueueClaim {
+    return { id: this.job.id, claimId: this.claimId, progress: this.progress };
+  }
+
+  get runMaxMs(): number {
+    return this.#options.runMaxMs ?? this.#config.settings.runMaxMs;
+  }
+
+  get signal(): AbortSignal {
+    this.#controller ??= new AbortController();
+    if (this.#interruption !== undefined) this.#controller.abort(this.#interruption.reason);
+    return this.#controller.signal;
+  }
+
+  /** Aborts the handler's signal. Only the first call counts. */
+  interrupt(kind: Interruption, reason: unknown): void {
+    this.#interruption ??= { kind, reason };
+    this.#controller?.abort(this.#interruption.reason);
+  }
+
+  /** Never rejects. Resolves with undefined if the claim should be left to expire, which counts as a crash. */
+  async run(): Promise<QueueOutcome | undefined> {
+    const { context, settings } = this.#config;
+    const { crashes, key } = this.job;
+    if (crashes >= CRASHES_MAX) return this.#deadLetter(`its worker crashed or stalled ${crashes} times`);
+    if (settings.keyRateLimit !== undefined && key !== undefined) {
+      const delayMs = await this.#rateLimitDelayMs(key);
+      if (delayMs > 0) return { kind: 'release', delayMs };
+    }
+    try {
+      const result = await context.runCallback(() => this.#callHandler());
+      return { kind: 'complete', result: this.#resultText(result) };
+    } catch (error) {
+      const kind = this.#interruption?.kind;
+      if (kind === undefined) return this.failure(error);
+      return kind === 'shutdown' || kind === 'cancelled' ? RELEASE : undefined;
+    }
+  }
+
+  /** Decides between a retry and a dead letter. */
+  failure(error: unknown): QueueOutcome {
+    const { context, name, settings } = this.#config;
+    const failures = this.job.attempt - this.job.crashes;
+    const text = truncate(reasonOf(error), ERROR_MAX_LENGTH);
+    if (isPermanent(error) || failures >= (this.#options.attemptsMax ?? settings.attemptsMax))
+      return this.#deadLetter(text);
+    const message = `job ${this.job.id} of queue ${name} failed and will be retried: ${text}`;
+    context.warnings.once('QUORATE_QUEUE', message, { key: `retry ${name} ${text}` });
+    const delayMs = Math.max(this.#retryDelayMs(failures, error), requestedDelayMs(error, REQUESTED_DELAY_MAX_MS));
+    return { kind: 'retry', error: text, delayMs };
+  }
+
+  #deadLetter(error: string): QueueOutcome {
+    const { context, name } = this.#config;
+    context.warnings.emit('QUORATE_QUEUE', `job ${this.job.id} of queue ${name} is being dead-lettered: ${error}`);
+    return { kind: 'fail', error };
+  }
+
+  #retryDelayMs(failures: number, error: unknown): number {
+    const { context, name, settings } = this.#config;
+    try {
+      return clampDuration(checkFrom('its result', settings.retryDelayMs(failures, error), 0));
+    } catch (problem) {
+      const message = `retryDelayMs of queue ${name} failed, so the default delay is used: ${reasonOf(problem)}`;
+      context.warnings.once('QUORATE_QUEUE', message, { key: `delay ${name}` });
+      return settings.defaultDelayMs(failures);
+    }
+  }
+
+  /** A refused job keeps its key's slot while it is put off, so the backlog of the key is not claimed in vain. */
+  async #rateLimitDelayMs(key: string): Promise<number> {
+    const { context, name, settings } = this.#config;
+    const consume = (): Promise<{ readonly waitMs: number }> =>
+      context.backend.meters!.consumeWithin!(`queue/${fingerprintOf([name, key])}`, 1, settings.keyRateLimit!);
+    try {
+      return (await withTimeout(context.env, REQUEST_TIMEOUT_MS, `rate limit of queue ${name}`, consume)).waitMs;
+    } catch (error) {
+      const message = `queue ${name} cannot check its keyRateLimit, so jobs with a key are put off: ${reasonOf(error)}`;
+      context.warnings.once('QUORATE_QUEUE', message, { key: `rate limit ${name}` });
+      return UNCHECKED_DELAY_MS;
+    }
+  }
+
+  #callHandler(): Promise<unknown> {
+    const { context, name, handler } = this.#config;
+    const call = async (): Promise<unknown> => {
+      if (this.#interruption !== undefined) throw this.#interruption.reason;
+      const result = await handler(this.#view());
+      if (isFailedResponse(result)) throw new Error(`the handler returned a Response with status ${result.status}`);
+      return result;
+    };
+    if (!RUN.isObserved) return call();
+    const { id, key, attempt } = this.job;
+    return RUN.trace({ engine: context.backend.name, name, id, key, attempt }, call);
+  }
+
+  /** Its functions are bound, so that a handler can destructure it. */
+  #view(): QueueJob<unknown, unknown, Tx> {
+    const { id, key, attempt, data } = this.job;
+    const signal = (): AbortSignal => this.signal;
+    return {
+      id,
+      key,
+      attempt,
+      data: JSON.parse(data),
+      get signal() {
+        return signal();
+      },
+      progress: (value) => {
+        this.progress = boundedJson('progress', value, PROGRESS_MAX_BYTES);
+      },
+      transaction: (work) => this.#transaction(work),
+      complete: (tx, result) => this.#completeWithin(tx, result),
+    };
+  }
+
+  /** The work has been done, so a result that cannot be stored must not make it run again. */
+  #resultText(result: unknown): string | undefined {
+    try {
+      return result === undefined ? undefined : boundedJson('the result', result, VALUE_MAX_BYTES);
+    } catch (error) {
+      const { context, name } = this.#config;
+      const message = `a job of queue ${name} was completed without its result: ${reasonOf(error)}`;
+      context.warnings.once('QUORATE_JSON', message, { key: `queue result ${name}` });
+      return undefined;
+    }
+  }
+
+  async #transaction(work: (tx: Tx) => unknown): Promise<unknown> {
+    checkFunction('work', work);
+    const { context, store } = this.#config;
+    const { transactions, meters } = context.backend as TransactionalEngine<Tx>;
+    if (transactions === undefined || store.completeWithin === undefined) throw noTransactions(context);
+    const slot = await acquireTransactionSlot(context.env, meters?.pool, Instant.add(this.since, this.runMaxMs));
+    if (slot === undefined)
+      throw new EngineError('timed-out', 'no connection became free for the transaction', { outcome: 'not-applied' });
+    try {
+      this.signal.throwIfAborted();
+      return await transactions.run(async (tx) => {
+        const result = await slot.run(() => work(tx));
+        await this.#completeWithin(tx, result);
+        return result;
+      });
+    } finally {
+      slot[Symbol.dispose]();
+    }
+  }
+
+  async #completeWithin(tx: Tx, result: unknown): Promise<void> {
+    const { context, name, store } = this.#config;
+    if (store.completeWithin === undefined) throw noTransactions(context);
+    this.mayBeCompleted = true;
+    if (await store.completeWithin(tx, name, this.claim, this.#resultText(result))) return;
+    const message = `job ${this.job.id} of queue ${name} is no longer claimed by this attempt: roll back this transaction`;
+    throw new EngineError('lease-lost', message);
+  }
+}
+
+export const noTransactions = <Tx>({ backend }: Context<Tx>): EngineError =>
+  new EngineError('unsupported', `queues on ${backend.name} cannot take part in a transaction`);

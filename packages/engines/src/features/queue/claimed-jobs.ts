@@ -1,0 +1,187 @@
+/**
+ * The jobs that one worker has claimed. Each moves through these stages, and its claim is renewed in all of them:
+ *
+ *     prefetched → running → ended (its settlement is unconfirmed) → forgotten
+ *
+ * One timer watches all of them, so a short job costs neither a timer nor a renewal.
+ */
+import { Instant } from '@quorate/patterns/base';
+import { type QueueOutcome, SUSPECT_CRASHES } from '../../ports/queue-store.ts';
+import { withTimeout } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import { type Attempt, RELEASE, type WorkerConfig } from './attempt.ts';
+import { Prefetch } from './prefetch.ts';
+
+const TICK_MAX_MS = 100;
+/** A prefetched job that has not started after this time is returned, because another worker may be idle. */
+const PREFETCHED_MAX_MS = 500;
+
+export class ClaimedJobs<Tx> {
+  /** The worker sends these outcomes, and deletes each when the store has confirmed it. */
+  readonly ended: Map<Attempt<Tx>, QueueOutcome> = new Map();
+  readonly #prefetched = new Set<Attempt<Tx>>();
+  readonly #running = new Set<Attempt<Tx>>();
+  readonly #prefetch = new Prefetch();
+  readonly #config: WorkerConfig<Tx>;
+  readonly #onChange: () => void;
+  readonly #tickMs: number;
+  /** How long a claim is trusted. The margin lets a handler be interrupted before another worker can get its job. */
+  readonly #validMs: number;
+  #timer: Disposable | undefined;
+  #isRenewing = false;
+
+  /** @param onChange Called when a job has ended. */
+  constructor(config: WorkerConfig<Tx>, onChange: () => void) {
+    this.#config = config;
+    this.#onChange = onChange;
+    this.#tickMs = Math.min(TICK_MAX_MS, config.settings.ttlMs / 20);
+    this.#validMs = config.settings.ttlMs - 2 * this.#tickMs;
+  }
+
+  get isEmpty(): boolean {
+    return this.#prefetched.size + this.#running.size + this.ended.size === 0;
+  }
+
+  /** How many more jobs to claim. */
+  get room(): number {
+    const { concurrentMax } = this.#config.settings;
+    return concurrentMax + this.#prefetch.size(concurrentMax) - this.#running.size - this.#prefetched.size;
+  }
+
+  /** A worker holds one suspect at a time, so that the next crash counts against no other suspect. */
+  get hasSuspect(): boolean {
+    return [...this.#running, ...this.#prefetched].some(({ job }) => job.crashes >= SUSPECT_CRASHES);
+  }
+
+  add(attempts: readonly Attempt<Tx>[], mayStart: boolean): void {
+    for (const attempt of attempts) this.#prefetched.add(attempt);
+    if (mayStart) this.#startJobs();
+    else this.returnPrefetched();
+    this.#watch();
+  }
+
+  returnPrefetched(): void {
+    for (const attempt of this.#prefetched) this.#end(attempt, RELEASE);
+  }
+
+  /** Asks the running handlers to stop. */
+  interrupt(reason: unknown): void {
+    for (const attempt of this.#running) attempt.interrupt('shutdown', reason);
+  }
+
+  /** Returns the running jobs without waiting for their handlers. */
+  returnRunning(): void {
+    for (const attempt of this.#running) this.#end(attempt, RELEASE);
+  }
+
+  /** Leaves any remaining claims to expire. */
+  clear(): void {
+    for (const stage of [this.#prefetched, this.#running, this.ended]) stage.clear();
+    this.#timer?.[Symbol.dispose]();
+  }
+
+  get #now(): Instant {
+    return this.#config.context.env.clock.monotonic();
+  }
+
+  #startJobs(): void {
+    const { concurrentMax } = this.#config.settings;
+    for (const attempt of this.#prefetched) {
+      if (this.#running.size >= concurrentMax) return;
+      attempt.since = this.#now;
+      // After a pause of this process, another worker may already have the job.
+      if (attempt.since - attempt.renewedAt >= this.#validMs) this.#end(attempt, RELEASE);
+      else this.#start(attempt);
+    }
+  }
+
+  #start(attempt: Attempt<Tx>): void {
+    this.#prefetched.delete(attempt);
+    this.#running.add(attempt);
+    void attempt.run().then((outcome) => {
+      this.#prefetch.finished(this.#now - attempt.since, attempt.job.data.length);
+      this.#end(attempt, outcome);
+      this.#startJobs();
+    });
+  }
+
+  /** Only the first outcome counts. A handler can still return after a timeout or a shutdown has ended its attempt. */
+  #end(attempt: Attempt<Tx>, outcome: QueueOutcome | undefined): void {
+    if (!this.#running.delete(attempt) && !this.#prefetched.delete(attempt)) return;
+    if (outcome !== undefined) this.ended.set(attempt, outcome);
+    this.#onChange();
+  }
+
+  #watch(): void {
+    if (this.isEmpty) return;
+    this.#timer ??= this.#config.context.env.timers.at(Instant.add(this.#now, this.#tickMs), () => {
+      this.#timer = undefined;
+      this.#checkDeadlines();
+      if (!this.#isRenewing) void this.#renew();
+      this.#watch();
+    });
+  }
+
+  #checkDeadlines(): void {
+    const now = this.#now;
+    for (const attempt of this.#prefetched) {
+      if (now - attempt.since < PREFETCHED_MAX_MS) break;
+      this.#prefetch.reset();
+      this.#end(attempt, RELEASE);
+    }
+    for (const attempt of this.#running) {
+      if (now - attempt.renewedAt >= this.#validMs) this.#lose(attempt);
+      if (now - attempt.since < attempt.runMaxMs) continue;
+      const error = new EngineError('timed-out', `the job ran for longer than its runMaxMs of ${attempt.runMaxMs} ms`);
+      attempt.interrupt('timeout', error);
+      this.#end(attempt, attempt.failure(error));
+    }
+    this.#startJobs();
+  }
+
+  #lose(attempt: Attempt<Tx>): void {
+    if (attempt.mayBeCompleted) return;
+    const message = `the claim on job ${attempt.job.id} of queue ${this.#config.name} was not renewed in time`;
+    attempt.interrupt('lost', new EngineError('lease-lost', message));
+    if (this.#prefetched.has(attempt)) this.#end(attempt, RELEASE);
+  }
+
+  async #renew(): Promise<void> {
+    const { context, name, store, settings } = this.#config;
+    const sentAt = this.#now;
+    const intervalMs = settings.ttlMs / 3;
+    const all = [...this.#prefetched, ...this.#running, ...this.ended.keys()];
+    const isDue = all.some(({ renewedAt }) => sentAt - renewedAt >= intervalMs);
+    // Claims that will be due soon go along, so that they are renewed in batches.
+    const due = all.filter(
+      (each) => each.progress !== undefined || (isDue && sentAt - each.renewedAt >= intervalMs / 2),
+    );
+    if (due.length === 0) return;
+    // A job that was lost and claimed again has two attempts here. Only the later one can be renewed.
+    const latest = new Map(all.toSorted((a, b) => a.renewedAt - b.renewedAt).map((each) => [each.job.id, each]));
+    const attempts = due.filter((each) => latest.get(each.job.id) === each && !each.isLost);
+    if (attempts.length === 0) return;
+    const claims = attempts.map(({ claim }) => claim);
+    this.#isRenewing = true;
+    try {
+      const extend = (): ReturnType<typeof store.extend> => store.extend(name, claims, settings.ttlMs);
+      const response = await withTimeout(context.env, Math.min(intervalMs, REQUEST_TIMEOUT_MS), name, extend);
+      const [lost, cancelled] = [new Set(response.lost), new Set(response.cancelled)];
+      for (const [index, attempt] of attempts.entries()) {
+        if (attempt.progress === claims[index]!.progress) attempt.progress = undefined;
+        attempt.isLost = lost.has(attempt.job.id);
+        if (attempt.isLost) this.#lose(attempt);
+        else attempt.renewedAt = sentAt;
+        if (cancelled.has(attempt.job.id)) attempt.interrupt('cancelled', cancellation(name, attempt.job.id));
+      }
+    } catch {
+      // The next tick tries again. The health monitor reports outages, and the worker reports refusals.
+    } finally {
+      this.#isRenewing = false;
+    }
+  }
+}
+
+export const cancellation = (queue: string, id: string): EngineError =>
+  new EngineError('refused', `job ${id} of queue ${queue} was cancelled`, { reason: 'job-cancelled' });

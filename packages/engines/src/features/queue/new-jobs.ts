@@ -1,0 +1,85 @@
+/** Validates the jobs that the application adds, and converts them to their stored form. */
+import { type NewQueueJob, PRIORITY_MAX } from '../../ports/queue-store.ts';
+import type { EngineEnv } from '../../runtime/async/time.ts';
+import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { randomId } from '../../runtime/random-id.ts';
+import { checkAbove, checkFrom, checkJson, checkName, clampDuration } from '../../runtime/validation/arguments.ts';
+import { checkInteger, type QueueJobOptions } from './options.ts';
+
+/** The limit of a payload or a result, as JSON. */
+export const VALUE_MAX_BYTES: number = 2 ** 20;
+/** The limits of one `addMany`, which is a single atomic request. */
+export const BATCH_MAX = 10_000;
+const BATCH_MAX_BYTES = 16 * 2 ** 20;
+/** The end of the year 9999, which every database can store. */
+const RUN_AT_MAX_MS = 253_402_300_799_000;
+
+/** The stored format of {@link NewQueueJob.options}. Workers ignore fields that they do not know. */
+export interface StoredOptions {
+  readonly attemptsMax?: number | undefined;
+  readonly runMaxMs?: number | undefined;
+}
+
+const encoder = new TextEncoder();
+
+const tooLarge = (message: string): EngineError =>
+  new EngineError('invalid-argument', message, { reason: 'too-large' });
+
+/** Returns `value` as JSON text of at most `maxBytes`. */
+export function boundedJson(what: string, value: unknown, maxBytes: number): string {
+  const text = checkJson(what, value);
+  const sizeBytes = text.length * 3 <= maxBytes ? 0 : encoder.encode(text).length;
+  if (sizeBytes <= maxBytes) return text;
+  throw tooLarge(`${what} must be at most ${maxBytes} bytes of JSON, not ${sizeBytes}: store it elsewhere`);
+}
+
+export function newJob(env: EngineEnv, data: unknown, options: QueueJobOptions): NewQueueJob {
+  const { key, keyConcurrentMax, dedupeKey, debounce = false, runAt, attemptsMax, runMaxMs } = options;
+  if (keyConcurrentMax !== undefined && key === undefined) throw invalid('keyConcurrentMax needs a key');
+  if (typeof debounce !== 'boolean') throw invalid(`debounce must be true or false, not ${shown(debounce)}`);
+  if (debounce && dedupeKey === undefined) throw invalid('debounce needs a dedupeKey');
+  if (runAt !== undefined && options.delayMs !== undefined) throw invalid('set either delayMs or runAt, not both');
+  if (attemptsMax !== undefined) checkInteger('attemptsMax', attemptsMax, 1);
+  if (runMaxMs !== undefined) checkAbove('runMaxMs', runMaxMs, 0);
+  const stored: StoredOptions = { attemptsMax, runMaxMs };
+  return {
+    id: randomId(env),
+    data: boundedJson('data', data, VALUE_MAX_BYTES),
+    options: (attemptsMax ?? runMaxMs) === undefined ? undefined : JSON.stringify(stored),
+    priority: checkInteger('priority', options.priority ?? 0, -PRIORITY_MAX, PRIORITY_MAX),
+    delayMs: clampDuration(checkFrom('delayMs', options.delayMs ?? 0, 0)),
+    runAtMs: runAt === undefined ? undefined : timeOf(runAt),
+    key: key === undefined ? undefined : checkName(key, 'key'),
+    keyConcurrentMax: checkInteger('keyConcurrentMax', keyConcurrentMax ?? 1, 1, 1000),
+    dedupeKey: dedupeKey === undefined ? undefined : checkName(dedupeKey, 'dedupeKey'),
+    replaces: debounce,
+  };
+}
+
+function timeOf(runAt: Date): number {
+  const ms = typeof runAt?.getTime === 'function' ? runAt.getTime() : Number.NaN;
+  if (!(ms <= RUN_AT_MAX_MS)) throw invalid(`runAt must be a valid Date before the year 10000, not ${shown(runAt)}`);
+  return Math.max(0, ms);
+}
+
+/**
+ * Merges the jobs that share a dedupe key, as if they had been added one by one. `positions` has the index in
+ * `distinct` for each of `jobs`.
+ */
+export function toBatch(jobs: readonly NewQueueJob[]): { distinct: NewQueueJob[]; positions: number[] } {
+  const length = jobs.reduce((sum, { data }) => sum + data.length, 0);
+  if (length > BATCH_MAX_BYTES) throw tooLarge('the payloads of one addMany() must total at most 16 MiB: split it');
+  const distinct: NewQueueJob[] = [];
+  const byDedupeKey = new Map<string, number>();
+  const positions = jobs.map((job) => {
+    const { dedupeKey, data, delayMs, runAtMs, replaces } = job;
+    const twin = dedupeKey === undefined ? undefined : byDedupeKey.get(dedupeKey);
+    if (twin !== undefined) {
+      if (replaces) distinct[twin] = { ...distinct[twin]!, data, delayMs, runAtMs, replaces };
+      return twin;
+    }
+    if (dedupeKey !== undefined) byDedupeKey.set(dedupeKey, distinct.length);
+    return distinct.push(job) - 1;
+  });
+  return { distinct, positions };
+}

@@ -1,0 +1,182 @@
+/** The options of queues, with their defaults and limits. */
+import type { Quota } from '../../ports/backend.ts';
+import type { QueueJobState, QueueRetention } from '../../ports/queue-store.ts';
+import { backoff } from '../../runtime/async/retry.ts';
+import type { EngineEnv } from '../../runtime/async/time.ts';
+import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import {
+  boundOption,
+  checkAbove,
+  checkFrom,
+  checkFunction,
+  checkKnown,
+  clampDuration,
+  type Names,
+} from '../../runtime/validation/arguments.ts';
+
+/** The options of one job. */
+export interface QueueJobOptions {
+  /** The job does not start until this many milliseconds have passed. */
+  readonly delayMs?: number | undefined;
+  /** The job does not start before this time, on the server's clock. */
+  readonly runAt?: Date | undefined;
+  /** An integer from -1,000 to 1,000. A higher priority runs first, but never reorders a key. Default 0. */
+  readonly priority?: number | undefined;
+  /**
+   * Jobs with the same key run one at a time, in the order in which they were added. A delayed or retrying job holds
+   * back its key. A dead letter does not.
+   */
+  readonly key?: string | undefined;
+  /**
+   * How many jobs with this `key` may run at once, across all workers, up to 1,000. Above 1 they are unordered, and a
+   * delayed or retrying job holds back no other. Use the same value for all jobs of a key. Default 1.
+   */
+  readonly keyConcurrentMax?: number | undefined;
+  /** If a job with this value has not started yet, nothing is added, and its id is returned. */
+  readonly dedupeKey?: string | undefined;
+  /** With `dedupeKey`: the existing job takes over the new payload and delay. Default false. */
+  readonly debounce?: boolean | undefined;
+  /** Overrides the worker's `attemptsMax` for this job. */
+  readonly attemptsMax?: number | undefined;
+  /** Overrides the worker's `runMaxMs` for this job. */
+  readonly runMaxMs?: number | undefined;
+}
+
+/** Options of {@link Queue.addMany}. */
+export interface QueueAddManyOptions<Tx = never> {
+  /** An open transaction of the application. Jobs are added only if it commits. */
+  readonly tx?: Tx | undefined;
+}
+
+/** Options of {@link Queue.add}. */
+export interface QueueAddOptions<Tx = never> extends QueueJobOptions, QueueAddManyOptions<Tx> {}
+
+/** One job for {@link Queue.addMany}. */
+export interface QueueEntry<D = unknown> extends QueueJobOptions {
+  /** The payload: any JSON value of up to 1 MiB. */
+  readonly data: D;
+}
+
+/** Options of {@link Queue.work}. */
+export interface QueueWorkOptions {
+  /** How many jobs this worker runs at once, up to 10,000. Default 10. */
+  readonly concurrentMax?: number | undefined;
+  /** The number of failed attempts before a job is dead-lettered. Default 20, which takes about an hour. */
+  readonly attemptsMax?: number | undefined;
+  /**
+   * Returns the delay in milliseconds after a job's nth failure, counted from 1. By default it starts at about a second
+   * and doubles up to five minutes.
+   */
+  readonly retryDelayMs?: ((failures: number, error: unknown) => number) | undefined;
+  /** After this many milliseconds, an attempt fails and its `signal` aborts. Default 900,000 (15 minutes). */
+  readonly runMaxMs?: number | undefined;
+  /** Starts at most `max` attempts per key in any `windowMs`, across all workers. Jobs without a key are exempt. */
+  readonly keyRateLimit?: Quota | undefined;
+  /** How long after a crash of this worker its jobs run again, in milliseconds. At least 100. Default 10,000. */
+  readonly ttlMs?: number | undefined;
+  /** How often an idle worker looks for jobs that it was not notified of, in milliseconds. Default 1,000. */
+  readonly pollMs?: number | undefined;
+  /** How long completed and cancelled jobs are kept, in milliseconds. At least a minute. Default one hour. */
+  readonly keepMs?: number | undefined;
+  /** How long dead letters are kept, in milliseconds. At least a minute. Default 14 days. */
+  readonly keepDeadMs?: number | undefined;
+}
+
+/** Options of {@link Queue.result}. */
+export interface QueueResultOptions {
+  /** How long to wait before rejecting with `timed-out`, in milliseconds. Default 60,000. */
+  readonly waitMaxMs?: number | undefined;
+  /** Ends the wait. The job is not affected. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Options of {@link Queue.list}. */
+export interface QueueListOptions {
+  /** The maximum number of jobs, up to 1,000. Default 100. */
+  readonly limit?: number | undefined;
+  /** The `next` of the previous page. */
+  readonly cursor?: string | undefined;
+}
+
+/** Options of {@link Queue.counts}. */
+export interface QueueCountOptions {
+  /** Stops counting a state at this number, which bounds the cost on a large queue. Unlimited by default. */
+  readonly limit?: number | undefined;
+}
+
+export const JOB_OPTIONS: Names<QueueJobOptions> = {
+  delayMs: true,
+  runAt: true,
+  priority: true,
+  key: true,
+  keyConcurrentMax: true,
+  dedupeKey: true,
+  debounce: true,
+  attemptsMax: true,
+  runMaxMs: true,
+};
+
+const WORK_OPTIONS: Names<QueueWorkOptions> = {
+  concurrentMax: true,
+  attemptsMax: true,
+  retryDelayMs: true,
+  runMaxMs: true,
+  keyRateLimit: true,
+  ttlMs: true,
+  pollMs: true,
+  keepMs: true,
+  keepDeadMs: true,
+};
+
+/** A repeated `add` is recognised by its ids, so they must outlive its retries. */
+const KEEP_MIN_MS = 60_000;
+const HOUR_MS = 3_600_000;
+
+export interface WorkSettings extends QueueRetention {
+  readonly concurrentMax: number;
+  readonly attemptsMax: number;
+  readonly retryDelayMs: (failures: number, error: unknown) => number;
+  readonly defaultDelayMs: (failures: number) => number;
+  readonly runMaxMs: number;
+  readonly keyRateLimit: Quota | undefined;
+  readonly ttlMs: number;
+  readonly pollMs: number;
+}
+
+export function workSettings(env: EngineEnv, options: QueueWorkOptions): WorkSettings {
+  checkKnown('queue.work', options, WORK_OPTIONS);
+  const defaultDelayMs = backoff(env, { baseMs: 1000, capMs: 300_000, jitter: { kind: 'around', part: 0.25 } });
+  const retryDelayMs = boundOption(options, 'retryDelayMs') ?? defaultDelayMs;
+  checkFunction('retryDelayMs', retryDelayMs);
+  return {
+    concurrentMax: checkInteger('concurrentMax', options.concurrentMax ?? 10, 1, 10_000),
+    attemptsMax: checkInteger('attemptsMax', options.attemptsMax ?? 20, 1),
+    retryDelayMs,
+    defaultDelayMs,
+    runMaxMs: checkAbove('runMaxMs', options.runMaxMs ?? HOUR_MS / 4, 0),
+    keyRateLimit: options.keyRateLimit === undefined ? undefined : checkQuota(options.keyRateLimit),
+    ttlMs: clampDuration(checkFrom('ttlMs', options.ttlMs ?? 10_000, 100)),
+    pollMs: clampDuration(checkAbove('pollMs', options.pollMs ?? 1000, 0)),
+    keepMs: clampDuration(checkFrom('keepMs', options.keepMs ?? HOUR_MS, KEEP_MIN_MS)),
+    keepDeadMs: clampDuration(checkFrom('keepDeadMs', options.keepDeadMs ?? 14 * 24 * HOUR_MS, KEEP_MIN_MS)),
+  };
+}
+
+function checkQuota(quota: Quota): Quota {
+  checkKnown('keyRateLimit', quota, { max: true, windowMs: true });
+  return {
+    max: checkInteger('keyRateLimit.max', quota.max, 1, 10_000),
+    windowMs: clampDuration(checkFrom('keyRateLimit.windowMs', quota.windowMs, 1)),
+  };
+}
+
+export function checkInteger(what: string, value: number, min: number, max: number = Number.MAX_SAFE_INTEGER): number {
+  if (Number.isInteger(value) && value >= min && value <= max) return value;
+  const range = max === Number.MAX_SAFE_INTEGER ? `>= ${min}` : `from ${min} to ${max}`;
+  throw invalid(`${what} must be an integer ${range}, not ${shown(value)}`);
+}
+
+export function checkState<State extends QueueJobState>(state: State, allowed: readonly State[]): State {
+  if (allowed.includes(state)) return state;
+  throw invalid(`state must be one of ${allowed.join(', ')}, not ${shown(state)}`);
+}

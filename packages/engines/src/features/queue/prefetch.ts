@@ -1,0 +1,35 @@
+/** Jobs are claimed ahead only if they are expected to start within this time. */
+const HORIZON_MS = 50;
+const JOBS_MAX = 500;
+/** The approximate limit of their payloads, in characters. */
+const LENGTH_MAX = 8 * 2 ** 20;
+/** The weight of the latest job in the moving averages. */
+const WEIGHT = 0.1;
+
+/**
+ * Decides how many jobs a worker claims beyond its free slots. Fast handlers get large batches. Slow ones get none, so
+ * that their jobs stay available to other workers.
+ */
+export class Prefetch {
+  #durationMs = 0;
+  #length = 0;
+  /** Grows by one with each job, so that a few fast jobs do not lead to a large claim. */
+  #evidence = 0;
+
+  finished(durationMs: number, payloadLength: number): void {
+    const weight = Math.max(WEIGHT, 1 / ++this.#evidence);
+    this.#durationMs += weight * (durationMs - this.#durationMs);
+    this.#length += weight * (payloadLength - this.#length);
+  }
+
+  /** Starts over, because prefetched jobs had to be returned. */
+  reset(): void {
+    this.#evidence = 0;
+  }
+
+  size(concurrentMax: number): number {
+    if (this.#evidence === 0 || this.#durationMs > HORIZON_MS) return 0;
+    const byTime = (concurrentMax * HORIZON_MS) / this.#durationMs;
+    return Math.floor(Math.min(JOBS_MAX, this.#evidence, byTime, LENGTH_MAX / this.#length));
+  }
+}

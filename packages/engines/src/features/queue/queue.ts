@@ -1,0 +1,233 @@
+import type { FinishedJobState, NewQueueJob, QueueCounts, QueueJobState, QueueStore } from '../../ports/queue-store.ts';
+import { orAborted } from '../../runtime/async/or-aborted.ts';
+import { backoff, retry } from '../../runtime/async/retry.ts';
+import { sleep, withTimeout } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { isTransient } from '../../runtime/errors/classify.ts';
+import { asUnknown, EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import { checkFrom, checkFunction, checkKnown, checkName } from '../../runtime/validation/arguments.ts';
+import { outsideAll } from '../lock/scopes.ts';
+import { noTransactions, type WorkerConfig } from './attempt.ts';
+import { cancellation } from './claimed-jobs.ts';
+import { infoOf, type QueueHandler, type QueueJobInfo } from './job.ts';
+import { BATCH_MAX, newJob, toBatch } from './new-jobs.ts';
+import {
+  checkInteger,
+  checkState,
+  JOB_OPTIONS,
+  type QueueAddManyOptions,
+  type QueueAddOptions,
+  type QueueCountOptions,
+  type QueueEntry,
+  type QueueListOptions,
+  type QueueResultOptions,
+  type QueueWorkOptions,
+  workSettings,
+} from './options.ts';
+import { type QueueWorker, Worker } from './worker.ts';
+
+const ADD_OPTIONS = { ...JOB_OPTIONS, tx: true } as const;
+const ENTRY_FIELDS = { ...JOB_OPTIONS, data: true } as const;
+const FINISHED: readonly FinishedJobState[] = ['completed', 'dead', 'cancelled'];
+const STATES: readonly QueueJobState[] = ['waiting', 'delayed', 'running', ...FINISHED];
+const ADD_ATTEMPTS = 3;
+/** The number of jobs per request of `redrive` and `purge`, and the limit of a page. */
+const PAGE_MAX = 1000;
+
+/**
+ * A distributed job queue. Any process can add jobs, and each job runs on one worker at a time, at least once. `D` is
+ * the type of the payloads, and `R` that of the results. Create it with `shared.queue()`.
+ */
+export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx> {
+  /** The name of the queue. */
+  readonly name: string;
+  readonly #context: Context<Tx>;
+  readonly #store: QueueStore<Tx>;
+
+  /** @internal */
+  constructor(context: Context<Tx>, name: string) {
+    this.name = checkName(name);
+    const { queues, name: backend } = context.backend;
+    if (queues === undefined)
+      throw new EngineError('unsupported', `${backend} does not support job queues: use postgres() or memory()`);
+    this.#context = context;
+    this.#store = queues;
+  }
+
+  /**
+   * Adds a job and returns its id. `data` is any JSON value of up to 1 MiB.
+   *
+   * @example
+   * await emails.add({ to: 'bob@example.com' }, { delayMs: 60_000, key: 'bob' });
+   */
+  async add(data: D, options: QueueAddOptions<Tx> = {}): Promise<string> {
+    checkKnown('queue.add', options, ADD_OPTIONS);
+    const [id] = await this.#add([newJob(this.#context.env, data, options)], options.tx);
+    return id!;
+  }
+
+  /**
+   * Adds up to 10,000 jobs in order, either all or none, and returns their ids.
+   *
+   * @example
+   * await emails.addMany(users.map(({ id, email }) => ({ data: { to: email }, key: id })));
+   */
+  async addMany(entries: readonly QueueEntry<D>[], options: QueueAddManyOptions<Tx> = {}): Promise<string[]> {
+    checkKnown('queue.addMany', options, { tx: true });
+    if (!Array.isArray(entries)) throw invalid(`addMany() takes an array of { data }, not ${shown(entries)}`);
+    if (entries.length > BATCH_MAX) throw invalid(`addMany() takes at most ${BATCH_MAX} jobs, not ${entries.length}`);
+    const jobs = Array.from(entries, (entry: QueueEntry<D>) => {
+      checkKnown('an entry of queue.addMany', entry ?? null, ENTRY_FIELDS);
+      return newJob(this.#context.env, entry.data, entry);
+    });
+    const { distinct, positions } = toBatch(jobs);
+    const ids = distinct.length === 0 ? [] : await this.#add(distinct, options.tx);
+    return positions.map((position) => ids[position]!);
+  }
+
+  async #add(jobs: readonly NewQueueJob[], tx: Tx | undefined): Promise<readonly string[]> {
+    if (tx !== undefined) {
+      if (this.#store.completeWithin === undefined) throw noTransactions(this.#context);
+      return this.#store.add(this.name, jobs, tx);
+    }
+    let mayBeAdded = false;
+    const retryIf = (error: unknown, failures: number): boolean => {
+      mayBeAdded ||= error instanceof EngineError && error.outcome === 'unknown';
+      return isTransient(error) && failures < ADD_ATTEMPTS;
+    };
+    const send = (): Promise<readonly string[]> => this.#request(() => this.#store.add(this.name, jobs));
+    return retry(this.#context.env, send, { delayMs: 100, retryIf }).catch((error: unknown) => {
+      throw mayBeAdded && error instanceof EngineError ? asUnknown(error) : error;
+    });
+  }
+
+  /**
+   * Starts a worker in this process. It runs until `stop()` or `shared.close()`, and survives outages. A job is retried
+   * if its handler rejects, unless the error has `retryable: false`.
+   *
+   * @example
+   * emails.work((job) => send(job.data, { signal: job.signal }), { concurrentMax: 20 });
+   */
+  work(handler: QueueHandler<D, R, Tx, Own>, options: QueueWorkOptions = {}): QueueWorker {
+    checkFunction('handler', handler);
+    const context = this.#context;
+    const settings = workSettings(context.env, options);
+    if (settings.keyRateLimit !== undefined && context.backend.meters?.consumeWithin === undefined)
+      throw new EngineError('unsupported', `${context.backend.name} does not support keyRateLimit`);
+    context.shutdown.closing.throwIfAborted();
+    const config = { context, name: this.name, store: this.#store, handler, settings } as WorkerConfig<Tx>;
+    return outsideAll(() => new Worker(config));
+  }
+
+  /** Returns a job, or undefined if it does not exist or is no longer kept. */
+  async get(id: string): Promise<QueueJobInfo<D, R> | undefined> {
+    checkName(id, 'id');
+    const [job] = await this.#request(() => this.#store.get(this.name, [id]));
+    return job && infoOf(job);
+  }
+
+  /**
+   * Waits for a job to complete, and returns what its handler returned, after a JSON round trip. Rejects with `refused`
+   * and the reason `job-failed`, `job-cancelled` or `not-found` if there will be no result.
+   */
+  async result(id: string, options: QueueResultOptions = {}): Promise<R> {
+    checkKnown('queue.result', options, { waitMaxMs: true, signal: true });
+    const { env, shutdown } = this.#context;
+    const { signal, waitMaxMs = 60_000 } = options;
+    const deadline = env.clock.monotonic() + checkFrom('waitMaxMs', waitMaxMs, 0);
+    const delayMs = backoff(env, { baseMs: 10, capMs: 500, factor: 1.5, jitter: { kind: 'none' } });
+    const job = `job ${id} of queue ${this.name}`;
+    for (let polls = 1; ; polls++) {
+      const found = await orAborted(this.get(id), signal).catch((error: unknown) => {
+        if (signal?.aborted === true || !isTransient(error)) throw error;
+        return 'unknown' as const;
+      });
+      if (found === undefined) throw new EngineError('refused', `${job} does not exist`, { reason: 'not-found' });
+      if (found !== 'unknown') {
+        if (found.state === 'completed') return found.result as R;
+        if (found.state === 'cancelled') throw cancellation(this.name, id);
+        if (found.state === 'dead')
+          throw new EngineError('refused', `${job} has failed: ${found.error}`, { reason: 'job-failed' });
+      }
+      const leftMs = deadline - env.clock.monotonic();
+      if (leftMs <= 0) throw new EngineError('timed-out', `${job} has not finished within ${waitMaxMs} ms`);
+      await sleep(env, Math.min(leftMs, delayMs(polls)), signal, shutdown.closing);
+    }
+  }
+
+  /**
+   * Cancels a job, and returns false if it has finished or does not exist. If it is running, its `signal` aborts within
+   * a third of the worker's `ttlMs`. A handler that resolves nevertheless completes the job.
+   */
+  async cancel(id: string): Promise<boolean> {
+    checkName(id, 'id');
+    return (await this.#request(() => this.#store.cancel(this.name, [id]))) > 0;
+  }
+
+  /** Makes one dead letter run again, with a fresh count of attempts. Returns false if the job is not a dead letter. */
+  async redrive(id: string): Promise<boolean> {
+    checkName(id, 'id');
+    return (await this.#request(() => this.#store.redrive(this.name, [id]))) > 0;
+  }
+
+  /** Makes all dead letters run again, and returns their number. */
+  redriveAll(): Promise<number> {
+    return this.#inPages('dead', (limit) => this.#store.redrive(this.name, limit));
+  }
+
+  /** Deletes the completed, dead or cancelled jobs, and returns their number. */
+  async purge(state: FinishedJobState): Promise<number> {
+    return this.#inPages(checkState(state, FINISHED), (limit) => this.#store.purge(this.name, state, limit));
+  }
+
+  /** Stops at the initial count, because workers may add to the state as fast as it is emptied. */
+  async #inPages(state: FinishedJobState, change: (limit: number) => Promise<number>): Promise<number> {
+    const total = (await this.counts())[state];
+    let done = 0;
+    while (done < total) {
+      const count = await this.#request(() => change(Math.min(PAGE_MAX, total - done)));
+      if (count === 0) break;
+      done += count;
+    }
+    return done;
+  }
+
+  /** Stops all workers from claiming jobs until `resume()`. Claimed jobs still run, and jobs can still be added. */
+  pause(): Promise<void> {
+    return this.#request(() => this.#store.setPaused(this.name, true));
+  }
+
+  /** Undoes `pause()`. */
+  resume(): Promise<void> {
+    return this.#request(() => this.#store.setPaused(this.name, false));
+  }
+
+  /** Returns the number of jobs in each state, and whether the queue is paused. */
+  async counts(options: QueueCountOptions = {}): Promise<QueueCounts> {
+    checkKnown('queue.counts', options, { limit: true });
+    const limit = checkInteger('limit', options.limit ?? Number.MAX_SAFE_INTEGER, 1);
+    return this.#request(() => this.#store.counts(this.name, limit));
+  }
+
+  /** Lists the jobs in a state. Finished jobs come latest first. Pass `next` as the `cursor` of the following page. */
+  async list(
+    state: QueueJobState,
+    options: QueueListOptions = {},
+  ): Promise<{ readonly jobs: readonly QueueJobInfo<D, R>[]; readonly next: string | undefined }> {
+    checkState(state, STATES);
+    checkKnown('queue.list', options, { limit: true, cursor: true });
+    const limit = checkInteger('limit', options.limit ?? 100, 1, PAGE_MAX);
+    const cursor = options.cursor === undefined ? undefined : checkName(options.cursor, 'cursor');
+    const { jobs, next } = await this.#request(() => this.#store.list(this.name, state, limit, cursor));
+    return { jobs: jobs.map((job) => infoOf(job)), next };
+  }
+
+  /** A burst of calls waits in the limiter, where the timeout does not run yet. */
+  #request<T>(send: () => Promise<T>): Promise<T> {
+    const { env, limiters } = this.#context;
+    return limiters
+      .calls('queue')
+      .run(() => withTimeout(env, REQUEST_TIMEOUT_MS, `request for queue ${this.name}`, send));
+  }
+}

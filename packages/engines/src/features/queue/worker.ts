@@ -1,0 +1,253 @@
+/** The loop that exchanges finished jobs for new ones. It has one request in flight, so batches form by themselves. */
+import { Instant, reasonOf } from '@quorate/patterns/base';
+import type { QueueClaimRequest, QueueExchange, QueueOutcome } from '../../ports/queue-store.ts';
+import { PendingSet } from '../../runtime/async/pending-set.ts';
+import { backoff, retry } from '../../runtime/async/retry.ts';
+import { sleepUnlessAborted, withTimeout } from '../../runtime/async/time.ts';
+import { isOutage } from '../../runtime/errors/classify.ts';
+import type { Holding } from '../../runtime/holdings.ts';
+import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import { randomId } from '../../runtime/random-id.ts';
+import { Attempt, type WorkerConfig } from './attempt.ts';
+import { ClaimedJobs } from './claimed-jobs.ts';
+
+/** A running worker, from {@link Queue.work}. */
+export interface QueueWorker extends AsyncDisposable {
+  /**
+   * Stops claiming jobs, and resolves when the running ones have finished. Their signals do not abort. Do not await it
+   * inside a handler. `shared.close()` stops all workers.
+   */
+  stop(): Promise<void>;
+}
+
+/** The workers of one coordinator. */
+export class Workers {
+  readonly all: PendingSet<QueueWorker> = new PendingSet();
+
+  /** Makes all workers stop claiming jobs. */
+  drain(): void {
+    for (const worker of this.all) void worker.stop();
+  }
+}
+
+/** Old finished jobs are deleted at this interval. */
+const CLEANUP_MS = 10_000;
+/** The pause if maintenance has achieved nothing, because the due jobs are locked by a transaction. */
+const CONTENDED_MS = 25;
+/** The limits of the settlements in one request. */
+const SETTLEMENTS_MAX = 1000;
+const RESULTS_MAX_LENGTH = 4 * 2 ** 20;
+
+/**
+ * - `working`: claims and runs jobs.
+ * - `draining`: finishes the jobs that are running.
+ * - `stopped`: sends no more requests.
+ */
+type Phase = 'working' | 'draining' | 'stopped';
+
+type Ended<Tx> = readonly [Attempt<Tx>, QueueOutcome];
+
+export class Worker<Tx> implements QueueWorker {
+  readonly #config: WorkerConfig<Tx>;
+  readonly #jobs: ClaimedJobs<Tx>;
+  readonly #stopped = new AbortController();
+  readonly #done: Promise<void>;
+  #phase: Phase = 'working';
+  /** When to look for jobs, to call `maintain` for due jobs, and to call it for old ones. */
+  #claimAt: number = Number.NEGATIVE_INFINITY;
+  #maintainAt: number = Number.POSITIVE_INFINITY;
+  #cleanUpAt: number = Number.NEGATIVE_INFINITY;
+  /** True from a `maintain` until the next exchange. */
+  #hasJustMaintained = false;
+  /** Ends the loop's current pause. */
+  #wake: (() => void) | undefined;
+
+  constructor(config: WorkerConfig<Tx>) {
+    this.#config = config;
+    this.#jobs = new ClaimedJobs(config, () => this.#wake?.());
+    const { context, name } = config;
+    // As a holding, the worker is interrupted by `close()` and SIGTERM, and is released when their time is up.
+    const holding: Holding = {
+      name: `the jobs of queue ${name}`,
+      interrupt: (reason) => {
+        this.#drain();
+        this.#jobs.interrupt(reason);
+      },
+      release: () => {
+        this.#drain();
+        this.#jobs.returnRunning();
+        return this.#done;
+      },
+    };
+    const workers = context.state(Workers).all.add(this);
+    context.holdings.add(holding);
+    if (context.shutdown.phase !== 'open') this.#drain();
+    void this.#listen();
+    this.#done = this.#loop().finally(() => {
+      this.#phase = 'stopped';
+      this.#jobs.clear();
+      this.#stopped.abort();
+      workers.delete(this);
+      context.holdings.delete(holding);
+    });
+  }
+
+  stop(): Promise<void> {
+    this.#drain();
+    return this.#done;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+
+  #drain(): void {
+    if (this.#phase === 'working') this.#phase = 'draining';
+    this.#jobs.returnPrefetched();
+    this.#wake?.();
+  }
+
+  get #now(): Instant {
+    return this.#config.context.env.clock.monotonic();
+  }
+
+  get #wantsJobs(): boolean {
+    return this.#phase === 'working' && this.#jobs.room > 0;
+  }
+
+  async #loop(): Promise<void> {
+    const { closed } = this.#config.context.shutdown;
+    // No handler may run before `work()` has returned.
+    await undefined;
+    while (!closed.aborted && (this.#phase === 'working' || !this.#jobs.isEmpty)) {
+      // Settlements go before maintenance, which would take a finished job with an expired claim for a crash.
+      if (this.#jobs.ended.size > 0 || (this.#wantsJobs && this.#now >= this.#claimAt)) await this.#exchange();
+      if (this.#now >= this.#nextMaintenance) await this.#maintain();
+      if (this.#jobs.ended.size === 0 && (this.#phase === 'working' || !this.#jobs.isEmpty))
+        await this.#pauseUntil(Math.min(this.#nextMaintenance, this.#wantsJobs ? this.#claimAt : Infinity));
+    }
+  }
+
+  get #nextMaintenance(): number {
+    return this.#phase === 'working' ? Math.min(this.#maintainAt, this.#cleanUpAt) : Number.POSITIVE_INFINITY;
+  }
+
+  async #pauseUntil(at: number): Promise<void> {
+    const now = this.#now;
+    if (at <= now) return;
+    let timer: Disposable | undefined;
+    await new Promise<void>((resolve) => {
+      this.#wake = resolve;
+      if (Number.isFinite(at)) timer = this.#config.context.env.timers.at(Instant.add(now, at - now), resolve);
+    });
+    this.#wake = undefined;
+    timer?.[Symbol.dispose]();
+  }
+
+  async #exchange(): Promise<void> {
+    const { context, name, store, settings } = this.#config;
+    const ended = this.#nextSettlements();
+    const settlements = ended.map(([attempt, outcome]) => ({ ...attempt.claim, ...outcome }));
+    const claim = this.#claimRequest(ended.length === this.#jobs.ended.size);
+    let [sentAt, isRepeat] = [this.#now, false];
+    const firstSentAt = sentAt;
+    const send = (number: number): Promise<QueueExchange> => {
+      [sentAt, isRepeat] = [this.#now, number > 1];
+      // A wake-up that arrives during the request moves this forward again.
+      this.#claimAt = sentAt + settings.pollMs;
+      return this.#request(() => store.exchange(name, settlements, claim && { ...claim, isRepeat }));
+    };
+    const response = await retry(context.env, send, {
+      delayMs: backoff(context.env, { baseMs: 50, capMs: 1000, jitter: { kind: 'equal' } }),
+      // A stopping worker gives up when its claims have expired, or at once if it has nothing to report.
+      retryIf: () => this.#phase === 'working' || (ended.length > 0 && this.#now - firstSentAt < settings.ttlMs),
+      signals: [context.shutdown.closed],
+    }).catch(() => undefined);
+    for (const [attempt] of ended) this.#jobs.ended.delete(attempt);
+    if (response === undefined) return;
+    // A repeated settlement is also rejected if the first one was applied.
+    if (!isRepeat) this.#warnOfRejected(ended, response.rejected);
+    const { jobs, dueInMs = Number.POSITIVE_INFINITY } = response;
+    // Settlements can make jobs claimable that the same request did not see.
+    const mayHaveMore = jobs.length > 0 || ended.some(([, { kind }]) => kind !== 'complete') || claim === undefined;
+    if (mayHaveMore) this.#claimAt = Number.NEGATIVE_INFINITY;
+    const pauseMs = this.#hasJustMaintained && jobs.length + ended.length === 0 ? CONTENDED_MS : 0;
+    this.#maintainAt = this.#now + Math.max(dueInMs, pauseMs);
+    this.#hasJustMaintained = false;
+    const attempts = jobs.map((job) => new Attempt(this.#config, job, claim!.claimId, sentAt));
+    this.#jobs.add(attempts, this.#phase === 'working');
+  }
+
+  #nextSettlements(): Ended<Tx>[] {
+    const byJob = new Map<string, Ended<Tx>>();
+    let length = 0;
+    for (const entry of this.#jobs.ended) {
+      const [{ job }, outcome] = entry;
+      if (byJob.size === SETTLEMENTS_MAX || length > RESULTS_MAX_LENGTH || byJob.has(job.id)) break;
+      byJob.set(job.id, entry);
+      if (outcome.kind === 'complete') length += outcome.result?.length ?? 0;
+    }
+    return [...byJob.values()];
+  }
+
+  /** @param settlesAll False if settlements are left over. They must not pile up, so nothing is claimed. */
+  #claimRequest(settlesAll: boolean): Omit<QueueClaimRequest, 'isRepeat'> | undefined {
+    if (!this.#wantsJobs || !settlesAll) return undefined;
+    const { context, settings } = this.#config;
+    const { room, hasSuspect } = this.#jobs;
+    return { claimId: randomId(context.env), limit: room, ttlMs: settings.ttlMs, acceptsSuspect: !hasSuspect };
+  }
+
+  #warnOfRejected(ended: readonly Ended<Tx>[], rejected: readonly string[]): void {
+    const { context, name } = this.#config;
+    const ids = new Set(rejected);
+    const [late] =
+      ended.find(([each, { kind }]) => ids.has(each.job.id) && kind !== 'release' && !each.mayBeCompleted) ?? [];
+    if (late === undefined) return;
+    const message = `job ${late.job.id} of queue ${name} ended after its claim had expired, so it may run twice: raise ttlMs if handlers block the event loop`;
+    context.warnings.emit('QUORATE_QUEUE', message);
+  }
+
+  async #maintain(): Promise<void> {
+    const { name, store, settings } = this.#config;
+    const { keepMs, keepDeadMs } = settings;
+    try {
+      const hasMore = await this.#request(() => store.maintain(name, { keepMs, keepDeadMs }));
+      this.#cleanUpAt = this.#now + (hasMore ? 0 : CLEANUP_MS);
+      // The next exchange reports when more is due.
+      this.#maintainAt = Number.POSITIVE_INFINITY;
+      this.#claimAt = Number.NEGATIVE_INFINITY;
+      this.#hasJustMaintained = true;
+    } catch {
+      this.#maintainAt = this.#cleanUpAt = this.#now + settings.pollMs;
+    }
+  }
+
+  async #request<T>(send: () => Promise<T>): Promise<T> {
+    const { context, name } = this.#config;
+    try {
+      return await withTimeout(context.env, REQUEST_TIMEOUT_MS, `request for queue ${name}`, send);
+    } catch (error) {
+      // The health monitor reports outages.
+      if (!isOutage(error))
+        context.warnings.once('QUORATE_QUEUE', `the worker of queue ${name} keeps retrying: ${reasonOf(error)}`);
+      throw error;
+    }
+  }
+
+  async #listen(): Promise<void> {
+    const { context, name, store, settings } = this.#config;
+    const { signal } = this.#stopped;
+    while (store.wakeups !== undefined && !signal.aborted) {
+      try {
+        for await (const _ of store.wakeups(name, signal)) {
+          this.#claimAt = Number.NEGATIVE_INFINITY;
+          this.#wake?.();
+        }
+      } catch {
+        // Polling finds the jobs meanwhile.
+      }
+      await sleepUnlessAborted(context.env, settings.pollMs, signal);
+    }
+  }
+}

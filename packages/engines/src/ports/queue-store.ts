@@ -1,0 +1,217 @@
+/**
+ * The storage of job queues. Retries, prefetching, timeouts and shutdown are the worker's job, so that they behave the
+ * same on every backend. See docs/decisions/0023-job-queue-port.md.
+ */
+
+/**
+ * The state of a job in a queue.
+ *
+ * - `waiting`: it is due, and waits for a worker or for its key.
+ * - `delayed`: its delay, or the delay before its next attempt, has not passed yet.
+ * - `running`: a worker has claimed it.
+ * - `completed`, `dead`, `cancelled`: it has finished. A `dead` job is a dead letter, which can be redriven.
+ */
+export type QueueJobState = 'waiting' | 'delayed' | 'running' | FinishedJobState;
+
+/** The states of a job that will not run again by itself. */
+export type FinishedJobState = 'completed' | 'dead' | 'cancelled';
+
+/** A job whose claim has expired this often is a suspect: it may be crashing its workers. */
+export const SUSPECT_CRASHES = 2;
+
+/** The greatest priority. The smallest is its negative. */
+export const PRIORITY_MAX = 1000;
+
+/** A job to be stored by {@link QueueStore.add}. */
+export interface NewQueueJob {
+  /** 24 random hexadecimal digits, chosen by the sender. */
+  readonly id: string;
+  /** The payload as JSON text. */
+  readonly data: string;
+  /** JSON text for the worker, such as the job's own timeout. The store does not interpret it. */
+  readonly options: string | undefined;
+  /** An integer from -1,000 to 1,000. Of the jobs that may start, those with the highest priority are claimed first. */
+  readonly priority: number;
+  /** How long the job is delayed, in milliseconds. */
+  readonly delayMs: number;
+  /** The job is also delayed until this time on the server's clock, in milliseconds since the Unix epoch. */
+  readonly runAtMs: number | undefined;
+  /** A job with a key can be claimed only while it has one of the key's slots. */
+  readonly key: string | undefined;
+  /**
+   * The number of slots of the key. If its jobs disagree, the value of the next job in line applies.
+   *
+   * With 1, jobs get the slot in the order in which they were added, even if they are delayed, and keep it until they
+   * finish. With more, a job gets a slot only once it is due, and gives it up for a `retry`. A job that gets a slot
+   * goes behind the waiting jobs of its priority, so that keys take turns.
+   */
+  readonly keyConcurrentMax: number;
+  /** The job is not added if one with this value exists and has never been claimed or cancelled. */
+  readonly dedupeKey: string | undefined;
+  /** Whether that existing job takes over the `data` and the delay of this one. */
+  readonly replaces: boolean;
+}
+
+/** Identifies one claim of one job. It is the fence of every write that a worker makes. */
+export interface QueueClaim {
+  /** The id of the job. */
+  readonly id: string;
+  /** The `claimId` of the request that claimed it. */
+  readonly claimId: string;
+  /** The progress to store, as JSON text. If undefined, the stored progress stays. */
+  readonly progress?: string | undefined;
+}
+
+/**
+ * How a claim ends. If cancellation was requested, every kind except `complete` cancels the job.
+ *
+ * - `complete`: the job has succeeded. `result` is JSON text.
+ * - `retry`: the attempt has failed, and the job runs again after `delayMs`.
+ * - `fail`: the job becomes a dead letter.
+ * - `release`: the attempt does not count. The job keeps its key's slot. Without a delay it goes back to the front.
+ */
+export type QueueOutcome =
+  | { readonly kind: 'complete'; readonly result: string | undefined }
+  | { readonly kind: 'retry'; readonly error: string; readonly delayMs: number }
+  | { readonly kind: 'fail'; readonly error: string }
+  | { readonly kind: 'release'; readonly delayMs: number };
+
+/** The end of one claim. It has no effect unless the job is still running under that claim. */
+export type QueueSettlement = QueueClaim & QueueOutcome;
+
+/** Asks {@link QueueStore.exchange} for jobs. */
+export interface QueueClaimRequest {
+  /** 24 random hexadecimal digits. */
+  readonly claimId: string;
+  /** True if the request may have been applied before. Any jobs that it still holds are then renewed and returned. */
+  readonly isRepeat: boolean;
+  /** The maximum number of jobs, at least 1. A store may return fewer, but not none if one can be claimed. */
+  readonly limit: number;
+  /** The time until each claim expires unless it is extended, in milliseconds. */
+  readonly ttlMs: number;
+  /** Whether the first job may be a suspect, one with two crashes or more. No other job may ever be one. */
+  readonly acceptsSuspect: boolean;
+}
+
+/** A job as a worker receives it. */
+export interface ClaimedQueueJob extends Pick<NewQueueJob, 'id' | 'data' | 'options' | 'key'> {
+  /** The number of claims that were not released, including this one. */
+  readonly attempt: number;
+  /** How many of them expired. */
+  readonly crashes: number;
+}
+
+/** The result of {@link QueueStore.exchange}. */
+export interface QueueExchange {
+  /** The claimed jobs, in the order in which they should start. */
+  readonly jobs: readonly ClaimedQueueJob[];
+  /** The ids of the jobs whose settlement had no effect. */
+  readonly rejected: readonly string[];
+  /** Milliseconds until `maintain` can make more jobs claimable. Undefined if nothing is scheduled. */
+  readonly dueInMs: number | undefined;
+}
+
+/** The result of {@link QueueStore.extend}. Both lists contain job ids. */
+export interface QueueExtension {
+  /** The jobs that are no longer running under their claim. */
+  readonly lost: readonly string[];
+  /** The jobs that were extended, but whose cancellation has been requested. */
+  readonly cancelled: readonly string[];
+}
+
+/** How long finished jobs are kept, in milliseconds. */
+export interface QueueRetention {
+  /** For completed and cancelled jobs. */
+  readonly keepMs: number;
+  /** For dead letters. */
+  readonly keepDeadMs: number;
+}
+
+/** A job as it is stored. Times are in milliseconds since the Unix epoch, on the server's clock. */
+export interface StoredQueueJob extends ClaimedQueueJob {
+  /** The current state. */
+  readonly state: QueueJobState;
+  /** The priority that it was added with. */
+  readonly priority: number;
+  /** When it was added. */
+  readonly addedAtMs: number;
+  /** When it is due, if it is delayed. */
+  readonly runAtMs: number | undefined;
+  /** When it was last claimed. */
+  readonly startedAtMs: number | undefined;
+  /** When it finished. */
+  readonly finishedAtMs: number | undefined;
+  /** The latest progress, as JSON text. */
+  readonly progress: string | undefined;
+  /** The result, as JSON text. */
+  readonly result: string | undefined;
+  /** The error of the last failed attempt. */
+  readonly error: string | undefined;
+}
+
+/** The number of jobs in each state, and whether the queue is paused. */
+export type QueueCounts = Readonly<Record<QueueJobState, number>> & { readonly isPaused: boolean };
+
+/**
+ * The storage of job queues. Each call concerns one queue, so that its data can live in one partition. Each change of a
+ * job is atomic. Only `add` must also be atomic as a whole.
+ */
+export interface QueueStore<Tx = never> {
+  /**
+   * Stores all jobs in order, or none. A job whose id exists is skipped, so the call can be repeated. The dedupe keys
+   * of one call are distinct. Returns for each job its id, or that of the job that made it a duplicate.
+   *
+   * @param tx A transaction of the application. It is passed only to stores that have `completeWithin`.
+   */
+  add(queue: string, jobs: readonly NewQueueJob[], tx?: Tx): Promise<readonly string[]>;
+  /** Ends claims and makes new ones in one request. A job occurs once at most. A paused queue yields no jobs. */
+  exchange(queue: string, settlements: readonly QueueSettlement[], claim?: QueueClaimRequest): Promise<QueueExchange>;
+  /** Makes claims expire `ttlMs` from now. A claim stays valid after its deadline, until `maintain` ends it. */
+  extend(queue: string, claims: readonly QueueClaim[], ttlMs: number): Promise<QueueExtension>;
+  /** Completes a job if `tx` commits. Returns false if the claim has ended. For backends with transactions. */
+  completeWithin?(tx: Tx, queue: string, claim: QueueClaim, result: string | undefined): Promise<boolean>;
+  /**
+   * Does a bounded amount of the work that has become due. It promotes delayed jobs, assigns free key slots, deletes
+   * old finished jobs, and ends expired claims like a `release`, except that they count as an attempt and a crash.
+   * Returns true if old jobs remain to be deleted. Workers call it concurrently.
+   */
+  maintain(queue: string, retention: QueueRetention): Promise<boolean>;
+  /**
+   * Cancels unfinished jobs, and returns their number. A running job is only marked, and keeps its key's slot until its
+   * claim ends.
+   */
+  cancel(queue: string, ids: readonly string[]): Promise<number>;
+  /**
+   * Makes dead letters wait again, with no attempts or crashes, and returns their number. In an ordered key they go
+   * ahead of later jobs that do not have the slot yet.
+   *
+   * @param which Their ids, or the maximum number to take from the oldest.
+   */
+  redrive(queue: string, which: readonly string[] | number): Promise<number>;
+  /** Deletes up to `limit` of the oldest jobs in a state, and returns their number. */
+  purge(queue: string, state: FinishedJobState, limit: number): Promise<number>;
+  /** Stops or resumes claims for all workers. */
+  setPaused(queue: string, isPaused: boolean): Promise<void>;
+  /** Reads the jobs that exist, in any order. */
+  get(queue: string, ids: readonly string[]): Promise<readonly StoredQueueJob[]>;
+  /**
+   * Reads one page of the jobs in a state. Finished jobs come latest first, and others in any stable order.
+   *
+   * @param cursor The `next` of the previous page.
+   */
+  list(
+    queue: string,
+    state: QueueJobState,
+    limit: number,
+    cursor?: string,
+  ): Promise<{ readonly jobs: readonly StoredQueueJob[]; readonly next: string | undefined }>;
+  /** Counts the jobs in each state, stopping at `limit`. */
+  counts(queue: string, limit: number): Promise<QueueCounts>;
+  /** Lists the queues that contain jobs or are paused, in any order. */
+  names(): Promise<readonly string[]>;
+  /**
+   * Yields when jobs may have become claimable, until `signal` aborts. These are hints, and workers also poll. A worker
+   * keeps the stream open for as long as it runs, so the store may set resources aside for it.
+   */
+  wakeups?(queue: string, signal: AbortSignal): AsyncIterable<void>;
+}
