@@ -2,6 +2,7 @@ import type { TypedCoordinator } from '../../api/typed-coordinator.ts';
 import { Coordinator } from '../../coordinator.ts';
 import type { Guarantees, LogStore, RateLimitStore, RecordStore, TransactionalStore } from '../../ports/backend.ts';
 import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
+import type { QueueStore } from '../../ports/queue-store.ts';
 import type { TransactionalEngine, Transactions } from '../../ports/transactions.ts';
 import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
@@ -28,12 +29,14 @@ import { adaptPostgresJs } from './driver/postgres-js-pool-adapter.ts';
 import { warnOfBinary, watchOpenTransactions } from './driver/unsafe-clients.ts';
 import { MICROSECONDS } from './expressions.ts';
 import { PostgresLeases } from './leases/leases.ts';
-import { owning, type PostgresSubscriber } from './leases/subscriber.ts';
+import { usablePoolListener } from './leases/pool-listener.ts';
+import { type Listener, listenerOn, owning, type PostgresSubscriber } from './leases/subscriber.ts';
 import { PostgresLogs } from './logs.ts';
 import { PostgresMeters } from './meters/postgres-meters.ts';
 import { prepareSchema } from './migrations/prepare.ts';
 import { migrationScript } from './migrations/script.ts';
 import { PostgresOutboxes } from './outboxes.ts';
+import { PostgresQueues } from './queues/queues.ts';
 import { expiryTableCheck, PostgresRecords } from './records.ts';
 import { tablesIn } from './schema.ts';
 import { PostgresTransactions } from './transactions.ts';
@@ -77,7 +80,9 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
   readonly joined: TransactionalStore<PostgresClient>;
   readonly transactions: Transactions<PostgresClient>;
   readonly outboxes: OutboxStore<PostgresClient>;
+  readonly queues: QueueStore<PostgresClient>;
   readonly migration: string;
+  readonly #queues: PostgresQueues;
   readonly #query: Query;
   readonly #connection: LeaseConnection<PostgresClient>;
   readonly #prepare: () => Promise<void>;
@@ -123,6 +128,10 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
     this.transactions = new PostgresTransactions({ env, warnings, client, recordTable: tables.record, recordsIn });
     // These statements are never prepared, because the table can grow from empty to millions between two analyses.
     this.outboxes = new PostgresOutboxes(queryOf(client, 'client', { warnings, route }), within, tables);
+    const listener = (): Listener | undefined =>
+      subscriber === undefined ? usablePoolListener(env, client, connection) : listenerOn(subscriber, env, warnings);
+    this.#queues = new PostgresQueues({ env, warnings, client, connection, tables, listener });
+    this.queues = this.#queues;
     this.joined = {
       guard: (tx, name, token) => this.leases.guard(tx, { name, token }),
       records: recordsIn,
@@ -142,6 +151,7 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
 
   /** Returns the connection that is reserved for lease renewals to the pool. */
   disconnect(): void {
+    this.#queues.disconnect();
     this.#connection.disconnect();
   }
 }

@@ -17,6 +17,11 @@ export interface Tables {
   readonly outbox: string;
   /** The sequence that orders outbox messages, both when they are sent and when they are delivered. */
   readonly number: string;
+  /** The tables of job queues. See `queues/tables.ts`. */
+  readonly queue: string;
+  readonly queueJob: string;
+  readonly queueHint: string;
+  readonly queueListener: string;
   /** One row for each migration that has been applied. */
   readonly migration: string;
   /** An expression for statements that need not wait for the disk: `ASYNC_COMMIT` or `DURABLE`. */
@@ -47,6 +52,10 @@ export function tablesIn(schema: string | undefined, isAutocommit: boolean = fal
     expiry: named('expiry'),
     outbox: named('outbox'),
     number: named('outbox_number'),
+    queue: named('queue'),
+    queueJob: named('queue_job'),
+    queueHint: named('queue_hint'),
+    queueListener: named('queue_listener'),
     migration: named('migration'),
     asyncCommit: isAutocommit ? ASYNC_COMMIT : DURABLE,
     lockTimeout: isAutocommit ? LOCK_TIMEOUT : NO_LOCK_TIMEOUT,

@@ -31,6 +31,15 @@ export class LeaseConnection<Client extends object> {
     return this.#reserved?.isTooSmall === false;
   }
 
+  /** Keeps the connection for `forMs`, for something other than a lease that needs renewals. */
+  hold(id: string, forMs: number): void {
+    this.#reserved?.hold(this, id, forMs);
+  }
+
+  drop(id: string): void {
+    this.#reserved?.drop(id);
+  }
+
   route(lane: Lane): Route<Client> {
     return (send) => this.#reserved?.run(lane, send) ?? send(this.#client);
   }

@@ -8,6 +8,8 @@
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { stateOf } from '../../../runtime/process/shared-state.ts';
 import { randomId } from '../../../runtime/random-id.ts';
+import type { LeaseConnection } from '../../sql/lease-connection.ts';
+import { has } from '../../sql/pool.ts';
 import type { Route } from '../../sql/reserved-connection.ts';
 import { ReleaseSubscription } from '../../support/release-subscription.ts';
 import type { PgClient, PostgresClient } from '../client.ts';
@@ -70,4 +72,15 @@ export class PoolListener implements Listener {
     await connection.query(`listen ${channel}`);
     return true;
   }
+}
+
+/** Returns the listener of a `pg.Pool`, unless the pool is too small or is known to lead to a pooler. */
+export function usablePoolListener(
+  env: EngineEnv,
+  client: PostgresClient,
+  connection: LeaseConnection<PostgresClient>,
+): PoolListener | undefined {
+  if (!connection.canReserve || !has(client, 'totalCount')) return undefined;
+  const listener = stateOf(client, PoolListener, () => new PoolListener(env, client, connection.route('session')));
+  return listener.isBehindPooler ? undefined : listener;
 }

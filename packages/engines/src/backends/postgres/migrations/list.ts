@@ -1,5 +1,6 @@
 /** The versions of the PostgreSQL schema. {@link Migration} has the rules for adding one. */
 import type { Migration } from '../../sql/migrations.ts';
+import { queueSchema } from '../queues/tables.ts';
 import { quoteLiteral, type Tables } from '../schema.ts';
 import { index, sequence, table } from './steps.ts';
 
@@ -102,4 +103,5 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
       ),
     ],
   },
+  { version: 4, steps: queueSchema(tables) },
 ];

@@ -24,10 +24,10 @@ export const sequence = (name: string): MigrationStep => ({
 });
 
 /** Checks the catalog first, because `create index if not exists` locks the table even if the index exists. */
-export const index = (name: string, onTable: string, definition: string): MigrationStep => ({
+export const index = (name: string, onTable: string, definition: string, isUnique: boolean = false): MigrationStep => ({
   sql: `if not exists (select from pg_index join pg_class on pg_class.oid = indexrelid
       where indrelid = to_regclass(${quoteLiteral(onTable)}) and relname = '${name}') then
-    create index if not exists ${name} on ${onTable} ${definition};
+    create ${isUnique ? 'unique ' : ''}index if not exists ${name} on ${onTable} ${definition};
   end if;`,
   creates: name,
 });

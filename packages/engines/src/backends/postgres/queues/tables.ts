@@ -1,0 +1,95 @@
+/**
+ * The tables of job queues, and the expressions that their indexes share with the statements.
+ *
+ * A job's `state` is one of the public ones, except that there are three ways to wait, which sort after all others:
+ *
+ * - `waiting`: it can be claimed.
+ * - `waiting-key`: it has no slot of its key.
+ * - `waiting-time`: it is delayed.
+ *
+ * `due_at` is when a waiting job may run, when the claim of a running job expires, and when a finished job finished.
+ */
+import { type MigrationStep, unqualified } from '../../sql/migrations.ts';
+import { index, table } from '../migrations/steps.ts';
+import type { Tables } from '../schema.ts';
+
+/** The rank of jobs that have crashed twice. It is beyond all priorities, so that they can be claimed separately. */
+export const SUSPECT_RANK = 1_000_000;
+
+/** Orders the jobs of one state, before `due_at` does. */
+export const RANK: string = `(case when state <> 'waiting' then 0 when crashes >= 2 then ${SUSPECT_RANK} else -priority end)`;
+
+/** Orders the jobs that wait for a key, before `seq` does. An ordered key ignores delays. */
+export const TURN = `(case when key_limit > 1 then due_at else '-infinity' end)`;
+
+/** The jobs with a key for which this holds have one of its slots. */
+export const HAS_SLOT = `state in ('waiting', 'waiting-time', 'running')`;
+
+/**
+ * The queue's name, in a form that the main index cannot serve. The statistics of a queue are often out of date, and
+ * the planner would otherwise scan a whole state to find one id or key.
+ */
+export const QUEUE_NAME = `(queue || '')`;
+
+/** Makes the migration treat the sequence of an identity column like the others that it creates. */
+const identitySequence = (owner: string): MigrationStep => ({
+  sql: '-- The table has created the sequence of its identity column.',
+  creates: `${unqualified(owner)}_seq_seq`,
+});
+
+export const queueSchema = (tables: Tables): MigrationStep[] => [
+  table(
+    tables.queue,
+    `name text collate "C" primary key,
+    paused boolean not null default false,
+    epoch bigint not null default 0`,
+    { fillfactor: 50 },
+  ),
+  table(
+    tables.queueJob,
+    `id text collate "C" primary key,
+    seq bigint generated always as identity,
+    queue text collate "C" not null,
+    state text collate "C" not null,
+    due_at timestamptz not null,
+    priority int not null,
+    key text collate "C",
+    key_limit int not null,
+    dedupe_key text collate "C",
+    attempt int not null default 0,
+    crashes int not null default 0,
+    claim_id text,
+    cancelling boolean not null default false,
+    added_at timestamptz not null default statement_timestamp(),
+    started_at timestamptz,
+    size int not null,
+    data json not null,
+    options json,
+    progress json,
+    result json,
+    error json`,
+  ),
+  identitySequence(tables.queueJob),
+  index('quorate_queue_job_state', tables.queueJob, `(queue, state, ${RANK}, due_at, seq)`),
+  index('quorate_queue_job_line', tables.queueJob, `(key, ${QUEUE_NAME}, ${TURN}, seq) where state = 'waiting-key'`),
+  index('quorate_queue_job_slot', tables.queueJob, `(key, ${QUEUE_NAME}) where key is not null and ${HAS_SLOT}`),
+  index('quorate_queue_job_dedupe', tables.queueJob, '(queue, dedupe_key) where dedupe_key is not null', true),
+  // Each row asks for the slots of a key to be reassigned.
+  table(
+    tables.queueHint,
+    `seq bigint generated always as identity primary key,
+    queue text collate "C" not null,
+    key text collate "C" not null,
+    due_at timestamptz not null`,
+  ),
+  identitySequence(tables.queueHint),
+  index('quorate_queue_hint_due', tables.queueHint, '(queue, due_at)'),
+  table(
+    tables.queueListener,
+    `queue text collate "C",
+    channel text,
+    until timestamptz not null,
+    primary key (queue, channel)`,
+    { isUnlogged: true },
+  ),
+];
