@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { mysql } from '@quorate/engines/mysql';
@@ -133,6 +134,19 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
       expect([ended.err, objects(ended).length]).toEqual(['', 100]);
     },
   );
+
+  test('locks --lost lists a lock that was lost while in use', async () => {
+    const shared = postgres(pool, { schema: 'losing', onWarning() {} });
+    await shared.prepare();
+    await shared.lock('stock', { ttlMs: 1000 }).run(async ({ signal }) => {
+      await pool.query('delete from losing.leases');
+      if (!signal.aborted) await once(signal, 'abort');
+    });
+    await shared.close();
+    const lost = (...args: string[]) => ask('locks', '--lost', '--prefix', 'losing', ...args);
+    expect((await lost()).out).toMatch(/^NAME +LOSSES +LAST LOST\nstock +1 +\d{4}-\S+Z\n$/);
+    expect(objects(await lost('other', '--json'))).toEqual([]);
+  });
 
   test('list locks, jobs, messages and sagas as tables and as JSON', async () => {
     const shared = postgres(pool);

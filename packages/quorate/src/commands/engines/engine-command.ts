@@ -15,6 +15,7 @@ interface EngineFlags extends ClientTlsFlags {
   readonly prefix?: string;
   readonly json: boolean;
   readonly all?: boolean;
+  readonly lost?: boolean;
   readonly timeout: number;
 }
 
@@ -58,6 +59,8 @@ export interface Listing {
   readonly actions?: readonly Action[];
   /** The description of `--all`, if that flag can replace the last argument of the actions. */
   readonly allFlag?: string;
+  /** The listing that `--lost` selects instead. */
+  readonly lost?: Pick<Listing, 'description' | 'ask'>;
   ask(shared: Coordinator<never>, argument: string | undefined, time: ListOptions): Promise<Listed>;
 }
 
@@ -121,7 +124,7 @@ function workOf(listing: Listing, args: readonly string[], flags: EngineFlags): 
   const [first, ...rest] = args;
   if (rest.length === 0 && flags.all !== true)
     return async (shared, time) => {
-      const { rows, objects } = await listing.ask(shared, first, time);
+      const { rows, objects } = await (flags.lost === true ? listing.lost! : listing).ask(shared, first, time);
       return { objects, text: columns(rows.map((row) => row.map(shown))) };
     };
   const actions = listing.actions ?? [];
@@ -152,6 +155,7 @@ export function engineCommand(listing: Listing): Command {
     .option('--json', 'print one JSON object per line', false)
     .addOption(timeoutOption());
   if (allFlag !== undefined) command.option('--all', allFlag);
+  if (listing.lost !== undefined) command.option('--lost', listing.lost.description);
   if (actions.length > 0) {
     // These are not subcommands, which would hide a job or an outbox that has the name of one.
     const help = columns(actions.map((action) => [`  ${usageOf(action)}`, action.description]));

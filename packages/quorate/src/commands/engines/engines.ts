@@ -13,7 +13,15 @@ const locks: Listing = {
   examples: [
     'quorate locks --engine postgres://app@db.example/shop',
     'quorate locks job/ --engine redis://cache.example',
+    'quorate locks --lost',
   ],
+  lost: {
+    description: 'list the locks that were recently lost while a process was using them',
+    async ask(shared, prefix = '', time) {
+      const lost = (await shared.lostLocks(time)).filter(({ name }) => name.startsWith(prefix));
+      return listed(['NAME', 'LOSSES', 'LAST LOST'], lost, ({ name, count, lastAt }) => [name, count, lastAt]);
+    },
+  },
   ask: async (shared, prefix, time) =>
     listed(['NAME', 'TOKEN', 'SINCE', 'SECONDS LEFT', 'WAITING'], await shared.locks(prefix, time), (lock) => {
       const seconds = lock.leftMs === undefined ? undefined : Math.ceil(lock.leftMs / 1000);
