@@ -215,7 +215,12 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   job(name: string, options: JobOptions, work: JobHandler<Tx>): Promise<Job<Tx>> {
     // biome-ignore lint/complexity/noArguments: the declared signature must keep rejecting this argument
-    warnOfIgnored(arguments[3], 'job() takes its options together with the schedule, before the handler');
+    const extra: unknown = arguments[3];
+    warnOfIgnored(
+      this.#context.warnings,
+      extra,
+      'job() takes its options together with the schedule, before the handler',
+    );
     return this.#begin('job', options, () => Job.start(this.#context, name, options, work));
   }
 
@@ -326,7 +331,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   outbox<M = unknown>(name: string = 'outbox'): Outbox<Tx, M> {
     // biome-ignore lint/complexity/noArguments: the declared signature must keep rejecting this argument
-    warnOfIgnored(arguments[1], 'outbox() takes only a name; pass options to relay()');
+    warnOfIgnored(this.#context.warnings, arguments[1], 'outbox() takes only a name; pass options to relay()');
     return new Outbox(this.#context, name);
   }
 

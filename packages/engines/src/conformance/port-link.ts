@@ -8,13 +8,13 @@ import type { Link, LinkMode } from './subject.ts';
 
 /** Injects faults between a coordinator and a backend in the same process, without a network. */
 export class PortLink implements Link {
-  readonly #bells = new Notifier();
+  readonly #notifier = new Notifier();
   #mode: LinkMode = 'pass';
 
   /** Switches the fault mode. */
   set(mode: LinkMode): void {
     this.#mode = mode;
-    this.#bells.ring('mode');
+    this.#notifier.notify('mode');
   }
 
   /** Returns a backend whose calls pass through this link. */
@@ -74,7 +74,7 @@ export class PortLink implements Link {
     const isShut = (): boolean => this.#mode === 'hold' || (reconnects && this.#mode === 'cut');
     if (!isShut()) return;
     const controller = new AbortController();
-    for await (const _ of this.#bells.listen('mode', controller.signal)) if (!isShut()) break;
+    for await (const _ of this.#notifier.listen('mode', controller.signal)) if (!isShut()) break;
   }
 
   /**

@@ -40,7 +40,7 @@ export class EtcdBackend extends KeyspaceEngine {
 
   constructor(options: EtcdOptions) {
     checkKnown('etcd', options, OPTIONS);
-    warnIfInherited(options, 'prefix');
+    warnIfInherited(new Warnings(options), options, 'prefix');
     const { endpoints, username, password, tls, env = processEnv(), ...keyspace } = options;
     if ((username === undefined) !== (password === undefined))
       throw invalid('username and password must be set together');

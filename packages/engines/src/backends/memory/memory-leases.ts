@@ -17,7 +17,7 @@ const SWEEP_MIN = 1024;
 /** Leases within one process, timed by its clock. */
 export class MemoryLeases implements LeaseStore {
   readonly #clock: Clock;
-  readonly #bells = new Notifier();
+  readonly #notifier = new Notifier();
   readonly #leases = new Map<string, Lease>();
   #locks = new LockTable();
   #sweepAt = SWEEP_MIN;
@@ -58,7 +58,7 @@ export class MemoryLeases implements LeaseStore {
     if (lease?.attempt !== attempt) return false;
     const wasAlive = lease.until > this.#clock.monotonic();
     this.#end(name, lease);
-    this.#bells.ring(name);
+    this.#notifier.notify(name);
     return wasAlive;
   }
 
@@ -71,7 +71,7 @@ export class MemoryLeases implements LeaseStore {
   }
 
   released(name: string, signal: AbortSignal): AsyncIterable<void> {
-    return this.#bells.listen(name, signal);
+    return this.#notifier.listen(name, signal);
   }
 
   /** Throws `lease-lost` unless the lease is held. It is synchronous, and so atomic with a write that follows. */

@@ -90,8 +90,8 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
   constructor(client: PostgresClient, options: PostgresOptions = {}) {
     checkKnown('postgres', options, OPTIONS);
     const { schema, prepares = false, subscriber, env = processEnv() } = options;
-    warnIfMisread('prepares', prepares, Boolean(prepares));
     const warnings = new Warnings(options);
+    warnIfMisread(warnings, 'prepares', prepares, Boolean(prepares));
     const poolQuery = queryOf(client, 'client', { warnings, prepares: () => prepares });
     watchOpenTransactions(client, warnings);
     warnOfBinary(client, warnings);
@@ -179,7 +179,8 @@ export function postgres(client: PostgresClient, options?: PostgresOptions): Coo
 export function postgres(given: PostgresClient, options: PostgresOptions = {}): Coordinator<PostgresClient> {
   const client = unwrapped(given);
   const own = owning(options?.subscriber);
-  if (own !== undefined) for (const name of ['schema', 'prepares'] as const) warnIfInherited(options, name);
+  if (own !== undefined)
+    for (const name of ['schema', 'prepares'] as const) warnIfInherited(new Warnings(options), options, name);
   const backend = new PostgresBackend(client, own === undefined ? options : { ...options, subscriber: own.connect });
   // A single connection never recovers, so the application must decide whether its error ends the process.
   const pool = has(client, 'totalCount') ? client : undefined;

@@ -2,6 +2,7 @@ import { Coordinator } from '../../coordinator.ts';
 import { BACKEND_OPTIONS } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
 import { checkKnown, type Names, warnIfInherited } from '../../runtime/validation/arguments.ts';
+import { Warnings } from '../../runtime/warnings.ts';
 import { KeyspaceEngine, type KeyspaceOptions } from '../keyspace/keyspace-engine.ts';
 import { ClientKeyspace, type QuorateClient } from './client.ts';
 
@@ -14,7 +15,7 @@ const TTL_MIN_MS = 1000;
 export class QuorateBackend extends KeyspaceEngine {
   constructor(client: QuorateClient, options: KeyspaceOptions = {}) {
     checkKnown('quorate', options, OPTIONS);
-    warnIfInherited(options, 'prefix');
+    warnIfInherited(new Warnings(options), options, 'prefix');
     super('quorate', new ClientKeyspace(client), { ...options, env: options.env ?? processEnv() }, TTL_MIN_MS);
   }
 }

@@ -114,7 +114,7 @@ export function turnsOn(subscriber: RedisSubscriber, channel: string): ReleaseSu
   const turns = all.get(channel) ?? new ReleaseSubscription(subscribe);
   all.set(channel, turns);
   // The application may have closed and reopened the connection since.
-  turns.doubt();
+  turns.resubscribe();
   return turns;
 }
 

@@ -66,7 +66,7 @@ export class ReleaseSubscription {
   }
 
   /** Makes the next waiter subscribe again, with the same `notify` function. */
-  doubt(): void {
+  resubscribe(): void {
     this.#subscribed = undefined;
   }
 
@@ -114,6 +114,6 @@ export class ReleaseSubscription {
 
   readonly #notify = (attempt: string): void => {
     this.#hasMissedTurn = false;
-    if (!this.#notifier.ring(attempt)) this.#early.set(attempt, true);
+    if (!this.#notifier.notify(attempt)) this.#early.set(attempt, true);
   };
 }

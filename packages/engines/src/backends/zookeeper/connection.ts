@@ -213,7 +213,7 @@ export class Connection {
     if (xid === NOTIFICATION) {
       reader.int();
       reader.int();
-      this.events.ring(reader.text());
+      this.events.notify(reader.text());
       return;
     }
     if (xid === AUTH && code !== 0) {

@@ -210,7 +210,7 @@ export class Session {
     } catch (error) {
       if (!(error instanceof ZooKeeperRefusal && error.code === Refused.noNode)) throw error;
       // No watch was set, so end the listener by hand.
-      connection.events.ring(path);
+      connection.events.notify(path);
       return true;
     } finally {
       void rings.return();

@@ -67,7 +67,9 @@ export async function runAttempt<Tx>(
 
 function callHandler<Tx>({ context, handler }: JobDefinition<Tx>, run: StoredRun, held: LockHandle<Tx>): Promise<void> {
   const argument = { scheduledAt: new Date(run.scheduledAt), attempt: run.attempts, signal: held.signal, held };
-  return runWithin(context, held, async () => warnIfUnfinished('a job', await awaitAll(await handler(argument))));
+  return runWithin(context, held, async () =>
+    warnIfUnfinished(context.warnings, 'a job', await awaitAll(await handler(argument))),
+  );
 }
 
 /** Aborts the handler's signal after `runMaxMs`. If it has not ended after another TTL, stops waiting for it. */

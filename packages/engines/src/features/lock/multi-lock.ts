@@ -135,7 +135,7 @@ export class MultiLock<Tx = never> {
       () => criticalSection(this.#context, fn, options)(handles),
     );
     try {
-      return checkLockResult(await within());
+      return checkLockResult(this.#context.warnings, await within());
     } finally {
       await handles[Symbol.asyncDispose]();
     }

@@ -52,7 +52,7 @@ export async function runAndRelease<Tx, T>(
   fn: (held: LockHandle<Tx>) => T | Promise<T>,
 ): Promise<T> {
   try {
-    return checkLockResult(await runWithin(context, held, fn));
+    return checkLockResult(context.warnings, await runWithin(context, held, fn));
   } finally {
     await held[Symbol.asyncDispose]();
   }

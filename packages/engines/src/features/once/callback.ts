@@ -62,11 +62,12 @@ export class Callback<Tx, T> {
   }
 
   #serialise(result: unknown): string {
-    warnIfUnfinished('the work of once()', result);
+    const { warnings, backend } = this.#context;
+    warnIfUnfinished(warnings, 'the work of once()', result);
     try {
       // JSON.stringify() returns undefined for undefined.
       const text = JSON.stringify(result) ?? '';
-      warnOfLoss(this.#context.backend, `the result of ${this.#key}`, result, text);
+      warnOfLoss(warnings, backend, `the result of ${this.#key}`, result, text);
       return text;
     } catch (cause) {
       const message = `the result of ${this.#key} cannot be stored, because it is not JSON-serialisable: ${reasonOf(cause)}`;

@@ -27,6 +27,6 @@ export async function unblockKey(
   const count = await context.limiters
     .calls('outbox')
     .run(unpark, { what: `${key} of ${outbox}`, shedAfterMs: timeoutMs });
-  context.state(NewMessages).ring(outbox);
+  context.state(NewMessages).notify(outbox);
   return count;
 }

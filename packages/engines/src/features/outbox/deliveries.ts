@@ -104,7 +104,7 @@ export class Deliveries<Tx, M> {
       };
       DELIVER.trace({ engine: context.backend.name, name, id, key, attempt }, traced).catch(() => {});
     }
-    warnIfUnfinished('the delivery of a message', await (result ?? call()));
+    warnIfUnfinished(context.warnings, 'the delivery of a message', await (result ?? call()));
   }
 }
 

@@ -86,11 +86,6 @@ export interface DeadLetter<M = unknown> extends Message<M> {
 /** The transaction argument of {@link Outbox.send}: the driver's transaction, or undefined on `memory()`. */
 export type TxOf<Tx> = [Tx] extends [never] ? undefined : Tx;
 
-/** Whether a coordinator has warned about unknown properties of a message. */
-class SendWarnings {
-  hasWarned = false;
-}
-
 /**
  * A transactional outbox. Messages are written in the application's transaction, and delivered only if it commits.
  * Create it with `shared.outbox()`.
@@ -116,16 +111,14 @@ export class Outbox<Tx = never, M = unknown> {
     const written = messages.map((message) => {
       if (Array.isArray(message)) throw invalid('send() does not take an array: call send(tx, ...messages)');
       const { key, body, ...unknown } = message ?? {};
-      if (body !== undefined && Object.keys(unknown).length > 0 && !this.#context.state(SendWarnings).hasWarned) {
-        this.#context.state(SendWarnings).hasWarned = true;
-        warnOfIgnored(unknown, 'a message has only key and body');
-      }
+      if (body !== undefined && Object.keys(unknown).length > 0)
+        warnOfIgnored(this.#context.warnings, unknown, 'a message has only key and body');
       return { id: randomId(this.#context.env), key: checkName(key, 'key'), body: checkJson('body', body) };
     });
     if (written.length > 0) await this.#store.append(tx as Tx, this.name, written);
     else if (isMessage(tx)) throw invalid('send() needs the transaction first, then the message');
     // A relay in this process polls again after a short delay, by which time the transaction has usually committed.
-    this.#context.state(NewMessages).ring(this.name);
+    this.#context.state(NewMessages).notify(this.name);
   }
 
   /**

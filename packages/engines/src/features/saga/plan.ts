@@ -3,8 +3,9 @@ import { fieldOf, reasonOf } from '@quorate/patterns/base';
 import type { SagaCall, SagaDirection, SagaPlan, SagaScope } from '@quorate/patterns/transactions';
 import { isPermanent, isQuorateError } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { checkResult } from '../../runtime/validation/json.ts';
+import { jsonOf, warnOfLoss } from '../../runtime/validation/json.ts';
 import { awaitAll, warnIfUnfinished } from '../../runtime/validation/results.ts';
+import type { Warnings } from '../../runtime/warnings.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import type { StepList } from './journal.ts';
 import type { SagaDefinition } from './saga-definition.ts';
@@ -22,14 +23,14 @@ export function planFor<Tx, I, R>(
   const { context, reporter } = definition;
   const attempt = <T>(step: Step<Tx, I, R>, direction: SagaDirection, call: SagaCall, work: Work<Tx, T>): Promise<T> =>
     reporter.observe(id, step.name, direction, call, async () =>
-      storable(step, await outcomeOf(new StepAttempt(context, lease, call.key, findings), work)),
+      storable(context.warnings, step, await outcomeOf(new StepAttempt(context, lease, call.key, findings), work)),
     );
   return planOf(definition.stepsOf(id, started), {
     run: (step, scope, call) => attempt(step, 'forward', call, (tools) => step.run(copy(scope), { ...call, ...tools })),
     compensate: (step, scope, call) =>
       attempt(step, 'back', call, async (tools) => {
         const result = await awaitAll(await step.compensate!(copy(scope), { ...call, ...tools }));
-        warnIfUnfinished('a saga step', result, true);
+        warnIfUnfinished(context.warnings, 'a saga step', result, true);
       }),
   });
 }
@@ -69,11 +70,14 @@ function asErrorOfWholeStep(error: unknown): unknown {
 }
 
 /** Passes a result through JSON, so that later steps and callers see the same value with and without a crash. */
-function storable<T>(step: { readonly name: string }, result: T): T {
+function storable<T>(warnings: Warnings, step: { readonly name: string }, result: T): T {
   try {
-    warnIfUnfinished('a saga step', result, true);
+    warnIfUnfinished(warnings, 'a saga step', result, true);
     if (result === undefined) return result;
-    return JSON.parse(checkResult(step, `the result of step ${step.name}`, result)) as T;
+    const what = `the result of step ${step.name}`;
+    const text = jsonOf(what, result);
+    warnOfLoss(warnings, step, what, result, text);
+    return JSON.parse(text) as T;
   } catch (cause) {
     // The step has had its effect, and another attempt would fail in the same way.
     throw new EngineError('invalid-argument', (cause as Error).message, { cause, outcome: 'unknown' });

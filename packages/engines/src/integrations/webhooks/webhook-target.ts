@@ -54,7 +54,7 @@ export function webhookTarget<M = unknown>(
   to: WebhookReceiver | ((delivery: Delivery<M>) => WebhookReceiver | Promise<WebhookReceiver>),
 ): Deliver<M> {
   // biome-ignore lint/complexity/noArguments: the signature must keep rejecting a second argument
-  warnOfIgnored(arguments[1], 'webhookTarget() takes only a receiver; pass options to relay()');
+  warnOfIgnored(new Warnings(), arguments[1], 'webhookTarget() takes only a receiver; pass options to relay()');
   // A fixed receiver is validated now instead of at the first delivery.
   if (typeof to !== 'function') checkReceiver(to);
   return async (delivery) => {

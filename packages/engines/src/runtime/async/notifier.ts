@@ -5,7 +5,7 @@ export class Notifier {
   #ends = 0;
 
   /** Returns whether the name has a listener. */
-  ring(name: string): boolean {
+  notify(name: string): boolean {
     const listeners = this.#listeners.get(name);
     for (const listener of listeners ?? []) listener();
     return listeners !== undefined;
@@ -14,17 +14,17 @@ export class Notifier {
   /** Ends all current listeners. */
   end(): void {
     this.#ends += 1;
-    for (const name of this.#listeners.keys()) this.ring(name);
+    for (const name of this.#listeners.keys()) this.notify(name);
   }
 
   /** Yields for each notification, from the first `next()` until the signal aborts or `end` is called. */
   async *listen(name: string, signal: AbortSignal): AsyncGenerator<void, void> {
     const ends = this.#ends;
     const isOver = (): boolean => signal.aborted || this.#ends !== ends;
-    let hasRung = false;
+    let isNotified = false;
     let wake: () => void = () => {};
     const listener = (): void => {
-      hasRung = true;
+      isNotified = true;
       wake();
     };
     const listeners = this.#listeners.get(name) ?? new Set();
@@ -32,11 +32,11 @@ export class Notifier {
     signal.addEventListener('abort', listener);
     try {
       while (!isOver()) {
-        if (!hasRung)
+        if (!isNotified)
           await new Promise<void>((resolve) => {
             wake = resolve;
           });
-        hasRung = false;
+        isNotified = false;
         if (!isOver()) yield;
       }
     } finally {

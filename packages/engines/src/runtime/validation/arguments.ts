@@ -3,6 +3,7 @@
  */
 import { objectionToNames } from '@quorate/patterns/base';
 import { invalid, shown } from '../errors/engine-error.ts';
+import type { Warnings } from '../warnings.ts';
 import { jsonOf, lossIn } from './json.ts';
 
 /** Small enough for the key limits of PostgreSQL, ZooKeeper and Consul. */
@@ -85,9 +86,10 @@ export function copyOf<O extends object>(options: O, known: Names<O>): O {
  * Warns about an inherited option that selects where data is stored. Such options have always been ignored, and
  * honouring them now would hide existing data.
  */
-export function warnIfInherited<O extends object>(options: O, name: keyof O & string): void {
+export function warnIfInherited<O extends object>(warnings: Warnings, options: O, name: keyof O & string): void {
   if (options[name] !== undefined && !(name in { ...options }))
     warnOfIgnored(
+      warnings,
       { [name]: true },
       'it is inherited; set it in a plain object (changing a prefix or schema does not move existing data)',
     );
@@ -96,18 +98,15 @@ export function warnIfInherited<O extends object>(options: O, name: keyof O & st
 /**
  * Warns if a boolean option is a string that says the opposite of its effect, such as `'false'` from the environment.
  */
-export function warnIfMisread(name: string, given: unknown, isOn: boolean): void {
+export function warnIfMisread(warnings: Warnings, name: string, given: unknown, isOn: boolean): void {
   if (given === undefined || !(isOn ? /^(false|no|off|0)$/i : /^(true|yes|on|1)$/i).test(String(given))) return;
-  const warning = `${name} must be true or false: ${shown(given)} is treated as ${isOn}`;
-  globalThis.process?.emitWarning?.(warning, { code: 'QUORATE_OPTIONS' });
+  warnings.emit('QUORATE_OPTIONS', `${name} must be true or false: ${shown(given)} is treated as ${isOn}`);
 }
 
 /** Warns about an options object that was passed to a call that takes none. */
-export function warnOfIgnored(given: unknown, advice: string): void {
+export function warnOfIgnored(warnings: Warnings, given: unknown, advice: string): void {
   if (typeof given !== 'object' || given === null) return;
-  globalThis.process?.emitWarning?.(`${Object.keys(given).join(', ')}: ignored, because ${advice}`, {
-    code: 'QUORATE_OPTIONS',
-  });
+  warnings.once('QUORATE_OPTIONS', `${Object.keys(given).join(', ')}: ignored, because ${advice}`);
 }
 
 /** Serialises a value. Throws for `undefined`, and if JSON would lose the contents of any part. */

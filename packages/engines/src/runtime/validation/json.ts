@@ -1,5 +1,6 @@
 /** Serialises values as JSON, and detects parts that would silently become `{}`, such as a `Map` or a promise. */
 import { invalid, shown } from '../errors/engine-error.ts';
+import type { Warnings } from '../warnings.ts';
 
 /** Serialises a value. Throws `invalid-argument` if it has no JSON form, as `undefined` does. */
 export function jsonOf(what: string, value: unknown): string {
@@ -72,19 +73,8 @@ function isEmptied(value: unknown): boolean {
   return EMPTIED.has(kind) || JSON.stringify(value) === '{}';
 }
 
-const warned = new WeakSet<object>();
-
-/** Warns once per `owner` if a result loses data. This is not an error, because the work has already run. */
-export function warnOfLoss(owner: object, what: string, value: unknown, text: string): void {
-  const loss = warned.has(owner) ? undefined : lossIn(what, value, text);
-  if (loss === undefined) return;
-  warned.add(owner);
-  globalThis.process?.emitWarning?.(loss, { code: 'QUORATE_JSON' });
-}
-
-/** Serialises the result of a callback, and warns if that loses data. */
-export function checkResult(owner: object, what: string, value: unknown): string {
-  const text = jsonOf(what, value);
-  warnOfLoss(owner, what, value, text);
-  return text;
+/** Warns once per `scope` if a result loses data. This is not an error, because the work has already run. */
+export function warnOfLoss(warnings: Warnings, scope: object, what: string, value: unknown, text: string): void {
+  const loss = lossIn(what, value, text);
+  if (loss !== undefined) warnings.once('QUORATE_JSON', loss, { key: 'lossy result', scope });
 }

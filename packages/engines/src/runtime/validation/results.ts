@@ -2,10 +2,9 @@
  * Detects results which suggest that a callback resolved before its work was done. These are only warnings: an
  * Observable may already be running, and an error status may be expected.
  */
+import type { Warnings } from '../warnings.ts';
 
 const GENERATORS = new Set<unknown>(['Generator', 'AsyncGenerator']);
-
-const warned = new Set<string>();
 
 const isPending = (answer: unknown): answer is unknown[] =>
   Array.isArray(answer) &&
@@ -32,23 +31,20 @@ async function settleAll(list: readonly unknown[]): Promise<unknown[]> {
  * Checks the result of a lock's callback. An array is not awaited: it is also a way to return a promise that needs the
  * lock.
  */
-export function checkLockResult<T>(result: T): T {
+export function checkLockResult<T>(warnings: Warnings, result: T): T {
   if (GENERATORS.has(propertyOf(Object(result), Symbol.toStringTag)))
-    warnIfUnfinished('the callback of a lock', result);
-  if (!isPending(result) || warned.has('list')) return result;
-  warned.add('list');
+    warnIfUnfinished(warnings, 'the callback of a lock', result);
+  if (!isPending(result)) return result;
   const message = 'a lock was released, but its callback returned an array of promises: return Promise.all() of it';
-  globalThis.process?.emitWarning?.(message, { code: 'QUORATE_UNDONE' });
+  warnings.once('QUORATE_UNDONE', message);
   return result;
 }
 
 /** Warns once for each `what` and kind of result. */
-export function warnIfUnfinished(what: string, result: unknown, isSagaStep: boolean = false): void {
+export function warnIfUnfinished(warnings: Warnings, what: string, result: unknown, isSagaStep: boolean = false): void {
   if (Object(result) !== result) return;
   const problem = describeUnfinished(result as object, isSagaStep);
-  if (problem === undefined || warned.has(what + problem)) return;
-  warned.add(what + problem);
-  globalThis.process?.emitWarning?.(`${what} counts as completed, but returned ${problem}`, { code: 'QUORATE_UNDONE' });
+  if (problem !== undefined) warnings.once('QUORATE_UNDONE', `${what} counts as completed, but returned ${problem}`);
 }
 
 function describeUnfinished(result: object, isSagaStep: boolean): string | undefined {

@@ -59,7 +59,7 @@ export class FollowedRooms {
   }
 
   /** Notes that members missing from the room may not really have left. */
-  doubt(name: string): void {
+  resubscribe(name: string): void {
     this.#rooms.get(name)?.grace.failed();
   }
 

@@ -176,7 +176,7 @@ export class RedisPresences {
     const [, lost] = joined.find(([id, joining]) => !seen.has(id) && this.#own.get(room)?.get(id) === joining) ?? [];
     // Whatever made this process's entry expire has affected the others too.
     if (lost?.failure !== undefined) throw lost.failure;
-    if (lost !== undefined) this.followed.doubt(room);
+    if (lost !== undefined) this.followed.resubscribe(room);
     return new Map([...seen].map(([id, { data }]) => [id, data]));
   }
 
@@ -220,14 +220,14 @@ export class RedisPresences {
       },
       (error: unknown) => error,
     );
-    if (joining.failure !== undefined) this.followed.doubt(room);
+    if (joining.failure !== undefined) this.followed.resubscribe(room);
     joining.isRenewing = false;
   }
 
   async #say(room: string, id: string, { data, at = '' }: OwnEntry, isRenewal: '' | '1'): Promise<string> {
     const answer = await this.#change(JOIN, room, id, [String(TTL_MS), this.#entryOf(id), data, isRenewal, at]);
     const [joinedAt = '', isNew] = String(answer).split(' ');
-    if (isNew && isRenewal) this.followed.doubt(room);
+    if (isNew && isRenewal) this.followed.resubscribe(room);
     return joinedAt;
   }
 

@@ -61,7 +61,7 @@ export const OPTION_NAMES: Names<IdempotencyOptions> = {
 
 export function checkIdempotencyOptions<Tx>(shared: Coordinator<Tx>, options: IdempotencyOptions): void {
   const { required, sender, transaction, ttlMs, keepMs, answerMaxBytes, keepsAll } = options;
-  warnIfMisread('required', required, required === true);
+  warnIfMisread(shared.requestKeys.warnings, 'required', required, required === true);
   for (const name of ['keepsAll', 'transaction', 'rerunAfterCrash'] as const)
     if (options[name] !== undefined && typeof options[name] !== 'boolean')
       throw invalid(`${name} must be true or false, not ${shown(options[name])}`);
