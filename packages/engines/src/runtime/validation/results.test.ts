@@ -3,6 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { memory } from '../../backends/memory/index.ts';
 import { sleep } from '../async/time.ts';
+import { Warnings } from '../warnings.ts';
 import { warnIfUnfinished } from './results.ts';
 
 test('work that returns an Observable or a failed Response raises one warning', async () => {
@@ -20,13 +21,13 @@ test('work that returns an Observable or a failed Response raises one warning', 
 
 test('work that returns a generator raises a warning', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  warnIfUnfinished('a job', (async function* () {})());
+  warnIfUnfinished(new Warnings(), 'a job', (async function* () {})());
   expect(warn.mock.calls[0]?.[0]).toMatch(/a generator that is never iterated/);
 });
 
 test('work that returns a function raises a warning', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  warnIfUnfinished('a delivery', () => {});
+  warnIfUnfinished(new Warnings(), 'a delivery', () => {});
   expect(warn.mock.calls[0]?.[0]).toMatch(/a function that is never called/);
 });
 
@@ -35,14 +36,14 @@ test.each([Symbol.for('effect/Effect'), '~effect/Effect'])(
   (mark) => {
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     for (const _id of ['Exit', 'Effect'])
-      warnIfUnfinished(`${_id} ${typeof mark}`, { [mark]: {}, toJSON: () => ({ _id }) });
+      warnIfUnfinished(new Warnings(), `${_id} ${typeof mark}`, { [mark]: {}, toJSON: () => ({ _id }) });
     expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringMatching(/^Effect .*runPromise/)]);
   },
 );
 
 test('work that returns a running child process raises a warning', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  warnIfUnfinished('a backup', { exitCode: null, kill() {} });
+  warnIfUnfinished(new Warnings(), 'a backup', { exitCode: null, kill() {} });
   expect(warn.mock.calls[0]?.[0]).toMatch(/await its exit/);
 });
 
