@@ -29,7 +29,7 @@ export class MemoryQueues implements QueueStore {
 
   async add(name: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
     const queue = this.#open(name);
-    this.#notifier.ring(name);
+    this.#notifier.notify(name);
     return jobs.map((job) => queue.add(job));
   }
 
@@ -41,7 +41,7 @@ export class MemoryQueues implements QueueStore {
     const queue = this.#find(name);
     const rejected = settlements.filter((each) => !queue.settle(each)).map(({ id }) => id);
     const jobs = claim === undefined ? [] : queue.claim(claim).map((job) => queue.snapshot(job));
-    if (settlements.length > 0 && claim === undefined) this.#notifier.ring(name);
+    if (settlements.length > 0 && claim === undefined) this.#notifier.notify(name);
     return { jobs, rejected, dueInMs: queue.dueInMs };
   }
 
@@ -59,7 +59,7 @@ export class MemoryQueues implements QueueStore {
 
   async maintain(name: string, { keepMs, keepDeadMs }: QueueRetention): Promise<boolean> {
     const queue = this.#find(name);
-    if (queue.advance()) this.#notifier.ring(name);
+    if (queue.advance()) this.#notifier.notify(name);
     queue.purge('completed', Number.POSITIVE_INFINITY, keepMs);
     queue.purge('cancelled', Number.POSITIVE_INFINITY, keepMs);
     queue.purge('dead', Number.POSITIVE_INFINITY, keepDeadMs);
@@ -68,7 +68,7 @@ export class MemoryQueues implements QueueStore {
   }
 
   async cancel(name: string, ids: readonly string[]): Promise<number> {
-    this.#notifier.ring(name);
+    this.#notifier.notify(name);
     return ids.filter((id) => this.#find(name).cancel(id)).length;
   }
 
@@ -77,7 +77,7 @@ export class MemoryQueues implements QueueStore {
     const dead = [...queue.finished.dead];
     const jobs = typeof which === 'number' ? dead.slice(0, which) : dead.filter(({ spec }) => which.includes(spec.id));
     queue.redrive(jobs);
-    this.#notifier.ring(name);
+    this.#notifier.notify(name);
     return jobs.length;
   }
 
@@ -87,7 +87,7 @@ export class MemoryQueues implements QueueStore {
 
   async setPaused(name: string, isPaused: boolean): Promise<void> {
     this.#open(name).isPaused = isPaused;
-    this.#notifier.ring(name);
+    this.#notifier.notify(name);
   }
 
   async get(name: string, ids: readonly string[]): Promise<readonly StoredQueueJob[]> {
