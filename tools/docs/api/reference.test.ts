@@ -4,8 +4,8 @@ import { referencePages } from './reference.js';
 
 const DECLARATIONS: Record<string, string> = {
   'packages/engines/dist/index.d.ts': "export { Lock } from './lock.ts';",
-  'packages/engines/dist/memory/index.d.ts': `
-import type { Lock } from '../lock.ts';
+  'packages/engines/dist/backends/memory/index.d.ts': `
+import type { Lock } from '../../lock.ts';
 export declare function memory(
     /** The lock's name. */
     name: string): Lock;`,

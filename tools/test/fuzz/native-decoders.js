@@ -17,6 +17,9 @@ const watches = await built('cluster/dist/protocol/codec/watches.js');
 const statuses = await built('cluster/dist/protocol/codec/statuses.js');
 const users = await built('cluster/dist/protocol/codec/users.js');
 const { CoreMachine } = await built('cluster/dist/core/machine/index.js');
+const { decodeInSlices } = await built('cluster/dist/core/machine/large-responses.js');
+const { runToEnd, WorkMeter } = await built('cluster/dist/core/machine/work-meter.js');
+const leases = await built('cluster/dist/core/service/lease-status.js');
 const { decodeRevision } = await built('cluster/dist/client/data-loss-detector.js');
 const { decodeMembers } = await built('cluster/dist/client/requester.js');
 const header = await built('cluster/dist/storage/snapshot-format.js');
@@ -182,6 +185,10 @@ async function restored(input) {
   await new CoreMachine().restore([input.subarray(0, middle), input.subarray(middle)]);
 }
 
+const responses = [
+  { kind: 'range', revision: 300, kvs: [kv], more: true, count: 2 },
+  { kind: 'txn', revision: 3, succeeded: true, responses: [{ kind: 'put', revision: 3, prevKv: kv }] },
+].map(answers.encodeResponse);
 const hello = { versionMin: 1, versionMax: 3, clusterId: 7 };
 const mark = { index: 9, term: 2, configuration };
 
@@ -249,11 +256,18 @@ export const NATIVE = {
   },
   responses: {
     errors: ['CoreError'],
-    samples: [
-      { kind: 'range', revision: 300, kvs: [kv], more: true, count: 2 },
-      { kind: 'txn', revision: 3, succeeded: true, responses: [{ kind: 'put', revision: 3, prevKv: kv }] },
-    ].map(answers.encodeResponse),
+    samples: responses,
     decode: answers.decodeResponse,
+  },
+  'sliced responses': {
+    errors: ['BytesError'],
+    samples: responses,
+    decode: (input) => runToEnd(decodeInSlices(input, new WorkMeter(4))),
+  },
+  'sliced lease statuses': {
+    errors: [],
+    samples: [runToEnd(leases.encodeLeaseStatus({ id: 7, grantedSeconds: 60, remainingSeconds: 59 }, [text('k')]))],
+    decode: (input) => runToEnd(leases.decodeLeaseStatus(input)),
   },
   ranges: body(keys.readRange, keys.writeRange, range),
   transactions: body(txns.readTxn, txns.writeTxn, txn),

@@ -55,7 +55,8 @@ test('a thousand keys that two instances request concurrently are each loaded on
   }));
 
 test.each([
-  ['silent', 1e6, 2500],
+  // One request timeout of 2 s, and two probes of the circuit breaker at 250 ms each.
+  ['silent', 1e6, 2501],
   ['slow', 5, 20_000],
 ])('when the backend is %s, the last of a thousand keys does not wait for all earlier ones', (_how, turnMs, withinMs) =>
   behindOneConnection(turnMs, async (env, shared) => {

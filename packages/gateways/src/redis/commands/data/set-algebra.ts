@@ -26,7 +26,7 @@ export function algebraCost(operation: SetOperation, sizes: readonly number[], i
 }
 
 /** Reads the input keys, at one instant unless there are thousands. `checkType` throws for a wrong type. */
-export function* readInputs(
+export function* loadInputs(
   keys: readonly Uint8Array[],
   { keyspace }: CommandContext,
   checkType: (value: Value) => unknown,
@@ -80,7 +80,7 @@ export function intersectionSize(checkType: (value: Value) => unknown): Command 
     const limit = rest.length === 0 ? 0 : toClampedInteger(rest[1]!);
     if (limit < 0) throw new ErrorReply("ERR LIMIT can't be negative");
     let size = 0;
-    yield* visitMembers('inter', yield* readInputs(keys, context, checkType), () => ++size !== limit);
+    yield* visitMembers('inter', yield* loadInputs(keys, context, checkType), () => ++size !== limit);
     return size;
   }
   return {

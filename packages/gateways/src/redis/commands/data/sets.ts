@@ -8,7 +8,7 @@ import { finish, type Steps } from '../../work/steps.ts';
 import { randomElement, randomElements, sampleCost } from '../arguments/random-elements.ts';
 import { scanCollection, scanCost } from '../arguments/scan.ts';
 import { type Command, type CommandContext, type Commands, syntaxError } from '../command.ts';
-import { algebraCost, intersectionSize, readInputs, type SetOperation, visitMembers } from './set-algebra.ts';
+import { algebraCost, intersectionSize, loadInputs, type SetOperation, visitMembers } from './set-algebra.ts';
 
 /** Defines `SUNION`, `SINTER` or `SDIFF`. */
 const replying = (operation: SetOperation, arity: number = -2): Command => ({
@@ -133,7 +133,7 @@ export const sets: Commands = {
 };
 
 function* combine(operation: SetOperation, keys: readonly Uint8Array[], context: CommandContext): Steps<Set<string>> {
-  const values = yield* readInputs(keys, context, (value) => value.is('set'));
+  const values = yield* loadInputs(keys, context, (value) => value.is('set'));
   const members = new Set<string>();
   yield* visitMembers(operation, values, (member) => members.add(member));
   return members;

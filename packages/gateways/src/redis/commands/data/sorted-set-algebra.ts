@@ -8,7 +8,7 @@ import { runSliced } from '../../work/run-sliced.ts';
 import { finish, forEachSliced, type Steps } from '../../work/steps.ts';
 import { countedKeys } from '../arguments/counted-keys.ts';
 import { type Command, type CommandContext, type Commands, syntaxError } from '../command.ts';
-import { algebraCost, intersectionSize, readInputs, type SetOperation, scoreIn, visitMembers } from './set-algebra.ts';
+import { algebraCost, intersectionSize, loadInputs, type SetOperation, scoreIn, visitMembers } from './set-algebra.ts';
 import { storeScores } from './sorted-set-ranges.ts';
 import { scoredReply } from './sorted-sets.ts';
 
@@ -82,7 +82,7 @@ function toQuery(operation: SetOperation, args: readonly Uint8Array[]): Query {
 
 function* combine(operation: SetOperation, query: Query, context: CommandContext): Steps<Scored[]> {
   const { keys, weights, aggregate } = query;
-  const values = yield* readInputs(keys, context, checkType);
+  const values = yield* loadInputs(keys, context, checkType);
   const scores = new Map<string, number>();
   const include = (member: string, input: number): void => {
     const [stored, weight, before] = [scoreIn(values[input]!, member)!, weights[input]!, scores.get(member)];
