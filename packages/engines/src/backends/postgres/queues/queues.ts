@@ -23,7 +23,7 @@ import { queryWithin } from '../driver/in-transaction.ts';
 import { isNull } from '../driver/rows.ts';
 import type { Listener } from '../leases/subscriber.ts';
 import type { Tables } from '../schema.ts';
-import { QueueStatements } from './statements.ts';
+import { CLAIM_MAX, QueueStatements } from './statements.ts';
 import { QueueWakeups } from './wakeups.ts';
 
 export interface PostgresQueueOptions {
@@ -35,7 +35,6 @@ export interface PostgresQueueOptions {
   readonly listener: () => Listener | undefined;
 }
 
-const CLAIM_MAX = 1000;
 const CURSOR = /^([a-z-]+) (-?\d{1,7}) (\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{1,18})$/;
 
 type ClaimedRow = Pick<ClaimedQueueJob, 'id' | 'data' | 'attempt' | 'crashes'> &

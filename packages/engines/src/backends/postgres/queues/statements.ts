@@ -16,6 +16,8 @@ const epochMs = (time: string): string => `floor(extract(epoch from ${time}) * 1
 
 /** The most rows that `maintain` handles for each of its tasks. */
 const MAINTAIN_MAX = 1000;
+/** The most jobs in one claim. As a visible limit, it keeps the estimated cost of a claim below the threshold of JIT. */
+export const CLAIM_MAX = 1000;
 /** The payloads of one claim stop at this size. */
 const CLAIM_MAX_BYTES = 16 * 2 ** 20;
 
@@ -87,7 +89,7 @@ select ${asJson('(select dedupe_key, id from added where dedupe_key is not null)
   /** `$2` has the settlements. With a claim, `$3` is its id, `$4` its TTL, `$5` its limit and `$6` that of suspects. */
   exchange(hasSettlements: boolean, hasClaim: boolean): string {
     const { queueJob: job, queueHint: hint } = this.#tables;
-    const earliest = (from: string): string => `(select due_at from ${from} order by due_at ${limit(1)})`;
+    const earliest = (from: string): string => `(select due_at from ${from} order by due_at limit 1)`;
     const dueTimes = [
       earliest(`${job} where ${inState('waiting-time')}`),
       earliest(`${job} where ${inState('running')}`),
@@ -125,9 +127,12 @@ select (select json_agg(id) from settled)::text as settled,
   /** The subqueries are materialised, because the planner could otherwise repeat them and exceed the limit. */
   #claim(): string {
     const { queue, queueJob: job } = this.#tables;
-    const next = (rank: string, count: string): string => `select id, size, ${RANK} as rank, due_at, seq from ${job}
+    const next = (
+      rank: string,
+      count: string,
+    ): string => `select * from (select id, size, ${RANK} as rank, due_at, seq from ${job}
   where queue = $1 and state = 'waiting' and ${RANK} ${rank} and not exists (select from ${queue} where name = $1 and paused)
-  order by ${RANK}, due_at, seq ${limit(count)} for update skip locked`;
+  order by ${RANK}, due_at, seq ${limit(count)} for update skip locked) locked limit ${CLAIM_MAX}`;
     return `suspect as materialized (
   ${next(`= ${SUSPECT_RANK}`, '$6')}
 ), ordinary as materialized (
