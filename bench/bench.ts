@@ -32,7 +32,8 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
 
   --short      run a smaller, quicker version
   --runs N     measurements per implementation (default: 5, or 9 for patterns and ready)
-  --only a,b   run only these groups (patterns and ready; for store: writes, reads, restart, growth)
+  --only a,b   run only these groups (patterns and ready; for store: writes, reads, restart, growth;
+               for engines: locks, limits, outbox, jobs)
   --keys N     number of keys (store; default: 1,000,000)`;
 
 interface Options {
@@ -99,6 +100,7 @@ async function bench({ name, short, runs: asked, only, keys }: Options): Promise
       return benchEngines(
         {
           runs,
+          only,
           hasJobs: !short,
           ...(short ? { forMs: 200, messages: 50, backlog: 300 } : { forMs: 1000, messages: 1000, backlog: 5000 }),
         },

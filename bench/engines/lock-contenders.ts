@@ -42,7 +42,7 @@ const onPostgres = (name: string, { prepares = false, subscribes = false, syncs 
     const pool = new pg.Pool({ max: CONNECTIONS, ...(!syncs && { options: '-c synchronous_commit=off' }) });
     const subscriber = subscribes ? new pg.Client() : undefined;
     await subscriber?.connect();
-    const shared = postgres(pool, { prepares, ...(subscriber && { subscriber }) });
+    const shared = postgres(pool, { ...(prepares && { prepares }), ...(subscriber && { subscriber }) });
     await shared.prepare();
     return {
       acquire: (lock) => acquireFrom(shared, lock),

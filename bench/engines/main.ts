@@ -21,9 +21,22 @@ export interface EnginesBenchOptions extends OutboxSize {
   readonly forMs: number;
   /** Whether to measure cron jobs, which takes a minute per contender. */
   readonly hasJobs: boolean;
+  /** The groups to run. Empty means all. */
+  readonly only: readonly string[];
 }
 
 type Print = (text: string) => void;
+
+/** Runs the selected groups one after the other. */
+async function measureGroups(
+  only: readonly string[],
+  groups: Readonly<Record<string, () => Promise<readonly Figure[]>>>,
+): Promise<readonly Figure[]> {
+  const figures: Figure[] = [];
+  for (const [name, measure] of Object.entries(groups))
+    if (only.length === 0 || only.includes(name)) figures.push(...(await measure()));
+  return figures;
+}
 
 export async function benchEngines(options: EnginesBenchOptions, print: Print): Promise<number> {
   const figures = [...(await onRedis(options, print)), ...(await onPostgres(options, print))];
@@ -35,7 +48,7 @@ export async function benchEngines(options: EnginesBenchOptions, print: Print): 
   return 0;
 }
 
-async function onRedis({ runs, forMs }: EnginesBenchOptions, print: Print): Promise<readonly Figure[]> {
+async function onRedis({ runs, forMs, only }: EnginesBenchOptions, print: Print): Promise<readonly Figure[]> {
   const server = await startRedis();
   if (server === undefined) {
     print('Skipping Redis: neither redis-server nor valkey-server is installed');
@@ -46,27 +59,19 @@ async function onRedis({ runs, forMs }: EnginesBenchOptions, print: Print): Prom
   const version = /redis_version:(\S+)/.exec(await client.info('server'))?.[1];
   await client.quit();
   print(`Redis ${version}, appendfsync everysec`);
-  const locks = await measureAlternating(
-    runs,
-    lockMeasures('Redis'),
-    redisLocks(port),
-    (side) => measureLocks(side, forMs),
-    print,
-  );
-  const limits = await measureAlternating(
-    runs,
-    limitMeasures('Redis'),
-    redisLimits(port),
-    (side) => measureLimits(side, forMs),
-    print,
-  );
+  const figures = await measureGroups(only, {
+    locks: () =>
+      measureAlternating(runs, lockMeasures('Redis'), redisLocks(port), (side) => measureLocks(side, forMs), print),
+    limits: () =>
+      measureAlternating(runs, limitMeasures('Redis'), redisLimits(port), (side) => measureLimits(side, forMs), print),
+  });
   await server.stop();
-  return [...locks, ...limits];
+  return figures;
 }
 
 /** Measures on the server in PGHOST, or on a temporary server if PGHOST is not set. */
 async function onPostgres(options: EnginesBenchOptions, print: Print): Promise<readonly Figure[]> {
-  const { runs, forMs } = options;
+  const { runs, forMs, only } = options;
   let server: Server | undefined;
   if (process.env['PGHOST'] === undefined) {
     server = await startPostgres();
@@ -85,28 +90,21 @@ async function onPostgres(options: EnginesBenchOptions, print: Print): Promise<r
   await client.end();
   const { version, fsync, commit } = rows[0] as Record<string, string>;
   print(`PostgreSQL ${version}, fsync ${fsync}, synchronous_commit ${commit}`);
-  const locks = await measureAlternating(
-    runs,
-    lockMeasures('PostgreSQL'),
-    POSTGRES_LOCKS,
-    (side) => measureLocks(side, forMs),
-    print,
-  );
-  const limits = await measureAlternating(
-    runs,
-    limitMeasures('PostgreSQL'),
-    POSTGRES_LIMITS,
-    (side) => measureLimits(side, forMs),
-    print,
-  );
-  const outboxes = await measureAlternating(
-    runs,
-    outboxMeasures(options),
-    CONTENDERS,
-    ({ open }) => measureOutbox(open, options),
-    print,
-  );
-  const jobs = options.hasJobs ? await measureAlternating(1, JOB_MEASURES, JOB_CONTENDERS, measureJobs, print) : [];
+  const figures = await measureGroups(only, {
+    locks: () =>
+      measureAlternating(runs, lockMeasures('PostgreSQL'), POSTGRES_LOCKS, (side) => measureLocks(side, forMs), print),
+    limits: () =>
+      measureAlternating(
+        runs,
+        limitMeasures('PostgreSQL'),
+        POSTGRES_LIMITS,
+        (side) => measureLimits(side, forMs),
+        print,
+      ),
+    outbox: () =>
+      measureAlternating(runs, outboxMeasures(options), CONTENDERS, ({ open }) => measureOutbox(open, options), print),
+    jobs: async () => (options.hasJobs ? measureAlternating(1, JOB_MEASURES, JOB_CONTENDERS, measureJobs, print) : []),
+  });
   await server?.stop();
-  return [...locks, ...limits, ...outboxes, ...jobs];
+  return figures;
 }

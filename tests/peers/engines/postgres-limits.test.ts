@@ -42,6 +42,21 @@ describe.skipIf(programs === undefined)('rate limits on PostgreSQL', () => {
     },
   );
 
+  test.each([
+    [{}, true],
+    [{ prepares: false }, false],
+  ])('with %j, statements are prepared: %s, until the application discards them', async (options, isPrepared) => {
+    const pool = open({ max: 1 });
+    const limit = postgres(pool, options).limit(`prepared ${isPrepared}`, { max: 3, windowMs: 3_600_000 });
+    const hasPrepared = async () => (await pool.query('select from pg_prepared_statements')).rowCount !== 0;
+    await limit.acquire();
+    expect(await hasPrepared()).toBe(isPrepared);
+    await pool.query('discard all');
+    await limit.acquire();
+    expect(await hasPrepared()).toBe(false);
+    expect(await limit.remaining()).toBe(1);
+  });
+
   test('a quota with keys keeps one row per key, survives a clock that is set back, and deletes idle rows', async () => {
     const pool = open();
     const quota = () => postgres(pool).limit('rows', { max: 50_000, windowMs: 60_000 });

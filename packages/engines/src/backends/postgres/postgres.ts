@@ -23,6 +23,7 @@ import {
   queryOf,
   unwrapped,
 } from './client.ts';
+import { preparing } from './driver/automatic-prepares.ts';
 import { type QueryWithin, queryWithin } from './driver/in-transaction.ts';
 import { adaptPgPool } from './driver/pg-pool-adapter.ts';
 import { adaptPostgresJs } from './driver/postgres-js-pool-adapter.ts';
@@ -49,7 +50,8 @@ export interface PostgresOptions extends BackendOptions {
   readonly schema?: string;
   /**
    * Whether to use prepared statements, which saves planning time. A pooler in transaction mode must support them, as
-   * PgBouncer 1.21 and later does with `max_prepared_statements`. Default false.
+   * PgBouncer 1.21 and later does with `max_prepared_statements`. By default, only rate limits and
+   * contended locks use them, and only on a `pg.Pool` that connects straight to the server.
    */
   readonly prepares?: boolean;
   /**
@@ -89,10 +91,10 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
 
   constructor(client: PostgresClient, options: PostgresOptions = {}) {
     checkKnown('postgres', options, OPTIONS);
-    const { schema, prepares = false, subscriber, env = processEnv() } = options;
+    const { schema, prepares, subscriber, env = processEnv() } = options;
     const warnings = new Warnings(options);
     warnIfMisread(warnings, 'prepares', prepares, Boolean(prepares));
-    const poolQuery = queryOf(client, 'client', { warnings, prepares: () => prepares });
+    const poolQuery = queryOf(client, 'client', { warnings, prepares: () => Boolean(prepares) });
     watchOpenTransactions(client, warnings);
     warnOfBinary(client, warnings);
     const connection = new LeaseConnection(
@@ -102,7 +104,7 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
       () => adaptPgPool(client) ?? adaptPostgresJs(client, env),
     );
     const route = connection.route('other');
-    const query = queryOf(client, 'client', { warnings, prepares: () => prepares, route });
+    const query = queryOf(client, 'client', { warnings, prepares: () => Boolean(prepares), route });
     const within: QueryWithin = (tx) => queryWithin(tx, warnings);
     const tables = tablesIn(schema, isPool(client) && !hasOnlyOne(client));
     const tablesWithin = tablesIn(schema);
@@ -118,7 +120,7 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
     this.records = records;
     this.logs = new PostgresLogs(query, tables);
     // Rate limits stay off the reserved connection. They bound their own requests by the state of the pool.
-    const limits = metered(client, poolQuery, prepares);
+    const limits = metered(client, queryOf(client, 'client', { warnings, ...preparing(client, prepares) }), prepares);
     this.meters = new PostgresMeters(
       limits.query,
       tables,

@@ -25,6 +25,19 @@ export class PgSession {
   listening: { stop(): string } | undefined;
 }
 
+/**
+ * Checks, once per connection, that no pooler is in between. A pooler invents the process ID that it reports at login,
+ * so that ID differs from `pg_backend_pid()`.
+ */
+export async function leadsToServer(connection: PgClient & { readonly processID?: number | null }): Promise<boolean> {
+  const session = stateOf(connection, PgSession);
+  if (session.isDirect === undefined) {
+    const { rows } = await connection.query('select pg_backend_pid() as pid');
+    session.isDirect = Number(Object.values(rows[0] ?? {})[0]) === connection.processID;
+  }
+  return session.isDirect;
+}
+
 /** Returns undefined for anything but a `pg.Pool` or a pool derived from it. */
 export function adaptPgPool(client: PostgresClient): PoolAdapter<PostgresClient> | undefined {
   const pool = client as unknown as Pool;

@@ -14,8 +14,9 @@ import type { LeaseConnection } from '../../sql/lease-connection.ts';
 import { describeExhaustion, has, saturatingRequests } from '../../sql/pool.ts';
 import { SCAN_NAMES, UNUSED_MS, UnusedNames } from '../../sql/unused-names.ts';
 import { type PostgresClient, type Query, queryOf, type Row } from '../client.ts';
+import { preparing } from '../driver/automatic-prepares.ts';
 import { isInTransaction, queryWithin } from '../driver/in-transaction.ts';
-import { isConcurrentUpdate, isUnknownStatement } from '../errors.ts';
+import { isConcurrentUpdate } from '../errors.ts';
 import { prefixCondition } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 import { PollerCourtesy } from './poller-courtesy.ts';
@@ -32,7 +33,7 @@ export interface LeaseOptions {
   readonly client: PostgresClient;
   readonly connection: LeaseConnection<PostgresClient>;
   readonly tables: Tables;
-  readonly prepares: boolean;
+  readonly prepares: boolean | undefined;
   readonly subscriber: PostgresSubscriber | undefined;
 }
 
@@ -59,18 +60,8 @@ export class PostgresLeases implements LeaseStore {
       subscriber === undefined && connection.canReserve && has(client, 'totalCount')
         ? stateOf(client, PoolListener, () => new PoolListener(env, client, connection.route('session')))
         : undefined;
-    const queryIn = (lane: 'lease' | 'renewal'): Query => {
-      const route = connection.route(lane);
-      const noteLoss = (error: unknown): never => {
-        if (poolListener !== undefined && isUnknownStatement(error)) poolListener.losesStatements = true;
-        throw error;
-      };
-      return queryOf(client, 'client', {
-        warnings,
-        prepares: (chosen) => prepares || poolListener?.mayPrepareOn(chosen) === true,
-        route: (send) => route(send).catch(noteLoss),
-      });
-    };
+    const queryIn = (lane: 'lease' | 'renewal'): Query =>
+      queryOf(client, 'client', { warnings, ...preparing(client, prepares, connection.route(lane)) });
     this.maxConcurrentAcquires = saturatingRequests(client);
     this.#client = client;
     this.#connection = connection;

@@ -2,8 +2,7 @@
  * Listens on the reserved connection of a `pg.Pool`, so that waiters are notified without a `subscriber`.
  *
  * That needs a connection straight to the server, because a pooler in transaction mode would leave `listen` on a
- * session that other clients share. A pooler invents the process ID that it reports at login, so comparing that with
- * `pg_backend_pid()` detects it.
+ * session that other clients share.
  */
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { stateOf } from '../../../runtime/process/shared-state.ts';
@@ -13,13 +12,12 @@ import { has } from '../../sql/pool.ts';
 import type { Route } from '../../sql/reserved-connection.ts';
 import { ReleaseSubscription } from '../../support/release-subscription.ts';
 import type { PgClient, PostgresClient } from '../client.ts';
-import { PgSession } from '../driver/pg-pool-adapter.ts';
+import { leadsToServer, PgSession } from '../driver/pg-pool-adapter.ts';
 import type { Listener } from './subscriber.ts';
 
 type OnNotification = (message: { channel: string; payload?: string | undefined }) => void;
 
 interface Connection extends PgClient {
-  readonly processID?: number | null;
   on(event: 'notification', listener: OnNotification): unknown;
   off(event: 'notification', listener: OnNotification): unknown;
 }
@@ -29,8 +27,6 @@ export class PoolListener implements Listener {
   readonly channel: string;
   /** Once a connection has led to a pooler, waiters only poll. */
   isBehindPooler = false;
-  /** Set when a session has lost its prepared statements, as happens if the application runs `discard all`. */
-  losesStatements = false;
   readonly #pool: PostgresClient;
 
   /** @param route Leads to the reserved connection, or to the pool itself if there is none. */
@@ -45,24 +41,15 @@ export class PoolListener implements Listener {
     this.subscription = new ReleaseSubscription(subscribe, { clock: env.clock, warnings: { emit() {} } });
   }
 
-  /** Prepared statements are safe where no pooler is involved. Planning takes most of the time of a handover. */
-  mayPrepareOn(connection: PostgresClient): boolean {
-    return !this.losesStatements && stateOf(connection, PgSession).isDirect === true;
-  }
-
   async #listen(connection: Connection, notify: (attempt: string) => void, ended: () => void): Promise<boolean> {
     if (connection === this.#pool) return false;
-    const session = stateOf(connection, PgSession);
-    if (session.isDirect === undefined) {
-      const { rows } = await connection.query('select pg_backend_pid() as pid');
-      session.isDirect = Number(Object.values(rows[0] ?? {})[0]) === connection.processID;
-    }
-    this.isBehindPooler ||= !session.isDirect;
-    if (!session.isDirect) return false;
+    const isDirect = await leadsToServer(connection);
+    this.isBehindPooler ||= !isDirect;
+    if (!isDirect) return false;
     const { channel } = this;
     const onNotification: OnNotification = (message) => message.channel === channel && notify(message.payload ?? '');
     connection.on('notification', onNotification);
-    session.listening = {
+    stateOf(connection, PgSession).listening = {
       stop() {
         connection.off('notification', onNotification);
         ended();
