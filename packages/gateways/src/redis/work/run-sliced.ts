@@ -1,7 +1,7 @@
 /** Spreads long commands over several event-loop turns. */
 import type { CommandContext } from '../commands/command.ts';
 import { encodeInSlices } from '../resp/encoder.ts';
-import type { Reply } from '../resp/reply.ts';
+import { ErrorReply, type Reply, toErrorReply } from '../resp/reply.ts';
 import { nextTurn } from '../timing.ts';
 import { runUnsliced, type Steps } from './steps.ts';
 
@@ -13,21 +13,28 @@ export function runSliced(context: CommandContext, steps: Steps<Reply | Promise<
   if (context.transaction.isRunning || context.keyspace.isLinearizable) return runUnsliced(steps);
   const first = steps.next();
   if (first.done === true) return first.value;
-  const reply = runRemaining(context, steps, first.value).then((result) =>
+  const reply = runRemaining(context, steps, first.value, failPartway).then((result) =>
     runRemaining(context, encodeInSlices(result, context.version), undefined),
   );
   context.holdUntil(reply, 'continue');
   return reply;
 }
 
-/** Runs steps, starting in the next turn and after `pending`. */
+/** The error of a batch describes only that batch, so the client must also learn that the later ones did not run. */
+function failPartway(error: unknown): never {
+  const { message } = toErrorReply(error);
+  throw new ErrorReply(`${message} (this applies to one batch of a large command; its later batches did not run)`);
+}
+
+/** Runs steps, starting in the next turn and after `pending`. `onWriteError` can replace the error of a write. */
 export async function runRemaining<T>(
   { gateway }: Pick<CommandContext, 'gateway'>,
   steps: Steps<T>,
   pending: Promise<unknown> | undefined,
+  onWriteError?: (error: unknown) => never,
 ): Promise<Awaited<T>> {
   for (let write = pending; ; ) {
-    await write;
+    await write?.catch(onWriteError);
     await nextTurn(gateway.env);
     const step = gateway.keyspace.atOneTime(() => steps.next());
     if (step.done === true) return await step.value;
