@@ -4,8 +4,8 @@ import { Waiter, WaitingList, type WaitOptions } from '../protocol/waiting-list.
 
 /** Options for waiting until enough processes have joined. */
 export interface ReadyOptions extends WaitOptions {
-  /** The number of processes to wait for, including this one. */
-  readonly members: number;
+  /** The number of processes to wait for, including this one. Default 1. */
+  readonly members?: number | undefined;
   /** Milliseconds after which the wait rejects with `timed-out`. Default 30,000. */
   readonly timeoutMs?: number | undefined;
 }
@@ -44,7 +44,7 @@ export class MemberCountBarrier implements Disposable {
    * Resolves when enough processes are present. Rejects with `timed-out`, `aborted`, or `stopped` if this process
    * stops.
    */
-  until({ members, ...options }: ReadyOptions): Promise<void> {
+  until({ members = 1, ...options }: ReadyOptions): Promise<void> {
     const awaited = new Awaited(members);
     const refusal = this.#waiting.enter(awaited, options, READY_MS);
     if (refusal !== undefined) return Promise.reject(refusal);

@@ -196,8 +196,8 @@ export class DataNode implements AsyncDisposable {
    * Rejects with `timed-out` after `timeoutMs`, and with `unavailable` if the process is draining or its disk has
    * failed.
    */
-  async ready(options: ReadyOptions): Promise<void> {
-    expectCount('members', options?.members);
+  async ready(given: ReadyOptions = {}): Promise<void> {
+    const options = { ...given, members: expectCount('members', given.members ?? 1) };
     const { signal, timeoutMs = READY_MS } = options;
     const host = this.#host;
     const deadline = host.monotonic() + timeoutMs;

@@ -12,6 +12,7 @@ import { HotKeys } from './inspection/hot-keys.ts';
 import { onAddressReuse } from './partitions/lifecycle/address-reuse.ts';
 import type { AcceptedLoss } from './partitions/lifecycle/data-loss.ts';
 import { NO_RECIPIENT_MS, POLL_MS } from './partitions/lifecycle/decommission.ts';
+import { onSuccessorNeeded } from './partitions/lifecycle/standby.ts';
 import { type PartitionFigures, Partitions } from './partitions/partitions.ts';
 import { CoreLink, type OwnCore } from './partitions/placement/core-link.ts';
 import { PRESENCE, Records } from './records/records.ts';
@@ -151,14 +152,15 @@ export class Host implements StoreHost {
       });
     // Other nodes may need the partitions on this disk, even if the application never opens their stores.
     if (this.shares.run !== undefined) void this.partitions;
-    onAddressReuse(this, members.self, () => {
-      const at = Instant.add(env.clock.monotonic(), OPENING_MS);
-      this.whileThere('\0partitions', () =>
-        env.timers.at(at, () => {
-          if (!lifecycle.isLeaving) this.partitions.join();
+    const joinAfter = (task: string, delayMs: number): void =>
+      this.whileThere(task, () =>
+        env.timers.at(Instant.add(env.clock.monotonic(), delayMs), () => {
+          if (!lifecycle.isLeaving && !lifecycle.isStopping) this.partitions.join();
         }),
       );
-    });
+    onAddressReuse(this, members.self, () => joinAfter('\0partitions', OPENING_MS));
+    // A member of a Raft cluster is not sized for an application's partitions.
+    if (own === undefined) onSuccessorNeeded(this, members, () => joinAfter('\0standby', 0));
   }
 
   /** Created on first use, so that a node without partitioned stores holds no partitions. */

@@ -40,7 +40,7 @@ export interface Sharing {
    *
    * Rejects with the code `timed-out` after `timeoutMs` (default: 30,000). The message says what is missing.
    */
-  ready(options: ReadyOptions): Promise<void>;
+  ready(options?: ReadyOptions): Promise<void>;
   /** Returns this process's membership and replication statistics. */
   figures(): DataMetrics;
   /**

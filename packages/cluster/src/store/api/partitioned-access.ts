@@ -179,6 +179,7 @@ export class PartitionedAccess<K extends KindName> {
     const { answers = this.#replicas - copies + 1 } = this.#options;
     return {
       copies: given.copies ?? copies,
+      isDefaultQuorum: (given.copies ?? this.#options.copies) === undefined,
       answers: given.answers ?? answers,
       isSloppy: sloppy,
       timeoutMs: given.timeoutMs,

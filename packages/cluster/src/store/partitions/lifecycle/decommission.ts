@@ -23,8 +23,10 @@ export const NO_RECIPIENT_MS = 15_000;
 const STALLED_MS = 30_000;
 /** Time for a process that has just started to register as a storage node. */
 const NEWCOMER_MS = 1500;
-/** A member that appeared longer ago than this, and has not registered, does not use partitioned stores. */
+/** A member that appeared longer ago than this, and has not registered, opens no partitioned store at startup. */
 const NEW_MEMBER_MS = 10_000;
+/** How long a stopping node without a successor waits for another process to register. See `standby.ts`. */
+const STANDBY_MS = 5000;
 /** How long a stopping node waits for a connection to a remaining node. */
 const RECONNECT_MS = 3000;
 /** How long a stopping node with a disk waits for the Raft core to commit any move. */
@@ -95,7 +97,8 @@ export class Decommission {
       if (now >= deadline || host.diskFailure !== undefined || (isCoreDown && host.shares.isKept)) return false;
       // Hinted writes may exist only here, and their owners may be behind a network partition that is just healing.
       if (exchange.hasHints && this.#dead.length + successors.length > 0) return true;
-      return successors.length > 0 && now - connectedAt < RECONNECT_MS;
+      if (successors.length === 0) return now - connectedAt < STANDBY_MS && this.#hasStandby;
+      return now - connectedAt < RECONNECT_MS;
     };
     if (isPossible() ? await this.#transfer('stopping', isPossible) : this.#isHandedOff) return;
     if (this.#recipients.length + this.#dead.length === 0) return;
@@ -121,6 +124,12 @@ export class Decommission {
   get #successors(): string[] {
     const { host, ring } = this.#options;
     return this.#recipients.filter((name) => !host.shares.isKept || ring.statusOf(name).run !== undefined);
+  }
+
+  /** Whether a live process is neither a storage node nor a leaving owner, so that it may still register. */
+  get #hasStandby(): boolean {
+    const { ring, members } = this.#options;
+    return [...members.others].some((name) => !ring.isStorageNode(name) && !ring.named('writers').has(name));
   }
 
   /** The storage nodes that have crashed or are behind a network partition. */

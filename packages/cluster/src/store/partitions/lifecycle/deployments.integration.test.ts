@@ -10,7 +10,7 @@ async function cluster(names: string, replicas: number, options: ConstructorPara
   const apps = new SimApps(names, 1n, options);
   const orders = (node: DataNode) => node.store('orders', { replicas });
   const open = (name: string) => apps.within(name, async (node) => void orders(node));
-  const ready = (name: string) => apps.within(name, (node) => node.ready({ members: 1 }));
+  const ready = (name: string) => apps.within(name, (node) => node.ready());
   await apps.untilAllMet();
   for (const name of names) await open(name);
   for (const name of names) await ready(name);
@@ -70,6 +70,39 @@ test.each(DISKS)('a single remaining process receives everything (onDisk: $onDis
   expect(await stop('abcd')).toBeLessThan(10_000);
   await add('fg');
   await ready('f');
+  expect(await read('f')).toEqual(VALUES);
+});
+
+test.each(DISKS)('a single remaining process serves reads and writes (onDisk: $onDisk)', async (options) => {
+  const { apps, orders, add, stop, ready, read } = await cluster('abc', 3, options);
+  await stop('bc');
+  expect(await read('a')).toEqual(VALUES);
+  await apps.within('a', (node) => orders(node).delete(KEYS[0]!));
+  expect(await apps.within('a', async (node) => orders(node).keys())).toHaveLength(KEYS.length - 1);
+  const twoCopies = apps.within('a', (node) => orders(node).set(KEYS[1]!, 2, { copies: 2 }));
+  await expect(twoCopies).rejects.toMatchObject({ code: 'unavailable', outcome: 'not-applied' });
+  await add('de');
+  for (const name of 'de') await ready(name);
+  apps.world.node('a').kill();
+  await apps.world.run({ forMs: 2000 });
+  expect(await read('d')).toEqual([undefined, ...VALUES.slice(1)]);
+});
+
+test.each(DISKS)('processes that have not opened the store yet take it over (onDisk: $onDisk)', async (options) => {
+  const { apps, stop, read } = await cluster('abc', 3, options);
+  for (const [old, replacement] of ['ad', 'be', 'cf']) {
+    await apps.add(replacement!);
+    await stop(old!);
+  }
+  expect(await read('f')).toEqual(VALUES);
+});
+
+test.each(DISKS)('idle processes take over when all owners stop together (onDisk: $onDisk)', async (options) => {
+  const { apps, stop, read } = await cluster('abcd', 3, options);
+  for (const name of 'ef') await apps.add(name);
+  await apps.world.run({ forMs: 15_000 });
+  expect(apps.node('e').figures.partitions ?? 0).toBe(0);
+  await stop('abcd');
   expect(await read('f')).toEqual(VALUES);
 });
 

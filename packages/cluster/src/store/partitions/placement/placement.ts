@@ -85,10 +85,18 @@ export class Placement implements Owners, PartitionEntry {
     return this.by.startsWith(COMMITTED);
   }
 
+  /**
+   * Limits a quorum to the number of owners, which is below `replicas` after the others have handed their data over. A
+   * quorum of all owners overlaps every other quorum.
+   */
+  quorumOf(size: number): number {
+    return Math.min(size, this.owners.length);
+  }
+
   /** Whether the nodes in `has` form a write quorum of `copies`, among both the current and the next owners. */
   isWritten(has: ReadonlySet<string>, copies: number): boolean {
     const count = (group: readonly string[]): number => group.filter((member) => has.has(member)).length;
-    if (count(this.owners) < copies) return false;
+    if (count(this.owners) < this.quorumOf(copies)) return false;
     return !this.isMoving || count(this.next) >= Math.min(copies, this.next.length);
   }
 }

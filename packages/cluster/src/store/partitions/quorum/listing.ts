@@ -75,17 +75,18 @@ export class Listing {
           : await this.#earlier.ask(place, RequestType.keys, this.#requestBody(namespace, kind, 0), settings);
       const standIns = this.#standIns(place, settings);
       const owners = [...byPreference(ring.at(place)?.owners ?? [], rpc), ...standIns];
-      const lists = await this.#hedged(owners, settings.answers, (owner) =>
+      const answers = ring.at(place)?.quorumOf(settings.answers) ?? settings.answers;
+      const lists = await this.#hedged(owners, answers, (owner) =>
         standIns.includes(owner)
           ? this.#ofStandIn(owner, place, this.#requestBody(namespace, kind, 0), settings)
           : this.#ofOwner(owner, place, this.#requestBody(namespace, kind, settings.answers), settings),
       );
       const hasPreviousOwners =
         owed !== undefined && ring.previousOwners(place).every((member) => earlier.includes(member));
-      if (hasPreviousOwners && lists.length >= settings.answers) return [...lists, ...owed.map(read)];
+      if (hasPreviousOwners && lists.length >= answers) return [...lists, ...owed.map(read)];
       if (this.#options.isClosed()) throw stopped();
       const now = env.clock.monotonic();
-      const isPersistent = now >= startupUntil && owners.filter((owner) => rpc.isUp(owner)).length < settings.answers;
+      const isPersistent = now >= startupUntil && owners.filter((owner) => rpc.isUp(owner)).length < answers;
       if (isPersistent || Instant.add(now, RETRY_MS) >= settings.until) {
         const message = `the keys of store "${namespace}" cannot be listed: too few processes answer${this.#options.advice(place)}`;
         throw new CoreError('unavailable', message, { retryable: true });

@@ -165,7 +165,8 @@ export class Reads {
     settings: ReadSettings,
     earlier: readonly States[K][] = [],
   ): Promise<Read<States[K]>> {
-    const { answers, isSloppy, until, sight } = settings;
+    const { isSloppy, until, sight } = settings;
+    const answers = isSloppy ? settings.answers : placement.quorumOf(settings.answers);
     const { env, rpc } = this.#options;
     const replicaSet = isSloppy
       ? responsiveSloppyReplicas(placement, target.place, this.#options, answers)
@@ -244,7 +245,7 @@ export class Reads {
           switch (effect.kind) {
             case 'read':
               contacted.push(effect.to);
-              follow(this.#ask(effect.to, target, isSloppy ? 0 : answers, left));
+              follow(this.#ask(effect.to, target, isSloppy ? 0 : settings.answers, left));
               break;
             case 'repair':
               this.repairs += 1;

@@ -30,7 +30,10 @@ const WAIT_MAX_MS = 320;
 /** With a sloppy quorum, a stand-in receives the write if an owner has not responded within this time. */
 const BYPASS_MS = 500;
 
-export type WriteSettings = ReadSettings;
+export interface WriteSettings extends ReadSettings {
+  /** Set if `copies` is the default, which shrinks with the number of owners. A value that the caller chose does not. */
+  readonly isDefaultQuorum?: boolean | undefined;
+}
 
 export class Writes {
   readonly #options: QuorumOptions;
@@ -122,6 +125,9 @@ export class Writes {
   async #forward(target: Target, edit: Edit, settings: WriteSettings): Promise<string | undefined> {
     const { env, ring, rpc } = this.#options;
     const placement = ring.at(target.place)!;
+    const { length } = placement.owners;
+    if (length < settings.copies && !settings.isSloppy && settings.isDefaultQuorum !== true)
+      throw notWritten(target, `${settings.copies} of its replicas must have it, and it has only ${length}`);
     const up = byPreference(placement.owners, rpc)
       .filter((owner) => rpc.isUp(owner))
       .sort((a, b) => Number(this.#isStopping(a)) - Number(this.#isStopping(b)));
