@@ -1,6 +1,7 @@
 /** A low-level store whose keys are maps from cell names to bytes. Gateways build their own value types on it. */
 
 import { dotsOf, latestFirst, listOf, type Page } from '@quorate/patterns/crdt';
+import { isOnlyCell } from '../records/entry.ts';
 import { cellsType, cellType, mergeAll, type States } from '../records/kinds.ts';
 import { onlyCellIn } from '../records/packed-cell.ts';
 import type { CopyPlace } from '../replication/replicator.ts';
@@ -179,6 +180,21 @@ export interface CellChange {
   readonly names: readonly string[] | undefined;
 }
 
+/** A class, because an object literal with a getter is slow to create. */
+class ObservedChange implements CellChange {
+  readonly before: Cells;
+  readonly #change: States['cells']['store'];
+
+  constructor(before: States['cells'], change: States['cells']['store']) {
+    this.before = new Cells(before);
+    this.#change = change;
+  }
+
+  get names(): readonly string[] | undefined {
+    return this.#change.part ? this.#change.entries.keys() : undefined;
+  }
+}
+
 export class CellStore extends Store<'cells'> {
   /** Diskless application processes that share data with cluster nodes do not count towards the write quorum. */
   protected override readonly copyPlace: CopyPlace = 'on disks';
@@ -225,16 +241,16 @@ export class CellStore extends Store<'cells'> {
     return value;
   }
 
-  /** Calls `listener` for each local or remote change of a key. */
-  onChange(listener: (key: string, change: CellChange) => void): Disposable {
-    return this.listen((key, before, { store }) => {
-      listener(key, {
-        before: new Cells(before),
-        get names() {
-          return store.part ? store.entries.keys() : undefined;
-        },
-      });
-    });
+  /**
+   * Calls `listener` for each local or remote change of a key. It may not be called for new keys that consist only of
+   * the cell `exceptOnlyCell`, which lets a joining process store them without decoding. That name must be one ASCII
+   * character.
+   */
+  onChange(listener: (key: string, change: CellChange) => void, exceptOnlyCell: string = ''): Disposable {
+    return this.listen(
+      (key, before, { store }) => listener(key, new ObservedChange(before, store)),
+      (packed) => isOnlyCell(packed[0]!, exceptOnlyCell),
+    );
   }
 
   /** The keys that have cells, in no particular order. */

@@ -5,7 +5,8 @@ import { DISK_TIMEOUT_MS, withDiskTimeout } from '../disk/disk-timeout.ts';
 import { encodeState } from '../records/entry.ts';
 import { isCausal, type KindName, kinds, type States } from '../records/kinds.ts';
 import type { Namespace } from '../records/namespace.ts';
-import { type ChangeListener, type Merged, PRESENCE } from '../records/records.ts';
+import { onlyCellTimeIn } from '../records/packed-cell.ts';
+import { type ChangeListener, type Merged, type PackedShortcut, PRESENCE } from '../records/records.ts';
 import type { CopyPlace } from '../replication/replicator.ts';
 import { catchUp, hasReceived } from '../sessions/catch-up.ts';
 import { expectSessionSupport, observedStateOf, type SessionGuard } from '../sessions/observed-state.ts';
@@ -58,8 +59,7 @@ export abstract class Store<K extends KindName> {
     this.#namespace = host.records.namespace(name, kind);
     // Advance the clock on each change. Doing it on each read, as other kinds do, would have to visit every cell of the
     // key.
-    if (kind === 'cells')
-      host.whileThere(`\0times of ${name}`, () => this.listen((_key, _before, change) => host.times.saw(kind, change)));
+    if (kind === 'cells') host.whileThere(`\0times of ${name}`, () => this.#followTimes());
   }
 
   /** Returns the keys that have a value and start with `prefix`, sorted. */
@@ -104,8 +104,8 @@ export abstract class Store<K extends KindName> {
     return feed;
   }
 
-  protected listen(listener: ChangeListener<K>): Disposable {
-    return this.#host.records.onChange(this.name, listener as ChangeListener);
+  protected listen(listener: ChangeListener<K>, shortcut?: PackedShortcut): Disposable {
+    return this.#host.records.onChange(this.name, listener as ChangeListener, shortcut);
   }
 
   /** The local keys that have a value. */
@@ -233,6 +233,18 @@ export abstract class Store<K extends KindName> {
     await (replicated && written
       ? this.#combined(replicated, written)
       : (replicated ?? written ?? this.#yieldIfBusy()));
+  }
+
+  #followTimes(): Disposable {
+    const { times } = this.#host;
+    return this.listen(
+      (_key, _before, change) => times.saw(this.#namespace.kind, change),
+      (packed) => {
+        const time = onlyCellTimeIn(packed);
+        if (time !== undefined) times.sawTime(time);
+        return time !== undefined;
+      },
+    );
   }
 
   /** Yields now and then, because a loop of writes that wait for nothing would starve network I/O. */

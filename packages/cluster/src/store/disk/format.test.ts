@@ -149,3 +149,16 @@ test('the log is compacted even if no single run writes enough to trigger it', a
   }
   expect(await env.disk.list('/data/1/snapshots/group-1')).toHaveLength(1);
 });
+
+test('a bulk copy does not trigger a snapshot, and is read back from the log', async () => {
+  const env = testEnv();
+  const options = { cluster: 'test', directories: ['/data/1'], logBytes: 4096 };
+  const source = new Replica('a', { levels: 1, cachedMax: 4 });
+  for (let at = 0; at < 200; at++) source.edit('register', `key ${at}`, 'set', 'x'.repeat(100));
+  const joining = await StoreDisk.open(env, options);
+  for (const update of source.exported) joining.records.receive(update);
+  await joining.close();
+  expect(await env.disk.list('/data/1/snapshots')).toEqual([]);
+  await using restarted = await StoreDisk.open(env, options);
+  expect(restarted.records.namespace('register', 'register').held).toBe(200);
+});

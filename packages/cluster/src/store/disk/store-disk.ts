@@ -194,17 +194,17 @@ export class StoreDisk implements AsyncDisposable {
       await this.#partitioned.repair();
     }
     this.#forgotten = await readLoss(this.#env.disk, path);
-    this.records.keep = (change) => this.#keep(change);
+    this.records.keep = (change, isBulk = false) => this.#keep(change, isBulk);
     this.shares.keepIn({
       keep: (write) => this.#keepShares(write),
       written: () => this.#partitioned.written(),
     });
   }
 
-  #keep(change: Update): void {
+  #keep(change: Update, isBulk: boolean): void {
     if (isAboutShares(change.namespace)) return this.shares.keepCommon(change);
     if (change.namespace === PRESENCE) return;
-    if (isBlock(change) && change.count > 1) this.#bulkBytes += change.records.length;
+    if (isBulk && isBlock(change)) this.#bulkBytes += change.records.length;
     this.#common.keep((to) => writeUpdates([change], to));
     this.#compactIfLarge();
   }

@@ -83,8 +83,9 @@ export type Packed = Uint8Array;
 export const STATE_AT: number = 1 + MERKLE_HASH_BYTES;
 
 export const hasValue = (flags: number): boolean => (flags & 1) === 1;
+export const hasOneCell = (flags: number): boolean => flags > 1;
 export const isOnlyCell = (flags: number, name: string): boolean =>
-  name.length === 1 && flags > 1 && flags >> 1 === name.charCodeAt(0);
+  name.length === 1 && hasOneCell(flags) && flags >> 1 === name.charCodeAt(0);
 export const fingerprintIn = (packed: Packed): Uint8Array => packed.subarray(1, STATE_AT);
 export const stateIn = (packed: Packed): Uint8Array => packed.subarray(STATE_AT);
 

@@ -1,5 +1,5 @@
-import { ByteReader } from '@quorate/patterns/base';
-import { isOnlyCell, type Packed, STATE_AT } from './entry.ts';
+import { ByteReader, BytesError } from '@quorate/patterns/base';
+import { hasOneCell, isOnlyCell, type Packed, STATE_AT } from './entry.ts';
 
 /** The format version and the type code. */
 const HEADER_BYTES = 2;
@@ -12,7 +12,26 @@ const FIRST_ACTOR = 2;
  * into `packed`.
  */
 export function onlyCellIn(packed: Packed, name: string): Uint8Array | undefined {
-  if (!isOnlyCell(packed[0]!, name)) return undefined;
+  const reader = isOnlyCell(packed[0]!, name) ? readerAtTime(packed) : undefined;
+  reader?.uint();
+  return reader?.bytes();
+}
+
+/** Returns the timestamp of a packed key that consists of one cell with a single write, or undefined for any other. */
+export function onlyCellTimeIn(packed: Packed): number | undefined {
+  try {
+    // The first time of a state is stored doubled, with its sign in the lowest bit.
+    const stored = hasOneCell(packed[0]!) ? readerAtTime(packed)?.uint() : undefined;
+    return stored === undefined || stored % 2 === 1 ? undefined : stored / 2;
+  } catch (error) {
+    // Decoding the state will report it as invalid.
+    if (error instanceof BytesError) return undefined;
+    throw error;
+  }
+}
+
+/** Returns a reader at the timestamp of the only cell's write, which its value follows. Undefined if it has several. */
+function readerAtTime(packed: Packed): ByteReader | undefined {
   const reader = new ByteReader(packed, STATE_AT + HEADER_BYTES);
   // The context: for each actor its number, its name, and two numbers per run of counters.
   for (let actors = reader.uint(); actors > 0; actors--) {
@@ -24,8 +43,7 @@ export function onlyCellIn(packed: Packed, name: string): Uint8Array | undefined
   reader.uint();
   reader.skip(reader.uint());
   if (reader.uint() < FIRST_ACTOR) return undefined;
-  // The counter and the timestamp of the write.
+  // The counter of the write.
   reader.uint();
-  reader.uint();
-  return reader.bytes();
+  return reader;
 }

@@ -74,6 +74,17 @@ export interface Merged<S> {
 /** Receives a key, its previous state, and the change that was merged into it. */
 export type ChangeListener<K extends KindName = KindName> = (key: string, before: States[K], change: States[K]) => void;
 
+/**
+ * Receives a new key of a bulk copy in packed form, and returns whether its listener needs nothing more. The key is not
+ * decoded, and no listener is called, if this holds for all listeners.
+ */
+export type PackedShortcut = (packed: Packed) => boolean;
+
+interface Subscription {
+  readonly listener: ChangeListener;
+  readonly shortcut: PackedShortcut | undefined;
+}
+
 export interface RecordsOptions {
   /** The depth of the Merkle tree, which has 16^levels buckets. */
   readonly levels?: number;
@@ -85,16 +96,16 @@ export class Records {
   readonly #namespaces: Map<string, Namespace> = new Map();
   readonly #cache: EntryCache;
   /** By namespace. The arrays are replaced, never modified, because one may be in the middle of a notification. */
-  readonly #listeners: Map<string, readonly ChangeListener[]> = new Map();
+  readonly #listeners: Map<string, readonly Subscription[]> = new Map();
   readonly #emptied: RecordName[] = [];
   /** Keys and tombstone pages that a peer has shown to be out of date, by {@link nameOf}. */
   readonly #corrections: Map<string, Omit<Change, 'state'>> = new Map();
   readonly gone: Tombstones = new Tombstones((page) => this.#tombstonePage(page));
   /**
    * The write-ahead hook, called for every effective change before any listener. A block holds the key's new state, is
-   * valid only during the call, and must be replayed with {@link restore}.
+   * valid only during the call, and must be replayed with {@link restore}. `isBulk` marks new keys from a bulk copy.
    */
-  keep: ((update: Update) => void) | undefined;
+  keep: ((update: Update, isBulk?: boolean) => void) | undefined;
   /** Called when a key gains an actor. It must not modify any data. */
   onWriter: ((entry: Entry) => void) | undefined;
 
@@ -228,9 +239,10 @@ export class Records {
   }
 
   /** Calls `listener` for each local or remote change in a namespace. It must accept the namespace's kind. */
-  onChange(namespace: string, listener: ChangeListener): Disposable {
-    const others = (): ChangeListener[] => (this.#listeners.get(namespace) ?? []).filter((each) => each !== listener);
-    this.#listeners.set(namespace, [...others(), listener]);
+  onChange(namespace: string, listener: ChangeListener, shortcut?: PackedShortcut): Disposable {
+    const others = (): Subscription[] =>
+      (this.#listeners.get(namespace) ?? []).filter((each) => each.listener !== listener);
+    this.#listeners.set(namespace, [...others(), { listener, shortcut }]);
     return { [Symbol.dispose]: () => void this.#listeners.set(namespace, others()) };
   }
 
@@ -327,12 +339,12 @@ export class Records {
   /** A key that is unknown here and has no tombstone needs no merge, so its bytes are stored as they are. */
   #receiveBlock(namespace: Namespace, block: PackedBlock): boolean {
     const { name, kind } = namespace;
-    const hasListeners = (this.#listeners.get(name)?.length ?? 0) > 0;
+    const listeners = this.#listeners.get(name) ?? [];
     let isNew = false;
     // Consecutive stored records are logged as one block. The pending ones are `count` records from `start` to `end`.
     let [start, end, count] = [0, 0, 0];
     const logPending = (): void => {
-      if (count > 0) this.keep?.({ namespace: name, kind, count, records: block.records.subarray(start, end) });
+      if (count > 0) this.keep?.({ namespace: name, kind, count, records: block.records.subarray(start, end) }, true);
       [start, count] = [end, 0];
     };
     const receive = (key: string, packed: Packed, record: Uint8Array): void => {
@@ -345,7 +357,8 @@ export class Records {
         if (this.#receiveState(namespace, key, stateIn(packed))) isNew = true;
         return;
       }
-      const entry = hasListeners ? namespace.decode(key, packed) : undefined;
+      const needsDecoding = listeners.some(({ shortcut }) => shortcut?.(packed) !== true);
+      const entry = needsDecoding ? namespace.decode(key, packed) : undefined;
       this.#cache.put(namespace, key, packed, record, block, entry);
       isNew = true;
       end += record.length;
@@ -367,7 +380,7 @@ export class Records {
   }
 
   #notify(namespace: string, key: string, before: States[KindName], change: States[KindName]): void {
-    for (const listener of this.#listeners.get(namespace) ?? []) listener(key, before, change);
+    for (const { listener } of this.#listeners.get(namespace) ?? []) listener(key, before, change);
   }
 
   #addCorrection(name: RecordName, kind: KindName): void {

@@ -82,6 +82,11 @@ export class WriteClock {
     });
   }
 
+  /** Like {@link saw}, for one timestamp of another process. */
+  sawTime(time: number): void {
+    this.#follow(time);
+  }
+
   #follow(time: number): void {
     if (time < this.#time || !Number.isSafeInteger(time)) return;
     const wallMs = this.#wallMs();

@@ -1,4 +1,8 @@
 import { expect, test } from 'vitest';
+import { CellEdit } from '../api/cell-store.ts';
+import { cellsType } from '../records/kinds.ts';
+import { forEachRecord } from '../records/packed-block.ts';
+import { onlyCellTimeIn } from '../records/packed-cell.ts';
 import { isBlock } from '../records/records.ts';
 import { Replica } from '../testing/replica.fixture.ts';
 
@@ -76,6 +80,41 @@ test('listeners and the log see each key of a block once', () => {
   for (const _ of [1, 2]) empty.take(full.exported);
   expect(seen.sort()).toEqual([...KEYS].sort());
   expect(replayed.digest).toBe(full.digest);
+});
+
+test('a listener is skipped for keys of a block only if every listener accepts their packed form', () => {
+  const [full, empty] = fullAndEmpty();
+  const [first, ...others] = full.exported.filter(isBlock);
+  let calls = 0;
+  const subscribe = (accepts: boolean): Disposable =>
+    empty.records.onChange('register', () => calls++, () => accepts);
+  subscribe(true);
+  const demanding = subscribe(false);
+  empty.take([first!]);
+  demanding[Symbol.dispose]();
+  empty.take(others);
+  expect([calls, empty.digest]).toEqual([2 * first!.count, full.digest]);
+});
+
+test('the timestamp of a key with one cell can be read from its packed form', () => {
+  const replica = new Replica('a', OPTIONS);
+  const { records } = replica;
+  const namespace = records.namespace('cells', 'cells');
+  const write = (key: string, actor: string, name: string): void => {
+    const edit = new CellEdit(cellsType.empty, actor, 2 ** 48 + 1);
+    edit.set(name, Uint8Array.of(1));
+    records.merge(namespace, key, edit.delta);
+  };
+  for (const key of ['plain', 'concurrent', 'two cells']) write(key, 'a', 's');
+  write('concurrent', 'b', 's');
+  write('two cells', 'b', 'x');
+  for (const key of KEYS) write(key, 'a', 's');
+  const times: Record<string, number | string> = {};
+  for (const block of replica.exported.filter(isBlock))
+    forEachRecord(block, (key, packed) => {
+      times[key] = onlyCellTimeIn(packed) ?? 'unknown';
+    });
+  expect(times).toMatchObject({ plain: 2 ** 48 + 1, concurrent: 'unknown', 'two cells': 'unknown' });
 });
 
 test('a block of another type, or with states in an unknown format, is rejected', () => {

@@ -68,6 +68,7 @@ export class Keyspace implements Disposable {
       valueIn: (key, cells) => this.#valueOf(key, cells),
       edit: (key, change) => this.edit(key, change),
     });
+    // A new plain string has no expiry, is never hidden, and wakes no blocked client.
     this.#subscription = store.onChange((key, change) => {
       const cells = store.read(key);
       this.#orderCache.follow(key, change, cells);
@@ -79,7 +80,7 @@ export class Keyspace implements Disposable {
       this.#unpurgeable.delete(key);
       this.#repair.follow(key, change, cells, value);
       for (const listener of this.#listeners) listener(key, value);
-    });
+    }, 's');
   }
 
   [Symbol.dispose](): void {
@@ -155,7 +156,7 @@ export class Keyspace implements Disposable {
     }
   }
 
-  /** Calls `listener` for every local or replicated change. */
+  /** Calls `listener` for every local or replicated change, except for new plain strings from a bulk copy. */
   onChange(listener: KeyListener): Disposable {
     this.#listeners.add(listener);
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
