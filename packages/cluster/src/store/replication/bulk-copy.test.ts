@@ -87,7 +87,11 @@ test('a listener is skipped for keys of a block only if every listener accepts t
   const [first, ...others] = full.exported.filter(isBlock);
   let calls = 0;
   const subscribe = (accepts: boolean): Disposable =>
-    empty.records.onChange('register', () => calls++, () => accepts);
+    empty.records.onChange(
+      'register',
+      () => calls++,
+      () => accepts,
+    );
   subscribe(true);
   const demanding = subscribe(false);
   empty.take([first!]);
