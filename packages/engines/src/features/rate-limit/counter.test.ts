@@ -93,6 +93,14 @@ describe('a quota whose backend takes 1.2 s to count', () => {
     }));
 });
 
+test('a late grant for a key is counted once', () =>
+  simulated(async (shared, env, { meters }) => {
+    const consume = meters.consumeBucketed!.bind(meters);
+    meters.consumeBucketed = (...request) => consume(...request).finally(() => sleep(env, 1500));
+    const limit = shared.limit('api', { max: 1, windowMs: 60_000 });
+    expect(await limit.tryAcquire({ key: 'ann' })).toMatchObject({ taken: true });
+  }));
+
 test('preparatory statements do not make a grant late', () =>
   simulated(async (shared, env, backend) => {
     const meters: RateLimitStore = backend.meters;

@@ -132,6 +132,8 @@ export class Counter {
         // The first count has been applied.
         throw isRecount && error instanceof EngineError ? asUnknown(error) : error;
       });
+      // A key stands for a client's allowance, which must not be charged twice because the backend was slow.
+      if (this.hasKey) return { sentAt, result };
       const [tookMs, isGranted] = [clock.monotonic() - sentAt, result.waitMs === 0];
       const isLate = tookMs > Math.max(LATE_MS, LATE_FRACTION * quota.windowMs);
       // Only a grant shows that the backend is fast again, because a denial writes nothing.
