@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
-import { describeExhaustion, saturatingRequests } from './pool.ts';
+import { describeExhaustion, metered, saturatingRequests } from './pool.ts';
 
 const pg = (idleCount: number, waitingCount: number, max = 2) => ({ idleCount, waitingCount, options: { max } });
 const mysql2 = (free: number, waiting: number, connectionLimit = 2) => ({
@@ -37,4 +37,19 @@ test('a single connection counts as the smallest pool, and an unknown client as 
   expect([{ connectionParameters: {} }, { threadId: 1 }, pg(0, 0, 1), {}].map(saturatingRequests)).toEqual([
     16, 16, 16, 40,
   ]);
+});
+
+test('statements that postgres.js pipelines behind other queries count as waiting for a connection', async () => {
+  const stats = { connections: 2, opening: 0, idle: 1 };
+  const responses: (() => void)[] = [];
+  const respondLater = () => new Promise<void>((resolve) => responses.push(resolve));
+  const { pool, query } = metered({ stats, options: { max: 2 } }, respondLater);
+  const sent = [query()];
+  stats.idle = 0;
+  expect(pool.spareConnections!()).toBe(0);
+  sent.push(query(), query());
+  expect(pool.spareConnections!()).toBe(-2);
+  for (const respond of responses) respond();
+  await Promise.all(sent);
+  expect(pool.spareConnections!()).toBe(0);
 });

@@ -19,7 +19,28 @@ interface MysqlPool {
   readonly _connectionQueue?: { readonly length: number };
 }
 
-type Pool = PgPool & MysqlPool;
+interface PostgresJsPool {
+  /** Since version 4. */
+  readonly stats?: { readonly connections: number; readonly opening: number; readonly idle: number };
+}
+
+type Pool = PgPool & MysqlPool & PostgresJsPool;
+
+/**
+ * Counts the statements of the rate limiters that postgres.js has pipelined behind other queries. They wait like
+ * requests in a pool's queue, but the driver does not report them.
+ */
+class PipelinedStatements {
+  count = 0;
+}
+
+const pipelinedOn = (client: object): PipelinedStatements =>
+  stateOf(client, PipelinedStatements, () => new PipelinedStatements());
+
+/** Whether this is a postgres.js client whose connections are all open and busy. */
+function mustPipeline({ stats, options }: Pool): boolean {
+  return stats !== undefined && stats.idle === 0 && stats.connections - stats.opening >= Number(options?.max);
+}
 
 /** Like `in`, but also works on a `Proxy` that creates its pool on first use and forwards only reads. */
 export const has = (client: object, name: string): boolean => name in client || Reflect.get(client, name) !== undefined;
@@ -61,7 +82,7 @@ export function poolLimitsOf(client: object, prepares: boolean = false): PoolLim
       transactionsMax: size && Math.max(1, size - NOT_FOR_TRANSACTIONS),
       // If other work has filled the pool's queue, rate limits may occupy half of it.
       maxInFlight: () => Math.max(maxInFlight, waitingIn(client) / 2),
-      spareConnections: () => spareConnections(client),
+      spareConnections: () => (mustPipeline(client) ? 0 - pipelinedOn(client).count : spareConnections(client)),
     };
   });
 }
@@ -91,7 +112,14 @@ export function metered<Arguments extends unknown[], Result>(
     pool.onAnswer?.();
     return result;
   };
-  return { pool, query: (...args) => query(...args).then(report) };
+  const pipelined = pipelinedOn(client);
+  const send = (...args: Arguments): Promise<Result> => {
+    if (!mustPipeline(client)) return query(...args).then(report);
+    const response = query(...args);
+    pipelined.count += 1;
+    return response.finally(() => (pipelined.count -= 1)).then(report);
+  };
+  return { pool, query: send };
 }
 
 /** Describes the pool for an error message if requests are waiting for a connection. Otherwise undefined. */
