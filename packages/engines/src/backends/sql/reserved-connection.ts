@@ -60,6 +60,8 @@ export type Route<Client> = <T>(send: (client: Client) => Promise<T>) => Promise
 const TICK_MS = 250;
 /** A statement that occupies the reserved connection this long is presumably blocked, or its connection is dead. */
 const STALLED_MS = 400;
+/** The same on a busy pool that pipelines. A renewal sent there cannot be recalled, so a slow statement is the lesser risk. */
+const STALLED_BEHIND_PIPELINES_MS = 1500;
 /** A reservation that is pending for this long is requested again. postgres.js 3 can lose one. */
 const RESERVE_AGAIN_MS = 2000;
 /** With fewer connections, reserving one can deadlock a program that queries the pool from inside a transaction. */
@@ -228,6 +230,10 @@ export class ReservedConnection<Client> {
     return this.#adapter.pipelines === true && this.#reserved !== undefined ? PIPELINED_RENEWALS_FROM : 0;
   }
 
+  get #stalledMs(): number {
+    return this.#adapter.pipelines === true && !this.#adapter.hasSpare ? STALLED_BEHIND_PIPELINES_MS : STALLED_MS;
+  }
+
   #reserve(now: Instant): void {
     const request = { since: now };
     this.#reserving = request;
@@ -294,7 +300,7 @@ export class ReservedConnection<Client> {
     this.#timer = undefined;
     const now = this.#env.clock.monotonic();
     for (const [id, { until }] of this.#holds) if (until <= now) this.#holds.delete(id);
-    if (this.#queued > 0 && now - (this.#reserved?.busySince ?? now) >= STALLED_MS) this.#unreserve();
+    if (this.#queued > 0 && now - (this.#reserved?.busySince ?? now) >= this.#stalledMs) this.#unreserve();
     if (this.#adapter.size < SAFE_POOL_SIZE && this.#isApplicationStarved(now)) this.#isTooSmall = true;
     this.#update();
   };
