@@ -13,6 +13,7 @@ import { type InvalidationGroup, InvalidationGroups, type Member } from './inval
 import { Tombstones } from './invalidation/tombstones.ts';
 import { copyOfKey, recordName, textOfKey } from './key.ts';
 import { Loader } from './loader.ts';
+import { LoaderSources } from './loader-sources.ts';
 import { Fetch, type FetchRequest, type FetchScope } from './loading/fetch.ts';
 import { LoadLeases } from './loading/load-leases.ts';
 import { Lookups } from './loading/lookup.ts';
@@ -53,6 +54,7 @@ export class Cache<V> {
     const settings = settingsOf(context, name, options);
     const { freshMs, staleMs, staleIfErrorMs, entriesMax, report } = settings;
     const { env } = context;
+    context.state(LoaderSources).check(name, load);
     const leases = new LoadLeases(context, settings);
     this.name = name;
     this.#loader = new Loader(context, settings, load);
