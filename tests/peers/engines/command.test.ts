@@ -231,6 +231,7 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
     ]);
     expect(all.out).toBe('outbox hooks: requeued 2 dead letters\n');
     expect(await shared.jobs()).toMatchObject([{ isPaused: true, runs: [{ outcome: 'retrying', attempts: 0 }] }]);
+    expect((await act('jobs')).out).toContain('pending, paused');
     await shared.close();
   });
 

@@ -110,7 +110,10 @@ export const jobs: Listing = {
 /** One run. The first row of a job also has the job's own fields. */
 type Row = Omit<JobStatus, 'runs'> & Partial<JobStatus['runs'][number]> & { readonly isAbandoned?: true };
 
-function stateOf({ outcome, interruptions, isAbandoned, isStalled, isPaused, isDuplicate }: Row): string | undefined {
+function stateOf(row: Row): string | undefined {
+  const { interruptions, isAbandoned, isStalled, isPaused, isDuplicate } = row;
+  // A requested run is stored as a retry without an attempt.
+  const outcome = row.outcome === 'retrying' && row.attempts === 0 && !interruptions ? 'pending' : row.outcome;
   const states = [
     isAbandoned ? 'abandoned' : isStalled ? 'stalled' : outcome,
     interruptions && outcome !== 'done' && `interrupted ${interruptions}x`,
