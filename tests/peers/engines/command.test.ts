@@ -139,7 +139,7 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
     const shared = postgres(pool, { schema: 'losing', onWarning() {} });
     await shared.prepare();
     await shared.lock('stock', { ttlMs: 1000 }).run(async ({ signal }) => {
-      await pool.query('delete from losing.lease');
+      await pool.query('delete from losing.quorate_lease');
       if (!signal.aborted) await once(signal, 'abort');
     });
     await shared.close();
