@@ -90,7 +90,9 @@ test('a drain is not done while the process holds hints for unreachable owners',
   const orders = (node: DataNode) => node.store('orders', { replicas: 3, sloppy: true });
   for (const name of 'cde') await apps.within(name, async (node) => void orders(node));
   await apps.world.run({ forMs: 10_000 });
-  await apps.world.settle(Promise.all([...'cde'].map((name) => apps.world.node(name).stop())));
+  for (const name of 'cde') apps.world.node(name).kill();
+  // Until the crash is detected, partitions would begin to move to the new storage nodes.
+  await apps.world.run({ forMs: 45_000 });
   for (const name of 'ab') await apps.within(name, async (node) => void orders(node));
   await apps.world.run({ forMs: 2000 });
   await apps.within('a', (node) => orders(node).set('lent', 1));
