@@ -214,7 +214,7 @@ export const mutants: readonly Mutant[] = [
                 if (error === undefined && permitted)
                     return this.#found(id, Reply.of(this.#backend.readNow(request)));`,
     plan: plans.rightsComeAndGo,
-    seed: '560',
+    seed: '600',
     checks: ['permissions'],
   },
   {
