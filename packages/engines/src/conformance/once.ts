@@ -245,9 +245,9 @@ export const onceCases: readonly EngineCase[] = [
         const send = (): Promise<number> => shared.once(`token ${id}`, () => ++count, options);
         const begin = (): Promise<unknown> => shared.claim(`request ${id}`, 'a', subject.ttlMs, options.keepMs);
         let meanwhile: unknown[] = [];
-        // On a slow server the calls can take longer than keepMs, which proves nothing. Try again in that case.
+        // On a slow server the calls can take longer than keepMs, which proves nothing. Then try a longer one.
         for (let attempt = 0; attempt < 3; attempt++) {
-          [id, count] = [randomId(subject.env), 0];
+          [id, count, options.keepMs] = [randomId(subject.env), 0, subject.ttlMs * 3 ** attempt];
           const began = subject.env.clock.monotonic();
           await ((await begin()) as Claim).keep('reply');
           meanwhile = [await send(), await send(), await begin()];
@@ -256,7 +256,7 @@ export const onceCases: readonly EngineCase[] = [
         }
         expectEqual(meanwhile, [1, 1, 'reply'], 'results before expiry');
         // Some backends round expiry to seconds and check it only periodically.
-        await sleep(subject.env, 2 * subject.ttlMs);
+        await sleep(subject.env, options.keepMs + subject.ttlMs);
         const claim = (await begin()) as Claim;
         expectEqual(typeof claim, 'object', 'type of the claim after expiry');
         await claim.drop();

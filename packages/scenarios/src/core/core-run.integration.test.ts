@@ -101,6 +101,11 @@ test('each sent message is received or lost at most once, after it was sent', as
   const received = [...fates.values()].filter((fate) => fate === 'received').length;
   expect(sent.size).toBeGreaterThan(300);
   expect(received / sent.size).toBeGreaterThan(0.8);
-  // Only messages that were in flight at the end of the run are unaccounted for.
-  expect(sent.size - fates.size).toBeLessThan(20);
+  // Only messages that were in flight at the end of the run are unaccounted for: the last ones on their connection.
+  const inFlight = new Set<string>();
+  for (const { id, from, to, message } of sent.values()) {
+    const lane = `${from} ${to} ${message.kind === 'append-request'}`;
+    if (fates.has(id)) expect(inFlight).not.toContain(lane);
+    else inFlight.add(lane);
+  }
 });
