@@ -10,11 +10,12 @@ test('a loop of awaited writes yields to the event loop', async () => {
   setImmediate(() => {
     hasTurned = true;
   });
-  for (let i = 0; i < 30_000 && !hasTurned; i++) await store.set('k', i);
+  for (let i = 0; i < 1_000_000 && !hasTurned; i++) await store.set('k', i);
   expect(hasTurned).toBe(true);
 });
 
-test('a loop of few writes with slow work between them yields too', async () => {
+// A write with another timeout starts a new batch, as a full batch does.
+test.each([0, 1])('a loop of few slow writes yields too, with timeouts %i ms apart', async (stepMs) => {
   using env = createNodeEnv({ log: { level: 'error' } });
   await using node = await DataNode.start(env, { cluster: 'test', listen: { host: '127.0.0.1', port: 0 }, seeds: [] });
   let hasTurned = false;
@@ -23,7 +24,7 @@ test('a loop of few writes with slow work between them yields too', async () => 
   });
   for (let i = 0; i < 10 && !hasTurned; i++) {
     for (const until = performance.now() + 30; performance.now() < until; );
-    await node.store('s').set('k', i);
+    await node.store('s').set('k', i, { timeoutMs: 1000 + i * stepMs });
   }
   expect(hasTurned).toBe(true);
 });

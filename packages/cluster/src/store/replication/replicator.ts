@@ -90,7 +90,8 @@ export class Replicator implements Disposable {
   /** Ends the backoff in `catchUp`. */
   #wake: (() => void) | undefined;
   /** When the current batch was started. */
-  #batchSince = 0;
+  /** When the first write of this event-loop iteration was made. An iteration can fill several batches. */
+  #turnSince: number | undefined;
   #batch: Batch | undefined;
   /** The pending acknowledgements that writes are waiting for. */
   readonly #awaited: Set<Promise<void>> = new Set();
@@ -124,10 +125,10 @@ export class Replicator implements Disposable {
     return this.#reachable;
   }
 
-  /** Whether the current batch is so large or so old that the writer should yield to the event loop. */
+  /** Whether the current batch is so large, or this iteration so old, that the writer should yield to the event loop. */
   get isTurnLong(): boolean {
-    if (this.#batch === undefined) return false;
-    return this.#batch.sizeBytes > TURN_BYTES || this.#options.env.clock.monotonic() - this.#batchSince > TURN_MS;
+    if (this.#batch === undefined || this.#turnSince === undefined) return false;
+    return this.#batch.sizeBytes > TURN_BYTES || this.#options.env.clock.monotonic() - this.#turnSince > TURN_MS;
   }
 
   /** The connected peers with which anti-entropy has completed since they connected. */
@@ -158,8 +159,11 @@ export class Replicator implements Disposable {
     if (isFull || this.#batch?.timeoutMs !== timeoutMs) this.#send();
     if (this.#batch === undefined) {
       this.#batch = new Batch(timeoutMs);
-      this.#batchSince = this.#options.env.clock.monotonic();
-      this.#options.env.tasks.defer(() => this.#send());
+      this.#turnSince ??= this.#options.env.clock.monotonic();
+      this.#options.env.tasks.defer(() => {
+        this.#turnSince = undefined;
+        this.#send();
+      });
     }
     this.#batch.needsDisks ||= where === 'on disks' && concern.copies > 1 && this.#options.hasDisk === true;
     const copied = this.#batch.add(change, concern);
