@@ -57,6 +57,16 @@ describe.skipIf(programs === undefined)('rate limits on PostgreSQL', () => {
     expect(await limit.remaining()).toBe(1);
   });
 
+  test('a sample of the stored form of a quota with keys is read', async () => {
+    const pool = open();
+    await pool.query(
+      `insert into quorate_window (name, times, amounts, until) values ($1, $2, '{7}', now() + '1 hour')`,
+      ['sample\u001fann', [Date.now() * 1000]],
+    );
+    const quota = postgres(pool).limit('sample', { max: 50_000, windowMs: 3_600_000 });
+    expect(await quota.remaining({ key: 'ann' })).toBe(49_993);
+  });
+
   test('a quota with keys keeps one row per key, survives a clock that is set back, and deletes idle rows', async () => {
     const pool = open();
     const quota = () => postgres(pool).limit('rows', { max: 50_000, windowMs: 60_000 });

@@ -67,6 +67,20 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
     return child;
   }
 
+  test('a sample of stored jobs runs in order', async () => {
+    await pool.query(`
+      insert into quorate_queue_job (id, queue, state, due_at, priority, key, key_limit, size, data, options) values
+        ('126bdca8ab74e5eeac96cbcc', 'sample', 'waiting-key', '2020-01-01 00:00Z', 0, 'k', 1, 1, '1', null),
+        ('c85d8bcd9eece242ee133d39', 'sample', 'waiting-key', '2020-01-01 00:00Z', 0, 'k', 1, 1, '2', '{"attemptsMax":3}'),
+        ('0521e9b259827e1cadee6c38', 'sample', 'waiting-time', '2999-01-01 00:00Z', 0, null, 1, 1, '3', null);
+      insert into quorate_queue_hint (queue, key, due_at) values ('sample', 'k', '2020-01-01 00:00Z')`);
+    const queue = open('sample');
+    const ran: number[] = [];
+    queue.work(({ data }) => void ran.push(data));
+    await expect.poll(() => queue.counts(), WAIT).toMatchObject({ completed: 2, delayed: 1 });
+    expect(ran).toEqual([1, 2]);
+  });
+
   test('jobs take effect exactly once and in order although a worker is killed', { timeout: 90_000 }, async () => {
     await pool.query('create table effects (seq serial, key text, data int)');
     const queue = open('effects');

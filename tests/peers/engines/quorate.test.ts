@@ -51,6 +51,15 @@ describe('a Quorate node', () => {
       restart,
     }));
 
+  test('a sample of format 1 of a rate limit is read', async () => {
+    await using client = await connect({ env, endpoints: cluster.endpoints, timeoutMs: 30_000 });
+    const now = Date.now();
+    const stored = `{"version":1,"writtenAt":${now},"leasedUntil":${now + 3_630_000},"state":[[${now},7]]}`;
+    await client.put('sample/window/api\u001fann', stored);
+    await using shared = quorate(client, { prefix: 'sample' });
+    expect(await shared.limit('api', { max: 50_000, windowMs: 3_600_000 }).remaining({ key: 'ann' })).toBe(49_993);
+  });
+
   test('a log that exceeds the response size limit is read completely', async () => {
     await using client = await connect({ env, endpoints: cluster.endpoints, timeoutMs: 30_000 });
     const { logs } = quorate(client).backend;

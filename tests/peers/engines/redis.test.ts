@@ -6,7 +6,7 @@ import { createNodeEnv } from '@quorate/env/node';
 import { WallTime } from '@quorate/patterns/base';
 import { Cluster, Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { retryIfPaused } from './awake.fixture.ts';
 import { testCases } from './cases.fixture.ts';
 import { expectBoundedAcquires } from './herd.fixture.ts';
@@ -237,6 +237,14 @@ function testServer(program: string): void {
     });
     expect(await shared.jobs()).toMatchObject([{ runs: [{ outcome: 'done' }] }]);
     close();
+  });
+
+  test('a sample of the stored form of a quota with keys is read', async () => {
+    const { close, ...clients } = await drivers['ioredis']!(server.port);
+    onTestFinished(close);
+    await server.ask('rpush', 'sample:window:api\u001fann', String(Date.now() * 1000), '7');
+    const quota = sharedBy(clients, { prefix: 'sample' }).limit('api', { max: 50_000, windowMs: 3_600_000 });
+    expect(await quota.remaining({ key: 'ann' })).toBe(49_993);
   });
 
   test("a limit survives a backward jump of the server's clock", async () => {
