@@ -30,6 +30,7 @@ import { program } from './own-server.fixture.ts';
 const SEED = Number(process.env['SEED'] ?? 3_405_691);
 const OPERATIONS = Number(process.env['OPERATIONS'] ?? 2000);
 const WATCH_SCRIPTS = Number(process.env['WATCH_SCRIPTS'] ?? 20);
+const DEADLINE_EXCEEDED = 4;
 const etcdPath = program('etcd');
 if (etcdPath === undefined) console.warn('skipped: etcd is not installed, so there is nothing to compare with');
 
@@ -79,9 +80,10 @@ function normal(value: unknown, name = ''): unknown {
   );
 }
 
+/** A request without a response ends with a deadline error, so that the failure names it and its server. */
 async function outcome(client: GrpcClient, { method }: Operation, request: object): Promise<unknown> {
   try {
-    return normal(await client.unary(method, request));
+    return normal(await client.unary(method, request, { timeoutMs: 30_000 }));
   } catch (error) {
     return { code: (error as { code: number }).code, message: (error as Error).message };
   }
@@ -173,7 +175,10 @@ describe.skipIf(etcdPath === undefined)('against a real etcd', () => {
     const wanted: unknown[] = [];
     for (const [method, request] of odd) {
       const operation: Operation = { method, request: () => request };
-      const [expected, actual] = await Promise.all(pair.clients.map((client) => outcome(client, operation, request)));
+      const [first, actual] = await Promise.all(pair.clients.map((client) => outcome(client, operation, request)));
+      // Without a response from etcd there is nothing to compare with. Only etcd gets a second try.
+      const isUnanswered = (first as { code?: number }).code === DEADLINE_EXCEEDED;
+      const expected = isUnanswered ? await outcome(pair.clients[0], operation, request) : first;
       const asked = `${method.path} ${JSON.stringify(normal(request)).slice(0, 200)}`;
       wanted.push([asked, expected]);
       got.push([asked, actual]);

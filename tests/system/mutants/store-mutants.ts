@@ -182,7 +182,7 @@ export const storeMutants: readonly StoreMutant[] = [
   {
     name: 'a write is acknowledged before enough replicas have it',
     file: 'cluster/dist/store/partitions/placement/placement.js',
-    find: 'if (count(this.owners) < copies)',
+    find: 'if (count(this.owners) < this.quorumOf(copies))',
     replace: 'if (count(this.owners) < 1)',
     run: { ...bySome, faults: ['partition', 'kill'] },
     checks: lost,
