@@ -1,6 +1,6 @@
 import type { Client } from '@quorate/cluster/client';
 import type { Coordinator } from '@quorate/engines';
-import type { KeyspaceOptions } from '@quorate/engines/quorate';
+import { type KeyspaceOptions, quorate } from '@quorate/engines/quorate';
 
 interface ClientOptions {
   /** Aborts this call's wait for a quorum. */
@@ -32,8 +32,6 @@ export class NodeCoordinator {
   /** Concurrent calls each wait with their own signal, and the first to connect wins. */
   async get({ signal, user, password, ...options }: NodeSharedOptions = {}): Promise<Coordinator> {
     if (this.#opened !== undefined) return this.#opened.shared;
-    // Loaded on demand, because a node that only serves clients does not need these features.
-    const { quorate } = await import('@quorate/engines/quorate');
     const client = await this.#connect({ signal, ...(user !== undefined && { user, password }) });
     try {
       this.#opened ??= { client, shared: quorate(client, options) };

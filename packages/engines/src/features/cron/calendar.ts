@@ -3,7 +3,7 @@
  * used.
  */
 import { LruMap } from '@quorate/patterns/resilience';
-import type { Cron } from 'croner';
+import { Cron } from 'croner';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { stateOf } from '../../runtime/process/shared-state.ts';
 import { checkAbove } from '../../runtime/validation/arguments.ts';
@@ -94,14 +94,13 @@ async function cronCalendar(cron: string, timeZone: string, warnings: Warnings |
   if (cron.includes(':') && cron.includes('*'))
     throw invalid(`cron must be an expression such as '30 6 * * *' for 6:30, not ${shown(cron)}`);
   checkZone(timeZone, warnings);
-  const library = await import('croner');
   const zone = new Zone(timeZone);
   const cache = stateOf(globalThis, ParsedExpressions);
   const domAndDow = needsBothDays(cron);
   const read = (pattern: string, timezone: string): Cron => {
     const key = `${timezone} ${pattern}`;
     const options = { timezone, paused: true, fixedTimeRule: 'no-wildcard', domAndDow } as const;
-    const parsed = cache.get(key) ?? new library.Cron(withOneSunday(pattern), options);
+    const parsed = cache.get(key) ?? new Cron(withOneSunday(pattern), options);
     cache.set(key, parsed);
     return parsed;
   };
