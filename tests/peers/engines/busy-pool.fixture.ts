@@ -123,14 +123,17 @@ export function testBusyPool(name: string, subject: BusyPoolSubject): void {
       expect(held.signal.aborted).toBe(false);
     });
 
-    test.runIf(subject.seesQueue)('an acquisition gets ahead of an existing backlog', async () => {
-      const app = await open(3);
-      let completed = 0;
-      const backlog = Promise.all(Array.from({ length: 500 }, () => app.query().then(() => completed++)));
-      const held = await app.shared.lock('ahead').acquire();
-      expect(completed).toBeLessThan(400);
-      await Promise.all([backlog, held.release()]);
-    });
+    // postgres.js sends queries in the order of the calls, so nothing can overtake them.
+    if (subject.seesQueue) {
+      test('an acquisition gets ahead of an existing backlog', async () => {
+        const app = await open(3);
+        let completed = 0;
+        const backlog = Promise.all(Array.from({ length: 500 }, () => app.query().then(() => completed++)));
+        const held = await app.shared.lock('ahead').acquire();
+        expect(completed).toBeLessThan(400);
+        await Promise.all([backlog, held.release()]);
+      });
+    }
 
     test.each([1, 2])('a pool of %i is shared if the application needs all of it, with one warning', async (size) => {
       const app = await open(size);
