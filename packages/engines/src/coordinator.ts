@@ -9,6 +9,7 @@ import { type JobStatus, listJobs } from './features/inspection/jobs.ts';
 import { type HeldLock, heldLocks } from './features/inspection/locks.ts';
 import { type ListOptions, timeOfList } from './features/inspection/options.ts';
 import { listOutboxes } from './features/inspection/outboxes.ts';
+import { listQueues, type QueueStatus, type QueuesOptions } from './features/inspection/queues.ts';
 import { listSagas, type SagaStatus } from './features/inspection/sagas.ts';
 import { Election } from './features/lock/election.ts';
 import { Lock, type LockOptions } from './features/lock/lock.ts';
@@ -349,6 +350,11 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     return new Queue(this.#context, name);
   }
 
+  /** Lists the queues that contain jobs or are paused, sorted by name, with the number of jobs in each state. */
+  queues(options?: QueuesOptions): Promise<readonly QueueStatus[]> {
+    return listQueues(this.#context, options);
+  }
+
   /** Lists the outboxes that contain messages. */
   async outboxes(options?: ListOptions): Promise<readonly OutboxStatus[]> {
     return listOutboxes(this.#context.env, this.backend, timeOfList('outboxes', options));
@@ -377,12 +383,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
 
   /** Lists the sagas that are running or stuck, optionally only those defined under `name`. */
   async openSagas(name?: string, options?: ListOptions): Promise<readonly SagaStatus[]> {
-    return listSagas(
-      this.#context.env,
-      this.backend,
-      name === undefined ? undefined : checkName(name),
-      timeOfList('openSagas', options),
-    );
+    const only = name === undefined ? undefined : checkName(name);
+    return listSagas(this.#context.env, this.backend, only, timeOfList('openSagas', options));
   }
 
   /**

@@ -15,6 +15,7 @@ import { isFailedResponse } from '../../runtime/validation/results.ts';
 import type { QueueHandler, QueueJob } from './job.ts';
 import { boundedJson, type StoredOptions, VALUE_MAX_BYTES } from './new-jobs.ts';
 import type { WorkSettings } from './options.ts';
+import { noTransactions } from './store.ts';
 
 const RUN = new Operation('queue.run');
 
@@ -226,6 +227,3 @@ export class Attempt<Tx> {
     throw new EngineError('lease-lost', message);
   }
 }
-
-export const noTransactions = <Tx>({ backend }: Context<Tx>): EngineError =>
-  new EngineError('unsupported', `queues on ${backend.name} cannot take part in a transaction`);

@@ -8,7 +8,7 @@ import { asUnknown, EngineError, invalid, shown } from '../../runtime/errors/eng
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { checkFrom, checkFunction, checkKnown, checkName } from '../../runtime/validation/arguments.ts';
 import { outsideAll } from '../lock/scopes.ts';
-import { noTransactions, type WorkerConfig } from './attempt.ts';
+import type { WorkerConfig } from './attempt.ts';
 import { cancellation } from './claimed-jobs.ts';
 import { infoOf, type QueueHandler, type QueueJobInfo } from './job.ts';
 import { BATCH_MAX, newJob, toBatch } from './new-jobs.ts';
@@ -25,6 +25,7 @@ import {
   type QueueWorkOptions,
   workSettings,
 } from './options.ts';
+import { noTransactions, queueStoreOf } from './store.ts';
 import { type QueueWorker, Worker } from './worker.ts';
 
 const ADD_OPTIONS = { ...JOB_OPTIONS, tx: true } as const;
@@ -48,11 +49,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx> {
   /** @internal */
   constructor(context: Context<Tx>, name: string) {
     this.name = checkName(name);
-    const { queues, name: backend } = context.backend;
-    if (queues === undefined)
-      throw new EngineError('unsupported', `${backend} does not support job queues: use postgres() or memory()`);
     this.#context = context;
-    this.#store = queues;
+    this.#store = queueStoreOf(context);
   }
 
   /**

@@ -1,0 +1,34 @@
+import type { QueueCounts } from '../../ports/queue-store.ts';
+import { withTimeout } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import { checkAbove, checkKnown } from '../../runtime/validation/arguments.ts';
+import { checkInteger } from '../queue/options.ts';
+import { queueStoreOf } from '../queue/store.ts';
+import type { ListOptions } from './options.ts';
+
+/** A queue as listed by `shared.queues()`. */
+export interface QueueStatus extends QueueCounts {
+  /** The name of the queue. */
+  readonly name: string;
+}
+
+/** Options of {@link Coordinator.queues}. */
+export interface QueuesOptions extends ListOptions {
+  /** Stops counting a state at this number, which bounds the cost on large queues. Unlimited by default. */
+  readonly limit?: number | undefined;
+}
+
+export async function listQueues<Tx>(context: Context<Tx>, options: QueuesOptions = {}): Promise<QueueStatus[]> {
+  checkKnown('queues', options, { limit: true, timeoutMs: true });
+  const limit = checkInteger('limit', options.limit ?? Number.MAX_SAFE_INTEGER, 1);
+  const timeoutMs = checkAbove('timeoutMs', options.timeoutMs ?? REQUEST_TIMEOUT_MS, 0);
+  const store = queueStoreOf(context);
+  const request = <T>(send: () => Promise<T>): Promise<T> =>
+    withTimeout(context.env, timeoutMs, 'listing queues', send);
+  const queues: QueueStatus[] = [];
+  // One at a time, because counting is expensive and shares the application's pool.
+  for (const name of (await request(() => store.names())).toSorted())
+    queues.push({ name, ...(await request(() => store.counts(name, limit))) });
+  return queues;
+}

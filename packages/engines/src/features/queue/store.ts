@@ -1,0 +1,12 @@
+import type { QueueStore } from '../../ports/queue-store.ts';
+import type { Context } from '../../runtime/context.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+
+export function queueStoreOf<Tx>({ backend }: Context<Tx>): QueueStore<Tx> {
+  if (backend.queues !== undefined) return backend.queues;
+  const message = `${backend.name} does not support job queues: use postgres(), mysql(), redis(), quorate() or memory()`;
+  throw new EngineError('unsupported', message);
+}
+
+export const noTransactions = <Tx>({ backend }: Context<Tx>): EngineError =>
+  new EngineError('unsupported', `queues on ${backend.name} cannot take part in a transaction`);
