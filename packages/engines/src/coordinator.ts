@@ -257,6 +257,11 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   /** @internal */
+  get context(): Context<Tx> {
+    return this.#context;
+  }
+
+  /** @internal */
   get requestKeys(): RequestKeys<Tx> {
     return this.#context.state(RequestKeys<Tx>);
   }

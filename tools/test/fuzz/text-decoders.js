@@ -12,6 +12,7 @@ const { DEFAULT_LINK, formatLink, readLink } = await built('lab/dist/link/lab-li
 const { DEFAULT_LINK: DEFAULT_DATA_LINK, formatDataLink, readDataLink } = await built('lab/dist/data/link.js');
 const { formatRoute, parseRoute } = await built('lab/dist/live/route.js');
 const { parseTypedKey } = await built('lab/dist/live/calls/key.js');
+const discovery = await built('patterns/dist/discovery/index.js');
 const addresses = await built('cluster/dist/protocol/addresses.js');
 const { MembersFile } = await built('cluster/dist/node/members-file.js');
 const { replaceText } = await built('cluster/dist/node/text-file.js');
@@ -43,6 +44,16 @@ export const TEXTS = {
     errors: ['HistoryFormatError'],
     samples: [sample('kv-ok.edn')],
     decode: (input) => readHistory(input.toString(), kvVocabulary),
+  },
+  'service instances': {
+    errors: [],
+    samples: [
+      discovery.encodeInstanceRecord({
+        instance: discovery.serviceInstance({ service: 'orders', id: 'a', address: '::1', port: 80, tags: ['v1'] }),
+        ttlMs: 10_000,
+      }),
+    ],
+    decode: (input) => discovery.decodeInstanceRecord(input.toString()),
   },
   faults: {
     errors: ['SyntaxError', 'RangeError'],

@@ -26,6 +26,21 @@ export {
   registrationFault,
   type ServicePort,
 } from './instance.ts';
+export { InstanceKeys, type InstanceRecordName, instanceRecordName } from './instance-keys.ts';
+export {
+  decodeInstanceRecord,
+  encodeInstanceRecord,
+  INSTANCE_LIMITS,
+  type InstanceCheck,
+  type InstanceRecord,
+  instanceFromValue,
+  instanceStatus,
+  instanceToValue,
+  type ServiceInstance,
+  type ServiceInstanceFields,
+  serviceInstance,
+  serviceInstanceFault,
+} from './instance-record.ts';
 export { type IpAddress, parseIpAddress, reverseName } from './ip-address.ts';
 export { LeastRequest, type LeastRequestOptions } from './least-request.ts';
 export { LoadBand, type LoadBandOptions } from './load-band.ts';

@@ -1,6 +1,6 @@
 import { Instant } from '@quorate/patterns/base';
 import { ServiceRegistry } from '@quorate/patterns/discovery';
-import type { RecordStore, StoredRecord } from '../../ports/backend.ts';
+import type { RecordStore } from '../../ports/backend.ts';
 import { type EngineEnv, sleepUnlessAborted } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
@@ -8,7 +8,7 @@ import { withTimeouts } from '../../runtime/intercept.ts';
 import { boundOption, checkAbove } from '../../runtime/validation/arguments.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import { notify, pollChanges, untilClosed } from './polling.ts';
-import { checkService, heartbeatsOf, type Registered, valuesOf } from './registration.ts';
+import { checkService, heartbeatsOf, registeredIn, valuesOf } from './registration.ts';
 
 /** Options of `shared.instances()`. */
 export interface InstancesOptions<V> {
@@ -230,14 +230,5 @@ export class Instances<V> implements AsyncDisposable {
     if (all.length === this.#all.length && all.every((instance, i) => instance === this.#all[i])) return;
     this.#all = Object.freeze(all);
     notify(this.#onChange, this.#all);
-  }
-}
-
-function registeredIn<V>({ value }: StoredRecord): Registered<V> | undefined {
-  try {
-    const found = JSON.parse(new TextDecoder().decode(value)) as Registered<V> | null;
-    return found !== null && found.ttlMs > 0 ? found : undefined;
-  } catch {
-    return undefined;
   }
 }

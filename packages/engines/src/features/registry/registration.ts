@@ -1,5 +1,5 @@
 import { Instant, reasonOf } from '@quorate/patterns/base';
-import type { RecordStore } from '../../ports/backend.ts';
+import type { RecordStore, StoredRecord } from '../../ports/backend.ts';
 import { sleepUnlessAborted, withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
@@ -27,12 +27,25 @@ export interface Registered<V> {
   readonly ttlMs: number;
 }
 
+/** Decodes a value record. One that the Consul gateway marked as permanent has no lease, and an infinite `ttlMs`. */
+export function registeredIn<V>({ value }: StoredRecord): Registered<V> | undefined {
+  try {
+    const found = JSON.parse(new TextDecoder().decode(value)) as Registered<V> & { readonly permanent?: boolean };
+    if (found.ttlMs > 0) return found;
+    return found.permanent === true ? { value: found.value, ttlMs: Number.POSITIVE_INFINITY } : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+export const INSTANCES = 'instances/';
+
 /**
  * Each instance has two records: its value, which observers read when it changes, and its heartbeat, of which only the
  * revision matters.
  */
-export const valuesOf = (service: string): string => `instances/${service}/value/`;
-export const heartbeatsOf = (service: string): string => `instances/${service}/sign/`;
+export const valuesOf = (service: string): string => `${INSTANCES}${service}/value/`;
+export const heartbeatsOf = (service: string): string => `${INSTANCES}${service}/sign/`;
 
 /** The heartbeat interval as a fraction of the TTL, so three heartbeats may be lost. */
 const HEARTBEAT_FRACTION = 0.25;

@@ -1,0 +1,37 @@
+import type { Context } from '../../runtime/context.ts';
+import { withTimeouts } from '../../runtime/intercept.ts';
+import { heldLocks } from '../inspection/locks.ts';
+import { INSTANCES, registeredIn, valuesOf } from './registration.ts';
+
+/** An instance's record, as `listRegistered` finds it. */
+export interface RegistryEntry {
+  readonly service: string;
+  readonly id: string;
+  readonly value: unknown;
+  /** `none`: the record is permanent. `expired`: no observer has deleted the record of a dead instance yet. */
+  readonly lease: 'none' | 'held' | 'expired';
+}
+
+const CONCURRENT_READS = 16;
+const VALUE_KEY = /^instances\/([^/]+)\/value\/(.+)$/s;
+
+/** Reads the records of one service, or of all services, once. It writes nothing. */
+export async function listRegistered<Tx>({ env, backend }: Context<Tx>, service?: string): Promise<RegistryEntry[]> {
+  const records = withTimeouts(env, backend.records);
+  const prefix = service === undefined ? INSTANCES : valuesOf(service);
+  const keys = (await records.list(prefix)).map(({ key }) => key).filter((key) => VALUE_KEY.test(key));
+  // An instance acquires its lease before it writes its record, so the leases are read second.
+  const held = backend.leases.held && new Set((await heldLocks(env, backend as never, prefix)).map(({ name }) => name));
+  const read = async (key: string): Promise<RegistryEntry[]> => {
+    const stored = await records.get(key);
+    const registered = stored && registeredIn(stored);
+    if (registered === undefined) return [];
+    const [, service, id] = VALUE_KEY.exec(key)!;
+    const lease =
+      registered.ttlMs === Number.POSITIVE_INFINITY ? 'none' : held?.has(key) === false ? 'expired' : 'held';
+    return [{ service: service!, id: id!, value: registered.value, lease }];
+  };
+  const entries: RegistryEntry[] = [];
+  while (keys.length > 0) entries.push(...(await Promise.all(keys.splice(0, CONCURRENT_READS).map(read))).flat());
+  return entries;
+}
