@@ -56,6 +56,7 @@ export const LAYERS = {
     'storage',
     'transport',
     'protocol',
+    'kv',
     'wire',
   ],
 };

@@ -4,7 +4,8 @@ import { built, text } from './built.js';
 
 /** @import { Decoder } from './decoders.js' */
 
-const { kvVocabulary, readHistory, registerVocabulary } = await built('sim/dist/check/index.js');
+const { kvVocabulary, readBankHistory, readHistory, readListAppendHistory, registerVocabulary } =
+  await built('sim/dist/check/index.js');
 const { formatFaults, parseFaults } = await built('sim/dist/nemesis/index.js');
 const { formatScenario, readScenario } = await built('scenarios/dist/core/index.js');
 const { formatQuorumSetting, parseQuorumSetting } = await built('scenarios/dist/store/measure/setting.js');
@@ -54,6 +55,21 @@ export const TEXTS = {
       }),
     ],
     decode: (input) => discovery.decodeInstanceRecord(input.toString()),
+  },
+  'list-append histories': {
+    errors: ['HistoryFormatError'],
+    samples: [
+      '{:process 0 :type :invoke :value [[:r 1 nil]]}\n{:process 0 :type :ok :value [[:append 1 2] [:r 1 [2]]]}',
+    ],
+    decode: (input) => readListAppendHistory(input.toString()),
+  },
+  'bank histories': {
+    errors: ['HistoryFormatError'],
+    samples: [
+      '{:process 0 :type :invoke :f :transfer :value {:from 0 :to 1 :amount 2}}',
+      '{:process 0 :type :invoke :f :read}\n{:process 0 :type :ok :f :read :value {0 1, 1 nil}}',
+    ],
+    decode: (input) => readBankHistory(input.toString()),
   },
   faults: {
     errors: ['SyntaxError', 'RangeError'],

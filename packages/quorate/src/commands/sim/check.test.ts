@@ -84,7 +84,12 @@ describe('the exit status', () => {
       ':1: unreadable as a register history: :append is not a register operation',
     ],
     ['an empty file', [file('empty')], {}, 'the file contains no operations'],
-    ['an unknown model', [good], { model: 'queue' }, '--model: expected register or kv, got queue'],
+    [
+      'an unknown model',
+      [good],
+      { model: 'queue' },
+      '--model: expected one of register, kv, list-append, bank, got queue',
+    ],
     ['no files', [], {}, 'expected one or more files'],
     ['no time', [good], { timeoutSeconds: Number.NaN }, '--timeout: expected a positive number'],
   ])('is 2 for %s', async (_name, files, options, message) => {
@@ -106,5 +111,24 @@ describe('the visualisation', () => {
     const { status, err } = await check([good], { html: join(directory, 'absent', 'x.html') });
     expect(status).toBe(2);
     expect(err[0]).toContain('cannot write the visualisation');
+  });
+});
+
+describe('the transactional models', () => {
+  const entry = (type: string, step: string) => `{:process 0, :type :${type}, :value [${step}]}`;
+  const steps = ['[:append :x 1]', '[:r :x nil]'];
+  const stale = file('stale', ...steps.flatMap((step) => [entry('invoke', step), entry('ok', step)]));
+
+  test('a stale read is explained, and is allowed by plain serializability', async () => {
+    const { status, out } = await check([stale], { model: 'list-append' });
+    expect(status).toBe(1);
+    expect(out[0]).toMatch(/stale: not strictly serializable, 2 transactions; found G-single-realtime \(1\)$/);
+    expect(out).toContain('  T0 (client 0, committed, line 1 to line 2): append(x, 1)');
+    expect((await check([stale], { model: 'list-append', consistency: 'serializable' })).status).toBe(0);
+  });
+
+  test('a history of another model is unreadable', async () => {
+    const { status, err } = await check([stale], { model: 'bank' });
+    expect([status, err]).toEqual([2, [expect.stringContaining('stale:1: unreadable as a bank history')]]);
   });
 });

@@ -1,4 +1,4 @@
-/** `quorate check`: checks recorded histories for linearizability. */
+/** `quorate check`: checks recorded histories for linearizability or for transaction anomalies. */
 import { readFile, writeFile } from 'node:fs/promises';
 import { decodeText } from '@quorate/env/node';
 import {
@@ -15,13 +15,18 @@ import {
   type Verdict,
   type Vocabulary,
 } from '@quorate/sim/check';
+import { reportBank, reportListAppend } from './check-transactions.ts';
+
+export const MODELS: readonly string[] = ['register', 'kv', 'list-append', 'bank'];
 
 /** Default time limit per file. */
 const TIMEOUT_SECONDS = 60;
 
 export interface CheckCommandOptions {
-  /** `register` or `kv`. */
+  /** One of `MODELS`. */
   readonly model: string;
+  /** For `list-append`. Default: `strict-serializable`. */
+  readonly consistency?: 'strict-serializable' | 'serializable' | undefined;
   /** File for a visualisation of the first non-linearizable history, or else of the first history. */
   readonly html?: string | undefined;
   /** Time limit per file. Default: 60. */
@@ -35,7 +40,7 @@ interface CheckOutput {
 }
 
 /**
- * Resolves with the exit status: 1 if any history is not linearizable, otherwise 2 if any is unknown or unreadable,
+ * Resolves with the exit status: 1 if any history is invalid, otherwise 2 if any is unknown or unreadable,
  * otherwise 0.
  */
 export async function runCheck(
@@ -44,11 +49,12 @@ export async function runCheck(
   io: CheckOutput,
 ): Promise<number> {
   const timeoutSeconds = options.timeoutSeconds ?? TIMEOUT_SECONDS;
-  const problem = misuse(files, options.model, timeoutSeconds);
+  const problem = misuse(files, options, timeoutSeconds);
   if (problem !== undefined) {
     io.err(`quorate check: ${problem}`);
     return 2;
   }
+  if (isTransactional(options.model)) return checkTransactions(files, options, io);
   const checked: Checked[] = [];
   for (const file of files) {
     const one = await checkFile(file, options.model as ModelName, timeoutSeconds);
@@ -60,6 +66,29 @@ export async function runCheck(
   const statuses = checked.map((one) => ('problem' in one ? 2 : STATUS[one.result.verdict]));
   if (statuses.includes(1)) return 1;
   return statuses.includes(2) || !wasDrawn ? 2 : 0;
+}
+
+const isTransactional = (model: string): boolean => model === 'list-append' || model === 'bank';
+
+async function checkTransactions(
+  files: readonly string[],
+  options: CheckCommandOptions,
+  io: CheckOutput,
+): Promise<number> {
+  const statuses = new Set<number>();
+  for (const file of files) {
+    try {
+      const text = await load(file);
+      const { valid, lines } =
+        options.model === 'bank' ? reportBank(file, text) : reportListAppend(file, text, options);
+      for (const line of lines) io.out(line);
+      if (!valid) statuses.add(1);
+    } catch (error) {
+      io.err(describeUnreadable(file, options.model, error));
+      statuses.add(2);
+    }
+  }
+  return statuses.has(1) ? 1 : statuses.has(2) ? 2 : 0;
 }
 
 const STATUS: Readonly<Record<Verdict, number>> = { linearizable: 0, illegal: 1, unknown: 2 };
@@ -82,31 +111,42 @@ interface Judged {
 }
 type Checked = Judged | { readonly problem: string };
 
-function misuse(files: readonly string[], model: string, timeoutSeconds: number): string | undefined {
-  if (model !== 'register' && model !== 'kv') return `--model: expected register or kv, got ${model}`;
+function misuse(
+  files: readonly string[],
+  { model, html, consistency }: CheckCommandOptions,
+  timeoutSeconds: number,
+): string | undefined {
+  if (!MODELS.includes(model)) return `--model: expected one of ${MODELS.join(', ')}, got ${model}`;
+  if (html !== undefined && isTransactional(model)) return `--html: not available for the model ${model}`;
+  if (consistency !== undefined && model !== 'list-append')
+    return '--consistency: applies only to the model list-append';
   if (files.length === 0) return 'expected one or more files with histories';
   if (!(timeoutSeconds > 0)) return `--timeout: expected a positive number of seconds, got ${timeoutSeconds}`;
   return undefined;
 }
 
+/** The checkers only compare values, so any single-byte encoding gives the same verdict. */
+const load = async (file: string): Promise<string> => decodeText(await readFile(file), { latin1Fallback: true });
+
 async function checkFile(file: string, model: ModelName, timeoutSeconds: number): Promise<Checked> {
   try {
-    // The checker only compares values, so any single-byte encoding gives the same verdict.
-    const text = decodeText(await readFile(file), { latin1Fallback: true });
+    const text = await load(file);
     return model === 'register'
       ? judge(file, text, registerVocabulary, registerModel, timeoutSeconds)
       : judge(file, text, kvVocabulary, kvModel, timeoutSeconds);
   } catch (error) {
-    if (error instanceof HistoryFormatError) {
-      const place = error.line === 0 ? file : `${file}:${error.line}`;
-      return { problem: `${place}: unreadable as a ${model} history: ${error.message}` };
-    }
-    // Whatever the error, a history that could not be checked is reported as unknown, never as non-linearizable.
-    const { code, message } = error as NodeJS.ErrnoException;
-    return {
-      problem: `${file}: unreadable: ${code === 'ENOENT' ? 'no such file' : code === 'EISDIR' ? 'a directory' : message}`,
-    };
+    return { problem: describeUnreadable(file, model, error) };
   }
+}
+
+/** Whatever the error, a history that could not be checked is reported as unreadable, never as invalid. */
+function describeUnreadable(file: string, model: string, error: unknown): string {
+  if (error instanceof HistoryFormatError) {
+    const place = error.line === 0 ? file : `${file}:${error.line}`;
+    return `${place}: unreadable as a ${model} history: ${error.message}`;
+  }
+  const { code, message } = error as NodeJS.ErrnoException;
+  return `${file}: unreadable: ${code === 'ENOENT' ? 'no such file' : code === 'EISDIR' ? 'a directory' : message}`;
 }
 
 function judge<Input, Output, State>(

@@ -34,19 +34,20 @@ export const isNemesis = (name: string): boolean => /nemesis/i.test(name);
  * - Lines of `history.txt`: `0  :invoke  :cas  [1 2]`
  * - Such lines within a log (`jepsen.log` or console output). Other log lines are skipped.
  *
- * Throws `HistoryFormatError`.
+ * A map without `:f` gets `defaultFunction`, if that is set. Throws `HistoryFormatError`.
  */
-export function readHistoryLines(text: string): readonly HistoryLine[] {
+export function readHistoryLines(text: string, defaultFunction?: string): readonly HistoryLine[] {
   const unmarked = text.startsWith('\uFEFF') ? text.slice(1) : text;
   const content = unmarked.replace(/\r(?!\n)/g, '\n');
-  if (isJsonHistory(content)) return fromJson(content);
-  return /^(?:\s|;.*)*(?:[[(#]|\{(?!\s*"))/.test(content) ? fromEdn(content) : fromLog(content);
+  const f = defaultFunction === undefined ? undefined : new Keyword(defaultFunction);
+  if (isJsonHistory(content)) return fromJson(content, f);
+  return /^(?:\s|;.*)*(?:[[(#]|\{(?!\s*"))/.test(content) ? fromEdn(content, f) : fromLog(content);
 }
 
-function fromJson(text: string): readonly HistoryLine[] {
+function fromJson(text: string, defaultFunction: Keyword | undefined): readonly HistoryLine[] {
   const lines: HistoryLine[] = [];
   for (const { line, map } of jsonMaps(text)) {
-    const parsed = fromMap(map, line, placeAfter(lines.at(-1), line));
+    const parsed = fromMap(map, line, placeAfter(lines.at(-1), line), defaultFunction);
     if (parsed !== undefined) lines.push(parsed);
   }
   return lines;
@@ -55,7 +56,7 @@ function fromJson(text: string): readonly HistoryLine[] {
 const placeAfter = (last: HistoryLine | undefined, line: number): number =>
   last?.line === line ? (last.at ?? line) + SAME_LINE : line;
 
-function fromEdn(text: string): readonly HistoryLine[] {
+function fromEdn(text: string, defaultFunction: Keyword | undefined): readonly HistoryLine[] {
   const lines: HistoryLine[] = [];
   const reader = new EdnReader(text);
   const closing = reader.passes('[') ? ']' : reader.passes('(') ? ')' : undefined;
@@ -67,7 +68,7 @@ function fromEdn(text: string): readonly HistoryLine[] {
     const last = lines.at(-1);
     if (closing === undefined && last !== undefined && line === before) throw new HistoryFormatError(line, ONE_MAP);
     const map = mapAt(reader, text, position, line);
-    const parsed = fromMap(map, line, placeAfter(last, line));
+    const parsed = fromMap(map, line, placeAfter(last, line), defaultFunction);
     if (parsed !== undefined) lines.push(parsed);
   }
   if (!reader.atEnd()) {
@@ -96,11 +97,11 @@ function mapAt(reader: EdnReader, text: string, position: number, line: number):
   return value;
 }
 
-function fromMap(map: EdnMap, line: number, at: number): HistoryLine | undefined {
+function fromMap(map: EdnMap, line: number, at: number, defaultFunction: Keyword | undefined): HistoryLine | undefined {
   const parts = {
     process: field(map, 'process', line),
     type: field(map, 'type', line),
-    f: field(map, 'f', line),
+    f: map.get('f') ?? defaultFunction ?? field(map, 'f', line),
     key: map.get('key'),
     value: map.get('value'),
   };

@@ -30,6 +30,8 @@ export type Ending<Output> =
 
 /** Interprets the log entries of one kind of history. Both methods throw `HistoryFormatError`. */
 export interface Vocabulary<Input, Output> {
+  /** The operation of entries that have no `:f`. By default such entries are refused. */
+  readonly defaultFunction?: string;
   input(invocation: HistoryLine): Input;
   ending(input: Input, completion: HistoryLine): Ending<Output>;
 }
@@ -63,7 +65,7 @@ export function readHistory<Input, Output>(
       ...end,
     });
   };
-  const lines = readHistoryLines(text);
+  const lines = readHistoryLines(text, vocabulary.defaultFunction);
   // A fault injector may have any name if it only logs `info` entries.
   const clientNames = new Set(lines.filter(({ type }) => type !== 'info').map(({ process }) => process));
   for (const line of lines) {

@@ -1,0 +1,16 @@
+export {
+  KV_LIMITS,
+  type KvCallOptions,
+  type KvCheck,
+  type KvCommitResult,
+  KvError,
+  type KvErrorCode,
+  type KvMutation,
+  type KvScan,
+  type KvSpan,
+  type KvStore,
+  type KvStoredEntry,
+  type KvStoreSnapshot,
+  type KvValue,
+  type KvWrite,
+} from './store.ts';
