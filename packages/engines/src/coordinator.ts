@@ -459,7 +459,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * @internal
    */
   protected get grace(): Promise<unknown> | undefined {
-    const waits = [this.#requests, this.#jobs].filter((each) => each !== undefined);
+    const waits = [this.#requests, this.#jobs, this.#context.shutdown.drained].filter((each) => each !== undefined);
     return waits.length === 0 ? undefined : Promise.allSettled(waits);
   }
 

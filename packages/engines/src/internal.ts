@@ -1,5 +1,6 @@
 /** The runtime of a coordinator, for the workspace packages that build on it. Not a subpath of `quorate`. */
-export { listRegistered, type RegistryEntry } from './features/registry/listing.ts';
+export { timeOfList } from './features/inspection/options.ts';
+export { listRegistered, pingRegistry, type RegistryEntry } from './features/registry/listing.ts';
 export { sleep, sleepUnlessAborted, withTimeout } from './runtime/async/time.ts';
 export type { Context } from './runtime/context.ts';
 export { invalid, shown } from './runtime/errors/engine-error.ts';

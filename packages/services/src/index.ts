@@ -1,2 +1,10 @@
 export type { InstanceCheck, InstanceStatus, ServiceInstance } from '@quorate/patterns/discovery';
+export type { Route } from './balancer/balancer.ts';
+export type { AttemptOutcome } from './balancer/outcome.ts';
+export type { MeshFetch, MeshRequestInit } from './client/fetch.ts';
+export { type Mesh, services } from './mesh.ts';
+export type { RoutingOptions, ServicesOptions } from './options.ts';
+export type { ListenerOptions, ProxyOptions, RunningProxy } from './proxy/proxy-options.ts';
 export { type ListedInstance, listServices, type ServiceListing } from './registry/listing.ts';
+export type { InstanceUpdate, ServiceRegisterOptions, ServiceRegistration } from './registry/registration.ts';
+export type { ServiceWatch, ServiceWatchOptions } from './registry/service-watch.ts';

@@ -2,7 +2,7 @@ import { isCausedByClose } from './errors/classify.ts';
 import { EngineError } from './errors/engine-error.ts';
 import { Holdings } from './holdings.ts';
 import { nextIteration } from './process/next-iteration.ts';
-import type { LeaveQueue, Sigterm } from './process/signals.ts';
+import type { Drain, LeaveQueue, Sigterm } from './process/signals.ts';
 
 /** Every hundredth immediate refusal yields to the event loop. */
 const REFUSALS_PER_ITERATION = 100;
@@ -23,6 +23,8 @@ export class Shutdown {
   readonly #closing = new AbortController();
   readonly #closed = new AbortController();
   readonly #cleanups = new Set<Promise<unknown>>();
+  readonly #drains = new Set<Drain>();
+  #drained: Promise<unknown> | undefined;
   readonly #sigterm: Sigterm | undefined;
   readonly #isRealTime: boolean;
   #refusals = 0;
@@ -51,8 +53,30 @@ export class Shutdown {
     return this.#closed.signal;
   }
 
+  /** Settles when the tasks of `beforeStop` have ended. Undefined if none has been started. */
+  get drained(): Promise<unknown> | undefined {
+    return this.#drained;
+  }
+
   drain(): void {
-    if (this.#phase === 'open') this.#phase = 'draining';
+    if (this.#phase !== 'open') return;
+    this.#phase = 'draining';
+    if (this.#drains.size > 0) this.#drained = Promise.allSettled([...this.#drains].map((drain) => drain()));
+  }
+
+  /**
+   * Runs a task on `close()` and on SIGTERM, while locks are still held and everything works. The task must limit its
+   * own duration, and may be called more than once. Dispose of the result to remove it.
+   */
+  beforeStop(drain: Drain): Disposable {
+    this.#drains.add(drain);
+    this.#sigterm?.addDrain(drain);
+    return {
+      [Symbol.dispose]: () => {
+        this.#drains.delete(drain);
+        this.#sigterm?.removeDrain(drain);
+      },
+    };
   }
 
   /** Rejects waiting and future calls, and asks holders to stop. */
@@ -65,6 +89,7 @@ export class Shutdown {
 
   finish(): void {
     this.#phase = 'closed';
+    for (const drain of this.#drains) this.#sigterm?.removeDrain(drain);
     this.#closed.abort(this.closing.reason);
   }
 

@@ -1,5 +1,5 @@
-import type { Coordinator } from '@quorate/engines';
-import { listRegistered } from '@quorate/engines/internal';
+import type { Coordinator, ListOptions } from '@quorate/engines';
+import { listRegistered, timeOfList } from '@quorate/engines/internal';
 import {
   type InstanceStatus,
   instanceFromValue,
@@ -11,6 +11,17 @@ import {
 export interface ListedInstance extends ServiceInstance {
   /** Only `passing` and `warning` instances receive requests. An instance whose lease has expired is `critical`. */
   readonly status: InstanceStatus;
+  /** True if the registry has lost the instance. It is still used, because the registry lists no usable one. */
+  readonly stale?: boolean;
+}
+
+export function weightOf({ status, weights }: ListedInstance): number {
+  return status === 'passing' || status === 'warning' ? weights[status] : 0;
+}
+
+/** Whether an instance may receive requests. */
+export function isUsable(instance: ListedInstance): boolean {
+  return weightOf(instance) > 0 && instance.port > 0;
 }
 
 /** A service and its instances. */
@@ -25,9 +36,12 @@ export interface ServiceListing {
  * Lists all services with their instances, sorted by name. It only reads. Values that were passed to
  * `shared.register()` directly have no address, and are left out.
  */
-export async function listServices<Tx>(shared: Coordinator<Tx>): Promise<readonly ServiceListing[]> {
+export async function listServices<Tx>(
+  shared: Coordinator<Tx>,
+  options?: ListOptions,
+): Promise<readonly ServiceListing[]> {
   const services = new Map<string, ListedInstance[]>();
-  for (const { service, value, lease } of await listRegistered(shared.context)) {
+  for (const { service, value, lease } of await listRegistered(shared.context, timeOfList('listServices', options))) {
     const instance = instanceFromValue(value);
     if (instance === undefined) continue;
     if (!services.has(service)) services.set(service, []);

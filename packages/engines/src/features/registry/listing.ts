@@ -15,13 +15,24 @@ export interface RegistryEntry {
 const CONCURRENT_READS = 16;
 const VALUE_KEY = /^instances\/([^/]+)\/value\/(.+)$/s;
 
-/** Reads the records of one service, or of all services, once. It writes nothing. */
-export async function listRegistered<Tx>({ env, backend }: Context<Tx>, service?: string): Promise<RegistryEntry[]> {
-  const records = withTimeouts(env, backend.records);
-  const prefix = service === undefined ? INSTANCES : valuesOf(service);
-  const keys = (await records.list(prefix)).map(({ key }) => key).filter((key) => VALUE_KEY.test(key));
+/** Returns whether the records of a service can be read now. */
+export function pingRegistry<Tx>({ env, backend }: Context<Tx>, service: string): Promise<boolean> {
+  return withTimeouts(env, backend.records)
+    .list(valuesOf(service))
+    .then(
+      () => true,
+      () => false,
+    );
+}
+
+/** Reads the records of all services once. It writes nothing. */
+export async function listRegistered<Tx>({ env, backend }: Context<Tx>, timeoutMs?: number): Promise<RegistryEntry[]> {
+  const records = withTimeouts(env, backend.records, timeoutMs);
+  const keys = (await records.list(INSTANCES)).map(({ key }) => key).filter((key) => VALUE_KEY.test(key));
   // An instance acquires its lease before it writes its record, so the leases are read second.
-  const held = backend.leases.held && new Set((await heldLocks(env, backend as never, prefix)).map(({ name }) => name));
+  const held =
+    backend.leases.held &&
+    new Set((await heldLocks(env, backend as never, INSTANCES, timeoutMs)).map(({ name }) => name));
   const read = async (key: string): Promise<RegistryEntry[]> => {
     const stored = await records.get(key);
     const registered = stored && registeredIn(stored);

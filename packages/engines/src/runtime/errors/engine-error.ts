@@ -46,6 +46,8 @@ export type EngineErrorCode =
  * - `not-found`: there is no job or saga with that name or id.
  * - `job-failed`: the queue's job has been dead-lettered.
  * - `job-cancelled`: the queue's job has been cancelled.
+ * - `no-instances`: the service has no healthy instance.
+ * - `circuit-open`: all instances of the service are failing, so requests are refused for a while.
  * - `no-response`: the server did not respond in time.
  * - `connection-closed`: the connection was closed or reset.
  * - `overloaded`: the request waited too long behind others in this process. The server may be healthy.
@@ -64,6 +66,8 @@ export type EngineErrorReason =
   | 'not-found'
   | 'job-failed'
   | 'job-cancelled'
+  | 'no-instances'
+  | 'circuit-open'
   | 'no-response'
   | 'overloaded'
   | 'connection-closed';

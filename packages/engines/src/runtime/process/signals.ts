@@ -18,14 +18,18 @@ export type Stop = () => void;
  */
 export type LeaveQueue = (rejects: boolean) => void;
 
+/** Work that precedes the stop, such as taking a service instance out of rotation. */
+export type Drain = () => Promise<unknown>;
+
 function ignore(): void {}
 
 class SigtermHandler {
   /** `application`: the program has its own handler, so this one stays out of the way permanently. */
-  #state: 'unused' | 'listening' | 'application' | 'terminating' | 'terminated' = 'unused';
+  #state: 'unused' | 'listening' | 'application' | 'draining' | 'terminating' | 'terminated' = 'unused';
   /** One entry for each coordinator that holds a lease. */
   readonly #holders = new Set<Stop>();
   readonly #waiters = new Set<LeaveQueue>();
+  readonly #drains = new Set<Drain>();
 
   /** PID 1 ignores a signal that it does not handle. It would miss SIGTERM while it waits, and become leader later. */
   coordinatorCreated(): void {
@@ -55,6 +59,15 @@ class SigtermHandler {
     };
   }
 
+  addDrain(drain: Drain): void {
+    this.#drains.add(drain);
+    if (this.#state === 'unused') this.#listen();
+  }
+
+  removeDrain(drain: Drain): void {
+    this.#drains.delete(drain);
+  }
+
   /** The listener stays when nothing is held: Node.js drops a pending signal if its listener is removed. */
   #listen(): void {
     this.#state = process.listenerCount('SIGTERM') > 0 ? 'application' : 'listening';
@@ -75,8 +88,14 @@ class SigtermHandler {
   /** Stays registered, because a signal to a process group arrives twice if npm forwards it. */
   readonly #onSignal = (): void => {
     if (this.#state !== 'listening') return;
-    this.#state = 'terminating';
     process.off('newListener', this.#onNewListener);
+    if (this.#drains.size === 0) return this.#terminate();
+    this.#state = 'draining';
+    void Promise.allSettled([...this.#drains].map((drain) => drain())).then(() => this.#terminate());
+  };
+
+  #terminate(): void {
+    this.#state = 'terminating';
     if (this.#holders.size + this.#waiters.size === 0) return this.#exit();
     // Interrupted work rejects, which this program never had to expect. That must not end it before others release.
     process.on('uncaughtException', ignore).on('unhandledRejection', ignore);
@@ -84,7 +103,7 @@ class SigtermHandler {
     setTimeout(() => this.#exit(), GRACE_MS);
     for (const leave of [...this.#waiters]) leave(this.#holders.size > 0);
     for (const stop of [...this.#holders]) stop();
-  };
+  }
 
   #exitIfIdle(): void {
     if (this.#state === 'terminating' && this.#holders.size + this.#waiters.size === 0) this.#exit();
@@ -104,6 +123,9 @@ class SigtermHandler {
   }
 }
 
-export type Sigterm = Pick<SigtermHandler, 'coordinatorCreated' | 'addHolder' | 'removeHolder' | 'addWaiter'>;
+export type Sigterm = Pick<
+  SigtermHandler,
+  'coordinatorCreated' | 'addHolder' | 'removeHolder' | 'addWaiter' | 'addDrain' | 'removeDrain'
+>;
 
 export const sigterm: Sigterm = /* @__PURE__ */ new SigtermHandler();

@@ -1,0 +1,45 @@
+/** Starts and stops the server of a proxy, whatever it routes by. */
+import { once } from 'node:events';
+import type { AddressInfo, Server } from 'node:net';
+import type { Context } from '@quorate/engines/internal';
+import { reasonOf } from '@quorate/patterns/base';
+import { Connections } from '../client/connections.ts';
+import { ServerDrain } from '../registry/server-drain.ts';
+import { type ExchangeHandler, forwardingServer } from './http-server.ts';
+import type { ListenerSettings, RunningProxy } from './proxy-options.ts';
+
+export type ListenerContext = Pick<Context<unknown>, 'env' | 'warnings'>;
+
+export async function listen(
+  { env, warnings }: ListenerContext,
+  server: Server,
+  settings: ListenerSettings,
+  onClose: () => void,
+): Promise<RunningProxy> {
+  const drain = new ServerDrain(env, server);
+  server.maxConnections = settings.maxConnections;
+  await once(server.listen(settings.port, settings.host), 'listening');
+  server.on('error', (error) => warnings.once('QUORATE_PROXY', `the proxy cannot accept clients: ${reasonOf(error)}`));
+  const { address: host, port } = server.address() as AddressInfo;
+  let closing: Promise<void> | undefined;
+  const close = (): Promise<void> => {
+    if (closing === undefined) drain.stopKeepAlive();
+    closing ??= drain.close(settings.closeTimeoutMs).finally(onClose);
+    return closing;
+  };
+  return { host, port, close, [Symbol.asyncDispose]: close };
+}
+
+/** Starts an HTTP and WebSocket proxy in which `handle` chooses the target of each request. */
+export function listenHttp(
+  context: ListenerContext,
+  settings: ListenerSettings,
+  handle: ExchangeHandler,
+  onClose?: () => void,
+): Promise<RunningProxy> {
+  const connections = new Connections(settings.connectTimeoutMs);
+  return listen(context, forwardingServer({ ...settings, connections }, handle), settings, () => {
+    connections.close();
+    onClose?.();
+  });
+}

@@ -1,0 +1,80 @@
+/** The sidecar proxy. Its targets come only from the registry, never from a request. */
+import { createServer, type Socket } from 'node:net';
+import { invalid } from '@quorate/engines/internal';
+import type { Route } from '../balancer/balancer.ts';
+import { isIdempotent } from '../balancer/outcome.ts';
+import type { ServiceDirectory } from '../balancer/service-directory.ts';
+import { connectTo } from '../client/connections.ts';
+import { serviceKey, serviceOfHost } from '../registry/service-name.ts';
+import { type Exchange, outcomeOf, type SendResult } from './exchange.ts';
+import { requestHeaders } from './headers.ts';
+import { type ListenerContext, listen, listenHttp } from './listener.ts';
+import { checkProxyOptions, listenerSettings, type ProxyOptions, type RunningProxy } from './proxy-options.ts';
+import { tunnel } from './tunnel.ts';
+
+export async function startProxy(
+  context: ListenerContext,
+  directory: ServiceDirectory,
+  options: ProxyOptions,
+  onClose: () => void,
+): Promise<RunningProxy> {
+  checkProxyOptions(options);
+  const settings = listenerSettings(options);
+  const { tag } = options;
+  const service = options.service === undefined ? undefined : serviceKey(options.service);
+  // A wrong database or missing permission should fail the start, not every request.
+  if (service !== undefined) await directory.lookUp(service);
+
+  if (options.protocol === 'tcp') {
+    const route = async (): Promise<Route> => directory.route(service!, { tag, isConnection: true });
+    const server = createServer({ allowHalfOpen: true, noDelay: true, keepAlive: true }, (client) => {
+      client.on('error', () => {});
+      route()
+        .then((found) => forwardConnection(client, found, settings.connectTimeoutMs))
+        .catch(() => client.destroy());
+    });
+    return listen(context, server, settings, onClose);
+  }
+
+  const [affinityHeader, tenantHeader] = [options.affinityHeader?.toLowerCase(), options.tenantHeader?.toLowerCase()];
+  const handle = async (exchange: Exchange): Promise<void> => {
+    const { request, host, isWebSocket } = exchange;
+    if (service === undefined && host === undefined) throw invalid('the Host header must name a service');
+    const affinity = affinityHeader && request.headers[affinityHeader]?.toString();
+    const tenant = tenantHeader && request.headers[tenantHeader]?.toString();
+    const found = directory.route(service ?? serviceOfHost(host!), {
+      tag,
+      affinity,
+      tenant,
+      isConnection: isWebSocket,
+    });
+    const route = found instanceof Promise ? await found : found;
+    exchange.relay(await sendBalanced(exchange, route, requestHeaders(request)));
+  };
+  return listenHttp(context, settings, handle, onClose);
+}
+
+/** Sends a request along a route, with the retries that are safe. Returns the result of the last attempt. */
+export async function sendBalanced(exchange: Exchange, route: Route, headers: readonly string[]): Promise<SendResult> {
+  for (;;) {
+    let result: SendResult = { kind: 'cancelled' };
+    try {
+      result = await exchange.send(route.instance, headers);
+    } finally {
+      route.settle(outcomeOf(result));
+    }
+    // After a timeout the client has waited long enough, and the request may be what makes instances slow.
+    const isRepeatable = isIdempotent(exchange.request.method!) && !(result.kind === 'no-response' && result.isTimeout);
+    if (!exchange.isReplayable || !route.retry(isRepeatable)) return result;
+    exchange.discard(result);
+  }
+}
+
+async function forwardConnection(client: Socket, route: Route, connectTimeoutMs: number): Promise<void> {
+  do {
+    const upstream = await connectTo(route.instance, connectTimeoutMs).catch(() => undefined);
+    route.settle(upstream === undefined ? 'not-connected' : 'success');
+    if (upstream !== undefined) return tunnel(client, upstream);
+  } while (!client.destroyed && route.retry(false));
+  client.destroy();
+}
