@@ -8,6 +8,7 @@ import { benchMembers } from './members/main.ts';
 import { benchPartitioning } from './partitioning/main.ts';
 import { READY_GROUPS } from './patterns/groups.ts';
 import { benchPatterns } from './patterns/main.ts';
+import { benchServices } from './services/main.ts';
 import { benchShuffleSharding } from './shuffle-sharding/main.ts';
 import { benchStore } from './store/main.ts';
 import { benchTls } from './tls/main.ts';
@@ -26,6 +27,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
   partitioning       balance, key movement and lookup cost of the key placement methods
   patterns           each pattern compared with its npm peers
   ready              each function of quorate/ready compared with its npm peers and with the pattern it wraps
+  services           the proxy, mesh.fetch, DNS and health queries compared with their peers
   shuffle-sharding   shard overlap and blast radius
   store              the Redis protocol compared with a replicated and a standalone Redis
   tls                Quorate and etcd clusters, with and without mutual TLS
@@ -33,6 +35,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
   --short      run a smaller, quicker version
   --runs N     measurements per implementation (default: 5, or 9 for patterns and ready)
   --only a,b   run only these groups (patterns and ready; for store: writes, reads, restart, growth;
+               for services: proxy, fetch;
                for engines: locks, limits, outbox, jobs)
   --keys N     number of keys (store; default: 1,000,000)`;
 
@@ -125,6 +128,8 @@ async function bench({ name, short, runs: asked, only, keys }: Options): Promise
         : { warmUpMs: 500, rounds: asked ?? 9, roundMs: 60 };
       return benchPatterns({ effort, only, ...(name === 'ready' ? { groups: READY_GROUPS } : {}) }, print);
     }
+    case 'services':
+      return benchServices({ runs, short }, only, print);
     case 'shuffle-sharding': {
       const size = short
         ? { hands: 1_000, pairs: 50_000, customers: 300 }

@@ -80,6 +80,16 @@ export const GROUPS: readonly Group[] = [
     load: async () => (await import('./commands/engines/engines.ts')).engineCommands(),
   },
   {
+    heading: 'Services:',
+    names: ['services'],
+    load: async () => [(await import('./commands/services/services-command.ts')).servicesCommand()],
+  },
+  {
+    heading: 'Services:',
+    names: ['proxy'],
+    load: async () => [(await import('./commands/services/proxy-command.ts')).proxyCommand()],
+  },
+  {
     heading: 'Administration:',
     names: ['member'],
     load: async () => [(await import('./commands/cluster/members.ts')).memberCommand()],

@@ -1,17 +1,16 @@
 /** What the commands on an application's backend share: their flags, the connection, and their output. */
 import type { Coordinator, ListOptions } from '@quorate/engines';
 import { Command, Option } from 'commander';
-import { warnOfCommandLine } from '../../client/login.ts';
 import { SettingsError } from '../../config/settings-error.ts';
 import type { ClientTlsFlags } from '../../config/tls-settings.ts';
 import { columns } from '../support/columns.ts';
 import { withTlsOptions } from '../support/tls-flags.ts';
 import { print, timeoutOption, withExamples } from '../support/with-client.ts';
+import { engineUrlOf, withClusterOptions } from './engine-or-cluster.ts';
 import { namingFlags } from './engine-tls.ts';
-import { openEngine, parseEngineUrl, withoutSecrets } from './engine-url.ts';
+import { openEngine, withoutSecrets } from './engine-url.ts';
 
 interface EngineFlags extends ClientTlsFlags {
-  readonly engine?: string;
   readonly prefix?: string;
   readonly json: boolean;
   readonly all?: boolean;
@@ -56,6 +55,8 @@ export interface Listing {
   readonly description: string;
   readonly argument: readonly [name: string, description: string];
   readonly examples: readonly string[];
+  /** Whether the command uses the cluster at `--endpoints` if `--engine` is not set. */
+  readonly defaultsToCluster?: true;
   readonly actions?: readonly Action[];
   /** The description of `--all`, if that flag can replace the last argument of the actions. */
   readonly allFlag?: string;
@@ -90,14 +91,7 @@ async function within<T>(seconds: number, work: () => Promise<T>): Promise<T> {
 
 const CLOSING_MS = 1000;
 
-async function execute(work: Work, flags: EngineFlags): Promise<void> {
-  // Validated here rather than by commander, whose errors would quote the URL with its password.
-  if (flags.engine === undefined)
-    throw new SettingsError(
-      'no engine given: pass --engine or set QUORATE_ENGINE to a URL such as postgres://user@host/database',
-    );
-  const url = parseEngineUrl(flags.engine);
-  if (url.password !== '') warnOfCommandLine(flags.engine, 'QUORATE_ENGINE');
+async function execute(work: Work, url: URL, flags: EngineFlags): Promise<void> {
   try {
     const timeoutMs = flags.timeout * 1000;
     const engine = await openEngine({ url, prefix: flags.prefix, timeoutMs, tlsFlags: flags });
@@ -154,6 +148,7 @@ export function engineCommand(listing: Listing): Command {
     .option('--prefix <text>', 'the schema, database or key prefix that the application uses, if it sets one')
     .option('--json', 'print one JSON object per line', false)
     .addOption(timeoutOption());
+  if (listing.defaultsToCluster) withClusterOptions(command);
   if (allFlag !== undefined) command.option('--all', allFlag);
   if (listing.lost !== undefined) command.option('--lost', listing.lost.description);
   if (actions.length > 0) {
@@ -163,6 +158,7 @@ export function engineCommand(listing: Listing): Command {
     command.addHelpText('after', `\nActions:\n${help.trimEnd()}`);
   }
   return withTlsOptions(withExamples(command, examples), 'for a quorate:// engine also ').action(
-    (_first: string | undefined, flags: EngineFlags) => execute(workOf(listing, command.args, flags), flags),
+    (_first: string | undefined, flags: EngineFlags) =>
+      execute(workOf(listing, command.args, flags), engineUrlOf(command), flags),
   );
 }

@@ -24,6 +24,8 @@ interface EngineAccess {
   readonly prefix: string | undefined;
   readonly timeoutMs: number;
   readonly tlsFlags?: ClientTlsFlags;
+  /** Whether the command outlasts outages, so that its client must reconnect. */
+  readonly isLongRunning?: boolean;
 }
 
 /** Where client packages are resolved: first in the current directory, then next to the CLI. */
@@ -57,16 +59,18 @@ function expectOneHost({ host }: URL, where: string): void {
   if (host.includes(',')) throw new SettingsError(`--engine takes one address ${where}`);
 }
 
-async function openPostgres({ url, prefix, timeoutMs }: EngineAccess): Promise<OpenEngine> {
+async function openPostgres(access: EngineAccess): Promise<OpenEngine> {
+  const { url, prefix } = access;
   const { postgres } = await import('@quorate/engines/postgres');
   const options = prefix === undefined ? {} : { schema: prefix };
   const [name, library] = await installed(['pg', 'postgres']);
   if (name === 'pg') expectOneHost(url, 'with the pg package');
-  const { client, close } = (name === 'pg' ? withPg : withPostgresJs)(library, { url, prefix, timeoutMs });
+  const { client, close } = (name === 'pg' ? withPg : withPostgresJs)(library, access);
   return { shared: postgres(client, options) as Coordinator<never>, close };
 }
 
-async function openRedis({ url, prefix, timeoutMs, tlsFlags = {} }: EngineAccess): Promise<OpenEngine> {
+async function openRedis(access: EngineAccess): Promise<OpenEngine> {
+  const { url, prefix, timeoutMs, tlsFlags = {}, isLongRunning } = access;
   expectOneHost(url, 'for Redis; for a cluster, use any node');
   const { redis } = await import('@quorate/engines/redis');
   const options = { eviction: 'accept' as const, ...(prefix !== undefined && { prefix }) };
@@ -77,6 +81,7 @@ async function openRedis({ url, prefix, timeoutMs, tlsFlags = {} }: EngineAccess
     url,
     timeoutMs,
     tls,
+    isLongRunning,
   ).catch((error: unknown) => Promise.reject(withTlsAdvice(error, tls !== undefined || url.protocol === 'rediss:')));
   return { shared: redis(client, options), close };
 }

@@ -1,4 +1,4 @@
-/** Short-lived PostgreSQL clients for a single command. */
+/** PostgreSQL clients for a single command. */
 import type { PostgresClient } from '@quorate/engines/postgres';
 import { SettingsError } from '../../config/settings-error.ts';
 import type { Module } from './redis-clients.ts';
@@ -13,6 +13,7 @@ interface Access {
   /** The schema. */
   readonly prefix: string | undefined;
   readonly timeoutMs: number;
+  readonly isLongRunning?: boolean;
 }
 
 type Ask = (text: string, params?: unknown[]) => PromiseLike<unknown>;
@@ -36,7 +37,13 @@ function afterLocks(ask: Ask, { prefix, timeoutMs }: Access): Ask {
   return async (text, params) => {
     for (const table of tables.filter((each) => text.includes(each))) {
       if (!waits.has(table)) waits.set(table, ask(`${limit}; select 1 from ${table} limit 0`));
-      await waits.get(table);
+      try {
+        await waits.get(table);
+      } catch (error) {
+        // A long-running command must recover when the server does.
+        waits.delete(table);
+        throw error;
+      }
     }
     return ask(text, params);
   };
@@ -60,6 +67,8 @@ export function withPg(pg: Module, access: Access): Opened {
     connectionString: addressForPg(access.url),
     max: CONNECTIONS,
     connectionTimeoutMillis: access.timeoutMs,
+    // Otherwise connections that died silently would fill the pool.
+    ...(access.isLongRunning && { query_timeout: access.timeoutMs }),
   });
   // A connection error also rejects the affected query, which reports it.
   pool.on('error', () => {});

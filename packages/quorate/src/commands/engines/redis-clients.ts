@@ -5,6 +5,8 @@ import { ConnectionClosedError, type EngineTls } from './engine-tls.ts';
 // biome-ignore lint/suspicious/noExplicitAny: whichever client the application has
 export type Module = any;
 
+const RECONNECT_MS = 500;
+
 interface Connected {
   readonly client: Module;
   close(): unknown;
@@ -26,11 +28,18 @@ function databaseOf(url: URL): number {
   return Number(text.replace('/', ''));
 }
 
-export async function withIoredis(library: Module, url: URL, timeoutMs: number, given?: EngineTls): Promise<Connected> {
+export async function withIoredis(
+  library: Module,
+  url: URL,
+  timeoutMs: number,
+  given?: EngineTls,
+  reconnects = false,
+): Promise<Connected> {
   const db = databaseOf(url);
   // ioredis before 5.2.5 has only a default export.
   const Redis = library.Redis ?? library.default;
-  const settings = { connectTimeout: timeoutMs, retryStrategy: () => null, ...(given && { tls: given }) };
+  const retryStrategy = (): number | null => (reconnects ? RECONNECT_MS : null);
+  const settings = { connectTimeout: timeoutMs, retryStrategy, ...(given && { tls: given }) };
   const one = await ready(new Redis(url.href, settings), timeoutMs);
   if (!(await isNode(inTime(one.client.call('hello'), timeoutMs)))) return one;
   one.close();
@@ -39,7 +48,7 @@ export async function withIoredis(library: Module, url: URL, timeoutMs: number, 
   // Skip ioredis's DNS lookup, because certificates are issued for host names rather than IP addresses.
   const dnsLookup = (name: string, done: (error: null, name: string) => void): void => done(null, name);
   // The ready check queries a random node, which may be down even though it holds none of our keys.
-  const options = { redisOptions, keyPrefix, dnsLookup, enableReadyCheck: false, clusterRetryStrategy: () => null };
+  const options = { redisOptions, keyPrefix, dnsLookup, enableReadyCheck: false, clusterRetryStrategy: retryStrategy };
   return ready(new library.Cluster([{ host, port }], options), timeoutMs);
 }
 
@@ -67,10 +76,11 @@ export async function withNodeRedis(
   address: URL,
   timeoutMs: number,
   tls?: EngineTls,
+  reconnects = false,
 ): Promise<Connected> {
   // node-redis enables TLS according to the URL scheme.
   const url = tls === undefined ? address : new URL(address.href.replace(/^redis:/, 'rediss:'));
-  const socket = { connectTimeout: timeoutMs, reconnectStrategy: false, ...tls };
+  const socket = { connectTimeout: timeoutMs, reconnectStrategy: reconnects && (() => RECONNECT_MS), ...tls };
   const keyPrefix = url.searchParams.get('keyPrefix') || undefined;
   const database = databaseOf(url);
   const client = library.createClient({ url: url.href, socket, database, keyPrefix });

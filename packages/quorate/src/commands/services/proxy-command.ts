@@ -1,0 +1,159 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { type Mesh, type ProxyOptions, services } from '@quorate/services';
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { SettingsError } from '../../config/settings-error.ts';
+import type { ClientTlsFlags } from '../../config/tls-settings.ts';
+import { engineUrlOf, withClusterOptions } from '../engines/engine-or-cluster.ts';
+import { openEngine, withoutSecrets } from '../engines/engine-url.ts';
+import { seconds, wholeNumber } from '../support/arguments.ts';
+import { onStopSignal } from '../support/stop-signals.ts';
+import { withTlsOptions } from '../support/tls-flags.ts';
+import { print, withExamples } from '../support/with-client.ts';
+
+interface Endpoint {
+  readonly host: string;
+  readonly port: number;
+}
+
+interface ProxyFlags extends ClientTlsFlags, Pick<ProxyOptions, 'service' | 'tag' | 'affinityHeader' | 'tenantHeader'> {
+  readonly listen: Endpoint;
+  readonly metricsListen?: Endpoint;
+  readonly tcp: boolean;
+  readonly insecure: boolean;
+  readonly prefix?: string;
+  readonly zone?: string;
+  readonly shardSize?: number;
+  readonly retries?: number;
+  readonly responseTimeout: number;
+  readonly closeTimeout: number;
+}
+
+const REGISTRY_TIMEOUT_MS = 5000;
+const EXIT_MS = 1000;
+const INTERRUPTED = 130;
+
+export function proxyCommand(): Command {
+  const command = new Command('proxy')
+    .description('forward HTTP/1.1, WebSocket or TCP to the healthy instances of registered services')
+    .addOption(
+      new Option('--listen <host:port>', 'address to listen on; port 0 selects a free one')
+        .argParser(endpoint)
+        .default(endpoint('127.0.0.1:8080'), '127.0.0.1:8080'),
+    )
+    .option('--service <name>', 'forward everything to this service; by default the Host header names it')
+    .option('--tcp', 'forward TCP connections instead of HTTP; needs --service', false)
+    .option('--tag <tag>', 'use only instances that have this tag')
+    .option('--zone <zone>', 'prefer instances in this zone')
+    .option('--affinity-header <name>', 'send requests with the same value of this header to the same instance')
+    .option('--tenant-header <name>', 'confine each value of this header to a few instances (shuffle sharding)')
+    .option('--shard-size <count>', 'instances per tenant (default: 2)', wholeNumber(1))
+    .option('--retries <count>', 'retries of an idempotent request (default: 2)', wholeNumber(0))
+    .option('--response-timeout <seconds>', 'time that an instance has for its response headers', seconds, 60)
+    .option('--close-timeout <seconds>', 'time that open connections have at shutdown', seconds, 5)
+    .option('--metrics-listen <host:port>', 'serve Prometheus metrics at /metrics on this address', endpoint)
+    .option('--insecure', 'allow listening on addresses other than loopback; clients are not authenticated', false)
+    .addOption(
+      new Option('--engine <url>', 'URL of the database that has the registry, instead of a cluster').env(
+        'QUORATE_ENGINE',
+      ),
+    )
+    .option('--prefix <text>', 'the schema, database or key prefix that the application uses, if it sets one');
+  withExamples(withTlsOptions(withClusterOptions(command), 'for the registry; for a cluster also '), [
+    'quorate proxy --listen 127.0.0.1:8080 --service orders',
+    'quorate proxy --engine postgres://app@db.example/shop',
+    'quorate proxy --listen 127.0.0.1:6000 --service search --tcp',
+  ]);
+  return command.action(async (flags: ProxyFlags) => {
+    checkFlags(flags);
+    const url = engineUrlOf(command);
+    await run(url, flags).catch((error: unknown) => Promise.reject(explained(error, url)));
+  });
+}
+
+async function run(url: URL, flags: ProxyFlags): Promise<void> {
+  const { prefix, zone, shardSize, retries, service, tag, affinityHeader, tenantHeader } = flags;
+  const engine = await openEngine({
+    url,
+    prefix,
+    timeoutMs: REGISTRY_TIMEOUT_MS,
+    tlsFlags: flags,
+    isLongRunning: true,
+  });
+  try {
+    await using mesh = services(engine.shared, { zone, shardSize, retries });
+    // With --service, starting the proxy already shows whether the registry can be read.
+    if (service === undefined) await mesh.list();
+    const proxy = await mesh.proxy({
+      ...flags.listen,
+      ...{ service, tag, affinityHeader, tenantHeader },
+      protocol: flags.tcp ? 'tcp' : 'http',
+      timeoutMs: flags.responseTimeout * 1000,
+      closeTimeoutMs: flags.closeTimeout * 1000,
+    });
+    using _metrics = flags.metricsListen && (await serveMetrics(mesh, flags.metricsListen));
+    const stopped = stopRequested();
+    const target = service === undefined ? 'the service that the Host header names' : `service ${service}`;
+    print(`forwarding ${flags.tcp ? 'tcp' : 'http'}://${shown(proxy)} to ${target}`);
+    if (service !== undefined && (await mesh.instances(service)).length === 0)
+      process.stderr.write(`quorate: service ${service} has no instances yet\n`);
+    await stopped;
+    print('stopping: waiting for open connections');
+  } finally {
+    void Promise.allSettled([engine.shared.close().finally(() => engine.close())]);
+    // A client may wait forever to disconnect from an unresponsive server.
+    setTimeout(() => process.exit(), EXIT_MS).unref();
+  }
+}
+
+/** Resolves at the first signal. A second one ends the process. */
+function stopRequested(): Promise<void> {
+  let isStopping = false;
+  return new Promise((resolve) =>
+    onStopSignal(['SIGINT', 'SIGTERM'], () => {
+      if (isStopping) process.exit(INTERRUPTED);
+      isStopping = true;
+      resolve();
+    }),
+  );
+}
+
+async function serveMetrics(mesh: Mesh, { host, port }: Endpoint): Promise<Disposable> {
+  const server = createServer(({ url = '' }, response) => {
+    if (url.split('?')[0] !== '/metrics') response.writeHead(404).end('metrics are at /metrics\n');
+    else response.writeHead(200, { 'Content-Type': 'text/plain; version=0.0.4; charset=utf-8' }).end(mesh.metrics());
+  });
+  await once(server.listen(port, host), 'listening');
+  print(`metrics at http://${shown({ host, port: (server.address() as AddressInfo).port })}/metrics`);
+  return { [Symbol.dispose]: () => server.close().closeAllConnections() };
+}
+
+function checkFlags(flags: ProxyFlags): void {
+  const headers = [flags.affinityHeader, flags.tenantHeader].filter((name) => name !== undefined);
+  if (flags.tcp && flags.service === undefined) throw new SettingsError('--tcp needs --service');
+  if (flags.tcp && headers.length > 0) throw new SettingsError('--tcp cannot route by a header');
+  if (headers.length > 1) throw new SettingsError('pass either --affinity-header or --tenant-header, not both');
+  for (const each of [flags.listen, flags.metricsListen]) {
+    if (each === undefined || flags.insecure || /^(localhost|::1|127(\.\d+){3})$/.test(each.host)) continue;
+    throw new SettingsError(
+      `${shown(each)} is not a loopback address, and the proxy does not authenticate its clients: pass --insecure to listen there`,
+    );
+  }
+}
+
+function explained(error: unknown, url: URL): unknown {
+  if (!(error instanceof Error)) return error;
+  error.message = withoutSecrets(error.message, url);
+  const { code, syscall } = error as NodeJS.ErrnoException;
+  if (syscall === 'listen') error.message += ': choose another address with --listen or --metrics-listen';
+  return code === 'invalid-argument' ? new SettingsError(error.message) : error;
+}
+
+function endpoint(text: string): Endpoint {
+  const [, ipv6, name, port] = /^(?:\[([\da-f:.]+)\]|([\w.-]+)):(\d{1,5})$/i.exec(text) ?? [];
+  if (port === undefined || Number(port) > 65_535) throw new InvalidArgumentError('expected host:port.');
+  return { host: (ipv6 ?? name)!, port: Number(port) };
+}
+
+const shown = ({ host, port }: Endpoint): string => `${host.includes(':') ? `[${host}]` : host}:${port}`;
