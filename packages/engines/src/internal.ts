@@ -3,7 +3,9 @@ export { timeOfList } from './features/inspection/options.ts';
 export { listRegistered, pingRegistry, type RegistryEntry } from './features/registry/listing.ts';
 export { sleep, sleepUnlessAborted, withTimeout } from './runtime/async/time.ts';
 export type { Context } from './runtime/context.ts';
-export { invalid, shown } from './runtime/errors/engine-error.ts';
+export { invalid, messageOf, shown } from './runtime/errors/engine-error.ts';
+export { withTimeouts } from './runtime/intercept.ts';
+export { processEnv } from './runtime/process/process-env.ts';
 export { randomId } from './runtime/random-id.ts';
 export {
   checkAbove,
@@ -13,3 +15,4 @@ export {
   checkName,
   type Names,
 } from './runtime/validation/arguments.ts';
+export { Warnings } from './runtime/warnings.ts';

@@ -1,0 +1,112 @@
+import type { IncomingMessage } from 'node:http';
+import type { Duplex } from 'node:stream';
+import type { EngineEnv, WarningOptions } from '@quorate/engines';
+import { checkKnown, invalid, messageOf, type Names, processEnv, shown, Warnings } from '@quorate/engines/internal';
+import { metric, type Sample } from '../metrics.ts';
+import type { CellStore } from '../ownership/cell-store.ts';
+import { NO_TENANT, problem, refusalResponse, TENANT_HEADER } from '../protocol.ts';
+import { respondOnSocket } from '../respond.ts';
+import { checked, checkTenant, percentDecoded, type TenantFinder, type TenantSource, tenantFinder } from '../tenant.ts';
+import { Gatekeeper } from './gatekeeper.ts';
+import { type Admit, type CellMiddleware, cellMiddleware, viewOfNodeRequest } from './middleware.ts';
+
+/** Options of {@link cell}. */
+export interface CellOptions extends WarningOptions {
+  /**
+   * Where to find a request's tenant. A function receives the request of Express or Fastify, or the context of Hono.
+   * Default: the header `quorate-tenant`, which the cell router sets.
+   */
+  // biome-ignore lint/suspicious/noExplicitAny: none of the three frameworks is imported
+  readonly tenant?: TenantSource<any> | undefined;
+  /** The clock and timers, for simulations. */
+  readonly env?: EngineEnv | undefined;
+}
+
+const OPTIONS: Names<CellOptions> = { tenant: true, env: true, logger: true, onWarning: true };
+const UNCHECKED = problem(503, 'The cell cannot check whether it owns the tenant.');
+
+/** The part of an application process that refuses the tenants of other cells. Create it with {@link cell}. */
+export class Cell<Tx> {
+  /** Refuses requests for tenants that this cell does not serve, and requests without a tenant, before they are handled. */
+  readonly middleware: CellMiddleware;
+  readonly #gatekeeper: Gatekeeper<Tx>;
+  readonly #admit: Admit;
+
+  /** @internal */
+  constructor(gatekeeper: Gatekeeper<Tx>, findTenant: TenantFinder<unknown>, warnings: Warnings) {
+    this.#gatekeeper = gatekeeper;
+    this.#admit = async (view) => {
+      try {
+        const tenant = await findTenant(view);
+        if (tenant === undefined) return NO_TENANT;
+        const refusal = await gatekeeper.admit(tenant);
+        return refusal === undefined ? tenant : refusalResponse(refusal);
+      } catch (error) {
+        warnings.once('QUORATE_CELLS', `cannot check whether this cell owns a tenant: ${messageOf(error)}`);
+        return UNCHECKED;
+      }
+    };
+    this.middleware = cellMiddleware(gatekeeper, this.#admit);
+  }
+
+  /** The tenant of the request that is being handled, or undefined outside a request. It is not authenticated. */
+  get tenant(): string | undefined {
+    return this.#gatekeeper.tenant;
+  }
+
+  /**
+   * Keeps the tenant in this cell until the transaction ends. Call it first in every transaction that writes a tenant's
+   * data, in requests and in background jobs. Rejects with a `WrongCellError` if this cell does not serve the tenant.
+   *
+   * If the first guard of a request rejects, the router replays the request, so cause no other side effect before it.
+   *
+   * @param tenant Default: the tenant of the current request.
+   * @example
+   * await client.query('begin');
+   * await local.guard(client, job.tenant);
+   */
+  async guard(tx: Tx, tenant: string | undefined = this.tenant): Promise<void> {
+    if (tenant === undefined)
+      throw invalid('guard() needs a tenant outside a request that the middleware has admitted');
+    await this.#gatekeeper.guard(tx, checkTenant(tenant));
+  }
+
+  /** Returns whether this cell serves the tenant. The answer may be outdated at once: only `guard` prevents a move. */
+  async owns(tenant: string): Promise<boolean> {
+    return (await this.#gatekeeper.admit(checkTenant(tenant))) === undefined;
+  }
+
+  /**
+   * Checks a WebSocket or other upgrade request, which bypasses middleware. Resolves with its tenant, or refuses the
+   * request and resolves with undefined.
+   */
+  async admitUpgrade(request: IncomingMessage, socket: Duplex): Promise<string | undefined> {
+    // Node.js removes its own listener before it emits `upgrade`, and the client may disconnect during the check.
+    socket.on('error', () => {});
+    const admitted = await this.#admit(viewOfNodeRequest(request, request));
+    return typeof admitted === 'string' ? admitted : void respondOnSocket(socket, admitted);
+  }
+
+  /** Returns the metrics of this process, in Prometheus's text format. */
+  metrics(): string {
+    const samples = Object.entries(this.#gatekeeper.refusals).map(([reason, count]): Sample => [{ reason }, count]);
+    return metric('quorate_cell_refusals_total', 'counter', 'Requests and transactions refused, by reason.', samples);
+  }
+}
+
+/**
+ * Makes this process part of the cell whose database is behind `store`. It never contacts the control plane.
+ *
+ * @example
+ * const local = cell(postgresCellStore(pool));
+ * app.use(local.middleware);
+ */
+export function cell<Tx>(store: CellStore<Tx>, options: CellOptions = {}): Cell<Tx> {
+  checkKnown('cell', options, OPTIONS);
+  if (typeof store?.readLocked !== 'function')
+    throw invalid(`cell() needs a store such as postgresCellStore(pool), not ${shown(store)}`);
+  const { tenant, env = processEnv() } = options;
+  const findTenant =
+    tenant === undefined ? checked((view) => percentDecoded(view.header(TENANT_HEADER))) : tenantFinder(tenant);
+  return new Cell(new Gatekeeper(store, env), findTenant, new Warnings(options));
+}

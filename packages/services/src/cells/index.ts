@@ -1,0 +1,15 @@
+export { type Cell, type CellOptions, cell } from './cell/cell.ts';
+export type { CellMiddleware } from './cell/middleware.ts';
+export { WrongCellError } from './cell/wrong-cell-error.ts';
+export { type CellControl, type CellInitOptions, cellControl } from './control/cell-control.ts';
+export type { CellDeclaration, DeclaredCell } from './control/layout.ts';
+export { type CellMove, type CellSetStatus, type CellStatus, listCells } from './control/status.ts';
+export type { CellHooks, CopyContext, HookContext } from './mover/hooks.ts';
+export type { CellControlOptions, MoveOptions } from './mover/options.ts';
+export { CellMoveError, type CellMoveResult, type MoveFailure, type MoveProgress } from './mover/results.ts';
+export type { CellStore, OwnershipRow } from './ownership/cell-store.ts';
+export { type MemoryCellStore, type MemoryCellTransaction, memoryCellStore } from './ownership/memory.ts';
+export { mysqlCellStore } from './ownership/mysql.ts';
+export { postgresCellStore } from './ownership/postgres.ts';
+export type { SqlCellStoreOptions } from './ownership/sql.ts';
+export type { TenantSource } from './tenant.ts';
