@@ -12,4 +12,5 @@ export { type MemoryCellStore, type MemoryCellTransaction, memoryCellStore } fro
 export { mysqlCellStore } from './ownership/mysql.ts';
 export { postgresCellStore } from './ownership/postgres.ts';
 export type { SqlCellStoreOptions } from './ownership/sql.ts';
+export { type CellRouterOptions, cellRouter, type TenantRouter } from './router/router.ts';
 export type { TenantSource } from './tenant.ts';
