@@ -139,6 +139,11 @@ export const IN_ONE_FILE = {
 /** Permitted uses of globals in pure packages, with the reason. An entry that is no longer needed is an error. */
 export const NAMED_EXCEPTIONS = [
   {
+    path: 'packages/cluster/src/kv/encoding/v8-deserializer.ts',
+    names: ['Date'],
+    reason: 'restores a stored date, and never reads the clock',
+  },
+  {
     path: 'packages/patterns/src/resilience/http-failure.ts',
     names: ['Date'],
     reason: 'parses the date in a header; the current time is passed in',

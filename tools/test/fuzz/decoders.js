@@ -1,6 +1,7 @@
 /** All decoders of untrusted input from a network, a file or a URL. Add a new decoder to the list for its area. */
 import { DATA } from './data-decoders.js';
 import { ETCD } from './etcd-decoders.js';
+import { KV } from './kv-decoders.js';
 import { NATIVE } from './native-decoders.js';
 import { TEXTS } from './text-decoders.js';
 
@@ -13,4 +14,4 @@ import { TEXTS } from './text-decoders.js';
  */
 
 /** @type {Readonly<Record<string, Decoder>>} */
-export const DECODERS = { ...NATIVE, ...DATA, ...ETCD, ...TEXTS };
+export const DECODERS = { ...NATIVE, ...DATA, ...ETCD, ...KV, ...TEXTS };
