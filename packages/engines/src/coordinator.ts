@@ -23,6 +23,7 @@ import { OpenWork } from './features/once/open-work.ts';
 import { RequestKeys } from './features/once/request-keys.ts';
 import { retentionFor } from './features/once/retention.ts';
 import { Outbox } from './features/outbox/outbox.ts';
+import type { QueueOptions } from './features/queue/options.ts';
 import { Queue } from './features/queue/queue.ts';
 import { Workers } from './features/queue/worker.ts';
 import type { RateLimiterOptions } from './features/rate-limit/options.ts';
@@ -38,7 +39,7 @@ import { type Engine, withCurrentNames, withFormerNames } from './ports/deprecat
 import type { OutboxStatus } from './ports/outbox-store.ts';
 import { type EngineEnv, withTimeout } from './runtime/async/time.ts';
 import { Context } from './runtime/context.ts';
-import { EngineError, invalid } from './runtime/errors/engine-error.ts';
+import { EngineError } from './runtime/errors/engine-error.ts';
 import type { CoordinatorOptions } from './runtime/options.ts';
 import { quietWhenClosed } from './runtime/shutdown.ts';
 import { checkFrom, checkKnown, checkName, type Names, warnOfIgnored } from './runtime/validation/arguments.ts';
@@ -342,17 +343,16 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   /**
-   * Returns a job queue. `D` is the type of the payloads, and `R` that of the results. Throws `unsupported` unless the
-   * backend is PostgreSQL or memory.
+   * Returns a job queue. `D` is the type of the payloads, and `R` that of the results. With a `schema`, the type of
+   * the payloads is inferred. Throws `unsupported` on etcd, Consul and ZooKeeper.
    *
    * @example
    * const emails = shared.queue<{ to: string }>('emails');
    * await emails.add({ to: 'ann@example.com' });
    * emails.work((job) => send(job.data));
    */
-  queue<D = unknown, R = unknown>(name: string, ...none: []): Queue<D, R, Tx> {
-    if (none.length > 0) throw invalid('queue() takes only a name: pass options to add() or work()');
-    return new Queue(this.#context, name);
+  queue<D = unknown, R = unknown, In = D>(name: string, options?: QueueOptions<In, D>): Queue<D, R, Tx, Tx, In> {
+    return new Queue(this.#context, name, options);
   }
 
   /** Lists the queues that contain jobs or are paused, sorted by name, with the number of jobs in each state. */

@@ -49,11 +49,15 @@ export type {
   RelayOptions,
   TxOf,
 } from './features/outbox/outbox.ts';
-export type { QueueHandler, QueueJob, QueueJobInfo } from './features/queue/job.ts';
+export type { QueueSchema, QueueSchemaIssue, QueueSchemaResult } from './features/queue/schema.ts';
+export type { QueueBatchHandler, QueueBatchJob, QueueHandler, QueueJob, QueueJobInfo } from './features/queue/job.ts';
 export type {
   QueueAddManyOptions,
   QueueAddOptions,
+  QueueBatchOptions,
+  QueueBulkOptions,
   QueueCountOptions,
+  QueueOptions,
   QueueEntry,
   QueueJobOptions,
   QueueListOptions,

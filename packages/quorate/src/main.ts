@@ -76,7 +76,7 @@ export const GROUPS: readonly Group[] = [
   },
   {
     heading: 'Locks, jobs and workflows in your database:',
-    names: ['locks', 'jobs', 'outbox', 'sagas', 'idempotency'],
+    names: ['locks', 'jobs', 'queues', 'outbox', 'sagas', 'idempotency'],
     load: async () => (await import('./commands/engines/engines.ts')).engineCommands(),
   },
   {

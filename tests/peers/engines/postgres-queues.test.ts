@@ -1,34 +1,23 @@
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { fileURLToPath } from 'node:url';
-import { postgres } from '@quorate/engines/postgres';
+import { setTimeout } from 'node:timers/promises';
+import type { OutboxEngine, QueueStore } from '@quorate/engines';
+import { type PostgresClient, postgres } from '@quorate/engines/postgres';
 import pg from 'pg';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import postgresJs from 'postgres';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { quorate } from '../../chaos/quorate-command.ts';
+import { surviveOnPostgres } from './postgres-queue-survival.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 
 const programs = postgresPrograms();
 if (programs === undefined) console.log('skipped: PostgreSQL is not installed (Debian: postgresql)');
 
 const WAIT = { timeout: 40_000, interval: 20 };
-const JOBS = 300;
-const KEYS = 10;
-
-/** Records each job in the transaction that completes it. With `HANGS`, it stops inside the transactions of some. */
-const PROGRAM = `
-  import pg from 'pg';
-  import { postgres } from '@quorate/engines/postgres';
-
-  const handler = ({ key, data, transaction }) =>
-    transaction(async (tx) => {
-      await tx.query('insert into effects (key, data) values ($1, $2)', [key, data]);
-      if (process.env.HANGS && data >= 50) await new Promise(() => console.log('hanging'));
-    });
-  postgres(new pg.Pool()).queue('effects').work(handler, { ttlMs: 1000, pollMs: 100, concurrentMax: 4 });`;
 
 describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
   let server: PostgresServer;
   let pool: pg.Pool;
-  const connect = (): pg.Pool => new pg.Pool({ host: server.host, port: server.port, user: 'postgres' });
+  const address = () => ({ host: server.host, port: server.port, user: 'postgres' });
+  const connect = (options?: pg.PoolConfig): pg.Pool => new pg.Pool({ ...address(), ...options }).on('error', () => {});
   beforeAll(async () => {
     server = await PostgresServer.start(programs!);
     pool = connect();
@@ -55,18 +44,6 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
     return tx;
   }
 
-  function startWorker(more: object = {}): ChildProcess {
-    const env = { ...process.env, PGHOST: server.host, PGPORT: String(server.port), PGUSER: 'postgres', ...more };
-    const cwd = fileURLToPath(new URL('.', import.meta.url));
-    const child = spawn(process.execPath, ['--input-type=module', '-e', PROGRAM], {
-      cwd,
-      env,
-      stdio: ['ignore', 'pipe', 'inherit'],
-    });
-    onTestFinished(() => void child.kill('SIGKILL'));
-    return child;
-  }
-
   test('a sample of stored jobs runs in order', async () => {
     await pool.query(`
       insert into quorate_queue_job (id, queue, state, due_at, priority, key, key_limit, size, data, options) values
@@ -79,23 +56,6 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
     queue.work(({ data }) => void ran.push(data));
     await expect.poll(() => queue.counts(), WAIT).toMatchObject({ completed: 2, delayed: 1 });
     expect(ran).toEqual([1, 2]);
-  });
-
-  test('jobs take effect exactly once and in order although a worker is killed', { timeout: 90_000 }, async () => {
-    await pool.query('create table effects (seq serial, key text, data int)');
-    const queue = open('effects');
-    const all = Array.from({ length: JOBS }, (_, data) => data);
-    await queue.addMany(all.map((data) => ({ data, key: `k${data % KEYS}` })));
-    const victim = startWorker({ HANGS: '1' });
-    await once(victim.stdout!, 'data');
-    for (const _ of [1, 2]) startWorker();
-    victim.kill('SIGKILL');
-    await expect.poll(async () => (await queue.counts()).completed, WAIT).toBe(JOBS);
-    const { rows } = await pool.query(
-      'select array_agg(data order by seq) as data from effects group by key order by key',
-    );
-    expect(rows).toEqual(all.slice(0, KEYS).map((key) => ({ data: all.filter((data) => data % KEYS === key) })));
-    expect((await pool.query('select from quorate_queue_job where crashes > 0')).rowCount).toBeGreaterThan(0);
   });
 
   test('an idle worker is woken by a notification', async () => {
@@ -149,4 +109,127 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
     expect(errors).toMatchObject([{ code: 'lease-lost' }]);
     expect((await pool.query('table fenced')).rows).toEqual([{ attempt: 2 }]);
   });
+
+  test('a job is added exactly if the transaction commits, even if the connection is lost right then', async () => {
+    const queue = open('atomic');
+    for (const data of [1, 2]) {
+      const tx = await pool.connect();
+      await tx.query('begin');
+      await queue.add(data, { tx });
+      if (data === 2) await tx.query('commit');
+      tx.release(true);
+    }
+    expect((await queue.list('waiting')).jobs).toMatchObject([{ data: 2 }]);
+  });
+
+  test('a finished or failed transaction, or something else in its place, is refused', async () => {
+    const queue = open('refused');
+    const sql = postgresJs(address());
+    onTestFinished(() => sql.end());
+    const [committed] = await sql.begin(async (tx) => [() => tx]);
+    const [rolledBack, failed] = [await begin(), await begin()];
+    await rolledBack.query('rollback');
+    await failed.query('select 1 / 0').catch(() => {});
+    for (const [name, tx] of Object.entries({ committed: committed!(), rolledBack, pool, null: null, object: {} }))
+      await expect(queue.add(1, { tx: tx as never }), name).rejects.toMatchObject({ code: 'invalid-argument' });
+    await expect(queue.add(1, { tx: failed })).rejects.toThrow('transaction is aborted');
+    expect((await queue.counts()).waiting).toBe(0);
+  });
+
+  test('a claim keeps to its limit when the planner expects a single row', async () => {
+    const shared = postgres(pool, { schema: 'planner' });
+    await shared.prepare();
+    await shared.queue('q').add(0);
+    await pool.query('analyze planner.quorate_queue_job');
+    await shared.queue('q').addMany(Array(200).fill({ data: 1 }));
+    const claim = { claimId: 'a'.repeat(24), isRepeat: false, limit: 3, ttlMs: 1000, acceptsSuspect: true };
+    await shared.backend.queues!.exchange('q', [], claim);
+    expect(await shared.queue('q').counts()).toMatchObject({ running: 3 });
+    await shared.close();
+  });
+
+  test('transactional handlers leave a connection for the renewal of their claims', async () => {
+    const queue = open('crowded', connect({ max: 3 }));
+    const ids = await queue.addMany(Array(4).fill({ data: 1 }));
+    const renewed = "select from quorate_queue_job where queue = 'crowded' and due_at > started_at + interval '4 s'";
+    const allRenewed = expect.poll(async () => (await pool.query(renewed)).rowCount, WAIT).toBe(4);
+    const proceed = Promise.resolve(allRenewed);
+    queue.work(({ transaction }) => transaction(() => proceed), { ttlMs: 3000 });
+    await proceed;
+    for (const id of ids) await queue.result(id);
+  });
+
+  test('a worker that stalls just before its commit does not keep the job locked', async () => {
+    await pool.query('create table stalled (attempt int)');
+    const shared = postgres(pool, { onWarning() {} });
+    onTestFinished(() => shared.close({ timeoutMs: 0 }));
+    const queue = shared.queue('stalled');
+    const id = await queue.add(1);
+    const store = shared.backend.queues as Required<QueueStore<PostgresClient>>;
+    const complete = store.completeWithin.bind(store);
+    vi.spyOn(store, 'completeWithin').mockImplementationOnce(async (...request) => {
+      const isCompleted = await complete(...request);
+      await queue.result(id);
+      return isCompleted;
+    });
+    queue.work(({ attempt, transaction }) => transaction(async (tx) => void (await tx.query('insert into stalled values ($1)', [attempt]))), { ttlMs: 1000, runMaxMs: 1500, retryDelayMs: () => 0 });
+    await queue.result(id);
+    expect((await pool.query('table stalled')).rows).toEqual([{ attempt: expect.toSatisfy((n: number) => n > 1) }]);
+  });
+
+  test('a message wakes the relay of another instance, also after its connection was lost', async () => {
+    const relayPool = connect({ application_name: 'relay' });
+    const [relaying, sending, stop] = [postgres(relayPool, { onWarning() {} }), postgres(pool), new AbortController()];
+    onTestFinished(async () => {
+      stop.abort();
+      await Promise.all([relaying.close(), sending.close()]);
+      await relayPool.end();
+    });
+    // The stream is read directly, because a relay would also find the message by polling.
+    const { outboxes } = relaying.backend as OutboxEngine<PostgresClient>;
+    const wakeups = outboxes!.wakeups!('mail', stop.signal)[Symbol.asyncIterator]();
+    for (const body of [1, 2]) {
+      // Each registration yields once.
+      await wakeups.next();
+      const woken = wakeups.next();
+      const tx = await begin();
+      await sending.outbox('mail').send(tx, { key: 'k', body });
+      await tx.query('commit');
+      expect(await Promise.race([woken, setTimeout(20_000, 'late', { ref: false })])).toMatchObject({ done: false });
+      // Drops the remaining notifications of this message.
+      sending.backend.disconnect!();
+      await pool.query("select pg_terminate_backend(pid) from pg_stat_activity where application_name = 'relay'");
+    }
+  });
+
+  test('quorate queues lists, shows, retries, cancels, purges and pauses', async () => {
+    const shared = postgres(pool, { schema: 'cli', onWarning() {} });
+    await shared.prepare();
+    const queue = shared.queue('emails');
+    const [dead] = await queue.addMany(Array(3).fill({ data: 'secret', attemptsMax: 1 }));
+    const delayed = await queue.add('later', { delayMs: 3_600_000 });
+    const worker = queue.work(() => Promise.reject(new Error('bounced\u001b[2J')));
+    await expect.poll(() => queue.counts(), WAIT).toMatchObject({ dead: 3 });
+    await worker.stop();
+    const engine = `postgres://postgres@${server.host}:${server.port}/postgres`;
+    const run = (line: string) => quorate(['queues', ...line.split(' ').filter(Boolean), '--engine', engine, '--prefix', 'cli']);
+
+    expect((await run('')).out).toMatch(/^NAME +WAITING.*\nemails +0 +1 +0 +0 +3 +0 +no\n$/);
+    const page = await run('emails --state dead --limit 2 --json');
+    expect(page.out.trimEnd().split('\n').map((line) => JSON.parse(line).state)).toEqual(['dead', 'dead']);
+    expect([page.out.includes('secret'), page.err]).toEqual([false, expect.stringContaining('--limit')]);
+    expect((await run(`show emails ${dead}`)).out).toMatch(/^data +"secret"\n.*^error +bounced\\u001b/ms);
+    expect(await run(`retry emails ${delayed}`)).toMatchObject({ status: 1, err: expect.stringContaining('is delayed') });
+    for (const line of ['cancel emails --all', 'purge emails waiting', 'retry emails --all --limit 1'])
+      expect(await run(line), line).toMatchObject({ status: 2 });
+    for (const line of [`retry emails ${dead}`, `cancel emails ${delayed}`, 'purge emails cancelled', 'pause emails'])
+      expect(await run(line), line).toMatchObject({ status: 0 });
+    expect(JSON.parse((await run('retry emails --all --json')).out)).toEqual({ action: 'retry', name: 'emails', count: 2 });
+    expect(await queue.counts()).toMatchObject({ waiting: 3, delayed: 0, dead: 0, cancelled: 0, isPaused: true });
+    expect((await run('resume emails')).out).toBe('queue emails: resumed\n');
+    await shared.close();
+  });
+
+  test('jobs survive killed and stopped workers and a crash of the database', () =>
+    surviveOnPostgres(server, { jobs: 600, keys: 19, isTransactional: (number) => number % 2 === 0 }));
 });

@@ -1,5 +1,6 @@
 import type { Coordinator } from '../coordinator.ts';
 import type { OnceOptions } from '../features/once/once.ts';
+import type { QueueOptions } from '../features/queue/options.ts';
 import type { Queue } from '../features/queue/queue.ts';
 import type { SagaOptions, Sagas } from '../features/saga/sagas.ts';
 import type { Step } from '../features/saga/steps.ts';
@@ -12,7 +13,7 @@ export interface TypedCoordinator<Tx, Own extends Tx> extends Coordinator<Tx> {
   /** See {@link Coordinator.once}. */
   once<T>(key: string, fn: (tx: Own) => T | Promise<T>, options?: OnceOptions<Tx>): Promise<T>;
   /** See {@link Coordinator.queue}. */
-  queue<D = unknown, R = unknown>(name: string): Queue<D, R, Tx, Own>;
+  queue<D = unknown, R = unknown, In = D>(name: string, options?: QueueOptions<In, D>): Queue<D, R, Tx, Own, In>;
   /** See {@link Coordinator.sagas}. */
   sagas<I = unknown, R = unknown>(
     name: string,

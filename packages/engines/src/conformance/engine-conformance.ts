@@ -5,6 +5,7 @@ import { listCases } from './lists.ts';
 import { lockCases } from './locks.ts';
 import { onceCases } from './once.ts';
 import { outboxCases } from './outboxes.ts';
+import { queueFailureCases } from './queue-failures.ts';
 import { queueStoreCases } from './queue-store.ts';
 import { queueCases } from './queues.ts';
 import { registryCases } from './registry.ts';
@@ -31,5 +32,6 @@ export const engineConformance: readonly EngineCase[] = [
   ...jobCases,
   ...listCases,
   ...queueStoreCases,
+  ...queueFailureCases,
   ...queueCases,
 ];

@@ -19,6 +19,18 @@ export const queueCases: readonly EngineCase[] = [
     expectEqual(done, { a: '1234', b: '1234', c: '1234' }, 'the order of each key');
   }),
 
+  queueCase('a batch has one job per ordered key, and each job has its own outcome', async ({ queue, until }) => {
+    const [, , , bad] = await queue.addMany(['a1', 'a2', 'b1', 'c1'].map((data) => ({ data, key: data[0] })));
+    const batches: string[][] = [];
+    queue.workBatches((jobs) => {
+      batches.push(jobs.map(({ key }) => key!));
+      for (const job of jobs) if (job.data === 'c1') job.fail(Object.assign(new Error('no'), { retryable: false }));
+    }, QUICK);
+    await until('the good jobs', async () => (await queue.counts()).completed === 3);
+    await until('the dead letter', async () => (await queue.get(bad!))?.state === 'dead');
+    for (const keys of batches) expectEqual(keys, [...new Set(keys)], 'the keys of a batch');
+  }),
+
   queueCase('an add whose response is lost adds its job once', async ({ queue, client }) => {
     await queue.counts();
     client.link.set('swallow');

@@ -91,6 +91,8 @@ export interface OutboxStore<Tx> {
   list?(): Promise<readonly OutboxStatus[]>;
   /** Unblocks a key. Its dead letters are requeued in order, or deleted if `drops` is set. Returns their number. */
   unpark(outbox: string, key: string, drops: boolean): Promise<number>;
+  /** Yields when messages may have been committed, until `signal` aborts. These are hints, and the relay also polls. */
+  wakeups?(outbox: string, signal: AbortSignal): AsyncIterable<void>;
 }
 
 /** A backend that may support the transactional outbox. */

@@ -168,8 +168,13 @@ export interface QueueStore<Tx = never> {
   exchange(queue: string, settlements: readonly QueueSettlement[], claim?: QueueClaimRequest): Promise<QueueExchange>;
   /** Makes claims expire `ttlMs` from now. A claim stays valid after its deadline, until `maintain` ends it. */
   extend(queue: string, claims: readonly QueueClaim[], ttlMs: number): Promise<QueueExtension>;
-  /** Completes a job if `tx` commits. Returns false if the claim has ended. For backends with transactions. */
-  completeWithin?(tx: Tx, queue: string, claim: QueueClaim, result: string | undefined): Promise<boolean>;
+  /**
+   * Completes a job if `tx` commits. Returns false if the claim has ended. For backends with transactions.
+   *
+   * @param idleMaxMs Set if the commit follows immediately. The store should have the server end `tx` if it is idle for
+   * longer, because a worker that stalls now keeps the job locked.
+   */
+  completeWithin?(tx: Tx, queue: string, claim: QueueClaim, result: string | undefined, idleMaxMs?: number): Promise<boolean>;
   /**
    * Does a bounded amount of the work that has become due. It promotes delayed jobs, assigns free key slots, deletes
    * old finished jobs, and ends expired claims like a `release`, except that they count as an attempt and a crash.

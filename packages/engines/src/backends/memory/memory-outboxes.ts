@@ -8,6 +8,7 @@ import type {
   OutboxStore,
 } from '../../ports/outbox-store.ts';
 import { countFitting, cutAt } from '../../ports/outbox-store.ts';
+import { Notifier } from '../../runtime/async/notifier.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { MemoryLeases } from './memory-leases.ts';
 
@@ -17,6 +18,7 @@ export class MemoryOutboxes implements OutboxStore<never> {
   readonly #outboxes = new Map<string, Outbox<OutboxMessage>>();
   /** Dead letters by id, without the messages that they block. */
   readonly #aside = new Map<string, AsideMessage>();
+  readonly #notifier = new Notifier();
 
   constructor(leases: MemoryLeases) {
     this.#leases = leases;
@@ -24,6 +26,7 @@ export class MemoryOutboxes implements OutboxStore<never> {
 
   async append(_tx: never, outbox: string, messages: readonly OutboxMessage[]): Promise<void> {
     const stored = this.#outbox(outbox);
+    this.#notifier.notify(outbox);
     for (const message of messages)
       if (stored.append(message.key, message) === undefined)
         throw new EngineError(
@@ -96,7 +99,12 @@ export class MemoryOutboxes implements OutboxStore<never> {
     if (drops)
       for (const { position, message } of stored.after(0, stored.size).slice(-count))
         if (ids.has(message.id)) stored.remove(position);
+    this.#notifier.notify(outbox);
     return ids.size;
+  }
+
+  wakeups(outbox: string, signal: AbortSignal): AsyncIterable<void> {
+    return this.#notifier.listen(outbox, signal);
   }
 
   #outbox(name: string): Outbox<OutboxMessage> {

@@ -20,6 +20,10 @@ import type { QueryWithin } from './driver/in-transaction.ts';
 import { isUntranslatable } from './errors.ts';
 import { MICROSECONDS } from './expressions.ts';
 import type { Tables } from './schema.ts';
+import type { Wakeups } from './wakeups.ts';
+
+/** A queue with this name shares the topic, which only causes needless wake-ups. */
+const topicOf = (outbox: string): string => `outbox/${outbox}`;
 
 const messageOf = (row: Row): OutboxMessage => ({
   id: row['id'] as string,
@@ -39,6 +43,7 @@ function expectTurn(row: Row | undefined, outbox: string, under: Fence): asserts
 export class PostgresOutboxes implements OutboxStore<PostgresClient> {
   readonly #query: Query;
   readonly #within: QueryWithin;
+  readonly #wakeups: Wakeups;
   readonly #append: string;
   readonly #appendOne: string;
   readonly #number: string;
@@ -49,7 +54,8 @@ export class PostgresOutboxes implements OutboxStore<PostgresClient> {
   readonly #unpark: string;
   readonly #list: string;
 
-  constructor(query: Query, within: QueryWithin, { outbox, number, lease, lockTimeout }: Tables) {
+  constructor(query: Query, within: QueryWithin, { outbox, number, lease, lockTimeout }: Tables, wakeups: Wakeups) {
+    this.#wakeups = wakeups;
     this.#query = query;
     this.#within = within;
     const sequence = `'${number.replaceAll("'", "''")}'`;
@@ -122,6 +128,15 @@ select count(*)::int as count from aside`;
   }
 
   async append(tx: PostgresClient, outbox: string, messages: readonly OutboxMessage[]): Promise<void> {
+    await this.#insert(tx, outbox, messages);
+    this.#wakeups.notifyAfterTransaction(topicOf(outbox));
+  }
+
+  wakeups(outbox: string, signal: AbortSignal): AsyncIterable<void> {
+    return this.#wakeups.listen(topicOf(outbox), signal);
+  }
+
+  async #insert(tx: PostgresClient, outbox: string, messages: readonly OutboxMessage[]): Promise<void> {
     if (messages.length === 1) {
       const [{ id, key, body }] = messages as [OutboxMessage];
       return void (await this.#within(tx)(this.#appendOne, [outbox, id, key, body]));
@@ -210,6 +225,8 @@ select count(*)::int as count from aside`;
 
   async unpark(outbox: string, key: string, drops: boolean): Promise<number> {
     const [row] = await this.#query(this.#unpark, [outbox, key, drops]);
-    return Number(row?.['count'] ?? 0);
+    const count = Number(row?.['count'] ?? 0);
+    if (count > 0) this.#wakeups.notify(topicOf(outbox));
+    return count;
   }
 }

@@ -41,6 +41,7 @@ import { PostgresQueues } from './queues/queues.ts';
 import { expiryTableCheck, PostgresRecords } from './records.ts';
 import { tablesIn } from './schema.ts';
 import { PostgresTransactions } from './transactions.ts';
+import { Wakeups } from './wakeups.ts';
 
 const OPTIONS: Names<PostgresOptions> = { schema: true, prepares: true, subscriber: true, ...BACKEND_OPTIONS };
 
@@ -84,7 +85,7 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
   readonly outboxes: OutboxStore<PostgresClient>;
   readonly queues: QueueStore<PostgresClient>;
   readonly migration: string;
-  readonly #queues: PostgresQueues;
+  readonly #wakeups: Wakeups;
   readonly #query: Query;
   readonly #connection: LeaseConnection<PostgresClient>;
   readonly #prepare: () => Promise<void>;
@@ -128,12 +129,14 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
       limits.pool,
     );
     this.transactions = new PostgresTransactions({ env, warnings, client, recordTable: tables.record, recordsIn });
-    // These statements are never prepared, because the table can grow from empty to millions between two analyses.
-    this.outboxes = new PostgresOutboxes(queryOf(client, 'client', { warnings, route }), within, tables);
     const listener = (): Listener | undefined =>
       subscriber === undefined ? usablePoolListener(env, client, connection) : listenerOn(subscriber, env, warnings);
-    this.#queues = new PostgresQueues({ env, warnings, client, connection, tables, listener });
-    this.queues = this.#queues;
+    const unprepared = queryOf(client, 'client', { warnings });
+    const wakeups = new Wakeups({ env, query: unprepared, tables, isPool: isPool(client), connection, listener });
+    this.#wakeups = wakeups;
+    // These statements are never prepared, because the table can grow from empty to millions between two analyses.
+    this.outboxes = new PostgresOutboxes(queryOf(client, 'client', { warnings, route }), within, tables, wakeups);
+    this.queues = new PostgresQueues({ warnings, client, connection, tables, wakeups });
     this.joined = {
       guard: (tx, name, token) => this.leases.guard(tx, { name, token }),
       records: recordsIn,
@@ -153,7 +156,7 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
 
   /** Returns the connection that is reserved for lease renewals to the pool. */
   disconnect(): void {
-    this.#queues.disconnect();
+    this.#wakeups.disconnect();
     this.#connection.disconnect();
   }
 }

@@ -59,7 +59,7 @@ export interface RelayOptions {
   readonly whenPoisoned?: 'hold-key' | 'skip';
   /** Stops the relay after the deliveries in flight have finished. */
   readonly signal?: AbortSignal | undefined;
-  /** Polling interval of an empty outbox, in milliseconds. Default 500. */
+  /** How often an idle relay looks for messages that it was not notified of, in milliseconds. Default 500. */
   readonly pollMs?: number;
   /** How long other instances wait before taking over from a crashed relay, in milliseconds. Default 10,000. */
   readonly ttlMs?: number;

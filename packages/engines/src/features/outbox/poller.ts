@@ -1,4 +1,6 @@
 import { Instant } from '@quorate/patterns/base';
+import type { OutboxStore } from '../../ports/outbox-store.ts';
+import { followWakeups } from '../../runtime/async/wakeups.ts';
 import type { Context } from '../../runtime/context.ts';
 import { NewMessages } from './relay-config.ts';
 
@@ -8,6 +10,7 @@ export const POLL_MIN_MS = 20;
 interface PollerConfig {
   readonly context: Context<unknown>;
   readonly name: string;
+  readonly store: Pick<OutboxStore<unknown>, 'wakeups'>;
   readonly pollMs: number;
 }
 
@@ -16,20 +19,20 @@ export class Poller {
   readonly #config: PollerConfig;
   readonly #poll: () => void;
   #delayMs = POLL_MIN_MS;
-  #timer: Disposable | undefined;
+  /** Undefined while the relay is reading or has enough to do. */
+  #next: { readonly at: Instant; readonly timer: Disposable } | undefined;
 
   constructor(config: PollerConfig, poll: () => void) {
     this.#config = config;
     this.#poll = poll;
   }
 
-  /** Polls early whenever this process sends a message, until `signal` aborts. */
+  /** Polls early whenever the store wakes the relay or this process sends a message, until `signal` aborts. */
   async listen(signal: AbortSignal): Promise<void> {
-    const { context, name } = this.#config;
-    for await (const _ of context.state(NewMessages).listen(name, signal)) {
-      this.reset();
-      if (this.#timer !== undefined) this.schedule();
-    }
+    const { context, name, store, pollMs } = this.#config;
+    const open = (): AsyncIterable<void> | undefined => store.wakeups?.(name, signal);
+    void followWakeups(context.env, { open, onWakeup: () => this.#hasten(0), retryMs: pollMs, signal });
+    for await (const _ of context.state(NewMessages).listen(name, signal)) this.#hasten(POLL_MIN_MS);
   }
 
   reset(): void {
@@ -37,18 +40,34 @@ export class Poller {
   }
 
   schedule(): void {
-    const { context, pollMs } = this.#config;
+    const { pollMs } = this.#config;
     const delayMs = Math.min(this.#delayMs, pollMs);
     this.#delayMs = Math.min(2 * delayMs, pollMs);
-    this.cancel();
-    this.#timer = context.env.timers.at(Instant.add(context.env.clock.monotonic(), delayMs), () => {
-      this.#timer = undefined;
-      this.#poll();
-    });
+    this.#pollAt(this.#after(delayMs));
   }
 
   cancel(): void {
-    this.#timer?.[Symbol.dispose]();
-    this.#timer = undefined;
+    this.#next?.timer[Symbol.dispose]();
+    this.#next = undefined;
+  }
+
+  /** Never postpones the next poll, or a steady stream of messages would prevent it. */
+  #hasten(delayMs: number): void {
+    this.reset();
+    const at = this.#after(delayMs);
+    if (this.#next !== undefined && at < this.#next.at) this.#pollAt(at);
+  }
+
+  #after(delayMs: number): Instant {
+    return Instant.add(this.#config.context.env.clock.monotonic(), delayMs);
+  }
+
+  #pollAt(at: Instant): void {
+    this.cancel();
+    const timer = this.#config.context.env.timers.at(at, () => {
+      this.#next = undefined;
+      this.#poll();
+    });
+    this.#next = { at, timer };
   }
 }

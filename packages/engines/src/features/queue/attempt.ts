@@ -9,12 +9,13 @@ import { EngineError, truncate } from '../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { acquireTransactionSlot } from '../../runtime/limiter/transaction-slots.ts';
-import { Operation } from '../../runtime/tracing/operation.ts';
+import { Operation, type OperationCall } from '../../runtime/tracing/operation.ts';
 import { checkFrom, checkFunction, clampDuration } from '../../runtime/validation/arguments.ts';
 import { isFailedResponse } from '../../runtime/validation/results.ts';
-import type { QueueHandler, QueueJob } from './job.ts';
+import type { QueueBatchHandler, QueueHandler, QueueJob } from './job.ts';
 import { boundedJson, type StoredOptions, VALUE_MAX_BYTES } from './new-jobs.ts';
 import type { WorkSettings } from './options.ts';
+import { type QueueSchema, validated } from './schema.ts';
 import { noTransactions } from './store.ts';
 
 const RUN = new Operation('queue.run');
@@ -35,8 +36,17 @@ export interface WorkerConfig<Tx> {
   readonly context: Context<Tx>;
   readonly name: string;
   readonly store: QueueStore<Tx>;
-  readonly handler: QueueHandler<unknown, unknown, Tx>;
+  readonly schema: QueueSchema | undefined;
+  readonly handler:
+    | { readonly kind: 'single'; readonly run: QueueHandler<unknown, unknown, Tx> }
+    | { readonly kind: 'batch'; readonly run: QueueBatchHandler<unknown, unknown, Tx> };
   readonly settings: WorkSettings;
+}
+
+/** A handler that returns the result of `fetch` has not succeeded if the status is an error. */
+export function checkResponse(result: unknown): unknown {
+  if (isFailedResponse(result)) throw new Error(`the handler returned a Response with status ${result.status}`);
+  return result;
 }
 
 /** Why a handler was asked to stop. */
@@ -91,7 +101,7 @@ export class Attempt<Tx> {
   }
 
   /** Never rejects. Resolves with undefined if the claim should be left to expire, which counts as a crash. */
-  async run(): Promise<QueueOutcome | undefined> {
+  async run(handler: QueueHandler<unknown, unknown, Tx>): Promise<QueueOutcome | undefined> {
     const { context, settings } = this.#config;
     const { crashes, key } = this.job;
     if (crashes >= CRASHES_MAX) return this.#deadLetter(`its worker crashed or stalled ${crashes} times`);
@@ -100,13 +110,17 @@ export class Attempt<Tx> {
       if (delayMs > 0) return { kind: 'release', delayMs };
     }
     try {
-      const result = await context.runCallback(() => this.#callHandler());
+      const result = await context.runCallback(() => this.#callHandler(handler));
       return { kind: 'complete', result: this.#resultText(result) };
     } catch (error) {
-      const kind = this.#interruption?.kind;
-      if (kind === undefined) return this.failure(error);
-      return kind === 'shutdown' || kind === 'cancelled' ? RELEASE : undefined;
+      if (this.#interruption === undefined) return this.failure(error);
+      return this.#wasAskedToStop ? RELEASE : undefined;
     }
+  }
+
+  /** Whether the attempt was interrupted through no fault of its own or of the worker. */
+  get #wasAskedToStop(): boolean {
+    return this.#interruption?.kind === 'shutdown' || this.#interruption?.kind === 'cancelled';
   }
 
   /** Decides between a retry and a dead letter. */
@@ -153,28 +167,34 @@ export class Attempt<Tx> {
     }
   }
 
-  #callHandler(): Promise<unknown> {
-    const { context, name, handler } = this.#config;
-    const call = async (): Promise<unknown> => {
+  #callHandler(handler: QueueHandler<unknown, unknown, Tx>): Promise<unknown> {
+    const { context, name, schema } = this.#config;
+    const { id, key, attempt, data } = this.job;
+    const run = async (): Promise<unknown> => {
+      const payload = schema === undefined ? JSON.parse(data) : await validated(schema, data, 'the payload');
       if (this.#interruption !== undefined) throw this.#interruption.reason;
-      const result = await handler(this.#view());
-      if (isFailedResponse(result)) throw new Error(`the handler returned a Response with status ${result.status}`);
-      return result;
+      return checkResponse(await handler(this.#view(payload)));
     };
-    if (!RUN.isObserved) return call();
-    const { id, key, attempt } = this.job;
-    return RUN.trace({ engine: context.backend.name, name, id, key, attempt }, call);
+    if (!RUN.isObserved) return run();
+    const traceContext = this.#options.trace;
+    const call: OperationCall<'queue.run'> = { engine: context.backend.name, name, id, key, attempt, traceContext };
+    return RUN.trace(call, () =>
+      run().catch((error: unknown) => {
+        if (this.#wasAskedToStop) call.isInterrupted = true;
+        throw error;
+      }),
+    );
   }
 
   /** Its functions are bound, so that a handler can destructure it. */
-  #view(): QueueJob<unknown, unknown, Tx> {
-    const { id, key, attempt, data } = this.job;
+  #view(data: unknown): QueueJob<unknown, unknown, Tx> {
+    const { id, key, attempt } = this.job;
     const signal = (): AbortSignal => this.signal;
     return {
       id,
       key,
       attempt,
-      data: JSON.parse(data),
+      data,
       get signal() {
         return signal();
       },
@@ -210,7 +230,7 @@ export class Attempt<Tx> {
       this.signal.throwIfAborted();
       return await transactions.run(async (tx) => {
         const result = await slot.run(() => work(tx));
-        await this.#completeWithin(tx, result);
+        await this.#completeWithin(tx, result, this.#config.settings.ttlMs);
         return result;
       });
     } finally {
@@ -218,11 +238,11 @@ export class Attempt<Tx> {
     }
   }
 
-  async #completeWithin(tx: Tx, result: unknown): Promise<void> {
+  async #completeWithin(tx: Tx, result: unknown, idleMaxMs?: number): Promise<void> {
     const { context, name, store } = this.#config;
     if (store.completeWithin === undefined) throw noTransactions(context);
     this.mayBeCompleted = true;
-    if (await store.completeWithin(tx, name, this.claim, this.#resultText(result))) return;
+    if (await store.completeWithin(tx, name, this.claim, this.#resultText(result), idleMaxMs)) return;
     const message = `job ${this.job.id} of queue ${name} is no longer claimed by this attempt: roll back this transaction`;
     throw new EngineError('lease-lost', message);
   }

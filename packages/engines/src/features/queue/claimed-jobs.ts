@@ -11,17 +11,24 @@ import { withTimeout } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { type Attempt, RELEASE, type WorkerConfig } from './attempt.ts';
+import { Batch } from './batch.ts';
 import { Prefetch } from './prefetch.ts';
+import { cancellation } from './results.ts';
 
 const TICK_MAX_MS = 100;
 /** A prefetched job that has not started after this time is returned, because another worker may be idle. */
 const PREFETCHED_MAX_MS = 500;
 
+/** One call of the handler. It counts towards `concurrentMax` until all its jobs have ended. */
+interface Call {
+  jobsLeft: number;
+}
+
 export class ClaimedJobs<Tx> {
   /** The worker sends these outcomes, and deletes each when the store has confirmed it. */
   readonly ended: Map<Attempt<Tx>, QueueOutcome> = new Map();
   readonly #prefetched = new Set<Attempt<Tx>>();
-  readonly #running = new Set<Attempt<Tx>>();
+  readonly #running = new Map<Attempt<Tx>, Call>();
   readonly #prefetch = new Prefetch();
   readonly #config: WorkerConfig<Tx>;
   readonly #onChange: () => void;
@@ -29,6 +36,7 @@ export class ClaimedJobs<Tx> {
   /** How long a claim is trusted. The margin lets a handler be interrupted before another worker can get its job. */
   readonly #validMs: number;
   #timer: Disposable | undefined;
+  #calls = 0;
   #isRenewing = false;
 
   /** @param onChange Called when a job has ended. */
@@ -45,13 +53,14 @@ export class ClaimedJobs<Tx> {
 
   /** How many more jobs to claim. */
   get room(): number {
-    const { concurrentMax } = this.#config.settings;
-    return concurrentMax + this.#prefetch.size(concurrentMax) - this.#running.size - this.#prefetched.size;
+    const { concurrentMax, sizeMax } = this.#config.settings;
+    const callsAhead = Math.floor(this.#prefetch.size(concurrentMax * sizeMax) / sizeMax);
+    return (concurrentMax - this.#calls + callsAhead) * sizeMax - this.#prefetched.size;
   }
 
   /** A worker holds one suspect at a time, so that the next crash counts against no other suspect. */
   get hasSuspect(): boolean {
-    return [...this.#running, ...this.#prefetched].some(({ job }) => job.crashes >= SUSPECT_CRASHES);
+    return [...this.#running.keys(), ...this.#prefetched].some(({ job }) => job.crashes >= SUSPECT_CRASHES);
   }
 
   add(attempts: readonly Attempt<Tx>[], mayStart: boolean): void {
@@ -67,17 +76,18 @@ export class ClaimedJobs<Tx> {
 
   /** Asks the running handlers to stop. */
   interrupt(reason: unknown): void {
-    for (const attempt of this.#running) attempt.interrupt('shutdown', reason);
+    for (const attempt of this.#running.keys()) attempt.interrupt('shutdown', reason);
   }
 
   /** Returns the running jobs without waiting for their handlers. */
   returnRunning(): void {
-    for (const attempt of this.#running) this.#end(attempt, RELEASE);
+    for (const attempt of this.#running.keys()) this.#end(attempt, RELEASE);
   }
 
   /** Leaves any remaining claims to expire. */
   clear(): void {
     for (const stage of [this.#prefetched, this.#running, this.ended]) stage.clear();
+    this.#calls = 0;
     this.#timer?.[Symbol.dispose]();
   }
 
@@ -86,29 +96,59 @@ export class ClaimedJobs<Tx> {
   }
 
   #startJobs(): void {
-    const { concurrentMax } = this.#config.settings;
-    for (const attempt of this.#prefetched) {
-      if (this.#running.size >= concurrentMax) return;
-      attempt.since = this.#now;
-      // After a pause of this process, another worker may already have the job.
-      if (attempt.since - attempt.renewedAt >= this.#validMs) this.#end(attempt, RELEASE);
-      else this.#start(attempt);
+    while (this.#calls < this.#config.settings.concurrentMax && this.#prefetched.size > 0) {
+      const attempts = this.#takePrefetched();
+      if (attempts.length > 0) this.#start(attempts);
     }
   }
 
-  #start(attempt: Attempt<Tx>): void {
-    this.#prefetched.delete(attempt);
-    this.#running.add(attempt);
-    void attempt.run().then((outcome) => {
-      this.#prefetch.finished(this.#now - attempt.since, attempt.job.data.length);
-      this.#end(attempt, outcome);
-      this.#startJobs();
-    });
+  /** Returns the jobs for one call of the handler. */
+  #takePrefetched(): Attempt<Tx>[] {
+    const attempts: Attempt<Tx>[] = [];
+    const now = this.#now;
+    for (const attempt of this.#prefetched) {
+      attempt.since = now;
+      // After a pause of this process, another worker may already have the job.
+      if (now - attempt.renewedAt >= this.#validMs) this.#end(attempt, RELEASE);
+      else if (attempts.push(attempt) === this.#config.settings.sizeMax) break;
+    }
+    return attempts;
+  }
+
+  #start(attempts: readonly Attempt<Tx>[]): void {
+    const { context, name, handler } = this.#config;
+    const call: Call = { jobsLeft: attempts.length };
+    this.#calls++;
+    for (const attempt of attempts) {
+      this.#prefetched.delete(attempt);
+      this.#running.set(attempt, call);
+    }
+    if (handler.kind === 'single') {
+      const attempt = attempts[0]!;
+      void attempt.run(handler.run).then((outcome) => this.#finish(attempt, outcome));
+      return;
+    }
+    const batch = new Batch(context, name, handler.run, attempts.length);
+    for (const [position, attempt] of attempts.entries())
+      void attempt
+        .run((job) => batch.join(position, job))
+        .then((outcome) => {
+          batch.leave(position);
+          this.#finish(attempt, outcome);
+        });
+  }
+
+  #finish(attempt: Attempt<Tx>, outcome: QueueOutcome | undefined): void {
+    this.#prefetch.finished(this.#now - attempt.since, attempt.job.data.length);
+    this.#end(attempt, outcome);
+    this.#startJobs();
   }
 
   /** Only the first outcome counts. A handler can still return after a timeout or a shutdown has ended its attempt. */
   #end(attempt: Attempt<Tx>, outcome: QueueOutcome | undefined): void {
+    const call = this.#running.get(attempt);
     if (!this.#running.delete(attempt) && !this.#prefetched.delete(attempt)) return;
+    if (call !== undefined && --call.jobsLeft === 0) this.#calls--;
     if (outcome !== undefined) this.ended.set(attempt, outcome);
     this.#onChange();
   }
@@ -130,7 +170,7 @@ export class ClaimedJobs<Tx> {
       this.#prefetch.reset();
       this.#end(attempt, RELEASE);
     }
-    for (const attempt of this.#running) {
+    for (const attempt of this.#running.keys()) {
       if (now - attempt.renewedAt >= this.#validMs) this.#lose(attempt);
       if (now - attempt.since < attempt.runMaxMs) continue;
       const error = new EngineError('timed-out', `the job ran for longer than its runMaxMs of ${attempt.runMaxMs} ms`);
@@ -151,7 +191,7 @@ export class ClaimedJobs<Tx> {
     const { context, name, store, settings } = this.#config;
     const sentAt = this.#now;
     const intervalMs = settings.ttlMs / 3;
-    const all = [...this.#prefetched, ...this.#running, ...this.ended.keys()];
+    const all = [...this.#prefetched, ...this.#running.keys(), ...this.ended.keys()];
     const isDue = all.some(({ renewedAt }) => sentAt - renewedAt >= intervalMs);
     // Claims that will be due soon go along, so that they are renewed in batches.
     const due = all.filter(
@@ -182,6 +222,3 @@ export class ClaimedJobs<Tx> {
     }
   }
 }
-
-export const cancellation = (queue: string, id: string): EngineError =>
-  new EngineError('refused', `job ${id} of queue ${queue} was cancelled`, { reason: 'job-cancelled' });

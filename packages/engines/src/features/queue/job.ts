@@ -5,7 +5,7 @@ import type { QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
 export interface QueueJob<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx> {
   /** The id that `add()` returned. It stays the same across attempts, so it can serve as an idempotency key. */
   readonly id: string;
-  /** The payload, after a JSON round trip. */
+  /** The payload, after a JSON round trip. If the queue has a schema, this is the schema's output. */
   readonly data: D;
   /** The key that the job was added with. */
   readonly key: string | undefined;
@@ -32,6 +32,24 @@ export interface QueueJob<D = unknown, R = unknown, Tx = never, Own extends Tx =
 export type QueueHandler<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx> = (
   job: QueueJob<D, R, Tx, Own>,
 ) => R | Promise<R>;
+
+/** A job in a batch. Only its first outcome counts. */
+export interface QueueBatchJob<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx>
+  extends QueueJob<D, R, Tx, Own> {
+  /** Completes this job now, without waiting for the rest of the batch. */
+  succeed(result?: R): void;
+  /** Fails this job now. It is retried or dead-lettered as if its own handler had thrown `error`. */
+  fail(error: unknown): void;
+}
+
+/**
+ * Runs several jobs at once. The jobs that have no outcome yet are completed if it resolves, and fail if it rejects.
+ * The batch's `signal` aborts when the signals of all those jobs have.
+ */
+export type QueueBatchHandler<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx> = (
+  jobs: readonly QueueBatchJob<D, R, Tx, Own>[],
+  batch: { readonly signal: AbortSignal },
+) => void | Promise<void>;
 
 /** A snapshot of a job, from {@link Queue.get} or {@link Queue.list}. */
 export interface QueueJobInfo<D = unknown, R = unknown> {

@@ -11,6 +11,8 @@ export const VALUE_MAX_BYTES: number = 2 ** 20;
 /** The limits of one `addMany`, which is a single atomic request. */
 export const BATCH_MAX = 10_000;
 const BATCH_MAX_BYTES = 16 * 2 ** 20;
+/** A larger trace context is dropped, because it is stored with every job. */
+const TRACE_MAX_LENGTH = 2048;
 /** The end of the year 9999, which every database can store. */
 const RUN_AT_MAX_MS = 253_402_300_799_000;
 
@@ -18,9 +20,12 @@ const RUN_AT_MAX_MS = 253_402_300_799_000;
 export interface StoredOptions {
   readonly attemptsMax?: number | undefined;
   readonly runMaxMs?: number | undefined;
+  /** The trace context of the call that added the job. */
+  readonly trace?: Readonly<Record<string, string>> | undefined;
 }
 
 const encoder = new TextEncoder();
+const byteLength = (text: string): number => encoder.encode(text).length;
 
 const tooLarge = (message: string): EngineError =>
   new EngineError('invalid-argument', message, { reason: 'too-large' });
@@ -28,12 +33,13 @@ const tooLarge = (message: string): EngineError =>
 /** Returns `value` as JSON text of at most `maxBytes`. */
 export function boundedJson(what: string, value: unknown, maxBytes: number): string {
   const text = checkJson(what, value);
-  const sizeBytes = text.length * 3 <= maxBytes ? 0 : encoder.encode(text).length;
+  const sizeBytes = text.length * 3 <= maxBytes ? 0 : byteLength(text);
   if (sizeBytes <= maxBytes) return text;
   throw tooLarge(`${what} must be at most ${maxBytes} bytes of JSON, not ${sizeBytes}: store it elsewhere`);
 }
 
-export function newJob(env: EngineEnv, data: unknown, options: QueueJobOptions): NewQueueJob {
+/** @param what The name of the payload in error messages. */
+export function newJob(env: EngineEnv, what: string, data: unknown, options: QueueJobOptions): NewQueueJob {
   const { key, keyConcurrentMax, dedupeKey, debounce = false, runAt, attemptsMax, runMaxMs } = options;
   if (keyConcurrentMax !== undefined && key === undefined) throw invalid('keyConcurrentMax needs a key');
   if (typeof debounce !== 'boolean') throw invalid(`debounce must be true or false, not ${shown(debounce)}`);
@@ -44,7 +50,7 @@ export function newJob(env: EngineEnv, data: unknown, options: QueueJobOptions):
   const stored: StoredOptions = { attemptsMax, runMaxMs };
   return {
     id: randomId(env),
-    data: boundedJson('data', data, VALUE_MAX_BYTES),
+    data: boundedJson(what, data, VALUE_MAX_BYTES),
     options: (attemptsMax ?? runMaxMs) === undefined ? undefined : JSON.stringify(stored),
     priority: checkInteger('priority', options.priority ?? 0, -PRIORITY_MAX, PRIORITY_MAX),
     delayMs: clampDuration(checkFrom('delayMs', options.delayMs ?? 0, 0)),
@@ -54,6 +60,11 @@ export function newJob(env: EngineEnv, data: unknown, options: QueueJobOptions):
     dedupeKey: dedupeKey === undefined ? undefined : checkName(dedupeKey, 'dedupeKey'),
     replaces: debounce,
   };
+}
+
+export function withTraceContext(jobs: readonly NewQueueJob[], trace: Record<string, string>): readonly NewQueueJob[] {
+  if (Object.keys(trace).length === 0 || JSON.stringify(trace).length > TRACE_MAX_LENGTH) return jobs;
+  return jobs.map((job) => ({ ...job, options: JSON.stringify({ ...JSON.parse(job.options ?? '{}'), trace }) }));
 }
 
 function timeOf(runAt: Date): number {
@@ -67,8 +78,9 @@ function timeOf(runAt: Date): number {
  * `distinct` for each of `jobs`.
  */
 export function toBatch(jobs: readonly NewQueueJob[]): { distinct: NewQueueJob[]; positions: number[] } {
-  const length = jobs.reduce((sum, { data }) => sum + data.length, 0);
-  if (length > BATCH_MAX_BYTES) throw tooLarge('the payloads of one addMany() must total at most 16 MiB: split it');
+  const total = (sizeOf: (text: string) => number): number => jobs.reduce((sum, { data }) => sum + sizeOf(data), 0);
+  if (total((text) => text.length * 3) > BATCH_MAX_BYTES && total(byteLength) > BATCH_MAX_BYTES)
+    throw tooLarge('the payloads of one addMany() must total at most 16 MiB: split it');
   const distinct: NewQueueJob[] = [];
   const byDedupeKey = new Map<string, number>();
   const positions = jobs.map((job) => {

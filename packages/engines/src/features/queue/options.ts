@@ -13,6 +13,18 @@ import {
   clampDuration,
   type Names,
 } from '../../runtime/validation/arguments.ts';
+import type { QueueSchema } from './schema.ts';
+
+/** Options of {@link Coordinator.queue}. `In` is the type that `add()` accepts, and `D` the one that handlers get. */
+export interface QueueOptions<In = unknown, D = In> {
+  /**
+   * Any Standard Schema, such as one of Zod or Valibot. `add()` refuses a payload that does not match. Workers check it
+   * again, pass the schema's output to the handler, and dead-letter a job that does not match.
+   */
+  readonly schema?: QueueSchema<In, D> | undefined;
+  /** The timeout of each request of `add()`, `get()` and the other calls, in milliseconds. Default 5,000. */
+  readonly timeoutMs?: number | undefined;
+}
 
 /** The options of one job. */
 export interface QueueJobOptions {
@@ -82,6 +94,22 @@ export interface QueueWorkOptions {
   readonly keepDeadMs?: number | undefined;
 }
 
+/** Options of {@link Queue.workBatches}. All except these two apply to each job. */
+export interface QueueBatchOptions extends QueueWorkOptions {
+  /** The maximum number of jobs in a batch, up to 1,000. A worker does not wait for a batch to fill. Default 100. */
+  readonly sizeMax?: number | undefined;
+  /** How many batches this worker runs at once. Default 1. */
+  readonly concurrentMax?: number | undefined;
+}
+
+/** Options of {@link Queue.redriveAll} and {@link Queue.purge}, which change up to 1,000 jobs per request. */
+export interface QueueBulkOptions {
+  /** Called after each request with the number of jobs changed so far, and the number that were found at the start. */
+  readonly onProgress?: ((done: number, total: number) => void) | undefined;
+  /** Stops before the next request. The jobs that were already changed stay so. */
+  readonly signal?: AbortSignal | undefined;
+}
+
 /** Options of {@link Queue.result}. */
 export interface QueueResultOptions {
   /** How long to wait before rejecting with `timed-out`, in milliseconds. Default 60,000. */
@@ -131,9 +159,13 @@ const WORK_OPTIONS: Names<QueueWorkOptions> = {
 /** A repeated `add` is recognised by its ids, so they must outlive its retries. */
 const KEEP_MIN_MS = 60_000;
 const HOUR_MS = 3_600_000;
+const RUNNING_MAX = 10_000;
 
 export interface WorkSettings extends QueueRetention {
+  /** The number of handler calls at once. */
   readonly concurrentMax: number;
+  /** The number of jobs per handler call. */
+  readonly sizeMax: number;
   readonly attemptsMax: number;
   readonly retryDelayMs: (failures: number, error: unknown) => number;
   readonly defaultDelayMs: (failures: number) => number;
@@ -145,11 +177,23 @@ export interface WorkSettings extends QueueRetention {
 
 export function workSettings(env: EngineEnv, options: QueueWorkOptions): WorkSettings {
   checkKnown('queue.work', options, WORK_OPTIONS);
+  return commonSettings(env, options);
+}
+
+export function batchSettings(env: EngineEnv, options: QueueBatchOptions): WorkSettings {
+  checkKnown('queue.workBatches', options, { ...WORK_OPTIONS, sizeMax: true });
+  const sizeMax = checkInteger('sizeMax', options.sizeMax ?? 100, 1, 1000);
+  const concurrentMax = checkInteger('concurrentMax', options.concurrentMax ?? 1, 1, Math.floor(RUNNING_MAX / sizeMax));
+  return { ...commonSettings(env, options), concurrentMax, sizeMax };
+}
+
+function commonSettings(env: EngineEnv, options: QueueWorkOptions): WorkSettings {
   const defaultDelayMs = backoff(env, { baseMs: 1000, capMs: 300_000, jitter: { kind: 'around', part: 0.25 } });
   const retryDelayMs = boundOption(options, 'retryDelayMs') ?? defaultDelayMs;
   checkFunction('retryDelayMs', retryDelayMs);
   return {
-    concurrentMax: checkInteger('concurrentMax', options.concurrentMax ?? 10, 1, 10_000),
+    concurrentMax: checkInteger('concurrentMax', options.concurrentMax ?? 10, 1, RUNNING_MAX),
+    sizeMax: 1,
     attemptsMax: checkInteger('attemptsMax', options.attemptsMax ?? 20, 1),
     retryDelayMs,
     defaultDelayMs,

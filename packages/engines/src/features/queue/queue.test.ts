@@ -1,42 +1,14 @@
-import type { Env } from '@quorate/env';
-import { World } from '@quorate/sim/world';
-import { expect, test } from 'vitest';
-import { MemoryBackend } from '../../backends/memory/index.ts';
-import { PortLink } from '../../conformance/index.ts';
-import { Coordinator } from '../../coordinator.ts';
+import { describe, expect, expectTypeOf, test, vi } from 'vitest';
 import { sleep } from '../../runtime/async/time.ts';
-import type { Queue } from './queue.ts';
-
-interface Instance {
-  readonly shared: Coordinator;
-  readonly queue: Queue;
-  readonly link: PortLink;
-  readonly warnings: string[];
-}
-
-/** Runs a test in virtual time. Each call of `open` returns another instance on the same backend. */
-function simulated(run: (open: () => Instance, env: Env) => Promise<void>): Promise<void> {
-  const world = new World({ seed: 1n });
-  const node = world.node('a');
-  node.start(() => {});
-  const called = node.call((env) => {
-    const backend = new MemoryBackend(env);
-    return run(() => {
-      const [link, warnings] = [new PortLink(), [] as string[]];
-      const onWarning = ({ code }: { code: string }): number => warnings.push(code);
-      const shared = new Coordinator<never>(link.before(backend), env, undefined, { onWarning });
-      return { shared, link, warnings, queue: shared.queue('q') };
-    }, env);
-  });
-  return world.settle(called, 36_000_000);
-}
-
-const never = (): Promise<never> => new Promise(() => {});
-const entries = (count: number): { data: number }[] => Array.from({ length: count }, (_, data) => ({ data }));
+import type { QueueBatchJob } from './job.ts';
+import { entries, never, simulated } from './queue.fixture.ts';
+import type { QueueSchema } from './schema.ts';
 
 test('bad input is refused, and nothing is half-added', () =>
   simulated(async (open) => {
     const { queue, shared } = open();
+    const circular: unknown[] = [];
+    circular.push(circular);
     const calls = [
       () => queue.add(undefined),
       () => queue.add(1n),
@@ -49,6 +21,14 @@ test('bad input is refused, and nothing is half-added', () =>
       () => queue.addMany([{ data: 1 }, { data: new Map([[1, 2]]) }]),
       () => queue.addMany([{ data: 1 }, undefined as never]),
       () => queue.addMany(entries(10_001)),
+      () => queue.addMany(Array(22).fill({ data: '€'.repeat(2 ** 18) })),
+      () => queue.add(circular),
+      () => queue.addMany([{ data: 1 }, { data: 2, tx: {} } as never]),
+      () => queue.counts({ limit: 0 }),
+      () => shared.queues({ max: 1 } as never),
+      () => queue.result(7 as never),
+      async () => queue.workBatches(() => {}, { sizeMax: 0 }),
+      async () => shared.queue('q', { schema: { parse() {} } as never }),
       () => queue.purge('waiting' as never),
       () => queue.list('dead', { cursor: 'x' }),
       async () => queue.work(() => {}, { concurrency: 2 } as never),
@@ -159,3 +139,222 @@ test('finished jobs are deleted after keepMs, and result() then reports that', (
     await worker.stop();
     await expect(queue.result(await queue.add(2), { waitMaxMs: 100 })).rejects.toMatchObject({ code: 'timed-out' });
   }));
+
+test('queues() lists the queues by name, with capped counts', () =>
+  simulated(async (open) => {
+    const { queue, shared } = open();
+    await queue.addMany(entries(5));
+    await shared.queue('paused').pause();
+    expect(await shared.queues({ limit: 3 })).toMatchObject([
+      { name: 'paused', waiting: 0, isPaused: true },
+      { name: 'q', waiting: 3, isPaused: false },
+    ]);
+  }));
+
+test('purge() reports its progress, and stops when its signal aborts', () =>
+  simulated(async (open, env) => {
+    const { queue } = open();
+    await queue.addMany(entries(1200));
+    queue.work(() => {});
+    await sleep(env, 100);
+    const stop = new AbortController();
+    const onProgress = vi.fn(() => stop.abort('enough'));
+    await expect(queue.purge('completed', { onProgress, signal: stop.signal })).rejects.toBe('enough');
+    expect(onProgress.mock.calls).toEqual([[1000, 1200]]);
+    expect(await queue.purge('completed')).toBe(200);
+  }));
+
+describe('a schema', () => {
+  const schema: QueueSchema<{ at: string }, { at: Date }> = {
+    '~standard': {
+      version: 1,
+      async validate(value) {
+        const at = new Date((value as { at: string }).at);
+        return Number.isNaN(at.getTime()) ? { issues: [{ message: 'not a date', path: [{ key: 'at' }] }] } : { value: { at } };
+      },
+    },
+  };
+
+  test('refuses a whole addMany() and names the entry', () =>
+    simulated(async (open) => {
+      const queue = open().shared.queue('q', { schema });
+      await expect(queue.addMany([{ data: { at: '2030-01-01' } }, { data: { at: 'soon' } }])).rejects.toMatchObject({
+        code: 'invalid-argument',
+        reason: 'schema-mismatch',
+        message: "entries[1].data does not match the queue's schema: at: not a date",
+      });
+      // @ts-expect-error: the type of the payload is inferred
+      await expect(queue.add({})).rejects.toMatchObject({ reason: 'schema-mismatch' });
+      expect((await queue.counts()).waiting).toBe(0);
+    }));
+
+  test('gives its output to the handler, and dead-letters a job that was added without it', () =>
+    simulated(async (open) => {
+      const { shared, queue: unchecked } = open();
+      const queue = shared.queue('q', { schema });
+      queue.work(({ data }) => {
+        expectTypeOf(data).toEqualTypeOf<{ at: Date }>();
+        return data.at.getUTCFullYear();
+      });
+      expect(await queue.result(await queue.add({ at: '2030-01-01' }))).toBe(2030);
+      const id = await unchecked.add({ at: 'soon' });
+      await expect(queue.result(id)).rejects.toMatchObject({ reason: 'job-failed' });
+      expect(await queue.get(id)).toMatchObject({ attempts: 1, data: { at: 'soon' } });
+    }));
+});
+
+describe('result()', () => {
+  test('returns immediately for a local worker, and within a tenth of the wait for a remote one', () =>
+    simulated(async (open, env) => {
+      const [local, remote] = [open().queue, open().queue];
+      local.work(() => sleep(env, 2000));
+      const [id, addedAt] = [await local.add(1), env.clock.monotonic()];
+      const waitedMs = [local, remote].map((queue) => queue.result(id).then(() => env.clock.monotonic() - addedAt));
+      expect(await waitedMs[0]).toBeCloseTo(2000);
+      expect(await waitedMs[1]).toBeLessThan(2201);
+    }));
+
+  test('reads the jobs of concurrent callers together', () =>
+    simulated(async (open, env) => {
+      const { queue, backend } = open();
+      const ids = await queue.addMany(entries(150));
+      queue.work(({ data }) => data);
+      await sleep(env, 100);
+      const get = vi.spyOn(backend.queues, 'get');
+      expect(await Promise.all(ids.map((id) => queue.result(id)))).toEqual([...ids.keys()]);
+      expect(get).toHaveBeenCalledTimes(2);
+    }));
+
+  test('ends on its timeout, its signal and close(), even if the backend does not respond', () =>
+    simulated(async (open, env) => {
+      const { queue, link, shared } = open();
+      const id = await queue.add(1);
+      link.set('hold');
+      const startedAt = env.clock.monotonic();
+      await expect(queue.result(id, { waitMaxMs: 2000 })).rejects.toMatchObject({ code: 'timed-out' });
+      const stop = new AbortController();
+      const waits = Promise.allSettled([queue.result(id, { signal: stop.signal }), queue.result(id)]);
+      stop.abort('enough');
+      await sleep(env, 10);
+      await shared.close();
+      expect(await waits).toMatchObject([{ reason: 'enough' }, { reason: { code: 'closed' } }]);
+      expect(env.clock.monotonic() - startedAt).toBeLessThan(2100);
+    }));
+});
+
+describe('a batch handler', () => {
+  test('gets full batches in order, and no more of them at once than concurrentMax', () =>
+    simulated(async (open, env) => {
+      const { queue } = open();
+      await queue.addMany(entries(10));
+      const batches: unknown[][] = [];
+      queue.workBatches((jobs) => sleep(env, 1000, void batches.push(jobs.map(({ data }) => data))), {
+        sizeMax: 4,
+        concurrentMax: 2,
+      });
+      await sleep(env, 900);
+      expect(batches.join(' ')).toBe('0,1,2,3 4,5,6,7');
+      await sleep(env, 1200);
+      expect(await queue.counts()).toMatchObject({ completed: 10 });
+    }));
+
+  test('does not hold back the outcomes of other jobs for a slow one', () =>
+    simulated(async (open, env) => {
+      const { queue } = open();
+      const ids = await queue.addMany(entries(3));
+      const states = (): Promise<unknown[]> => Promise.all(ids.map(async (id) => (await queue.get(id))?.state));
+      const handler = async ([first, second]: readonly QueueBatchJob[]): Promise<void> => {
+        first!.succeed('early');
+        second!.fail(new Error('no'));
+        await sleep(env, 60_000);
+        throw new Error('too late for the first two');
+      };
+      queue.workBatches(handler, { attemptsMax: 1 });
+      await sleep(env, 10);
+      expect(await states()).toEqual(['completed', 'dead', 'running']);
+      await sleep(env, 60_000);
+      expect(await states()).toEqual(['completed', 'dead', 'dead']);
+      expect([await queue.result(ids[0]!), (await queue.get(ids[1]!))?.error]).toEqual(['early', 'no']);
+    }));
+
+  test('is aborted by a shutdown, which spends no attempts, but not by one cancelled job', () =>
+    simulated(async (open, env) => {
+      const [{ queue, shared }, other] = [open(), open()];
+      const ids = await queue.addMany(entries(2));
+      const signals: AbortSignal[] = [];
+      queue.workBatches((jobs, { signal }) => {
+        signals.push(jobs[0]!.signal, signal);
+        return sleep(env, 60_000, signal);
+      });
+      await sleep(env, 10);
+      await queue.cancel(ids[0]!);
+      await sleep(env, 5000);
+      expect(signals.map(({ aborted }) => aborted)).toEqual([true, false]);
+      await shared.close();
+      expect(signals[1]!.aborted).toBe(true);
+      expect(await Promise.all(ids.map((id) => other.queue.get(id)))).toMatchObject([
+        { state: 'cancelled' },
+        { state: 'waiting', attempts: 0 },
+      ]);
+    }));
+
+  test('runs without the jobs that a rate limit puts off, and frees its slot after a timeout', () =>
+    simulated(async (open, env) => {
+      const { queue } = open();
+      await queue.addMany(entries(3).map((entry) => ({ ...entry, key: 'k', keyConcurrentMax: 3 })));
+      const sizes: number[] = [];
+      queue.workBatches((jobs) => (sizes.push(jobs.length) === 1 ? never() : undefined), {
+        keyRateLimit: { max: 2, windowMs: 5000 },
+        runMaxMs: 1000,
+        attemptsMax: 1,
+      });
+      await sleep(env, 6000);
+      expect(sizes).toEqual([2, 1]);
+      expect(await queue.counts()).toMatchObject({ dead: 2, completed: 1 });
+    }));
+});
+
+describe('a worker', () => {
+  test('that misses its renewals has its signal aborted, and the stall does not count as a failure', () =>
+    simulated(async (open, env, node) => {
+      const { queue } = open();
+      const reasons: unknown[] = [];
+      queue.work(async ({ attempt, signal }) => {
+        if (attempt > 1) return 'done';
+        node.pause(15_000);
+        await sleep(env, 60_000, signal).finally(() => reasons.push(signal.reason));
+        return 'stale';
+      });
+      const id = await queue.add(1, { attemptsMax: 1 });
+      expect(await queue.result(id)).toBe('done');
+      expect([reasons, await queue.get(id)]).toMatchObject([[{ code: 'lease-lost' }], { crashes: 1 }]);
+    }));
+
+  test('keeps the slot of a key for as long as its job runs', () =>
+    simulated(async (open, env) => {
+      const started: unknown[] = [];
+      for (const _ of [1, 2]) open().queue.work(({ data }) => sleep(env, 5000, void started.push(data)), { ttlMs: 1000 });
+      await open().queue.addMany(entries(3).map((entry) => ({ ...entry, key: 'k', keyConcurrentMax: 2 })));
+      await sleep(env, 4900);
+      expect(started.toSorted()).toEqual([0, 1]);
+    }));
+
+  test('gets the jobs of a claim whose response was lost', () =>
+    simulated(async (open, env) => {
+      const [{ queue }, worker] = [open(), open()];
+      const id = await queue.add(1);
+      worker.link.set('swallow');
+      worker.queue.work(() => {});
+      await sleep(env, 500);
+      expect(await queue.get(id)).toMatchObject({ state: 'completed', attempts: 1, crashes: 0 });
+    }));
+
+  test('finds jobs by polling if its notifications stop', () =>
+    simulated(async (open, env) => {
+      const { queue, backend } = open();
+      backend.queues.wakeups = () => ({ [Symbol.asyncIterator]: () => ({ next: never }) });
+      queue.work(() => 'done');
+      await sleep(env, 100);
+      expect(await queue.result(await queue.add(1), { waitMaxMs: 1200 })).toBe('done');
+    }));
+});

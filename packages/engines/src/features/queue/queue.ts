@@ -1,19 +1,25 @@
 import type { FinishedJobState, NewQueueJob, QueueCounts, QueueJobState, QueueStore } from '../../ports/queue-store.ts';
-import { orAborted } from '../../runtime/async/or-aborted.ts';
-import { backoff, retry } from '../../runtime/async/retry.ts';
-import { sleep, withTimeout } from '../../runtime/async/time.ts';
+import { retry } from '../../runtime/async/retry.ts';
+import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
 import { asUnknown, EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
-import { checkFrom, checkFunction, checkKnown, checkName } from '../../runtime/validation/arguments.ts';
+import { Operation } from '../../runtime/tracing/operation.ts';
+import { boundOption, checkAbove, checkFrom, checkFunction, checkKnown, checkName } from '../../runtime/validation/arguments.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import type { WorkerConfig } from './attempt.ts';
-import { cancellation } from './claimed-jobs.ts';
-import { infoOf, type QueueHandler, type QueueJobInfo } from './job.ts';
-import { BATCH_MAX, newJob, toBatch } from './new-jobs.ts';
+import { Results } from './results.ts';
+import { checkSchema, type QueueSchema, validated } from './schema.ts';
+import { infoOf, type QueueBatchHandler, type QueueHandler, type QueueJobInfo } from './job.ts';
+import { BATCH_MAX, newJob, toBatch, withTraceContext } from './new-jobs.ts';
 import {
+  batchSettings,
   checkInteger,
+  type QueueBatchOptions,
+  type QueueBulkOptions,
+  type QueueOptions,
+  type WorkSettings,
   checkState,
   JOB_OPTIONS,
   type QueueAddManyOptions,
@@ -28,8 +34,11 @@ import {
 import { noTransactions, queueStoreOf } from './store.ts';
 import { type QueueWorker, Worker } from './worker.ts';
 
+const ADD = new Operation('queue.add');
+
 const ADD_OPTIONS = { ...JOB_OPTIONS, tx: true } as const;
 const ENTRY_FIELDS = { ...JOB_OPTIONS, data: true } as const;
+const BULK_OPTIONS = { onProgress: true, signal: true } as const;
 const FINISHED: readonly FinishedJobState[] = ['completed', 'dead', 'cancelled'];
 const STATES: readonly QueueJobState[] = ['waiting', 'delayed', 'running', ...FINISHED];
 const ADD_ATTEMPTS = 3;
@@ -38,19 +47,25 @@ const PAGE_MAX = 1000;
 
 /**
  * A distributed job queue. Any process can add jobs, and each job runs on one worker at a time, at least once. `D` is
- * the type of the payloads, and `R` that of the results. Create it with `shared.queue()`.
+ * the type of the payloads, and `R` that of the results. `In` is the type that `add()` accepts, which differs from `D`
+ * if a schema transforms it. Create it with `shared.queue()`.
  */
-export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx> {
+export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In = D> {
   /** The name of the queue. */
   readonly name: string;
   readonly #context: Context<Tx>;
   readonly #store: QueueStore<Tx>;
+  readonly #schema: QueueSchema | undefined;
+  readonly #timeoutMs: number;
 
   /** @internal */
-  constructor(context: Context<Tx>, name: string) {
+  constructor(context: Context<Tx>, name: string, options: QueueOptions<In, D> = {}) {
+    checkKnown('queue', options, { schema: true, timeoutMs: true });
     this.name = checkName(name);
     this.#context = context;
     this.#store = queueStoreOf(context);
+    this.#schema = options.schema === undefined ? undefined : checkSchema(options.schema);
+    this.#timeoutMs = checkAbove('timeoutMs', options.timeoutMs ?? REQUEST_TIMEOUT_MS, 0);
   }
 
   /**
@@ -59,9 +74,11 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx> {
    * @example
    * await emails.add({ to: 'bob@example.com' }, { delayMs: 60_000, key: 'bob' });
    */
-  async add(data: D, options: QueueAddOptions<Tx> = {}): Promise<string> {
+  async add(data: In, options: QueueAddOptions<Tx> = {}): Promise<string> {
     checkKnown('queue.add', options, ADD_OPTIONS);
-    const [id] = await this.#add([newJob(this.#context.env, data, options)], options.tx);
+    const job = newJob(this.#context.env, 'data', data, options);
+    if (this.#schema !== undefined) await validated(this.#schema, job.data, 'data');
+    const [id] = await this.#add([job], options.tx);
     return id!;
   }
 
@@ -71,20 +88,28 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx> {
    * @example
    * await emails.addMany(users.map(({ id, email }) => ({ data: { to: email }, key: id })));
    */
-  async addMany(entries: readonly QueueEntry<D>[], options: QueueAddManyOptions<Tx> = {}): Promise<string[]> {
+  async addMany(entries: readonly QueueEntry<In>[], options: QueueAddManyOptions<Tx> = {}): Promise<string[]> {
     checkKnown('queue.addMany', options, { tx: true });
     if (!Array.isArray(entries)) throw invalid(`addMany() takes an array of { data }, not ${shown(entries)}`);
     if (entries.length > BATCH_MAX) throw invalid(`addMany() takes at most ${BATCH_MAX} jobs, not ${entries.length}`);
-    const jobs = Array.from(entries, (entry: QueueEntry<D>) => {
+    const jobs = Array.from(entries, (entry: QueueEntry<In>, index) => {
       checkKnown('an entry of queue.addMany', entry ?? null, ENTRY_FIELDS);
-      return newJob(this.#context.env, entry.data, entry);
+      return newJob(this.#context.env, `entries[${index}].data`, entry.data, entry);
     });
     const { distinct, positions } = toBatch(jobs);
+    if (this.#schema !== undefined)
+      for (const [index, { data }] of jobs.entries()) await validated(this.#schema, data, `entries[${index}].data`);
     const ids = distinct.length === 0 ? [] : await this.#add(distinct, options.tx);
     return positions.map((position) => ids[position]!);
   }
 
-  async #add(jobs: readonly NewQueueJob[], tx: Tx | undefined): Promise<readonly string[]> {
+  #add(jobs: readonly NewQueueJob[], tx: Tx | undefined): Promise<readonly string[]> {
+    if (!ADD.isObserved) return this.#write(jobs, tx);
+    const call = { engine: this.#context.backend.name, name: this.name, count: jobs.length, traceContext: {} };
+    return ADD.trace(call, () => this.#write(withTraceContext(jobs, call.traceContext), tx));
+  }
+
+  async #write(jobs: readonly NewQueueJob[], tx: Tx | undefined): Promise<readonly string[]> {
     if (tx !== undefined) {
       if (this.#store.completeWithin === undefined) throw noTransactions(this.#context);
       return this.#store.add(this.name, jobs, tx);
@@ -109,17 +134,32 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx> {
    */
   work(handler: QueueHandler<D, R, Tx, Own>, options: QueueWorkOptions = {}): QueueWorker {
     checkFunction('handler', handler);
+    return this.#startWorker({ kind: 'single', run: handler }, workSettings(this.#context.env, options));
+  }
+
+  /**
+   * Like `work()`, but passes the handler up to `sizeMax` jobs at once. `job.succeed()` and `job.fail()` end one job
+   * immediately. The others share the handler's outcome. A batch never has two jobs of an ordered key.
+   *
+   * @example
+   * events.workBatches((jobs, { signal }) => insertAll(jobs.map((job) => job.data), { signal }), { sizeMax: 500 });
+   */
+  workBatches(handler: QueueBatchHandler<D, R, Tx, Own>, options: QueueBatchOptions = {}): QueueWorker {
+    checkFunction('handler', handler);
+    return this.#startWorker({ kind: 'batch', run: handler }, batchSettings(this.#context.env, options));
+  }
+
+  #startWorker(handler: { readonly kind: 'single' | 'batch'; readonly run: unknown }, settings: WorkSettings): QueueWorker {
     const context = this.#context;
-    const settings = workSettings(context.env, options);
     if (settings.keyRateLimit !== undefined && context.backend.meters?.consumeWithin === undefined)
       throw new EngineError('unsupported', `${context.backend.name} does not support keyRateLimit`);
     context.shutdown.closing.throwIfAborted();
-    const config = { context, name: this.name, store: this.#store, handler, settings } as WorkerConfig<Tx>;
+    const config = { context, name: this.name, store: this.#store, schema: this.#schema, handler, settings } as WorkerConfig<Tx>;
     return outsideAll(() => new Worker(config));
   }
 
   /** Returns a job, or undefined if it does not exist or is no longer kept. */
-  async get(id: string): Promise<QueueJobInfo<D, R> | undefined> {
+  async get(id: string): Promise<QueueJobInfo<In, R> | undefined> {
     checkName(id, 'id');
     const [job] = await this.#request(() => this.#store.get(this.name, [id]));
     return job && infoOf(job);
@@ -131,27 +171,14 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx> {
    */
   async result(id: string, options: QueueResultOptions = {}): Promise<R> {
     checkKnown('queue.result', options, { waitMaxMs: true, signal: true });
-    const { env, shutdown } = this.#context;
-    const { signal, waitMaxMs = 60_000 } = options;
-    const deadline = env.clock.monotonic() + checkFrom('waitMaxMs', waitMaxMs, 0);
-    const delayMs = backoff(env, { baseMs: 10, capMs: 500, factor: 1.5, jitter: { kind: 'none' } });
-    const job = `job ${id} of queue ${this.name}`;
-    for (let polls = 1; ; polls++) {
-      const found = await orAborted(this.get(id), signal).catch((error: unknown) => {
-        if (signal?.aborted === true || !isTransient(error)) throw error;
-        return 'unknown' as const;
-      });
-      if (found === undefined) throw new EngineError('refused', `${job} does not exist`, { reason: 'not-found' });
-      if (found !== 'unknown') {
-        if (found.state === 'completed') return found.result as R;
-        if (found.state === 'cancelled') throw cancellation(this.name, id);
-        if (found.state === 'dead')
-          throw new EngineError('refused', `${job} has failed: ${found.error}`, { reason: 'job-failed' });
-      }
-      const leftMs = deadline - env.clock.monotonic();
-      if (leftMs <= 0) throw new EngineError('timed-out', `${job} has not finished within ${waitMaxMs} ms`);
-      await sleep(env, Math.min(leftMs, delayMs(polls)), signal, shutdown.closing);
-    }
+    const result = await this.#context.state(Results).wait({
+      queue: this.name,
+      id: checkName(id, 'id'),
+      waitMaxMs: checkFrom('waitMaxMs', options.waitMaxMs ?? 60_000, 0),
+      signal: options.signal,
+      read: (ids) => this.#request(() => this.#store.get(this.name, ids)),
+    });
+    return (result === undefined ? undefined : JSON.parse(result)) as R;
   }
 
   /**
@@ -170,23 +197,29 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx> {
   }
 
   /** Makes all dead letters run again, and returns their number. */
-  redriveAll(): Promise<number> {
-    return this.#inPages('dead', (limit) => this.#store.redrive(this.name, limit));
+  async redriveAll(options: QueueBulkOptions = {}): Promise<number> {
+    checkKnown('queue.redriveAll', options, BULK_OPTIONS);
+    return this.#inPages('dead', options, (limit) => this.#store.redrive(this.name, limit));
   }
 
   /** Deletes the completed, dead or cancelled jobs, and returns their number. */
-  async purge(state: FinishedJobState): Promise<number> {
-    return this.#inPages(checkState(state, FINISHED), (limit) => this.#store.purge(this.name, state, limit));
+  async purge(state: FinishedJobState, options: QueueBulkOptions = {}): Promise<number> {
+    checkKnown('queue.purge', options, BULK_OPTIONS);
+    return this.#inPages(checkState(state, FINISHED), options, (limit) => this.#store.purge(this.name, state, limit));
   }
 
   /** Stops at the initial count, because workers may add to the state as fast as it is emptied. */
-  async #inPages(state: FinishedJobState, change: (limit: number) => Promise<number>): Promise<number> {
+  async #inPages(state: FinishedJobState, options: QueueBulkOptions, change: (limit: number) => Promise<number>): Promise<number> {
+    const onProgress = boundOption(options, 'onProgress');
+    if (onProgress !== undefined) checkFunction('onProgress', onProgress);
     const total = (await this.counts())[state];
     let done = 0;
     while (done < total) {
+      options.signal?.throwIfAborted();
       const count = await this.#request(() => change(Math.min(PAGE_MAX, total - done)));
       if (count === 0) break;
       done += count;
+      onProgress?.(done, total);
     }
     return done;
   }
@@ -212,7 +245,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx> {
   async list(
     state: QueueJobState,
     options: QueueListOptions = {},
-  ): Promise<{ readonly jobs: readonly QueueJobInfo<D, R>[]; readonly next: string | undefined }> {
+  ): Promise<{ readonly jobs: readonly QueueJobInfo<In, R>[]; readonly next: string | undefined }> {
     checkState(state, STATES);
     checkKnown('queue.list', options, { limit: true, cursor: true });
     const limit = checkInteger('limit', options.limit ?? 100, 1, PAGE_MAX);
@@ -226,6 +259,6 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx> {
     const { env, limiters } = this.#context;
     return limiters
       .calls('queue')
-      .run(() => withTimeout(env, REQUEST_TIMEOUT_MS, `request for queue ${this.name}`, send));
+      .run(() => withTimeout(env, this.#timeoutMs, `request for queue ${this.name}`, send));
   }
 }

@@ -3,13 +3,15 @@ import { Instant, reasonOf } from '@quorate/patterns/base';
 import type { QueueClaimRequest, QueueExchange, QueueOutcome } from '../../ports/queue-store.ts';
 import { PendingSet } from '../../runtime/async/pending-set.ts';
 import { backoff, retry } from '../../runtime/async/retry.ts';
-import { sleepUnlessAborted, withTimeout } from '../../runtime/async/time.ts';
+import { withTimeout } from '../../runtime/async/time.ts';
+import { followWakeups } from '../../runtime/async/wakeups.ts';
 import { isOutage } from '../../runtime/errors/classify.ts';
 import type { Holding } from '../../runtime/holdings.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { Attempt, type WorkerConfig } from './attempt.ts';
 import { ClaimedJobs } from './claimed-jobs.ts';
+import { Results } from './results.ts';
 
 /** A running worker, from {@link Queue.work}. */
 export interface QueueWorker extends AsyncDisposable {
@@ -163,7 +165,11 @@ export class Worker<Tx> implements QueueWorker {
       retryIf: () => this.#phase === 'working' || (ended.length > 0 && this.#now - firstSentAt < settings.ttlMs),
       signals: [context.shutdown.closed],
     }).catch(() => undefined);
-    for (const [attempt] of ended) this.#jobs.ended.delete(attempt);
+    const results = context.state(Results);
+    for (const [attempt] of ended) {
+      this.#jobs.ended.delete(attempt);
+      results.notify(attempt.job.id);
+    }
     if (response === undefined) return;
     // A repeated settlement is also rejected if the first one was applied.
     if (!isRepeat) this.#warnOfRejected(ended, response.rejected);
@@ -235,19 +241,17 @@ export class Worker<Tx> implements QueueWorker {
     }
   }
 
-  async #listen(): Promise<void> {
+  #listen(): Promise<void> {
     const { context, name, store, settings } = this.#config;
     const { signal } = this.#stopped;
-    while (store.wakeups !== undefined && !signal.aborted) {
-      try {
-        for await (const _ of store.wakeups(name, signal)) {
-          this.#claimAt = Number.NEGATIVE_INFINITY;
-          this.#wake?.();
-        }
-      } catch {
-        // Polling finds the jobs meanwhile.
-      }
-      await sleepUnlessAborted(context.env, settings.pollMs, signal);
-    }
+    return followWakeups(context.env, {
+      open: () => store.wakeups?.(name, signal),
+      onWakeup: () => {
+        this.#claimAt = Number.NEGATIVE_INFINITY;
+        this.#wake?.();
+      },
+      retryMs: settings.pollMs,
+      signal,
+    });
   }
 }

@@ -11,6 +11,7 @@ import type { OperationKind } from '../../runtime/tracing/operation.ts';
 const NAMED: readonly OperationKind[] = [
   'job.run',
   'outbox.deliver',
+  'queue.add',
   'queue.run',
   'saga.step',
   'cache.fill',
@@ -20,7 +21,7 @@ const NAMED: readonly OperationKind[] = [
 ];
 
 /** Operations whose failures are used in alerts. */
-const ALERTED: readonly OperationKind[] = ['lock.take', 'lock.hold', 'job.run'];
+const ALERTED: readonly OperationKind[] = ['lock.take', 'lock.hold', 'job.run', 'queue.add', 'queue.run'];
 
 /** The current metrics of a registry, which may have been cleared since the first call. */
 class CurrentMetrics {

@@ -1,7 +1,7 @@
-import { context, SpanStatusCode, trace } from '@opentelemetry/api';
+import { context, propagation, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
 import { AsyncLocalStorageContextManager } from '@opentelemetry/context-async-hooks';
 import { BasicTracerProvider, InMemorySpanExporter, SimpleSpanProcessor } from '@opentelemetry/sdk-trace-base';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { memory } from '../../backends/memory/index.ts';
 import { everything } from '../../runtime/tracing/everything.fixture.ts';
 import { traceOperations } from './opentelemetry.ts';
@@ -45,6 +45,30 @@ test("each operation is a span, and is the parent of the application's spans wit
   expect(of('job.run')[0]?.status).toEqual({ code: SpanStatusCode.ERROR, message: 'no paper' });
   expect(of('job.run')[0]?.attributes['error.type']).toBe('Error');
   expect(of('limit.take').map(({ attributes }) => attributes['quorate.outcome'])).toEqual(['done', 'refused']);
+});
+
+test('a queued job continues the trace that added it, and not that of its worker', async () => {
+  propagation.setGlobalPropagator({
+    fields: () => ['span'],
+    inject: (from, carrier, { set }) => set(carrier, 'span', JSON.stringify(trace.getSpanContext(from))),
+    extract: (into, { span }) => (span === undefined ? into : trace.setSpanContext(into, JSON.parse(span))),
+  });
+  onTestFinished(() => propagation.disable());
+  const exporter = new InMemorySpanExporter();
+  const tracer = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).getTracer('test');
+  await using shared = memory();
+  const queue = shared.queue('emails');
+  const untraced = await queue.add(0);
+  using _ = traceOperations({ tracer });
+  const traceId = (): string | undefined => trace.getActiveSpan()?.spanContext().traceId;
+  const startup = tracer.startActiveSpan('startup', () => queue.work(traceId) && traceId());
+  const [request, id] = await tracer.startActiveSpan('request', async () => [traceId(), await queue.add(1, { attemptsMax: 2 })]);
+  expect(await queue.result(id!)).toBe(request);
+  expect([startup, request, undefined]).not.toContain(await queue.result(untraced));
+  const spans = exporter.getFinishedSpans();
+  const [add, run] = [SpanKind.PRODUCER, SpanKind.CONSUMER].map((kind) => spans.findLast((span) => span.kind === kind));
+  expect(add?.attributes).toMatchObject({ 'quorate.name': 'emails', 'quorate.count': 1 });
+  expect(run?.parentSpanContext?.spanId).toBe(add?.spanContext().spanId);
 });
 
 test('refuses a value that is not a tracer', () => {

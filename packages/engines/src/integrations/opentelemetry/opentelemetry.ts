@@ -1,4 +1,4 @@
-import { type Attributes, context, SpanStatusCode, type Tracer, trace } from '@opentelemetry/api';
+import { type Attributes, type Context, context, propagation, ROOT_CONTEXT, SpanKind, SpanStatusCode, type Tracer, trace } from '@opentelemetry/api';
 import { fieldOf, reasonOf } from '@quorate/patterns/base';
 import { invalid, isInstance, shown } from '../../runtime/errors/engine-error.ts';
 import { observeOnce } from '../../runtime/tracing/observe.ts';
@@ -36,10 +36,21 @@ const typeOf = (error: Error): string =>
  * These operations are started by a timer, so the context that once declared them is not their parent. The same holds
  * for their locks, and for the locks of sagas, which last as long as the process.
  */
-const SCHEDULED: readonly OperationKind[] = ['job.run', 'outbox.deliver', 'queue.run'];
+const SCHEDULED: readonly OperationKind[] = ['job.run', 'outbox.deliver'];
 const BACKGROUND_LOCKS = /^(?:job|outbox|saga)\//;
 const isBackground = (kind: OperationKind, name: string): boolean =>
   SCHEDULED.includes(kind) || (kind.startsWith('lock.') && BACKGROUND_LOCKS.test(name));
+
+/** A queued job continues the trace of the call that added it, never that of the call that started its worker. */
+const parentOf = (kind: OperationKind, call: OperationCall): Context =>
+  kind === 'queue.run'
+    ? propagation.extract(ROOT_CONTEXT, (call as OperationCall<'queue.run'>).traceContext ?? {})
+    : context.active();
+
+const SPAN_KINDS: Partial<Record<OperationKind, SpanKind>> = {
+  'queue.add': SpanKind.PRODUCER,
+  'queue.run': SpanKind.CONSUMER,
+};
 
 /** These operations run application code, whose spans become their children. */
 const ENCLOSING: readonly OperationKind[] = [
@@ -53,8 +64,8 @@ const ENCLOSING: readonly OperationKind[] = [
 
 /**
  * Creates an OpenTelemetry span, such as `quorate job.run`, for each operation of the coordinators in this process.
- * Spans are children of the caller's span; job runs and deliveries start a new trace. Lock names and keys are
- * attributes, not part of the span name.
+ * Spans are children of the caller's span; cron jobs and deliveries start a new trace. A queued job continues the trace
+ * that added it, through the global propagator. Lock names and keys are attributes, not part of the span name.
  *
  * Dispose of the result to stop tracing. Calling this twice does not duplicate spans.
  *
@@ -67,12 +78,15 @@ export function traceOperations(options: TraceOptions = {}): Disposable {
   if (typeof tracer?.startSpan !== 'function')
     throw invalid(`tracer must be a tracer from getTracer(), not ${shown(tracer)}`);
   return observeOnce(options.tracer ?? GLOBAL, (kind, call) => {
-    const span = tracer.startSpan(`quorate ${kind}`, {
-      attributes: attributesOf(call),
-      root: isBackground(kind, call.name),
-    });
+    const parent = parentOf(kind, call);
+    const span = tracer.startSpan(
+      `quorate ${kind}`,
+      { attributes: attributesOf(call), kind: SPAN_KINDS[kind] ?? SpanKind.INTERNAL, root: isBackground(kind, call.name) },
+      parent,
+    );
+    const within = trace.setSpan(parent, span);
+    if (kind === 'queue.add') propagation.inject(within, (call as OperationCall<'queue.add'>).traceContext);
     if (ENCLOSING.includes(kind)) {
-      const within = trace.setSpan(context.active(), span);
       const outer = call.within;
       call.within = (work) => context.with(within, () => (outer === undefined ? work() : outer(work)));
     }

@@ -50,6 +50,7 @@ export type EngineErrorCode =
  * - `circuit-open`: all instances of the service are failing, so requests are refused for a while.
  * - `no-response`: the server did not respond in time.
  * - `connection-closed`: the connection was closed or reset.
+ * - `schema-mismatch`: a payload does not match the schema of its queue. The `cause` lists the issues.
  * - `overloaded`: the request waited too long behind others in this process. The server may be healthy.
  */
 export type EngineErrorReason =
@@ -68,6 +69,7 @@ export type EngineErrorReason =
   | 'job-cancelled'
   | 'no-instances'
   | 'circuit-open'
+  | 'schema-mismatch'
   | 'no-response'
   | 'overloaded'
   | 'connection-closed';

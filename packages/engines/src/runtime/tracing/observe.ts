@@ -26,7 +26,8 @@ function outcomeOf(kind: OperationKind, call: OperationCall): OperationOutcome {
   const error = name === 'AbortError' && isInstance(EngineError, cause) ? cause : call.error;
   const takes = kind === 'lock.take' || kind === 'limit.take';
   if ('error' in call) {
-    if (kind === 'job.run') return (call as OperationCall<'job.run'>).isInterrupted === true ? 'refused' : 'failed';
+    if ((call as Partial<OperationCall<'job.run' | 'queue.run'>>).isInterrupted === true) return 'refused';
+    if (kind === 'job.run') return 'failed';
     if (isInstance(EngineError, error)) {
       // The caller's own `waitMaxMs` passed while another process held the lock.
       const hasGivenUp =

@@ -28,8 +28,19 @@ export interface OperationDetails {
   'name.duplicate': { readonly feature: 'job' | 'outbox' | 'saga' };
   /** One attempt to deliver an outbox message. */
   'outbox.deliver': { readonly id: string; readonly key: string; readonly attempt: number };
-  /** One attempt of a job in a queue. */
-  'queue.run': { readonly id: string; readonly key: string | undefined; readonly attempt: number };
+  /** Adding `count` jobs to a queue. What a `start` subscriber writes into `traceContext` is stored with them. */
+  'queue.add': { readonly count: number; readonly traceContext: Record<string, string> };
+  /**
+   * One attempt of a job in a queue, with the `traceContext` of its `queue.add`. `isInterrupted` is set at the end if
+   * it rejected after a shutdown or a cancellation.
+   */
+  'queue.run': {
+    readonly id: string;
+    readonly key: string | undefined;
+    readonly attempt: number;
+    readonly traceContext?: Readonly<Record<string, string>> | undefined;
+    isInterrupted?: boolean;
+  };
   /** One attempt of a saga step or compensation. `key` is the step's idempotency key. */
   'saga.step': {
     readonly step: string;
@@ -50,7 +61,7 @@ export type OperationKind = keyof OperationDetails;
 export type OperationCall<Kind extends OperationKind = OperationKind> = OperationDetails[Kind] & {
   /** The name of the backend, such as `postgres`. */
   readonly engine: string;
-  /** The name of the lock, job, outbox, saga, limit or cache. For `once`, the key. */
+  /** The name of the lock, job, queue, outbox, saga, limit or cache. For `once`, the key. */
   readonly name: string;
   readonly result?: unknown;
   readonly error?: unknown;
@@ -64,6 +75,7 @@ export const OPERATION_KINDS: readonly OperationKind[] = [
   'once',
   'job.run',
   'outbox.deliver',
+  'queue.add',
   'queue.run',
   'saga.step',
   'limit.take',

@@ -10,7 +10,14 @@ import { engineUrlOf, withClusterOptions } from './engine-or-cluster.ts';
 import { namingFlags } from './engine-tls.ts';
 import { openEngine, withoutSecrets } from './engine-url.ts';
 
-interface EngineFlags extends ClientTlsFlags {
+/** The flags that a command adds with {@link Listing.options}. */
+export interface ListingFlags {
+  readonly state?: string;
+  readonly limit?: number;
+}
+
+interface EngineFlags extends ClientTlsFlags, ListingFlags {
+  readonly engine?: string;
   readonly prefix?: string;
   readonly json: boolean;
   readonly all?: boolean;
@@ -35,11 +42,13 @@ export function listed<T extends object>(
   return { rows: [head, ...objects.map(rowOf)], objects };
 }
 
-/** A change, invoked as `quorate COMMAND ACTION ARGUMENTS`. It throws if it has changed nothing. */
+/** Invoked as `quorate COMMAND ACTION ARGUMENTS`. A change throws if it has changed nothing. */
 export interface Action {
   readonly name: string;
   readonly arguments: readonly string[];
   readonly description: string;
+  /** Whether it makes any number of requests. `--timeout` then limits each of them, and not the total. */
+  readonly isLong?: boolean;
   /** `args` lacks its last element with `--all`. Returns what to print, without and with `--json`. */
   run(
     shared: Coordinator<never>,
@@ -48,7 +57,10 @@ export interface Action {
   ): Promise<{ message: string; object: object }>;
 }
 
-type Work = (shared: Coordinator<never>, time: ListOptions) => Promise<{ text: string; objects: readonly object[] }>;
+interface Work {
+  readonly isLong?: boolean | undefined;
+  run(shared: Coordinator<never>, time: ListOptions): Promise<{ text: string; objects: readonly object[] }>;
+}
 
 export interface Listing {
   readonly name: string;
@@ -58,11 +70,12 @@ export interface Listing {
   /** Whether the command uses the cluster at `--endpoints` if `--engine` is not set. */
   readonly defaultsToCluster?: true;
   readonly actions?: readonly Action[];
-  /** The description of `--all`, if that flag can replace the last argument of the actions. */
+  readonly options?: () => readonly Option[];
+  /** The description of `--all`, which replaces the last argument of the actions that mention it there. */
   readonly allFlag?: string;
   /** The listing that `--lost` selects instead. */
   readonly lost?: Pick<Listing, 'description' | 'ask'>;
-  ask(shared: Coordinator<never>, argument: string | undefined, time: ListOptions): Promise<Listed>;
+  ask(shared: Coordinator<never>, argument: string | undefined, time: ListOptions, flags: ListingFlags): Promise<Listed>;
 }
 
 /** Formats a table cell. Times are shown to the second. */
@@ -98,7 +111,8 @@ async function execute(work: Work, url: URL, flags: EngineFlags): Promise<void> 
     try {
       // Give the engine slightly longer, so that the timeout reported is the one that mentions --timeout.
       const time = { timeoutMs: timeoutMs + 100 };
-      const { text, objects } = await within(flags.timeout, () => work(engine.shared, time));
+      const run = (): ReturnType<Work['run']> => work.run(engine.shared, time);
+      const { text, objects } = await (work.isLong === true ? run() : within(flags.timeout, run));
       if (flags.json) for (const one of objects) print(jsonOf(one));
       else process.stdout.write(text);
     } finally {
@@ -116,10 +130,15 @@ async function execute(work: Work, url: URL, flags: EngineFlags): Promise<void> 
 /** Returns the work that the arguments ask for. A single argument is always a name to list, even if it is `run`. */
 function workOf(listing: Listing, args: readonly string[], flags: EngineFlags): Work {
   const [first, ...rest] = args;
+  // Otherwise `retry NAME --all --limit 10` would retry everything.
+  if (args.length !== 1 && (flags.state ?? flags.limit) !== undefined)
+    throw new SettingsError(`--state and --limit apply only to quorate ${listing.name} <${listing.argument[0]}>`);
   if (rest.length === 0 && flags.all !== true)
-    return async (shared, time) => {
-      const { rows, objects } = await (flags.lost === true ? listing.lost! : listing).ask(shared, first, time);
-      return { objects, text: columns(rows.map((row) => row.map(shown))) };
+    return {
+      async run(shared, time) {
+        const { rows, objects } = await (flags.lost === true ? listing.lost! : listing).ask(shared, first, time, flags);
+        return { objects, text: columns(rows.map((row) => row.map(shown))) };
+      },
     };
   const actions = listing.actions ?? [];
   const action = actions.find(({ name }) => name === first);
@@ -127,11 +146,15 @@ function workOf(listing: Listing, args: readonly string[], flags: EngineFlags): 
     const usages = [`[${listing.argument[0]}]`, ...actions.map(usageOf)];
     throw new SettingsError(`usage: ${usages.map((usage) => `quorate ${listing.name} ${usage}`).join(', or ')}`);
   }
-  if (rest.length !== action.arguments.length - (flags.all === true ? 1 : 0))
+  const isAll = flags.all === true;
+  if (rest.length !== action.arguments.length - (isAll ? 1 : 0) || (isAll && !usageOf(action).includes('--all')))
     throw new SettingsError(`usage: quorate ${listing.name} ${usageOf(action)}`);
-  return async (shared, time) => {
-    const { message, object } = await action.run(shared, rest, time);
-    return { objects: [{ action: action.name, ...object }], text: `${message}\n` };
+  return {
+    isLong: action.isLong,
+    async run(shared, time) {
+      const { message, object } = await action.run(shared, rest, time);
+      return { objects: [{ action: action.name, ...object }], text: `${message}\n` };
+    },
   };
 }
 
@@ -149,6 +172,7 @@ export function engineCommand(listing: Listing): Command {
     .option('--json', 'print one JSON object per line', false)
     .addOption(timeoutOption());
   if (listing.defaultsToCluster) withClusterOptions(command);
+  for (const option of listing.options?.() ?? []) command.addOption(option);
   if (allFlag !== undefined) command.option('--all', allFlag);
   if (listing.lost !== undefined) command.option('--lost', listing.lost.description);
   if (actions.length > 0) {

@@ -1,9 +1,10 @@
-/** `locks`, `jobs`, `outbox` and `sagas`: commands that inspect and control what applications store in a backend. */
+/** `locks`, `jobs`, `queues`, `outbox` and `sagas`: commands that inspect and control what is stored in a backend. */
 import type { Command } from 'commander';
 import { engineCommand, type Listing, listed } from './engine-command.ts';
 import { idempotencyCommand } from './idempotency.ts';
 import { jobs } from './jobs.ts';
 import { outbox } from './outbox.ts';
+import { queues } from './queues.ts';
 import { sagas } from './sagas.ts';
 
 const locks: Listing = {
@@ -30,5 +31,5 @@ const locks: Listing = {
 };
 
 export function engineCommands(): Command[] {
-  return [...[locks, jobs, outbox, sagas].map(engineCommand), idempotencyCommand()];
+  return [...[locks, jobs, queues, outbox, sagas].map(engineCommand), idempotencyCommand()];
 }

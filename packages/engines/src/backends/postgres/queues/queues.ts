@@ -14,25 +14,22 @@ import type {
   QueueStore,
   StoredQueueJob,
 } from '../../../ports/queue-store.ts';
-import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
-import { isPool, type PostgresClient, type Query, queryOf } from '../client.ts';
+import { type PostgresClient, type Query, queryOf } from '../client.ts';
 import { queryWithin } from '../driver/in-transaction.ts';
 import { isNull } from '../driver/rows.ts';
-import type { Listener } from '../leases/subscriber.ts';
 import type { Tables } from '../schema.ts';
+import type { Wakeups } from '../wakeups.ts';
 import { CLAIM_MAX, QueueStatements } from './statements.ts';
-import { QueueWakeups } from './wakeups.ts';
 
 export interface PostgresQueueOptions {
-  readonly env: EngineEnv;
   readonly warnings: Warnings;
   readonly client: PostgresClient;
   readonly connection: LeaseConnection<PostgresClient>;
   readonly tables: Tables;
-  readonly listener: () => Listener | undefined;
+  readonly wakeups: Wakeups;
 }
 
 const CURSOR = /^([a-z-]+) (-?\d{1,7}) (\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{1,18})$/;
@@ -99,22 +96,20 @@ function byId(claims: readonly (QueueClaim | QueueSettlement)[]): string {
 export class PostgresQueues implements QueueStore<PostgresClient> {
   readonly #sql: QueueStatements;
   readonly #warnings: Warnings;
-  readonly #isPool: boolean;
   /** For the application's calls. No statement is prepared, because the table's size changes faster than its plans. */
   readonly #query: Query;
   /** For workers. These can use the reserved connection. */
   readonly #workerQuery: Query;
   readonly #renewalQuery: Query;
-  readonly #wakeups: QueueWakeups;
+  readonly #wakeups: Wakeups;
 
-  constructor({ env, warnings, client, connection, tables, listener }: PostgresQueueOptions) {
+  constructor({ warnings, client, connection, tables, wakeups }: PostgresQueueOptions) {
     this.#sql = new QueueStatements(tables);
     this.#warnings = warnings;
-    this.#isPool = isPool(client);
     this.#query = queryOf(client, 'client', { warnings });
     this.#workerQuery = queryOf(client, 'client', { warnings, route: connection.route('other') });
     this.#renewalQuery = queryOf(client, 'client', { warnings, route: connection.route('renewal') });
-    this.#wakeups = new QueueWakeups({ env, query: this.#query, tables, connection, listener });
+    this.#wakeups = wakeups;
   }
 
   async add(queue: string, jobs: readonly NewQueueJob[], tx?: PostgresClient): Promise<readonly string[]> {
@@ -133,8 +128,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     const statement = this.#sql.add(jobs.some(({ dedupeKey }) => dedupeKey !== undefined));
     const [row] = await query(statement, [queue, JSON.stringify(rows), `[${jobs.map(({ data }) => data)}]`]);
     if (tx === undefined) this.#wakeups.notify(queue);
-    // On a single connection, the notifications would become part of the application's transactions.
-    else if (this.#isPool) this.#wakeups.notifyAfterTransaction(queue);
+    else this.#wakeups.notifyAfterTransaction(queue);
     const kept = listIn<{ dedupe_key: string; id: string }>(row?.['kept']);
     const ids = new Map<string | undefined, string>(kept.map((each) => [each.dedupe_key, each.id]));
     return jobs.map(({ id, dedupeKey }) => ids.get(dedupeKey) ?? id);
@@ -184,9 +178,10 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     queue: string,
     claim: QueueClaim,
     result: string | undefined,
+    idleMaxMs?: number,
   ): Promise<boolean> {
     const given = byId([{ ...claim, kind: 'complete', result }]);
-    return (await queryWithin(tx, this.#warnings)(this.#sql.settle(), [queue, given])).length > 0;
+    return (await queryWithin(tx, this.#warnings)(this.#sql.settle(idleMaxMs), [queue, given])).length > 0;
   }
 
   async maintain(queue: string, { keepMs, keepDeadMs }: QueueRetention): Promise<boolean> {
@@ -254,9 +249,5 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
 
   wakeups(queue: string, signal: AbortSignal): AsyncIterable<void> {
     return this.#wakeups.listen(queue, signal);
-  }
-
-  disconnect(): void {
-    this.#wakeups.disconnect();
   }
 }

@@ -105,9 +105,16 @@ select (select json_agg(id) from settled)::text as settled,
   ceil(extract(epoch from least(${dueTimes.join(',\n    ')}) - ${NOW}) * 1000)::text as due`;
   }
 
-  /** Like `exchange` without a claim, but reads nothing else, which could make a serializable transaction fail. */
-  settle(): string {
-    return `with ${this.#settle()} select id from settled`;
+  /**
+   * Like `exchange` without a claim, but reads nothing else, which could make a serializable transaction fail. With
+   * `idleMaxMs`, it also lowers the transaction's idle timeout to that value.
+   */
+  settle(idleMaxMs: number | undefined): string {
+    if (idleMaxMs === undefined) return `with ${this.#settle()} select id from settled`;
+    const [name, value] = ["'idle_in_transaction_session_timeout'", `'${Math.min(Math.ceil(idleMaxMs), 2 ** 31 - 1)}ms'`];
+    return `with ${this.#settle()} select id,
+  case when current_setting(${name})::interval not between '1ms' and ${value} then set_config(${name}, ${value}, true) end as timeout
+from settled`;
   }
 
   #settle(): string {

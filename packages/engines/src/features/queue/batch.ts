@@ -1,0 +1,98 @@
+/** One call of a batch handler. Every job remains an attempt of its own, so it ends as soon as its outcome is known. */
+import { reasonOf } from '@quorate/patterns/base';
+import type { Context } from '../../runtime/context.ts';
+import { awaitAll } from '../../runtime/validation/results.ts';
+import { checkResponse } from './attempt.ts';
+import type { QueueBatchHandler, QueueBatchJob, QueueJob } from './job.ts';
+
+type Job<Tx> = QueueBatchJob<unknown, unknown, Tx>;
+
+export class Batch<Tx> {
+  /** The jobs that have joined, by their position in the claim. */
+  readonly #joined: (Job<Tx> | undefined)[] = [];
+  /** The jobs without an outcome. */
+  readonly #open = new Set<Job<Tx>>();
+  /** The positions that have neither joined nor left. The handler is called when there are none. */
+  readonly #awaited: Set<number>;
+  #onFull!: () => void;
+  /** Created on demand, because it needs the signals of all jobs. */
+  #controller: AbortController | undefined;
+
+  constructor(context: Context<Tx>, queue: string, handler: QueueBatchHandler<unknown, unknown, Tx>, size: number) {
+    this.#awaited = new Set(Array(size).keys());
+    // Chained here, so that the handler does not run in the trace context of the job that joins last.
+    void new Promise<void>((resolve) => {
+      this.#onFull = resolve;
+    })
+      .then(() => context.runCallback(() => this.#call(handler)))
+      .catch((error: unknown) => {
+        if (this.#open.size === 0) {
+          const message = `a batch handler of queue ${queue} failed after all its jobs had ended: ${reasonOf(error)}`;
+          context.warnings.once('QUORATE_QUEUE', message, { key: `batch ${queue}` });
+        }
+        for (const job of this.#open) job.fail(error);
+      });
+  }
+
+  /** Stands in for the handler of one job, and settles with that job's outcome. */
+  join(position: number, single: QueueJob<unknown, unknown, Tx>): Promise<unknown> {
+    return new Promise((resolve, reject) => {
+      const end = (settle: (value: unknown) => void, value: unknown): void => {
+        settle(value);
+        this.#open.delete(job);
+        this.#abortIfUnwanted();
+      };
+      const { transaction } = single;
+      const job: Job<Tx> = Object.assign(single, {
+        succeed: (result?: unknown) => end(resolve, result),
+        fail: (error: unknown) => end(reject, error),
+        async transaction(work: (tx: Tx) => unknown) {
+          const result = await transaction(work);
+          end(resolve, result);
+          return result;
+        },
+      });
+      this.#joined[position] = job;
+      this.#open.add(job);
+      this.leave(position);
+    });
+  }
+
+  /** Stops waiting for a job. It may have ended without joining, for example because of its rate limit. */
+  leave(position: number): void {
+    if (this.#awaited.delete(position) && this.#awaited.size === 0) this.#onFull();
+  }
+
+  async #call(handler: QueueBatchHandler<unknown, unknown, Tx>): Promise<void> {
+    const jobs = this.#joined.filter((job) => job !== undefined);
+    if (jobs.length === 0) return;
+    const signal = (): AbortSignal => this.#signal();
+    const batch = {
+      get signal() {
+        return signal();
+      },
+    };
+    checkResponse(await awaitAll(handler(jobs, batch)));
+    // Emptied first, because a batch that has succeeded must not be aborted.
+    const remaining = [...this.#open];
+    this.#open.clear();
+    for (const job of remaining) job.succeed();
+  }
+
+  #signal(): AbortSignal {
+    if (this.#controller === undefined) {
+      this.#controller = new AbortController();
+      for (const { signal } of this.#open) signal.addEventListener('abort', () => this.#abortIfUnwanted());
+      this.#abortIfUnwanted();
+    }
+    return this.#controller.signal;
+  }
+
+  /** Cancelling one job must not abort the work for the others. */
+  #abortIfUnwanted(): void {
+    if (this.#controller === undefined) return;
+    for (const { signal } of this.#open) if (!signal.aborted) return;
+    const [first] = this.#open;
+    if (first !== undefined) this.#controller.abort(first.signal.reason);
+  }
+}

@@ -1,0 +1,53 @@
+/** Validates payloads with a schema of any library that implements Standard Schema, such as Zod, Valibot or ArkType. */
+import { EngineError, invalid, shown, truncate } from '../../runtime/errors/engine-error.ts';
+
+/** One reason why a {@link QueueSchema} rejects a payload. */
+export interface QueueSchemaIssue {
+  /** What is wrong. */
+  readonly message: string;
+  /** Where in the payload it is. */
+  readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+}
+
+/** What a {@link QueueSchema} returns: the validated value, or the issues. */
+export type QueueSchemaResult<Out> =
+  | { readonly value: Out; readonly issues?: undefined }
+  | { readonly issues: readonly QueueSchemaIssue[] };
+
+/** A Standard Schema, version 1, that accepts `In` and returns `Out`. */
+export interface QueueSchema<In = unknown, Out = In> {
+  /** The interface that all such schemas share. */
+  readonly '~standard': {
+    readonly version: 1;
+    readonly validate: (value: unknown) => QueueSchemaResult<Out> | Promise<QueueSchemaResult<Out>>;
+    readonly types?: { readonly input: In; readonly output: Out } | undefined;
+  };
+}
+
+const ISSUES_SHOWN = 5;
+const ISSUE_MAX_LENGTH = 200;
+
+export function checkSchema(schema: QueueSchema): QueueSchema {
+  const standard = schema?.['~standard'];
+  if (standard?.version === 1 && typeof standard.validate === 'function') return schema;
+  throw invalid(`schema must be a Standard Schema, such as one of Zod or Valibot, not ${shown(schema)}`);
+}
+
+/**
+ * Returns the schema's output for a payload. It takes the JSON text, so that `add()` checks exactly the value that the
+ * worker will see.
+ */
+export async function validated(schema: QueueSchema, json: string, what: string): Promise<unknown> {
+  const result = await schema['~standard'].validate(JSON.parse(json));
+  if (result.issues === undefined) return result.value;
+  const { issues } = result;
+  const texts = issues.slice(0, ISSUES_SHOWN).map(describe);
+  if (issues.length > ISSUES_SHOWN) texts.push(`and ${issues.length - ISSUES_SHOWN} more`);
+  const message = `${what} does not match the queue's schema: ${texts.join('; ')}`;
+  throw new EngineError('invalid-argument', message, { reason: 'schema-mismatch', cause: issues });
+}
+
+function describe({ message, path = [] }: QueueSchemaIssue): string {
+  const place = Array.from(path, (part) => String(typeof part === 'object' ? part.key : part)).join('.');
+  return truncate(place === '' ? message : `${place}: ${message}`, ISSUE_MAX_LENGTH);
+}
