@@ -5,9 +5,9 @@ import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
 
 const examples = fileURLToPath(new URL('../../examples/', import.meta.url));
-/** The example programs. `embedded` has a separate test, because its three processes print in no fixed order. */
+/** The example programs. `embedded` prints in no fixed order and `mailer` is a server, so they have separate tests. */
 const programs = readdirSync(examples, { recursive: true, encoding: 'utf8' })
-  .filter((path) => path.endsWith('.mjs') && !path.startsWith('embedded'))
+  .filter((path) => path.endsWith('.mjs') && !/^(?:embedded|mailer)/.test(path))
   .sort();
 
 /** Builds a pattern from the expected output in a program's header comment, where `…` matches any text on a line. */
