@@ -49,7 +49,6 @@ export type {
   RelayOptions,
   TxOf,
 } from './features/outbox/outbox.ts';
-export type { QueueSchema, QueueSchemaIssue, QueueSchemaResult } from './features/queue/schema.ts';
 export type { QueueBatchHandler, QueueBatchJob, QueueHandler, QueueJob, QueueJobInfo } from './features/queue/job.ts';
 export type {
   QueueAddManyOptions,
@@ -57,14 +56,15 @@ export type {
   QueueBatchOptions,
   QueueBulkOptions,
   QueueCountOptions,
-  QueueOptions,
   QueueEntry,
   QueueJobOptions,
   QueueListOptions,
+  QueueOptions,
   QueueResultOptions,
   QueueWorkOptions,
 } from './features/queue/options.ts';
 export type { Queue } from './features/queue/queue.ts';
+export type { QueueSchema, QueueSchemaIssue, QueueSchemaResult } from './features/queue/schema.ts';
 export type { QueueWorker } from './features/queue/worker.ts';
 export { limitDispatch } from './features/rate-limit/limit-dispatch.ts';
 export { type Fetch, limitFetch } from './features/rate-limit/limit-fetch.ts';

@@ -28,7 +28,9 @@ export async function surviveOnPostgres(
       await server.begin();
     },
   });
-  const { rows } = await pool.query<{ number: number }>('select number from effects order by number % $1, seq', [size.keys]);
+  const { rows } = await pool.query<{ number: number }>('select number from effects order by number % $1, seq', [
+    size.keys,
+  ]);
   const expected = [...Array(size.jobs).keys()].filter(size.isTransactional);
   expect(rows.map(({ number }) => number)).toEqual(expected.sort((a, b) => (a % size.keys) - (b % size.keys)));
 }

@@ -172,7 +172,11 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
       await queue.result(id);
       return isCompleted;
     });
-    queue.work(({ attempt, transaction }) => transaction(async (tx) => void (await tx.query('insert into stalled values ($1)', [attempt]))), { ttlMs: 1000, runMaxMs: 1500, retryDelayMs: () => 0 });
+    queue.work(
+      ({ attempt, transaction }) =>
+        transaction(async (tx) => void (await tx.query('insert into stalled values ($1)', [attempt]))),
+      { ttlMs: 1000, runMaxMs: 1500, retryDelayMs: () => 0 },
+    );
     await queue.result(id);
     expect((await pool.query('table stalled')).rows).toEqual([{ attempt: expect.toSatisfy((n: number) => n > 1) }]);
   });
@@ -212,19 +216,32 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
     await expect.poll(() => queue.counts(), WAIT).toMatchObject({ dead: 3 });
     await worker.stop();
     const engine = `postgres://postgres@${server.host}:${server.port}/postgres`;
-    const run = (line: string) => quorate(['queues', ...line.split(' ').filter(Boolean), '--engine', engine, '--prefix', 'cli']);
+    const run = (line: string) =>
+      quorate(['queues', ...line.split(' ').filter(Boolean), '--engine', engine, '--prefix', 'cli']);
 
     expect((await run('')).out).toMatch(/^NAME +WAITING.*\nemails +0 +1 +0 +0 +3 +0 +no\n$/);
     const page = await run('emails --state dead --limit 2 --json');
-    expect(page.out.trimEnd().split('\n').map((line) => JSON.parse(line).state)).toEqual(['dead', 'dead']);
+    expect(
+      page.out
+        .trimEnd()
+        .split('\n')
+        .map((line) => JSON.parse(line).state),
+    ).toEqual(['dead', 'dead']);
     expect([page.out.includes('secret'), page.err]).toEqual([false, expect.stringContaining('--limit')]);
     expect((await run(`show emails ${dead}`)).out).toMatch(/^data +"secret"\n.*^error +bounced\\u001b/ms);
-    expect(await run(`retry emails ${delayed}`)).toMatchObject({ status: 1, err: expect.stringContaining('is delayed') });
+    expect(await run(`retry emails ${delayed}`)).toMatchObject({
+      status: 1,
+      err: expect.stringContaining('is delayed'),
+    });
     for (const line of ['cancel emails --all', 'purge emails waiting', 'retry emails --all --limit 1'])
       expect(await run(line), line).toMatchObject({ status: 2 });
     for (const line of [`retry emails ${dead}`, `cancel emails ${delayed}`, 'purge emails cancelled', 'pause emails'])
       expect(await run(line), line).toMatchObject({ status: 0 });
-    expect(JSON.parse((await run('retry emails --all --json')).out)).toEqual({ action: 'retry', name: 'emails', count: 2 });
+    expect(JSON.parse((await run('retry emails --all --json')).out)).toEqual({
+      action: 'retry',
+      name: 'emails',
+      count: 2,
+    });
     expect(await queue.counts()).toMatchObject({ waiting: 3, delayed: 0, dead: 0, cancelled: 0, isPaused: true });
     expect((await run('resume emails')).out).toBe('queue emails: resumed\n');
     await shared.close();

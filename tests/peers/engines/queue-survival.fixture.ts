@@ -90,10 +90,14 @@ export async function runWithFaults(options: SurvivalOptions): Promise<void> {
   };
   const exits: unknown[] = [];
   const startWorker = (): void => {
-    const worker = spawn(process.execPath, ['--input-type=module', '-e', program(options.connect, queue.name, directory)], {
-      cwd: fileURLToPath(new URL('.', import.meta.url)),
-      stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
-    });
+    const worker = spawn(
+      process.execPath,
+      ['--input-type=module', '-e', program(options.connect, queue.name, directory)],
+      {
+        cwd: fileURLToPath(new URL('.', import.meta.url)),
+        stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+      },
+    );
     workers.add(worker);
     worker.on('message', (message) => handled.push(handle(worker, message as Payload)));
     worker.on('exit', (code, signal) => {

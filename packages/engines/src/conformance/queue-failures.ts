@@ -56,12 +56,15 @@ export const queueFailureCases: readonly EngineCase[] = [
     await worker.expect('b1', 'the job behind the backlog', { limit: 1 });
   }),
 
-  storeCase('a job that is added while the last one of its key completes is not forgotten', async (worker, { queue }) => {
-    await queue.addMany(keyed('a0'));
-    for (let round = 0; round < 8; round++) {
-      const [last] = await worker.expect(`a${round}`, `the claim of round ${round}`);
-      const race = [() => worker.settle(last), () => queue.addMany(keyed(`a${round + 1}`))];
-      await Promise.all((round % 2 === 0 ? race : race.reverse()).map((start) => start()));
-    }
-  }),
+  storeCase(
+    'a job that is added while the last one of its key completes is not forgotten',
+    async (worker, { queue }) => {
+      await queue.addMany(keyed('a0'));
+      for (let round = 0; round < 8; round++) {
+        const [last] = await worker.expect(`a${round}`, `the claim of round ${round}`);
+        const race = [() => worker.settle(last), () => queue.addMany(keyed(`a${round + 1}`))];
+        await Promise.all((round % 2 === 0 ? race : race.reverse()).map((start) => start()));
+      }
+    },
+  ),
 ];

@@ -1,5 +1,12 @@
 /** Calls a `QueueStore` directly, in the place of a worker. */
-import type { ClaimedQueueJob, QueueClaim, QueueClaimRequest, QueueOutcome, QueueRetention, QueueStore } from '../ports/queue-store.ts';
+import type {
+  ClaimedQueueJob,
+  QueueClaim,
+  QueueClaimRequest,
+  QueueOutcome,
+  QueueRetention,
+  QueueStore,
+} from '../ports/queue-store.ts';
 import { randomId } from '../runtime/random-id.ts';
 import { expectEqual } from './expect.ts';
 import { type QueueWorld, queueCase } from './queue-case.ts';
@@ -58,4 +65,3 @@ export const storeCase = (name: string, run: (worker: ManualWorker, world: Queue
 /** Jobs such as `a1`, whose key is the first letter. */
 export const keyed = (payloads: string, keyConcurrentMax: number = 1): { data: string; key: string }[] =>
   payloads.split(' ').map((data) => ({ data, key: data[0]!, keyConcurrentMax }));
-

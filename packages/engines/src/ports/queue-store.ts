@@ -174,7 +174,13 @@ export interface QueueStore<Tx = never> {
    * @param idleMaxMs Set if the commit follows immediately. The store should have the server end `tx` if it is idle for
    * longer, because a worker that stalls now keeps the job locked.
    */
-  completeWithin?(tx: Tx, queue: string, claim: QueueClaim, result: string | undefined, idleMaxMs?: number): Promise<boolean>;
+  completeWithin?(
+    tx: Tx,
+    queue: string,
+    claim: QueueClaim,
+    result: string | undefined,
+    idleMaxMs?: number,
+  ): Promise<boolean>;
   /**
    * Does a bounded amount of the work that has become due. It promotes delayed jobs, assigns free key slots, deletes
    * old finished jobs, and ends expired claims like a `release`, except that they count as an attempt and a crash.

@@ -20,16 +20,19 @@ export function simulated(run: (open: () => Instance, env: Env, node: SimNode) =
   node.start(() => {});
   const called = node.call((env) => {
     const backend = new MemoryBackend(env);
-    return run(() => {
-      const [link, warnings] = [new PortLink(), [] as string[]];
-      const onWarning = ({ code }: { code: string }): number => warnings.push(code);
-      const shared = new Coordinator<never>(link.before(backend), env, undefined, { onWarning });
-      return { shared, backend, link, warnings, queue: shared.queue('q') };
-    }, env, node);
+    return run(
+      () => {
+        const [link, warnings] = [new PortLink(), [] as string[]];
+        const onWarning = ({ code }: { code: string }): number => warnings.push(code);
+        const shared = new Coordinator<never>(link.before(backend), env, undefined, { onWarning });
+        return { shared, backend, link, warnings, queue: shared.queue('q') };
+      },
+      env,
+      node,
+    );
   });
   return world.settle(called, 36_000_000);
 }
 
 export const never = (): Promise<never> => new Promise(() => {});
 export const entries = (count: number): { data: number }[] => Array.from({ length: count }, (_, data) => ({ data }));
-

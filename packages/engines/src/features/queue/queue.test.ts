@@ -170,7 +170,9 @@ describe('a schema', () => {
       version: 1,
       async validate(value) {
         const at = new Date((value as { at: string }).at);
-        return Number.isNaN(at.getTime()) ? { issues: [{ message: 'not a date', path: [{ key: 'at' }] }] } : { value: { at } };
+        return Number.isNaN(at.getTime())
+          ? { issues: [{ message: 'not a date', path: [{ key: 'at' }] }] }
+          : { value: { at } };
       },
     },
   };
@@ -333,7 +335,8 @@ describe('a worker', () => {
   test('keeps the slot of a key for as long as its job runs', () =>
     simulated(async (open, env) => {
       const started: unknown[] = [];
-      for (const _ of [1, 2]) open().queue.work(({ data }) => sleep(env, 5000, void started.push(data)), { ttlMs: 1000 });
+      for (const _ of [1, 2])
+        open().queue.work(({ data }) => sleep(env, 5000, void started.push(data)), { ttlMs: 1000 });
       await open().queue.addMany(entries(3).map((entry) => ({ ...entry, key: 'k', keyConcurrentMax: 2 })));
       await sleep(env, 4900);
       expect(started.toSorted()).toEqual([0, 1]);

@@ -6,31 +6,38 @@ import { isTransient } from '../../runtime/errors/classify.ts';
 import { asUnknown, EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
-import { boundOption, checkAbove, checkFrom, checkFunction, checkKnown, checkName } from '../../runtime/validation/arguments.ts';
+import {
+  boundOption,
+  checkAbove,
+  checkFrom,
+  checkFunction,
+  checkKnown,
+  checkName,
+} from '../../runtime/validation/arguments.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import type { WorkerConfig } from './attempt.ts';
-import { Results } from './results.ts';
-import { checkSchema, type QueueSchema, validated } from './schema.ts';
 import { infoOf, type QueueBatchHandler, type QueueHandler, type QueueJobInfo } from './job.ts';
 import { BATCH_MAX, newJob, toBatch, withTraceContext } from './new-jobs.ts';
 import {
   batchSettings,
   checkInteger,
-  type QueueBatchOptions,
-  type QueueBulkOptions,
-  type QueueOptions,
-  type WorkSettings,
   checkState,
   JOB_OPTIONS,
   type QueueAddManyOptions,
   type QueueAddOptions,
+  type QueueBatchOptions,
+  type QueueBulkOptions,
   type QueueCountOptions,
   type QueueEntry,
   type QueueListOptions,
+  type QueueOptions,
   type QueueResultOptions,
   type QueueWorkOptions,
+  type WorkSettings,
   workSettings,
 } from './options.ts';
+import { Results } from './results.ts';
+import { checkSchema, type QueueSchema, validated } from './schema.ts';
 import { noTransactions, queueStoreOf } from './store.ts';
 import { type QueueWorker, Worker } from './worker.ts';
 
@@ -149,12 +156,22 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     return this.#startWorker({ kind: 'batch', run: handler }, batchSettings(this.#context.env, options));
   }
 
-  #startWorker(handler: { readonly kind: 'single' | 'batch'; readonly run: unknown }, settings: WorkSettings): QueueWorker {
+  #startWorker(
+    handler: { readonly kind: 'single' | 'batch'; readonly run: unknown },
+    settings: WorkSettings,
+  ): QueueWorker {
     const context = this.#context;
     if (settings.keyRateLimit !== undefined && context.backend.meters?.consumeWithin === undefined)
       throw new EngineError('unsupported', `${context.backend.name} does not support keyRateLimit`);
     context.shutdown.closing.throwIfAborted();
-    const config = { context, name: this.name, store: this.#store, schema: this.#schema, handler, settings } as WorkerConfig<Tx>;
+    const config = {
+      context,
+      name: this.name,
+      store: this.#store,
+      schema: this.#schema,
+      handler,
+      settings,
+    } as WorkerConfig<Tx>;
     return outsideAll(() => new Worker(config));
   }
 
@@ -209,7 +226,11 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   }
 
   /** Stops at the initial count, because workers may add to the state as fast as it is emptied. */
-  async #inPages(state: FinishedJobState, options: QueueBulkOptions, change: (limit: number) => Promise<number>): Promise<number> {
+  async #inPages(
+    state: FinishedJobState,
+    options: QueueBulkOptions,
+    change: (limit: number) => Promise<number>,
+  ): Promise<number> {
     const onProgress = boundOption(options, 'onProgress');
     if (onProgress !== undefined) checkFunction('onProgress', onProgress);
     const total = (await this.counts())[state];
@@ -257,8 +278,6 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   /** A burst of calls waits in the limiter, where the timeout does not run yet. */
   #request<T>(send: () => Promise<T>): Promise<T> {
     const { env, limiters } = this.#context;
-    return limiters
-      .calls('queue')
-      .run(() => withTimeout(env, this.#timeoutMs, `request for queue ${this.name}`, send));
+    return limiters.calls('queue').run(() => withTimeout(env, this.#timeoutMs, `request for queue ${this.name}`, send));
   }
 }

@@ -99,7 +99,9 @@ export class Results {
     const closing = this.#context.shutdown.closing.aborted ? undefined : this.#context.shutdown.closing;
     const timeoutMs = Math.min(READ_MAX_MS, Math.max(READ_MIN_MS, leftMs));
     try {
-      return (await withTimeout(this.#context.env, timeoutMs, queue, () => orAborted(orAborted(found, closing), signal))).get(id);
+      return (
+        await withTimeout(this.#context.env, timeoutMs, queue, () => orAborted(orAborted(found, closing), signal))
+      ).get(id);
     } catch (error) {
       if (signal?.aborted === true || !isTransient(error)) throw error;
       return 'unknown';

@@ -62,7 +62,10 @@ test('a queued job continues the trace that added it, and not that of its worker
   using _ = traceOperations({ tracer });
   const traceId = (): string | undefined => trace.getActiveSpan()?.spanContext().traceId;
   const startup = tracer.startActiveSpan('startup', () => queue.work(traceId) && traceId());
-  const [request, id] = await tracer.startActiveSpan('request', async () => [traceId(), await queue.add(1, { attemptsMax: 2 })]);
+  const [request, id] = await tracer.startActiveSpan('request', async () => [
+    traceId(),
+    await queue.add(1, { attemptsMax: 2 }),
+  ]);
   expect(await queue.result(id!)).toBe(request);
   expect([startup, request, undefined]).not.toContain(await queue.result(untraced));
   const spans = exporter.getFinishedSpans();

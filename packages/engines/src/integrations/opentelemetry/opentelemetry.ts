@@ -1,4 +1,14 @@
-import { type Attributes, type Context, context, propagation, ROOT_CONTEXT, SpanKind, SpanStatusCode, type Tracer, trace } from '@opentelemetry/api';
+import {
+  type Attributes,
+  type Context,
+  context,
+  propagation,
+  ROOT_CONTEXT,
+  SpanKind,
+  SpanStatusCode,
+  type Tracer,
+  trace,
+} from '@opentelemetry/api';
 import { fieldOf, reasonOf } from '@quorate/patterns/base';
 import { invalid, isInstance, shown } from '../../runtime/errors/engine-error.ts';
 import { observeOnce } from '../../runtime/tracing/observe.ts';
@@ -81,7 +91,11 @@ export function traceOperations(options: TraceOptions = {}): Disposable {
     const parent = parentOf(kind, call);
     const span = tracer.startSpan(
       `quorate ${kind}`,
-      { attributes: attributesOf(call), kind: SPAN_KINDS[kind] ?? SpanKind.INTERNAL, root: isBackground(kind, call.name) },
+      {
+        attributes: attributesOf(call),
+        kind: SPAN_KINDS[kind] ?? SpanKind.INTERNAL,
+        root: isBackground(kind, call.name),
+      },
       parent,
     );
     const within = trace.setSpan(parent, span);

@@ -17,7 +17,6 @@ export interface ListingFlags {
 }
 
 interface EngineFlags extends ClientTlsFlags, ListingFlags {
-  readonly engine?: string;
   readonly prefix?: string;
   readonly json: boolean;
   readonly all?: boolean;
@@ -75,7 +74,12 @@ export interface Listing {
   readonly allFlag?: string;
   /** The listing that `--lost` selects instead. */
   readonly lost?: Pick<Listing, 'description' | 'ask'>;
-  ask(shared: Coordinator<never>, argument: string | undefined, time: ListOptions, flags: ListingFlags): Promise<Listed>;
+  ask(
+    shared: Coordinator<never>,
+    argument: string | undefined,
+    time: ListOptions,
+    flags: ListingFlags,
+  ): Promise<Listed>;
 }
 
 /** Formats a table cell. Times are shown to the second. */

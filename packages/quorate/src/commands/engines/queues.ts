@@ -38,7 +38,8 @@ async function listJobs(queue: Queue, flags: ListingFlags): ReturnType<Listing['
       left -= page.jobs.length;
       cursor = page.next;
     } while (cursor !== undefined && left > 0);
-    if (cursor !== undefined) process.stderr.write(`quorate: there are more than ${limit} ${state} jobs: raise --limit\n`);
+    if (cursor !== undefined)
+      process.stderr.write(`quorate: there are more than ${limit} ${state} jobs: raise --limit\n`);
   }
   return listed(['ID', 'STATE', 'KEY', 'PRIORITY', 'ATTEMPTS', 'ADDED', 'ERROR'], jobs, (job) => {
     const { id, state, key, priority, attempts, addedAt, error } = job;
@@ -70,12 +71,12 @@ async function inBulk(what: string, change: (options: QueueBulkOptions) => Promi
 }
 
 /** An action whose first argument is the name of a queue. */
-const onQueue = (
-  run: (queue: Queue, argument: string | undefined) => ReturnType<Action['run']>,
-): Action['run'] => async (shared, [name, argument], time) => {
-  const { message, object } = await run(shared.queue(name!, time), argument);
-  return { message, object: { name, ...object } };
-};
+const onQueue =
+  (run: (queue: Queue, argument: string | undefined) => ReturnType<Action['run']>): Action['run'] =>
+  async (shared, [name, argument], time) => {
+    const { message, object } = await run(shared.queue(name!, time), argument);
+    return { message, object: { name, ...object } };
+  };
 
 const actions: readonly Action[] = [
   {
@@ -94,8 +95,11 @@ const actions: readonly Action[] = [
     isLong: true,
     run: onQueue(async (queue, id) => {
       const count =
-        id === undefined ? await inBulk('retrying', (options) => queue.redriveAll(options)) : +(await queue.redrive(id));
-      if (count > 0) return { message: `queue ${queue.name}: requeued ${pluralize(count, 'dead letter')}`, object: { id, count } };
+        id === undefined
+          ? await inBulk('retrying', (options) => queue.redriveAll(options))
+          : +(await queue.redrive(id));
+      if (count > 0)
+        return { message: `queue ${queue.name}: requeued ${pluralize(count, 'dead letter')}`, object: { id, count } };
       if (id === undefined) throw new Error(`queue ${queue.name} has no dead letters`);
       throw new Error(`job ${id} is ${(await findJob(queue, id)).state}, and only a dead letter can be retried`);
     }),
@@ -163,7 +167,9 @@ export const queues: Listing = {
   ],
   options: () => [
     new Option('--state <state>', 'list only the jobs in this state').choices(STATES),
-    new Option('--limit <count>', `the most jobs to list per state (default: ${LIMIT_DEFAULT})`).argParser(wholeNumber(1)),
+    new Option('--limit <count>', `the most jobs to list per state (default: ${LIMIT_DEFAULT})`).argParser(
+      wholeNumber(1),
+    ),
   ],
   allFlag: 'retry every dead letter of the queue',
   actions,

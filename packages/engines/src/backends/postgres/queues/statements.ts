@@ -111,7 +111,10 @@ select (select json_agg(id) from settled)::text as settled,
    */
   settle(idleMaxMs: number | undefined): string {
     if (idleMaxMs === undefined) return `with ${this.#settle()} select id from settled`;
-    const [name, value] = ["'idle_in_transaction_session_timeout'", `'${Math.min(Math.ceil(idleMaxMs), 2 ** 31 - 1)}ms'`];
+    const [name, value] = [
+      "'idle_in_transaction_session_timeout'",
+      `'${Math.min(Math.ceil(idleMaxMs), 2 ** 31 - 1)}ms'`,
+    ];
     return `with ${this.#settle()} select id,
   case when current_setting(${name})::interval not between '1ms' and ${value} then set_config(${name}, ${value}, true) end as timeout
 from settled`;
