@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
-import type { OutboxEngine, QueueStore } from '@quorate/engines';
-import { type PostgresClient, postgres } from '@quorate/engines/postgres';
+import type { QueueStore } from '@quorate/engines';
+import { type PostgresBackend, type PostgresClient, postgres } from '@quorate/engines/postgres';
 import pg from 'pg';
 import postgresJs from 'postgres';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
@@ -190,7 +190,7 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
       await relayPool.end();
     });
     // The stream is read directly, because a relay would also find the message by polling.
-    const { outboxes } = relaying.backend as OutboxEngine<PostgresClient>;
+    const { outboxes } = relaying.backend as PostgresBackend;
     const wakeups = outboxes!.wakeups!('mail', stop.signal)[Symbol.asyncIterator]();
     for (const body of [1, 2]) {
       // Each registration yields once.
