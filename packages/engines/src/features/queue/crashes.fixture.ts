@@ -6,7 +6,7 @@ import { MemoryBackend } from '../../backends/memory/index.ts';
 import { LossyLink } from '../../backends/memory/lossy-link.fixture.ts';
 import { Coordinator } from '../../coordinator.ts';
 import { sleep } from '../../runtime/async/time.ts';
-import type { QueueJob } from './job.ts';
+import type { QueueBatchJob, QueueJob } from './job.ts';
 
 const TTL_MS = 1000;
 const JOBS = 60;
@@ -46,7 +46,12 @@ export async function runWithCrashes(seed: bigint): Promise<number> {
       return attempt;
     };
     const shared = new Coordinator<never>(link.before(backend), env, undefined, { onWarning() {} });
-    shared.queue<number, number>('q').work(handler, { ttlMs: TTL_MS, concurrentMax: 3, retryDelayMs: () => 50 });
+    const batchHandler = async (jobs: readonly QueueBatchJob<number, number>[]): Promise<void> => {
+      await Promise.all(jobs.map((job) => handler(job).then(job.succeed, job.fail)));
+    };
+    const [own, options] = [shared.queue<number, number>('q'), { ttlMs: TTL_MS, retryDelayMs: () => 50 }];
+    if (node === nodes[0]) own.workBatches(batchHandler, { ...options, sizeMax: 3 });
+    else own.work(handler, { ...options, concurrentMax: 3 });
   };
   const nodes = ['a', 'b', 'c'].map((name) => world.node(name));
   for (const node of nodes) node.start((env) => work(node, env));

@@ -118,8 +118,8 @@ const actions: readonly Action[] = [
   },
   {
     name: 'purge',
-    arguments: ['<name>', `<${FINISHED.join(' | ')}>`],
-    description: 'delete the finished jobs in that state',
+    arguments: ['<name>', '<state>'],
+    description: 'delete the completed, dead or cancelled jobs',
     isLong: true,
     run: onQueue(async (queue, given) => {
       const state = FINISHED.find((each) => each === given);
