@@ -225,8 +225,6 @@ select count(*)::int as count from aside`;
 
   async unpark(outbox: string, key: string, drops: boolean): Promise<number> {
     const [row] = await this.#query(this.#unpark, [outbox, key, drops]);
-    const count = Number(row?.['count'] ?? 0);
-    if (count > 0) this.#wakeups.notify(topicOf(outbox));
-    return count;
+    return Number(row?.['count'] ?? 0);
   }
 }
