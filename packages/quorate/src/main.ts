@@ -90,6 +90,11 @@ export const GROUPS: readonly Group[] = [
     load: async () => [(await import('./commands/services/proxy-command.ts')).proxyCommand()],
   },
   {
+    heading: 'Services:',
+    names: ['cells'],
+    load: async () => [(await import('./commands/cells/cells-command.ts')).cellsCommand()],
+  },
+  {
     heading: 'Administration:',
     names: ['member'],
     load: async () => [(await import('./commands/cluster/members.ts')).memberCommand()],

@@ -13,12 +13,12 @@ import { uriForMysql2 } from './mysql-uri.ts';
 import { withPg, withPostgresJs } from './postgres-clients.ts';
 import { type Module, withIoredis, withNodeRedis } from './redis-clients.ts';
 
-interface OpenEngine {
+export interface OpenEngine {
   readonly shared: Coordinator<never>;
   close(): Promise<unknown> | unknown;
 }
 
-interface EngineAccess {
+export interface EngineAccess {
   readonly url: URL;
   /** The schema or key prefix, if the application sets one. */
   readonly prefix: string | undefined;

@@ -19,6 +19,8 @@ interface Access {
 type Ask = (text: string, params?: unknown[]) => PromiseLike<unknown>;
 
 const CONNECTIONS = 2;
+/** The SQLSTATEs of a missing table and a missing schema. */
+const NOT_FOUND = ['42P01', '3F000'];
 const LISTED = ['lease', 'record', 'log', 'outbox'];
 
 /**
@@ -42,7 +44,8 @@ function afterLocks(ask: Ask, { prefix, timeoutMs }: Access): Ask {
       } catch (error) {
         // A long-running command must recover when the server does.
         waits.delete(table);
-        throw error;
+        // The statement may be about to create the table. Otherwise it reports the same error.
+        if (!NOT_FOUND.includes(Object(error).code)) throw error;
       }
     }
     return ask(text, params);

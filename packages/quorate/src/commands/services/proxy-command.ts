@@ -2,11 +2,13 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type Mesh, type ProxyOptions, services } from '@quorate/services';
+import { type CellRouterOptions, cellRouter } from '@quorate/services/cells';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { SettingsError } from '../../config/settings-error.ts';
 import type { ClientTlsFlags } from '../../config/tls-settings.ts';
+import { cellRouterOptionsOf, openEngineEventually, withCellOptions } from '../cells/proxy-mode.ts';
 import { engineUrlOf, withClusterOptions } from '../engines/engine-or-cluster.ts';
-import { openEngine, withoutSecrets } from '../engines/engine-url.ts';
+import { type OpenEngine, openEngine, withoutSecrets } from '../engines/engine-url.ts';
 import { seconds, wholeNumber } from '../support/arguments.ts';
 import { onStopSignal } from '../support/stop-signals.ts';
 import { withTlsOptions } from '../support/tls-flags.ts';
@@ -60,15 +62,18 @@ export function proxyCommand(): Command {
       ),
     )
     .option('--prefix <text>', 'the schema, database or key prefix that the application uses, if it sets one');
-  withExamples(withTlsOptions(withClusterOptions(command), 'for the registry; for a cluster also '), [
+  withExamples(withTlsOptions(withClusterOptions(withCellOptions(command)), 'for the registry; for a cluster also '), [
     'quorate proxy --listen 127.0.0.1:8080 --service orders',
     'quorate proxy --engine postgres://app@db.example/shop',
     'quorate proxy --listen 127.0.0.1:6000 --service search --tcp',
+    'quorate proxy --cells --tenant-subdomain example.com --table-file cells.json',
   ]);
   return command.action(async (flags: ProxyFlags) => {
+    const cells = cellRouterOptionsOf(command);
     checkFlags(flags);
     const url = engineUrlOf(command);
-    await run(url, flags).catch((error: unknown) => Promise.reject(explained(error, url)));
+    const running = cells === undefined ? run(url, flags) : runCells(url, flags, cells);
+    await running.catch((error: unknown) => Promise.reject(explained(error, url)));
   });
 }
 
@@ -101,10 +106,33 @@ async function run(url: URL, flags: ProxyFlags): Promise<void> {
     await stopped;
     print('stopping: waiting for open connections');
   } finally {
-    void Promise.allSettled([engine.shared.close().finally(() => engine.close())]);
-    // A client may wait forever to disconnect from an unresponsive server.
-    setTimeout(() => process.exit(), EXIT_MS).unref();
+    disconnect(engine);
   }
+}
+
+async function runCells(url: URL, flags: ProxyFlags, options: CellRouterOptions): Promise<void> {
+  const access = { url, prefix: flags.prefix, timeoutMs: REGISTRY_TIMEOUT_MS, tlsFlags: flags, isLongRunning: true };
+  const engine = await openEngineEventually(access);
+  try {
+    await using router = await cellRouter(engine.shared, options);
+    const timeouts = { timeoutMs: flags.responseTimeout * 1000, closeTimeoutMs: flags.closeTimeout * 1000 };
+    const proxy = await router.listen({ ...flags.listen, ...timeouts });
+    using _metrics = flags.metricsListen && (await serveMetrics(router, flags.metricsListen));
+    const stopped = stopRequested();
+    print(`forwarding http://${shown(proxy)} to the cell of each tenant`);
+    if (options.tableFile === undefined)
+      process.stderr.write('quorate: without --table-file, this proxy cannot start while the control plane is down\n');
+    await stopped;
+    print('stopping: waiting for open connections');
+  } finally {
+    disconnect(engine);
+  }
+}
+
+function disconnect(engine: OpenEngine): void {
+  void Promise.allSettled([engine.shared.close().finally(() => engine.close())]);
+  // A client may wait forever to disconnect from an unresponsive server.
+  setTimeout(() => process.exit(), EXIT_MS).unref();
 }
 
 /** Resolves at the first signal. A second one ends the process. */
@@ -119,10 +147,10 @@ function stopRequested(): Promise<void> {
   );
 }
 
-async function serveMetrics(mesh: Mesh, { host, port }: Endpoint): Promise<Disposable> {
+async function serveMetrics(source: Pick<Mesh, 'metrics'>, { host, port }: Endpoint): Promise<Disposable> {
   const server = createServer(({ url = '' }, response) => {
     if (url.split('?')[0] !== '/metrics') response.writeHead(404).end('metrics are at /metrics\n');
-    else response.writeHead(200, { 'Content-Type': 'text/plain; version=0.0.4; charset=utf-8' }).end(mesh.metrics());
+    else response.writeHead(200, { 'Content-Type': 'text/plain; version=0.0.4; charset=utf-8' }).end(source.metrics());
   });
   await once(server.listen(port, host), 'listening');
   print(`metrics at http://${shown({ host, port: (server.address() as AddressInfo).port })}/metrics`);

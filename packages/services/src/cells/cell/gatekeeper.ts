@@ -29,11 +29,13 @@ interface AdmittedRequest {
   verdict: 'passed' | CellRefusal | undefined;
 }
 
+/** The current request of each gatekeeper. They share one storage, because each storage slows down every promise. */
+const requests = new AsyncLocalStorage<ReadonlyMap<object, AdmittedRequest>>();
+
 export class Gatekeeper<Tx> {
   readonly refusals: Record<CellRefusal['kind'], number> = { moving: 0, moved: 0 };
   readonly #store: CellStore<Tx>;
   readonly #env: EngineEnv;
-  readonly #requests = new AsyncLocalStorage<AdmittedRequest>();
   /** At most one entry per bucket. */
   readonly #cache = new Map<number, { readonly until: number; readonly row: Promise<Ownership> }>();
   #buckets: number | undefined;
@@ -54,15 +56,15 @@ export class Gatekeeper<Tx> {
 
   /** Runs the handler of an admitted request, so that its guards can find it. */
   serve<T>(tenant: string, mark: AdmittedRequest['mark'], handler: () => T): T {
-    return this.#requests.run({ tenant, mark, verdict: undefined }, handler);
+    return requests.run(new Map(requests.getStore()).set(this, { tenant, mark, verdict: undefined }), handler);
   }
 
   get tenant(): string | undefined {
-    return this.#requests.getStore()?.tenant;
+    return requests.getStore()?.get(this)?.tenant;
   }
 
   async guard(tx: Tx, tenant: string): Promise<void> {
-    const request = this.#requests.getStore();
+    const request = requests.getStore()?.get(this);
     // Read through `tx`, because the callers' transactions may occupy every connection of the pool.
     this.#buckets ??= ownershipIn(await this.#store.readLocked(tx, 0)).buckets;
     const ownership = ownershipIn(await this.#store.readLocked(tx, partitionOf(tenant, this.#buckets)));
