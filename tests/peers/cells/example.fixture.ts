@@ -124,10 +124,12 @@ export class Example {
       }
     };
     const clients = Promise.all([client(), client(), client()]);
-    await work().finally(() => {
+    try {
+      await work();
+    } finally {
       isRunning = false;
-      return clients;
-    });
+      await clients;
+    }
     expect([...statuses]).toEqual([200]);
     expect((await this.#notes(tenant)).sort()).toEqual(written.sort());
   }

@@ -3,7 +3,7 @@ import type { PostgresClient } from '@quorate/engines/postgres';
 import { postgresCellStore } from '@quorate/services/cells';
 import postgresJs from 'postgres';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { script } from '../../chaos/quorate-command.ts';
+import { quorate, script } from '../../chaos/quorate-command.ts';
 import { Example, otherThan } from './example.fixture.ts';
 import { storeCases } from './stores.fixture.ts';
 
@@ -67,6 +67,11 @@ describe('two cells on PostgreSQL', () => {
       status: 2,
       err: expect.stringContaining("there is no cell 'x': the cells are a, b"),
     });
+  });
+
+  test('so is a proxy flag for the other mode', async () => {
+    const { status, err } = await quorate(['proxy', '--cells', '--tenant-path', '/', '--service', 'shop']);
+    expect([status, err]).toEqual([2, 'quorate: --service cannot be combined with --cells\n']);
   });
 
   test("killing a cell does not affect the other cell's tenants, nor does an outage of the control plane", async () => {

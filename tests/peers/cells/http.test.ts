@@ -42,7 +42,9 @@ const FRAMEWORKS = {
       express()
         .use(local.middleware, express.text())
         .post('/', async (request, response) => void response.send(await handle(request.body, request.headers)))
-        .use((_error: unknown, _request: unknown, response: express.Response, _next: unknown) => response.sendStatus(500)),
+        .use((_error: unknown, _request: unknown, response: express.Response, _next: unknown) =>
+          response.sendStatus(500),
+        ),
     ),
   async Fastify(local, handle) {
     const app = fastify().setErrorHandler((_error, _request, reply) => reply.code(500).send());

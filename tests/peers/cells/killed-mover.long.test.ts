@@ -8,7 +8,10 @@ afterAll(() => example.stop());
 
 const STEPS = ['copying', 'fencing', 'catching-up', 'cutting-over', 'redirecting', 'cleaning', 'rolling-back'];
 /** A move writes to the ownership tables ten times. */
-const FAULTS = [...STEPS.map((step) => `kill-at:${step}`), ...Array.from({ length: 10 }, (_, n) => `kill-after:${n + 1}`)];
+const FAULTS = [
+  ...STEPS.map((step) => `kill-at:${step}`),
+  ...Array.from({ length: 10 }, (_, n) => `kill-after:${n + 1}`),
+];
 
 test('a drain whose mover is killed continues when it is run again', async () => {
   const from = await example.control.locate('globex');

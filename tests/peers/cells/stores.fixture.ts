@@ -28,6 +28,16 @@ export function storeCases<Tx>(id: string, subject: () => Subject<Tx>): void {
     await expect(store.readLocked(subject().pool, 0)).rejects.toMatchObject({ code: 'invalid-argument' });
   });
 
+  // postgres.js does not expose the transaction status.
+  if (id !== 'js')
+    test('refuses a connection whose transaction has ended', async () => {
+      const store = await created('ended');
+      await subject().transaction(async (tx, query) => {
+        await query('rollback');
+        await expect(store.readLocked(tx, 0)).rejects.toMatchObject({ code: 'invalid-argument' });
+      });
+    });
+
   test('cannot write a row while a transaction has locked it', async () => {
     const store = await created('locks');
     await subject().transaction(async (tx) => {

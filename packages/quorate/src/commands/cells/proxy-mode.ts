@@ -22,7 +22,10 @@ const NOT_WITH_CELLS = ['service', 'tcp', 'tag', 'zone', 'affinityHeader', 'shar
 
 export function withCellOptions(command: Command): Command {
   return command
-    .option('--cells [name]', 'forward each tenant to its cell, by --tenant-header, --tenant-subdomain or --tenant-path')
+    .option(
+      '--cells [name]',
+      'forward each tenant to its cell, by --tenant-header, --tenant-subdomain or --tenant-path',
+    )
     .option('--tenant-subdomain <domain>', 'with --cells: the tenant is the label before this domain')
     .option('--tenant-path <prefix>', 'with --cells: the tenant is the path segment after this prefix')
     .option('--table-file <file>', 'with --cells: save the routing table here, to start from during an outage')
@@ -34,7 +37,8 @@ export function cellRouterOptionsOf(command: Command): CellRouterOptions | undef
   const { cells, tenantHeader, tenantSubdomain, tenantPath, tableFile, holdTimeout } = command.opts<CellProxyFlags>();
   const excluded = cells === undefined ? ONLY_WITH_CELLS : NOT_WITH_CELLS;
   const misplaced = command.options.find(
-    (option) => excluded.includes(option.attributeName()) && command.getOptionValueSource(option.attributeName()) === 'cli',
+    (option) =>
+      excluded.includes(option.attributeName()) && command.getOptionValueSource(option.attributeName()) === 'cli',
   );
   if (misplaced !== undefined)
     throw new SettingsError(`${misplaced.long} ${cells === undefined ? 'needs' : 'cannot be combined with'} --cells`);
@@ -74,7 +78,8 @@ export async function openEngineEventually(access: EngineAccess): Promise<OpenEn
 
 /** A backend with only what a router needs: the records of the cell table and of the service registry. */
 function recordsOnly(name: string, opened: () => Promise<Backend>): Backend {
-  const refuse = (): Promise<never> => Promise.reject(new EngineError('unsupported', 'the cell router uses only records'));
+  const refuse = (): Promise<never> =>
+    Promise.reject(new EngineError('unsupported', 'the cell router uses only records'));
   return {
     name,
     guarantees: { guard: 'token-only', afterFailover: 'may-forget', waiters: 'unfair', watch: 'hint', ttlMinMs: 10 },

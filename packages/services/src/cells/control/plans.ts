@@ -1,6 +1,6 @@
 /** Decides which units move where. Pure. */
 import { invalid } from '@quorate/engines/internal';
-import { CellTable, keyUnit, planBuckets, type Unit } from '@quorate/patterns/cells';
+import { CellTable, keyUnit, PINS_MAX, planBuckets, type Unit } from '@quorate/patterns/cells';
 import { cellNamed, type DeclaredCell, encodeLayout, type Layout } from './layout.ts';
 
 export interface PlannedMove {
@@ -25,7 +25,8 @@ export function planMove(layout: Layout, tenant: string, to: string): PlannedMov
   if (target.isDraining) throw invalid(`cell ${to} is draining: add it again before you move tenants to it`);
   const unit = keyUnit(tenant);
   // If the backend rejected the write that commits the move, the tenant would already be paused.
-  if (table.unitOf(tenant) !== unit && encodeLayout(layout).length > LAYOUT_MAX_BYTES)
+  const isFull = table.pins.length >= PINS_MAX || encodeLayout(layout).length > LAYOUT_MAX_BYTES;
+  if (isFull && table.unitOf(tenant) !== unit)
     throw invalid(
       `the cell table is full, with ${table.pins.length} pinned tenants: move some back to their bucket's cell`,
     );

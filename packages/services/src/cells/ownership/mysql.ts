@@ -1,9 +1,12 @@
 import { invalid, shown } from '@quorate/engines/internal';
 import type { MysqlClient, MysqlPool, MysqlPromiseClient } from '@quorate/engines/mysql';
 import type { CellStore } from './cell-store.ts';
-import { poolAsTransaction, rowOf, type SqlCellStoreOptions, tableName } from './sql.ts';
+import { notInTransaction, rowOf, type SqlCellStoreOptions, tableName } from './sql.ts';
 
 type Pool = MysqlPool<MysqlPromiseClient & { release(): void; destroy(): void }>;
+
+const IN_TRANSACTION = 1;
+const AUTOCOMMIT = 2;
 
 function promised(what: string, client: MysqlClient): MysqlPromiseClient {
   const found = 'promise' in Object(client) ? Object(client).promise() : client;
@@ -41,8 +44,12 @@ export function mysqlCellStore(pool: MysqlClient, options: SqlCellStoreOptions =
     },
     async readLocked(tx, bucket) {
       const connection = promised('tx', tx);
-      if ('getConnection' in connection) throw poolAsTransaction();
-      return rowOf((await connection.query(`${select} lock in share mode`, [bucket]))[0]);
+      if ('getConnection' in connection) throw notInTransaction();
+      const [rows] = await connection.query(`${select} lock in share mode`, [bucket]);
+      // Recent versions of mysql2 expose the status flags of the last response.
+      const { serverStatus } = Object(connection).connection ?? connection;
+      if ((serverStatus & (IN_TRANSACTION | AUTOCOMMIT)) === AUTOCOMMIT) throw notInTransaction();
+      return rowOf(rows);
     },
     async write(bucket, value, ifRevision) {
       const connection = await own.getConnection();

@@ -1,7 +1,7 @@
 import { invalid, shown } from '@quorate/engines/internal';
 import type { PostgresClient } from '@quorate/engines/postgres';
 import type { CellStore } from './cell-store.ts';
-import { poolAsTransaction, rowOf, type SqlCellStoreOptions, tableName } from './sql.ts';
+import { notInTransaction, rowOf, type SqlCellStoreOptions, tableName } from './sql.ts';
 
 type Rows = readonly Readonly<Record<string, unknown>>[];
 
@@ -18,7 +18,8 @@ function checkClient(what: string, client: PostgresClient): void {
     throw invalid(`${what} must come from pg or postgres.js, not ${shown(client)}`);
 }
 
-const isPool = (client: PostgresClient): boolean => 'totalCount' in client || ('unsafe' in client && 'begin' in client);
+const isPool = (client: PostgresClient): boolean =>
+  'unsafe' in client ? !('savepoint' in client || 'release' in client) : 'totalCount' in client;
 
 /**
  * Returns the ownership table in a cell's PostgreSQL database. `pool` is a `pg.Pool` or a postgres.js client that
@@ -59,8 +60,11 @@ from json_array_elements_text($1::text::json) with ordinality as t (value, n) on
     },
     async readLocked(tx, bucket) {
       checkClient('tx', tx);
-      if (isPool(tx)) throw poolAsTransaction();
-      return rowOf(await query(tx, readLocked, [bucket]));
+      if (isPool(tx)) throw notInTransaction();
+      const rows = await query(tx, readLocked, [bucket]);
+      // Recent versions of pg expose the transaction status of the last response.
+      if (Object(tx).getTransactionStatus?.() === 'I') throw notInTransaction();
+      return rowOf(rows);
     },
     async write(bucket, value, ifRevision) {
       return (await query(pool, write, [bucket, value, ifRevision])).length > 0;

@@ -23,6 +23,6 @@ export function rowOf([row]: readonly Readonly<Record<string, unknown>>[]): Owne
   return row && { revision: Number(row['revision']), value: String(row['value']) };
 }
 
-/** On a pool, the lock would end with its own statement. */
-export const poolAsTransaction = (): Error =>
-  invalid('guard() needs the connection of an open transaction, not the pool');
+/** Outside a transaction, the lock would end with its own statement. */
+export const notInTransaction = (): Error =>
+  invalid('guard() needs a connection within a transaction: take one from the pool, and begin a transaction on it');
