@@ -1,3 +1,5 @@
+import type { Kv } from '@quorate/cluster/kv';
+import type { CloseOptions } from './api/close-options.ts';
 import { checkOptions } from './api/known-options.ts';
 import { Admin } from './features/admin/admin.ts';
 import { Cache } from './features/cache/cache.ts';
@@ -11,6 +13,7 @@ import { type ListOptions, timeOfList } from './features/inspection/options.ts';
 import { listOutboxes } from './features/inspection/outboxes.ts';
 import { listQueues, type QueueStatus, type QueuesOptions } from './features/inspection/queues.ts';
 import { listSagas, type SagaStatus } from './features/inspection/sagas.ts';
+import { SharedKv } from './features/kv/shared-kv.ts';
 import { Election } from './features/lock/election.ts';
 import { Lock, type LockOptions } from './features/lock/lock.ts';
 import { type LostLock, LostLocks } from './features/lock/lost-locks.ts';
@@ -44,22 +47,7 @@ import type { CoordinatorOptions } from './runtime/options.ts';
 import { quietWhenClosed } from './runtime/shutdown.ts';
 import { checkFrom, checkKnown, checkName, type Names, warnOfIgnored } from './runtime/validation/arguments.ts';
 
-/** Options of {@link Coordinator.close}. */
-export interface CloseOptions {
-  /** How long to wait for work to stop before its locks are released, in milliseconds. Default 10,000. */
-  readonly timeoutMs?: number;
-  /**
-   * Grace period for requests with an `Idempotency-Key`, in milliseconds, before anything is stopped. During it no job
-   * starts, and everything else works. It covers requests whose client has disconnected, which `server.close()` does
-   * not wait for. Default 0.
-   */
-  readonly requestsMs?: number | undefined;
-  /**
-   * Grace period for running cron and queue jobs, in milliseconds, before their `signal` aborts. Concurrent with `requestsMs`. Default
-   * 0.
-   */
-  readonly jobsMs?: number | undefined;
-}
+export type { CloseOptions };
 
 const CLOSE: Names<CloseOptions> = { timeoutMs: true, requestsMs: true, jobsMs: true };
 /** How long `close` waits for waiters to leave the backend's queues, and for pending releases. */
@@ -358,6 +346,14 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   /** Lists the queues that contain jobs or are paused, sorted by name, with the number of jobs in each state. */
   queues(options?: QueuesOptions): Promise<readonly QueueStatus[]> {
     return listQueues(this.#context, options);
+  }
+
+  /**
+   * Returns the transactional key-value store, which has the API of Deno KV plus `transaction()`. Throws `unsupported`
+   * unless the backend is PostgreSQL, Quorate or memory.
+   */
+  kv(): Kv {
+    return this.#context.state(SharedKv<Tx>).get();
   }
 
   /** Lists the outboxes that contain messages. */

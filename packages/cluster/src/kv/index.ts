@@ -24,7 +24,7 @@ export {
   type KvValue,
   type KvWrite,
 } from './store.ts';
-export { evaluateWrite, type KvExpiringEntry, type KvWriteEffect } from './stores/evaluate-write.ts';
+export { evaluateWrite, type KvWriteEffect } from './stores/evaluate-write.ts';
 export { MemoryKvStore } from './stores/memory-store.ts';
 export type { KvEnv } from './time.ts';
 export type { KvTransaction } from './transactions/transaction.ts';

@@ -38,6 +38,8 @@ export interface KvStoredEntry extends KvValue {
   readonly key: Uint8Array;
   /** The commit that wrote it, as 20 lower-case hexadecimal digits. A later commit of a key has a greater one. */
   readonly versionstamp: string;
+  /** The Unix time after which the store deletes the key, if it expires. */
+  readonly expireAtMs?: number | undefined;
 }
 
 /**

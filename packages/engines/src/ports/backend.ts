@@ -1,4 +1,5 @@
 /** The interfaces that a backend implements: leases, records, logs and rate limit counters. See {@link Backend}. */
+import type { Kv, KvEnv } from '@quorate/cluster/kv';
 import type { QueueStore } from './queue-store.ts';
 
 /** What a backend guarantees. Read it from `Coordinator.guarantees`. */
@@ -337,6 +338,8 @@ export interface Backend<Tx = never> {
   readonly meters?: RateLimitStore;
   /** Job queues. Without them, `queue()` is not supported. */
   readonly queues?: QueueStore<Tx>;
+  /** Opens the transactional key-value API, which `signal` closes. Without this method, `kv()` is not supported. */
+  kv?(context: { readonly env: KvEnv; readonly signal: AbortSignal }): Kv;
   /** Operations inside the application's transactions, if the database has transactions. */
   readonly joined?: TransactionalStore<Tx>;
   /**

@@ -3,16 +3,10 @@ import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 import { u64Of, u64Value } from '../encoding/u64.ts';
 import { KvError, type KvMutation, type KvStoredEntry, type KvWrite } from '../store.ts';
 
-/** An entry with the Unix time at which it expires. */
-export interface KvExpiringEntry extends KvStoredEntry {
-  /** Undefined if the entry does not expire. */
-  readonly expireAtMs?: number | undefined;
-}
-
 /** The effect of a write. `changes` maps keys, as binary strings, to their new entries, or to undefined if deleted. */
 export type KvWriteEffect =
   | { readonly kind: 'check-failed'; readonly failedChecks: readonly number[] }
-  | { readonly kind: 'changes'; readonly changes: ReadonlyMap<string, KvExpiringEntry | undefined> };
+  | { readonly kind: 'changes'; readonly changes: ReadonlyMap<string, KvStoredEntry | undefined> };
 
 /**
  * Computes what a write changes, without applying it. `current` returns the entry of a key that is given as a binary
@@ -27,7 +21,7 @@ export function evaluateWrite(
     current(binaryFromBytes(check.key))?.versionstamp === check.versionstamp ? [] : [index],
   );
   if (failedChecks.length > 0) return { kind: 'check-failed', failedChecks };
-  const changes = new Map<string, KvExpiringEntry | undefined>();
+  const changes = new Map<string, KvStoredEntry | undefined>();
   for (const mutation of mutations) {
     const key = binaryFromBytes(mutation.key);
     if (mutation.kind === 'set-versionstamped') {
@@ -44,7 +38,7 @@ export function applyMutation(
   mutation: KvMutation,
   before: KvStoredEntry | undefined,
   versionstamp: string,
-): KvExpiringEntry | undefined {
+): KvStoredEntry | undefined {
   if (mutation.kind === 'delete') return undefined;
   const { key } = mutation;
   if ('value' in mutation) {

@@ -16,7 +16,7 @@ import {
   type KvWrite,
 } from '../store.ts';
 import { sleep } from '../time.ts';
-import { evaluateWrite, type KvExpiringEntry } from './evaluate-write.ts';
+import { evaluateWrite } from './evaluate-write.ts';
 import { VersionTable } from './version-table.ts';
 
 /** `waitForChange` resolves at least this often, so that it notices a jump of the wall clock. */
@@ -134,7 +134,7 @@ export class MemoryKvStore implements KvStore {
     return { kind: 'committed', versionstamp };
   }
 
-  #apply(changes: ReadonlyMap<string, KvExpiringEntry | undefined>): void {
+  #apply(changes: ReadonlyMap<string, KvStoredEntry | undefined>): void {
     this.#commit += 1;
     for (const [key, entry] of changes) {
       const previousExpiry = this.#table.get(key, this.#commit)?.expireAtMs;

@@ -1,10 +1,10 @@
 import { contains, type Span } from '../reads/spans.ts';
-import type { KvExpiringEntry } from './evaluate-write.ts';
+import type { KvStoredEntry } from '../store.ts';
 
 interface Version {
   readonly commit: number;
   /** Undefined for a deletion. */
-  readonly entry: KvExpiringEntry | undefined;
+  readonly entry: KvStoredEntry | undefined;
   older: Version | undefined;
 }
 
@@ -16,13 +16,13 @@ export class VersionTable {
   /** The versions that hide an older one, in the order of their commits. */
   readonly #overwrites = new Map<Version, string>();
 
-  get(key: string, commit: number): KvExpiringEntry | undefined {
+  get(key: string, commit: number): KvStoredEntry | undefined {
     let version = this.#newest.get(key);
     while (version !== undefined && version.commit > commit) version = version.older;
     return version?.entry;
   }
 
-  put(key: string, commit: number, entry: KvExpiringEntry | undefined): void {
+  put(key: string, commit: number, entry: KvStoredEntry | undefined): void {
     const older = this.#newest.get(key);
     if (entry === undefined && older?.entry === undefined) return;
     const version = { commit, entry, older };
@@ -32,7 +32,7 @@ export class VersionTable {
   }
 
   /** Yields the entries of a span as of a commit. The table must not change meanwhile. */
-  *scan(span: Span, commit: number, reverse: boolean): Generator<KvExpiringEntry, void> {
+  *scan(span: Span, commit: number, reverse: boolean): Generator<KvStoredEntry, void> {
     for (const key of this.#keysIn(span, reverse)) {
       const entry = this.get(key, commit);
       if (entry !== undefined) yield entry;

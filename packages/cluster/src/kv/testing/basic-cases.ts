@@ -1,4 +1,5 @@
 /** Conformance cases for the operations of Deno KV, and for counting and range deletion. */
+import { encodeKey } from '../encoding/keys.ts';
 import { KvU64 } from '../encoding/u64.ts';
 import { KV_LIMITS } from '../store.ts';
 import {
@@ -144,6 +145,12 @@ export const basicCases: readonly KvConformanceCase[] = [
 
   kvCase('a key expires, unless it is overwritten', async ({ env, kv, key, all }) => {
     await kv.atomic().set(key(0), 0, { expireIn: 100 }).set(key(1), 1, { expireIn: 3_600_000 }).commit();
+    const scan = { start: encodeKey(key(1)), end: encodeKey(key(2)), limit: 1, reverse: false, keysOnly: false };
+    expectEqual(
+      typeof (await kv.store.read([scan]))[0]![0]!.expireAtMs,
+      'number',
+      'the expiry time, which backups need',
+    );
     await kv.set(key(0), 'permanent');
     await kv.set(key(2), 2, { expireIn: 100 });
     await eventually(env, 'the expiry', async () => (await kv.get(key(2))).versionstamp === null);

@@ -1,3 +1,4 @@
+import { Kv, type KvEnv, MemoryKvStore } from '@quorate/cluster/kv';
 import type { Clock } from '@quorate/env';
 import type { Fence, Guarantees, LogStore, RateLimitStore, RecordStore } from '../../ports/backend.ts';
 import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
@@ -55,6 +56,7 @@ export class MemoryBackend implements OutboxEngine<never> {
   readonly queues: QueueStore;
 
   readonly #clock: Clock;
+  #kvStore: MemoryKvStore | undefined;
 
   constructor(env: { readonly clock: Clock }) {
     this.#clock = env.clock;
@@ -64,6 +66,12 @@ export class MemoryBackend implements OutboxEngine<never> {
     this.meters = new MemoryMeters(env.clock);
     this.queues = new MemoryQueues(env.clock);
     this.outboxes = new MemoryOutboxes(this.leases);
+  }
+
+  /** Opens the transactional key-value API. */
+  kv({ env, signal }: { readonly env: KvEnv; readonly signal: AbortSignal }): Kv {
+    this.#kvStore ??= new MemoryKvStore(env);
+    return new Kv(this.#kvStore, env, { signal });
   }
 
   async now(): Promise<number> {

@@ -59,3 +59,12 @@ test('one write sweeps the expired records of a burst', () =>
     await shared.once('later', () => 0, { keepMs: 1000 });
     expect(await records.list('')).toMatchObject([{ key: 'once/later' }]);
   }));
+
+test('kv() keeps its data across handles, and is refused by a backend without it', async () => {
+  const shared = memory();
+  await shared.kv().set(['a'], 1);
+  shared.kv().close();
+  expect((await shared.kv().get(['a'])).value).toBe(1);
+  Object.assign(shared.backend, { kv: undefined });
+  expect(() => shared.kv()).toThrow(expect.objectContaining({ code: 'unsupported' }));
+});

@@ -1,3 +1,4 @@
+import { Kv, type KvEnv } from '@quorate/cluster/kv';
 import type { TypedCoordinator } from '../../api/typed-coordinator.ts';
 import { Coordinator } from '../../coordinator.ts';
 import type { Guarantees, LogStore, RateLimitStore, RecordStore, TransactionalStore } from '../../ports/backend.ts';
@@ -29,6 +30,7 @@ import { adaptPgPool } from './driver/pg-pool-adapter.ts';
 import { adaptPostgresJs } from './driver/postgres-js-pool-adapter.ts';
 import { warnOfBinary, watchOpenTransactions } from './driver/unsafe-clients.ts';
 import { MICROSECONDS } from './expressions.ts';
+import { PostgresKvStore } from './kv/store.ts';
 import { PostgresLeases } from './leases/leases.ts';
 import { usablePoolListener } from './leases/pool-listener.ts';
 import { type Listener, listenerOn, owning, type PostgresSubscriber } from './leases/subscriber.ts';
@@ -86,6 +88,7 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
   readonly queues: QueueStore<PostgresClient>;
   readonly migration: string;
   readonly #wakeups: Wakeups;
+  readonly #kvStore: PostgresKvStore;
   readonly #query: Query;
   readonly #connection: LeaseConnection<PostgresClient>;
   readonly #prepare: () => Promise<void>;
@@ -137,11 +140,23 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
     // These statements are never prepared, because the table can grow from empty to millions between two analyses.
     this.outboxes = new PostgresOutboxes(queryOf(client, 'client', { warnings, route }), within, tables, wakeups);
     this.queues = new PostgresQueues({ warnings, client, connection, tables, wakeups });
+    this.#kvStore = new PostgresKvStore({
+      env,
+      query: queryOf(client, 'client', { warnings }),
+      within,
+      transactions: this.transactions,
+      tables,
+    });
     this.joined = {
       guard: (tx, name, token) => this.leases.guard(tx, { name, token }),
       records: recordsIn,
       logs: (tx) => new PostgresLogs(within(tx), tablesWithin),
     };
+  }
+
+  /** Opens the transactional key-value API. */
+  kv({ env, signal }: { readonly env: KvEnv; readonly signal: AbortSignal }): Kv {
+    return new Kv(this.#kvStore, env, { signal });
   }
 
   async now(): Promise<number> {

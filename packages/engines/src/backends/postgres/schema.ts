@@ -22,6 +22,11 @@ export interface Tables {
   readonly queueJob: string;
   readonly queueHint: string;
   readonly queueListener: string;
+  /** The tables of the transactional key-value store. See `kv/tables.ts`. */
+  readonly kv: string;
+  readonly kvHistory: string;
+  readonly kvClock: string;
+  readonly kvPin: string;
   /** One row for each migration that has been applied. */
   readonly migration: string;
   /** An expression for statements that need not wait for the disk: `ASYNC_COMMIT` or `DURABLE`. */
@@ -56,6 +61,10 @@ export function tablesIn(schema: string | undefined, isAutocommit: boolean = fal
     queueJob: named('queue_job'),
     queueHint: named('queue_hint'),
     queueListener: named('queue_listener'),
+    kv: named('kv'),
+    kvHistory: named('kv_history'),
+    kvClock: named('kv_clock'),
+    kvPin: named('kv_pin'),
     migration: named('migration'),
     asyncCommit: isAutocommit ? ASYNC_COMMIT : DURABLE,
     lockTimeout: isAutocommit ? LOCK_TIMEOUT : NO_LOCK_TIMEOUT,

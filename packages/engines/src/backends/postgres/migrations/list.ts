@@ -1,5 +1,6 @@
 /** The versions of the PostgreSQL schema. {@link Migration} has the rules for adding one. */
 import type { Migration } from '../../sql/migrations.ts';
+import { kvSchema } from '../kv/tables.ts';
 import { queueSchema } from '../queues/tables.ts';
 import { quoteLiteral, type Tables } from '../schema.ts';
 import { index, sequence, table } from './steps.ts';
@@ -104,4 +105,5 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
     ],
   },
   { version: 4, steps: queueSchema(tables) },
+  { version: 5, steps: kvSchema(tables) },
 ];
