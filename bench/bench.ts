@@ -35,7 +35,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
   --short      run a smaller, quicker version
   --runs N     measurements per implementation (default: 5, or 9 for patterns and ready)
   --only a,b   run only these groups (patterns and ready; for store: writes, reads, restart, growth;
-               for services: proxy, fetch;
+               for services: proxy, fetch, dns, health;
                for engines: locks, limits, outbox, jobs)
   --keys N     number of keys (store; default: 1,000,000)`;
 

@@ -7,6 +7,10 @@ name: quorate
 x-environment: &environment
   QUORATE_INITIAL_CLUSTER: a=a:7410,b=b:7410,c=c:7410
   QUORATE_INSECURE: "true"
+  # For service discovery, enable these. Health checks may probe only the given networks.
+  # QUORATE_DNS_PORT: "7415"
+  # QUORATE_CONSUL_PORT: "7416"
+  # QUORATE_HEALTH_CHECK_NETWORKS: 172.16.0.0/12
 
 x-node: &node
   build:

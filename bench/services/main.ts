@@ -1,12 +1,16 @@
 /** Compares service discovery, the proxy and `mesh.fetch` with their peers. Every server listens on loopback. */
 import { type Figure, table } from '../core/report.ts';
+import { measureDns } from './dns.ts';
 import { measureFetch } from './fetch.ts';
 import type { GroupOptions, Print } from './group.ts';
+import { measureHealth } from './health.ts';
 import { measureProxy } from './proxy.ts';
 
 const GROUPS: Readonly<Record<string, (options: GroupOptions, print: Print) => Promise<readonly Figure[]>>> = {
   proxy: measureProxy,
   fetch: measureFetch,
+  dns: measureDns,
+  health: measureHealth,
 };
 
 export async function benchServices(options: GroupOptions, only: readonly string[], print: Print): Promise<number> {

@@ -14,7 +14,7 @@ const quorate = (...args: string[]): Promise<Ended> => run(args);
 
 /** Finds a base port for which all the ports of three nodes are free. */
 async function freeBase(): Promise<number> {
-  return (await freePorts(35))[0]!;
+  return (await freePorts(38))[0]!;
 }
 
 class Dev {

@@ -11,10 +11,10 @@ export function consulProgram(): string | undefined {
 
 /** A Consul development agent. It is both server and client, stores nothing on disk, and contacts no other machine. */
 export class ConsulServer extends OwnServer {
-  /** Starts an agent. `more` holds additional Consul settings. */
-  static async start(path: string, more: object = {}): Promise<ConsulServer> {
+  /** Starts an agent. `more` holds additional Consul settings. If it sets the ports, pass the HTTP `port` too. */
+  static async start(path: string, more: object = {}, port?: number): Promise<ConsulServer> {
     const [http, server, lan, wan] = (await freePorts(4)) as [number, number, number, number];
-    const consul = new ConsulServer(await OwnServer.place(path, http));
+    const consul = new ConsulServer(await OwnServer.place(path, port ?? http));
     const configuration = join(consul.directory, 'consul.json');
     const settings = {
       ...{ bind_addr: consul.host, client_addr: consul.host, node_name: 'one', disable_host_node_id: true },

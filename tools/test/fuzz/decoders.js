@@ -1,5 +1,6 @@
 /** All decoders of untrusted input from a network, a file or a URL. Add a new decoder to the list for its area. */
 import { DATA } from './data-decoders.js';
+import { DISCOVERY } from './discovery-decoders.js';
 import { ETCD } from './etcd-decoders.js';
 import { KV } from './kv-decoders.js';
 import { NATIVE } from './native-decoders.js';
@@ -14,4 +15,4 @@ import { TEXTS } from './text-decoders.js';
  */
 
 /** @type {Readonly<Record<string, Decoder>>} */
-export const DECODERS = { ...NATIVE, ...DATA, ...ETCD, ...KV, ...TEXTS };
+export const DECODERS = { ...NATIVE, ...DATA, ...DISCOVERY, ...ETCD, ...KV, ...TEXTS };

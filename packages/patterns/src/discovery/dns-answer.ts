@@ -12,7 +12,7 @@
 import type { RandomNumber } from '../base/index.ts';
 import type { Freshness } from './catalog-copy.ts';
 import { type Found, lookUp } from './dns-lookup.ts';
-import { type NameAsked, nameAsked } from './dns-name.ts';
+import { nameAsked } from './dns-name.ts';
 import type { DnsQuestion, DnsReply, ExtendedDnsError } from './dns-records.ts';
 import { type DnsTransport, fitReply } from './dns-size.ts';
 import { type DnsZone, soaOf } from './dns-zone.ts';
@@ -22,6 +22,8 @@ import type { ServiceCatalog } from './service-catalog.ts';
 export interface DnsView {
   readonly catalog: ServiceCatalog;
   readonly freshness: Freshness;
+  /** Returns the address of a node, given its name in lower case. Only Consul's naming has nodes. */
+  readonly addressOfNode?: (name: string) => string | undefined;
 }
 
 const STALE_ANSWER: ExtendedDnsError = { code: 3, text: 'stale answer' };
@@ -36,17 +38,12 @@ export function answerDns(
   random: RandomNumber,
   transport: DnsTransport,
 ): DnsReply {
-  const asked = nameAsked(question.name, zone.zone);
-  return fitReply(replyTo(asked, question, view, zone, random), question, transport);
+  return fitReply(fullDnsReply(question, view, zone, random), question, transport);
 }
 
-function replyTo(
-  asked: NameAsked,
-  question: DnsQuestion,
-  view: DnsView,
-  zone: DnsZone,
-  random: RandomNumber,
-): DnsReply {
+/** Returns the response to a query regardless of its size, for a server that compresses and truncates messages itself. */
+export function fullDnsReply(question: DnsQuestion, view: DnsView, zone: DnsZone, random: RandomNumber): DnsReply {
+  const asked = nameAsked(question.name, zone.zone, zone.datacenter);
   const { ageMs, isStale } = view.freshness;
   const type = question.type.toUpperCase();
   if (asked.kind === 'foreign' || (question.class ?? 'IN') !== 'IN')
@@ -55,7 +52,7 @@ function replyTo(
     return replyOf(view, { rcode: 'SERVFAIL', isAuthoritative: false, extendedErrors: [NO_AUTHORITY] });
   const name = question.name.endsWith('.') ? question.name.slice(0, -1) : question.name;
   const ttl = isStale ? zone.staleTtlSeconds : zone.ttlSeconds;
-  const found = lookUp(asked, { catalog: view.catalog, zone, random, name, type, ttl });
+  const found = lookUp(asked, { ...view, zone, random, name, type, ttl });
   // We are authoritative only for our instances' addresses. Refuse others so that the resolver can try another server.
   if (asked.kind === 'reverse' && (found === undefined || found.records.length === 0))
     return replyOf(view, { rcode: 'REFUSED', isAuthoritative: false });

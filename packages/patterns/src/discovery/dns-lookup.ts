@@ -5,13 +5,14 @@ import type { DnsRecord } from './dns-records.ts';
 import { textBytes } from './dns-size.ts';
 import type { DnsZone } from './dns-zone.ts';
 import type { Instance, ServicePort } from './instance.ts';
-import { parseIpAddress, reverseName } from './ip-address.ts';
+import { addressOfHex, hexOfAddress, parseIpAddress, reverseName } from './ip-address.ts';
 import { type InstanceQuery, selectInstances } from './select-instances.ts';
 import type { ServiceCatalog } from './service-catalog.ts';
 import { weightedOrder } from './weighted-order.ts';
 
 interface Lookup {
   readonly catalog: ServiceCatalog;
+  readonly addressOfNode?: (name: string) => string | undefined;
   readonly zone: DnsZone;
   readonly random: RandomNumber;
   /**
@@ -51,7 +52,7 @@ export function lookUp(asked: NameAsked, lookup: Lookup): Found | undefined {
     case 'node':
       return node(lookup.catalog.get(asked.service, asked.id), lookup);
     case 'other':
-      return nameServer(asked.labels, lookup);
+      return nameServer(asked.labels, lookup) ?? consulHost(asked.labels, lookup);
     case 'reverse':
       return reverse(asked.name, lookup);
     case 'apex':
@@ -105,10 +106,30 @@ function addressesOf(query: InstanceQuery, lookup: Lookup): Found {
   const { instances, isPanic } = select(query, lookup);
   const first = instances.filter(({ priority }) => priority === instances[0]?.priority);
   const all = first.flatMap((instance) => addressRecords(instance, lookup.type, lookup.name, lookup.ttl));
-  return { ...limited(all, lookup), additionals: [], isPanic };
+  return { ...limited(all.length > 0 ? all : alias(first, lookup), lookup), additionals: [], isPanic };
+}
+
+/** A CNAME cannot share its name with other records (RFC 2181, section 10.1), so all addresses must be host names. */
+function alias(hosts: readonly { readonly addresses: readonly string[] }[], { name, ttl }: Lookup): DnsRecord[] {
+  const addresses = hosts.flatMap((host) => host.addresses);
+  const [data] = addresses;
+  if (data === undefined || addresses.some((address) => parseIpAddress(address) !== undefined)) return [];
+  return [{ type: 'CNAME', class: 'IN', name, ttl, data }];
+}
+
+/** Looks up Consul's `<node>.node` and `<hexadecimal IP>.addr`. */
+function consulHost(labels: readonly string[], lookup: Lookup): Found | undefined {
+  const { zone, type, name, ttl } = lookup;
+  if (zone.datacenter === undefined) return undefined;
+  const [kind, own] = [labels.at(-1), labels.slice(0, -1).join('.')];
+  const address = kind === 'addr' ? addressOfHex(own) : kind === 'node' ? lookup.addressOfNode?.(own) : undefined;
+  if (address === undefined) return undefined;
+  const host = { addresses: [address] };
+  return { ...NOTHING, records: [...addressRecords(host, type, name, ttl), ...alias([host], lookup)] };
 }
 
 function srvOf(query: InstanceQuery, portsOf: (instance: Instance) => readonly ServicePort[], lookup: Lookup): Found {
+  const { zone } = lookup;
   const { instances, isPanic } = select(query, lookup);
   const found = instances.flatMap((instance) =>
     portsOf(instance).map(({ port }) => ({ instance, record: srvRecord(instance, port, lookup) })),
@@ -117,11 +138,18 @@ function srvOf(query: InstanceQuery, portsOf: (instance: Instance) => readonly S
     found.map(({ record }) => record),
     lookup,
   );
-  const targets = new Set(found.slice(0, records.length).map(({ instance }) => instance));
+  const kept = new Set(records);
+  const targets = new Set(found.filter(({ record }) => kept.has(record)).map(({ instance }) => instance));
   const additionals = [...targets].flatMap((instance) =>
     ['A', 'AAAA'].flatMap((type) => addressRecords(instance, type, nodeName(instance, lookup), lookup.ttl)),
   );
-  return { records, additionals, isPartial, isPanic };
+  // With Consul's naming, instances that share an address also share a target.
+  return {
+    records,
+    additionals: zone.datacenter === undefined ? additionals : distinct(additionals),
+    isPartial,
+    isPanic,
+  };
 }
 
 /** Selects instances, sorted by priority and in weighted random order within each priority. */
@@ -224,6 +252,9 @@ function srvRecord(instance: Instance, port: number, lookup: Lookup): DnsRecord 
   return { type: 'SRV', class: 'IN', name: lookup.name, ttl: lookup.ttl, data };
 }
 
-function nodeName({ service: name, id }: Instance, { zone }: Lookup): string {
-  return `${id}.${name}.node.${zone.zone}`;
+/** Returns the name that resolves to the instance's addresses. */
+function nodeName({ service: name, id, addresses: [address = ''] }: Instance, { zone }: Lookup): string {
+  if (zone.datacenter === undefined) return `${id}.${name}.node.${zone.zone}`;
+  const ip = parseIpAddress(address);
+  return ip === undefined ? address : `${hexOfAddress(ip)}.addr.${zone.datacenter}.${zone.zone}`;
 }

@@ -28,13 +28,17 @@ export type NameAsked =
 
 const PROTOCOLS = ['tcp', 'udp'];
 
-/** Parses a query name. `zone` must be in lower case, without a trailing dot. */
-export function nameAsked(name: string, zone: string): NameAsked {
+/**
+ * Parses a query name. `zone` must be in lower case, without a trailing dot. A `datacenter`, also in lower case, selects
+ * Consul's naming.
+ */
+export function nameAsked(name: string, zone: string, datacenter?: string): NameAsked {
   const plain = normalName(name);
   if (plain.endsWith('.in-addr.arpa') || plain.endsWith('.ip6.arpa')) return { kind: 'reverse', name: plain };
   if (plain === zone) return { kind: 'apex' };
   if (!plain.endsWith(`.${zone}`)) return { kind: 'foreign' };
   const labels = plain.slice(0, -zone.length - 1).split('.');
+  if (datacenter !== undefined) return consulName(labels.at(-1) === datacenter ? labels.slice(0, -1) : labels);
   const rest = labels.slice(0, -1);
   if (labels.at(-1) === 'service') return belowService(rest, labels);
   if (labels.at(-1) === 'node') return belowNode(rest, labels);
@@ -44,6 +48,22 @@ export function nameAsked(name: string, zone: string): NameAsked {
 /** Converts to lower case and removes the trailing dot. */
 export function normalName(name: string): string {
   return (name.endsWith('.') ? name.slice(0, -1) : name).toLowerCase();
+}
+
+/** Names below `node` and `addr` are returned as `other`, because they do not refer to a service. */
+function consulName(labels: readonly string[]): NameAsked {
+  const isService = labels.at(-1) === 'service';
+  const own = isService ? labels.slice(0, -1) : labels;
+  const [first = '', second = ''] = own;
+  if (own.length === 0 || (own.length === 1 && first.startsWith('_'))) return { kind: 'branch' };
+  // The label `service` is optional in RFC 2782 names.
+  if (own.length === 2 && first.startsWith('_') && second.startsWith('_')) return srv(first.slice(1), second.slice(1));
+  if (!isService)
+    return own.length === 1 && ['node', 'addr'].includes(first) ? { kind: 'branch' } : { kind: 'other', labels };
+  const service = own.at(-1)!;
+  return own.length === 1
+    ? { kind: 'service', service }
+    : { kind: 'service', service, tag: own.slice(0, -1).join('.') };
 }
 
 function belowService(rest: readonly string[], labels: readonly string[]): NameAsked {

@@ -30,7 +30,7 @@ export interface SoaData {
 }
 
 export type DnsRecord =
-  | RecordOf<'A' | 'AAAA' | 'NS' | 'PTR', string>
+  | RecordOf<'A' | 'AAAA' | 'NS' | 'PTR' | 'CNAME', string>
   | RecordOf<'SRV', SrvData>
   /** Strings of at most 255 bytes. */
   | RecordOf<'TXT', readonly string[]>

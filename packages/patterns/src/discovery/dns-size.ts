@@ -70,6 +70,7 @@ function dataBytes(record: DnsRecord): number {
       return 16;
     case 'NS':
     case 'PTR':
+    case 'CNAME':
       return nameBytes(record.data);
     case 'SRV':
       return 6 + nameBytes(record.data.target);

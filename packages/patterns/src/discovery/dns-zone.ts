@@ -37,9 +37,14 @@ export interface DnsZoneOptions {
   readonly nameServers?: readonly NameServer[];
   /** The SOA's contact mailbox. Default `hostmaster.<zone>`. */
   readonly responsible?: string;
+  /**
+   * Selects Consul's naming, with this datacenter: an optional datacenter label, tags with dots, `<node>.node` and
+   * `<hexadecimal IP>.addr` names, and a CNAME for instances that have a host name. Default: none.
+   */
+  readonly datacenter?: string;
 }
 
-export type DnsZone = Required<DnsZoneOptions>;
+export type DnsZone = Required<Omit<DnsZoneOptions, 'datacenter'>> & Pick<DnsZoneOptions, 'datacenter'>;
 
 const REFRESH_SECONDS = 3600;
 const RETRY_SECONDS = 600;
@@ -85,6 +90,23 @@ export function dnsZone(options: DnsZoneOptions = {}): DnsZone {
       `${name} must be 0 to ${TTL_SECONDS_MAX}, not ${settings[name]}`,
     );
   return settings;
+}
+
+/**
+ * Like {@link dnsZone}, with the defaults that Consul's clients expect: the zone `consul`, the datacenter `dc1`, no
+ * caching, and all healthy instances in every answer. It never returns a critical instance, because a name such as
+ * `primary.db.service.consul` must not lead to a demoted primary.
+ */
+export function consulDnsZone(options: DnsZoneOptions = {}): DnsZone {
+  return dnsZone({
+    zone: 'consul',
+    negativeTtlSeconds: 0,
+    staleTtlSeconds: 1,
+    answersMax: Number.POSITIVE_INFINITY,
+    panicShare: 0,
+    ...options,
+    datacenter: normalName(options.datacenter ?? 'dc1'),
+  });
 }
 
 /**

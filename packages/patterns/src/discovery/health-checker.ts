@@ -20,7 +20,7 @@ import type { CheckStatus } from './instance.ts';
 
 interface Probed {
   readonly intervalMs: number;
-  /** A probe fails if it has no result within this time. At most `intervalMs`. */
+  /** A probe fails if it has no result within this time. At most `intervalMs`, unless `longTimeouts` is set. */
   readonly timeoutMs: number;
   /** Consecutive successes needed to become healthy. Default 2. */
   readonly rise?: number;
@@ -46,8 +46,13 @@ export type HealthCheck =
   | ({ readonly kind: 'custom'; readonly name: string } & Probed);
 
 export type HealthCheckerInput =
-  /** Adds a check. An existing check with the same key is replaced and its state is reset. */
-  | { readonly kind: 'add'; readonly key: string; readonly check: HealthCheck }
+  /**
+   * Adds a check. An existing check with the same key is replaced and its state is reset. Pass the last known `status`
+   * when taking over from another checker, so that `rise` and `fall` also apply to the first result.
+   */
+  | { readonly kind: 'add'; readonly key: string; readonly check: HealthCheck; readonly status?: CheckStatus }
+  /** The driver could not run the latest probe, through no fault of the instance. It is repeated after `forMs`. */
+  | { readonly kind: 'postpone'; readonly key: string; readonly probe: number; readonly forMs: number }
   | { readonly kind: 'remove'; readonly key: string }
   /** The result of a probe. Ignored if the probe is not the latest or has timed out. */
   | {
@@ -75,6 +80,8 @@ export type HealthCheckerEffect =
 export interface HealthCheckerOptions {
   /** Maximum number of checks. Default 10,000. */
   readonly checksMax?: number;
+  /** Allows a `timeoutMs` above `intervalMs`, as Consul does. A slow probe then delays the next one. Default false. */
+  readonly longTimeouts?: boolean;
 }
 
 interface Entry extends Due {
@@ -98,6 +105,7 @@ const NO_ANSWER = 'no answer in time';
 export class HealthChecker {
   readonly #random: RandomNumber;
   readonly #checksMax: number;
+  readonly #longTimeouts: boolean;
   readonly #entries = new Map<string, Entry>();
   readonly #heap = new DeadlineHeap<Entry>();
   /** Probe numbers are unique across checks, so a late result cannot match a replacement check. */
@@ -106,6 +114,7 @@ export class HealthChecker {
   constructor(random: RandomNumber, options: HealthCheckerOptions = {}) {
     this.#random = random;
     this.#checksMax = options.checksMax ?? 10_000;
+    this.#longTimeouts = options.longTimeouts ?? false;
     assert(this.#checksMax > 0, `checksMax must be > 0, not ${this.#checksMax}`);
   }
 
@@ -128,7 +137,9 @@ export class HealthChecker {
     expectTime(now);
     switch (input.kind) {
       case 'add':
-        return this.#add(input.key, input.check, now, out);
+        return this.#add(input.key, input.check, input.status, now, out);
+      case 'postpone':
+        return this.#postpone(input.key, input.probe, now + input.forMs);
       case 'remove':
         return this.#remove(input.key);
       case 'result':
@@ -141,7 +152,13 @@ export class HealthChecker {
     }
   }
 
-  #add(key: string, check: HealthCheck, now: Instant, out: HealthCheckerEffect[]): void {
+  #add(
+    key: string,
+    check: HealthCheck,
+    status: CheckStatus | undefined,
+    now: Instant,
+    out: HealthCheckerEffect[],
+  ): void {
     this.#remove(key);
     if (this.#entries.size >= this.#checksMax) {
       out.push({ kind: 'refused', key, why: 'full' });
@@ -153,7 +170,7 @@ export class HealthChecker {
       const { intervalMs, timeoutMs, rise = RISE_DEFAULT, fall = FALL_DEFAULT } = check;
       assert(rise >= 1 && fall >= 1, `rise and fall must be >= 1, not ${rise} and ${fall}`);
       assert(
-        timeoutMs > 0 && timeoutMs <= intervalMs,
+        timeoutMs > 0 && (timeoutMs <= intervalMs || (this.#longTimeouts && intervalMs > 0)),
         `timeoutMs must be > 0 and at most intervalMs, not ${timeoutMs}`,
       );
     }
@@ -161,7 +178,7 @@ export class HealthChecker {
     const entry: Entry = {
       key,
       check,
-      status: undefined,
+      status,
       probe: 0,
       isProbing: false,
       nextAt: 0,
@@ -178,6 +195,13 @@ export class HealthChecker {
     if (entry === undefined) return;
     this.#entries.delete(key);
     this.#heap.remove(entry);
+  }
+
+  #postpone(key: string, probe: number, until: number): void {
+    const entry = this.#entries.get(key);
+    if (entry === undefined || !entry.isProbing || entry.probe !== probe) return;
+    entry.isProbing = false;
+    this.#reschedule(entry, until);
   }
 
   #due(entry: Entry, now: Instant, out: HealthCheckerEffect[]): void {

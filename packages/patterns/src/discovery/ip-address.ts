@@ -27,6 +27,21 @@ export function reverseName({ family, bytes }: IpAddress): string {
     .join('.')}.ip6.arpa`;
 }
 
+/** Returns an address's bytes as 8 or 32 hexadecimal digits. */
+export function hexOfAddress({ bytes }: IpAddress): string {
+  return bytes.map((byte) => byte.toString(16).padStart(2, '0')).join('');
+}
+
+/** The inverse of `hexOfAddress`, as text. Returns undefined for anything else. */
+export function addressOfHex(hex: string): string | undefined {
+  if (/^[0-9a-f]{32}$/.test(hex)) return hex.match(/.{4}/g)!.join(':');
+  if (!/^[0-9a-f]{8}$/.test(hex)) return undefined;
+  return hex
+    .match(/../g)!
+    .map((byte) => Number.parseInt(byte, 16))
+    .join('.');
+}
+
 function parseIpv4(text: string): IpAddress | undefined {
   const parts = text.split('.');
   if (parts.length !== 4 || !parts.every((part) => /^(0|[1-9]\d{0,2})$/.test(part) && Number(part) < 256))

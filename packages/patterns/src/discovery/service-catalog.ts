@@ -49,6 +49,11 @@ export function serviceRange(service?: string): WatchRange {
     : { low: `${service}/`, high: `${service}0`, single: false };
 }
 
+/** Host names have no reverse name. */
+function reverseNamesOf({ addresses }: Instance): string[] {
+  return addresses.flatMap((address) => parseIpAddress(address) ?? []).map(reverseName);
+}
+
 /** A versioned, watchable set of service instances. */
 export class ServiceCatalog implements WatchSource<InstanceChange> {
   readonly log: RevisionLog<InstanceChange> = new RevisionLog<InstanceChange>();
@@ -187,8 +192,7 @@ export class ServiceCatalog implements WatchSource<InstanceChange> {
     service.byId.set(textKey(instance.id, 'an id'), instance);
     service.sorted = undefined;
     this.#size += 1;
-    for (const address of instance.addresses) {
-      const name = reverseName(parseIpAddress(address)!);
+    for (const name of reverseNamesOf(instance)) {
       const there = this.#byAddress.get(name);
       if (there === undefined) this.#byAddress.set(name, new Set([instance]));
       else there.add(instance);
@@ -201,8 +205,7 @@ export class ServiceCatalog implements WatchSource<InstanceChange> {
     service.sorted = undefined;
     this.#size -= 1;
     if (service.byId.size === 0) this.#services.delete(instance.service);
-    for (const address of instance.addresses) {
-      const name = reverseName(parseIpAddress(address)!);
+    for (const name of reverseNamesOf(instance)) {
       const there = this.#byAddress.get(name);
       there?.delete(instance);
       if (there?.size === 0) this.#byAddress.delete(name);

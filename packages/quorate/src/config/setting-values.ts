@@ -1,5 +1,6 @@
 /** Parses the value of one setting, from a flag, an environment variable or the configuration file. */
 import { findAddress } from '@quorate/cluster/client';
+import { isNetwork } from '@quorate/gateways/discovery';
 import { isSite } from '@quorate/gateways/http';
 import { hintFor } from '@quorate/patterns/base';
 import { SettingsError } from './settings-error.ts';
@@ -18,6 +19,9 @@ export type Kind =
   | 'list'
   | 'names'
   | 'sites'
+  | 'networks'
+  /** A DNS label. */
+  | 'label'
   | 'cluster'
   | 'retention'
   /** An etcd version. */
@@ -77,6 +81,14 @@ export function parseSetting(kind: Kind, value: unknown, origin: string): unknow
       const items = itemsOf(value);
       return items.every(isSite) ? items : fail('origins or host names, separated by commas, or *');
     }
+    case 'networks': {
+      const items = itemsOf(value);
+      return items.every(isNetwork) ? items : fail('networks like 10.0.0.0/8, separated by commas');
+    }
+    case 'label':
+      return typeof word === 'string' && /^(?!(?:service|node|addr)$)[a-z\d][\w-]{0,62}$/.test(word)
+        ? word
+        : fail('a DNS label other than service, node and addr, like dc1');
     case 'cluster':
       return parseCluster(value) ?? fail('name=host:port pairs, separated by commas (in a file: an object)');
   }

@@ -63,6 +63,22 @@ export interface NodeSettings extends TlsSettings {
    * Must be the same on all nodes. Default: `['consistent:']`.
    */
   readonly redisConsistent: readonly string[];
+  /** Port of Consul's HTTP API. Nodes that have one also run the health checks. Default: none. */
+  readonly consulPort?: number | undefined;
+  /** UDP and TCP port that serves the registry over DNS. It is never encrypted. Default: none. */
+  readonly dnsPort?: number | undefined;
+  /**
+   * While authentication is enabled, DNS queries get the read permissions of this user. Default: none, which refuses
+   * them.
+   */
+  readonly dnsUser?: string | undefined;
+  /** Name of the datacenter in Consul's API and in DNS. Must be the same on all nodes. Default: `dc1`. */
+  readonly datacenter?: string;
+  /**
+   * Networks that health checks may probe, such as `10.0.0.0/8`. Must be the same on all nodes. Default: loopback if
+   * `host` is a loopback address, and otherwise none.
+   */
+  readonly healthCheckNetworks?: readonly string[];
   /**
    * The initial members, as a map from name to native `host:port`. Must be the same on all of them, and must include
    * this node. Required unless `join` is set.
@@ -174,6 +190,30 @@ export const settingTable: { readonly [K in keyof NodeSettings]-?: Setting } = {
     help: 'prefixes of Redis keys that are strongly consistent, as locks need: prefix,…',
     fallback: CONSISTENT_PREFIXES,
   },
+  consulPort: {
+    kind: 'port',
+    help: "port of Consul's HTTP API; nodes that have one also run the health checks",
+    fallback: undefined,
+    optional: true,
+  },
+  dnsPort: {
+    kind: 'port',
+    help: 'UDP and TCP port that serves the registry over DNS, without encryption',
+    fallback: undefined,
+    optional: true,
+  },
+  dnsUser: {
+    kind: 'text',
+    help: 'user whose read permissions apply to DNS queries; without one, they are refused while authentication is enabled',
+    fallback: undefined,
+    optional: true,
+  },
+  datacenter: { kind: 'label', help: "name of the datacenter in Consul's API and in DNS", fallback: 'dc1' },
+  healthCheckNetworks: {
+    kind: 'networks',
+    help: 'networks that health checks may probe: 10.0.0.0/8,… (default: loopback if the node listens there, otherwise none)',
+    fallback: [],
+  },
   initialCluster: { kind: 'cluster', help: 'initial members of a new cluster: name=host:port,…', fallback: {} },
   clusterToken: { kind: 'exact', help: 'distinguishes clusters that have the same members', fallback: 'quorate' },
   join: { kind: 'list', help: 'native addresses of an existing cluster to join: host:port,…', fallback: [] },
@@ -265,6 +305,9 @@ export const settingTable: { readonly [K in keyof NodeSettings]-?: Setting } = {
 };
 
 export const settingKeys: readonly (keyof NodeSettings)[] = Object.keys(settingTable) as (keyof NodeSettings)[];
+
+/** The settings that are ports. */
+export const portKeys: readonly (keyof NodeSettings)[] = settingKeys.filter((key) => settingTable[key].kind === 'port');
 
 /** `electionTimeoutMs` → `election-timeout-ms`. */
 export const flagName = (key: string): string => key.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);

@@ -45,7 +45,7 @@ test('reports an invalid cluster.json and a directory that cannot be created', (
 test('rejects ports above 65535 before writing anything', () => {
   const data = join(directory, 'high');
   const options = { nodes: 3, directory: data, basePort: 65_530, fresh: false };
-  expect(() => prepareDevCluster(options)).toThrow('--base-port 65530: node 3 would listen on port 65564');
+  expect(() => prepareDevCluster(options)).toThrow('--base-port 65530: node 3 would listen on port 65567');
   expect(existsSync(data)).toBe(false);
 });
 

@@ -28,6 +28,9 @@ export interface DevNode {
   readonly httpPort: number;
   readonly etcdPort: number;
   readonly redisPort: number;
+  readonly consulPort: number;
+  /** Absent with TLS, because DNS cannot be encrypted. */
+  readonly dnsPort?: number;
   readonly configFile: string;
   readonly logFile: string;
 }
@@ -44,7 +47,7 @@ const CLUSTER_FILE = 'cluster.json';
 const OWN = /^(?:n[1-9]\d*(?:\.json(?:\.tmp)?|\.log)?|tls)$/;
 const PORT_MAX = 65_535;
 
-/** Returns the port of a service (0 to 4) on a node (numbered from 1). */
+/** Returns the port of a service (0 to 7) on a node (numbered from 1). */
 const portOf = (basePort: number, ordinal: number, service: number): number => basePort + 10 * ordinal + service;
 
 /**
@@ -54,7 +57,7 @@ const portOf = (basePort: number, ordinal: number, service: number): number => b
 export function prepareDevCluster(options: DevOptions): readonly DevNode[] {
   const directory = resolve(options.directory);
   const clusterFile = join(directory, CLUSTER_FILE);
-  const highest = portOf(options.basePort, options.nodes, 4);
+  const highest = portOf(options.basePort, options.nodes, 7);
   if (highest > PORT_MAX) {
     throw new SettingsError(
       `--base-port ${options.basePort}: node ${options.nodes} would listen on port ${highest}, but the highest port is ${PORT_MAX}`,
@@ -140,7 +143,8 @@ function writeNode(
     dataPort: portOf(basePort, ordinal, 4),
     dataSeeds: Object.keys(initialCluster).map((_, i) => `${HOST}:${portOf(basePort, i + 1, 4)}`),
     redisPort: portOf(basePort, ordinal, 3),
-    ...(tls === true ? { tls: join(directory, 'tls', name) } : {}),
+    consulPort: portOf(basePort, ordinal, 6),
+    ...(tls === true ? { tls: join(directory, 'tls', name) } : { dnsPort: portOf(basePort, ordinal, 5) }),
     ...(etcdVersion === undefined ? {} : { etcdVersion }),
   } satisfies Partial<NodeSettings>;
   const configFile = join(directory, `${name}.json`);

@@ -5,7 +5,7 @@ import type { DevNode, DevOptions } from './layout.ts';
 /** Formats what `quorate dev` prints once every node is ready: the dashboard, the ports and two commands to try. */
 export function summary(nodes: readonly DevNode[], { directory, tls, verbose }: DevOptions): string {
   const [first] = nodes as [DevNode];
-  const ports = (key: 'port' | 'httpPort' | 'etcdPort' | 'redisPort'): string =>
+  const ports = (key: Extract<keyof DevNode, 'port' | `${string}Port`>): string =>
     nodes.map((node) => node[key]).join(', ');
   const dashboard = `${first.host}:${first.httpPort}/`;
   const etcd = `${first.host}:${first.etcdPort}`;
@@ -27,6 +27,8 @@ export function summary(nodes: readonly DevNode[], { directory, tls, verbose }: 
     `  HTTP ports    ${ports('httpPort')}`,
     `  etcd ports    ${ports('etcdPort')}`,
     `  Redis ports   ${ports('redisPort')}`,
+    ...(first.dnsPort === undefined ? [] : [`  DNS ports     ${ports('dnsPort')}`]),
+    `  Consul ports  ${ports('consulPort')}`,
     `  Data          ${directory}`,
     ...(verbose === true ? [] : [`  Logs          ${join(directory, '*.log')} (--verbose prints them here)`]),
     '',

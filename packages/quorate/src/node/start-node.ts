@@ -14,7 +14,7 @@ import { loginFrom } from '../client/login.ts';
 import { reachableHost, warnOfNoAddress } from '../config/advertised-host.ts';
 import { historyLimits } from '../config/auto-compaction.ts';
 import type { Listeners } from '../config/listeners.ts';
-import { type NodeSettings, settingsOf } from '../config/settings.ts';
+import { type NodeSettings, portKeys, settingsOf } from '../config/settings.ts';
 import { SettingsError } from '../config/settings-error.ts';
 import { tlsOptionsOf } from '../config/tls-settings.ts';
 import { realDirectory } from '../data-dir/real-directory.ts';
@@ -24,6 +24,7 @@ import { livePages } from './dashboard.ts';
 import { dataMetrics } from './data-metrics.ts';
 import { NodeCoordinator, type NodeSharedOptions } from './node-coordinator.ts';
 import { type Sharing, sharingOf } from './shared-data.ts';
+import { type Discovery, startDiscovery } from './start-discovery.ts';
 import { type NodeSharing, startSharing } from './start-shared-data.ts';
 
 export { pagesFrom } from './dashboard.ts';
@@ -50,6 +51,8 @@ interface Addresses {
   http: string | undefined;
   etcd: string | undefined;
   redis: string | undefined;
+  consul?: string;
+  dns?: string;
 }
 
 /**
@@ -93,7 +96,7 @@ export interface RunningNode extends AsyncDisposable, Sharing {
   shared(options?: NodeSharedOptions): Promise<Coordinator>;
   /** The current state of this node, including its Raft role, revision and alarms. */
   readonly status: CoreStatus;
-  /** The `host:port` of the HTTP, etcd and Redis listeners. Each is undefined if it is disabled. */
+  /** The `host:port` of the HTTP, etcd, Redis, Consul and DNS listeners. Each is undefined if it is disabled. */
   readonly addresses: Readonly<Addresses>;
   /**
    * Resolves with the error if the disk fails. The node can no longer make writes durable, so the process should exit.
@@ -152,6 +155,7 @@ export async function startWith(given: StartNodeSettings, listeners: Listeners |
   let node: CoreNode | undefined;
   let auditFile: AuditFile | undefined;
   let sharing: NodeSharing | undefined;
+  let discovery: Discovery | undefined;
   let hasStarted = false;
   const failures: string[] = [];
   const isStarting = (): boolean =>
@@ -202,7 +206,10 @@ export async function startWith(given: StartNodeSettings, listeners: Listeners |
       // Do not serve the dashboard on a dedicated metrics listener, which may be open to people who must not see the
       // keys.
       const live = listeners === undefined ? livePages(env, () => sharing) : undefined;
-      const metrics = () => (sharing === undefined ? [] : dataMetrics(sharing.node.figures));
+      const metrics = () => [
+        ...(sharing === undefined ? [] : dataMetrics(sharing.node.figures)),
+        ...(discovery?.metrics ?? []),
+      ];
       const http = await startHttpGateway(node.core, {
         ...gateway,
         ...httpListener,
@@ -247,6 +254,15 @@ export async function startWith(given: StartNodeSettings, listeners: Listeners |
       started.push(redis);
       addresses.redis = formatAddress(redis.address);
     }
+    // This starts last, because health checks must know all other ports of the node.
+    const ports = [
+      node.address.port,
+      ...Object.values(addresses).flatMap((address) => findAddress(address ?? '')?.port ?? []),
+      ...portKeys.flatMap((key) => Number(settings[key]) || []),
+    ];
+    discovery = await startDiscovery(plainEnv, settings, { ...gateway, core: node.core, credentials, ports });
+    if (discovery !== undefined) started.push(discovery);
+    Object.assign(addresses, discovery?.addresses);
     hasStarted = true;
     return running({ node, listeners: started, addresses, env, data, auditFile });
   } catch (error) {

@@ -9,7 +9,7 @@ export function devCommand(): Command {
     .description('run a local development cluster, and restart nodes that exit')
     .option('--nodes <count>', 'number of nodes', wholeNumber(1), 3)
     .option('--data <directory>', 'directory for the data and logs of the cluster', '.quorate/dev')
-    .option('--base-port <port>', 'node i uses the five ports starting at this port + 10 × i', wholeNumber(1), 7400)
+    .option('--base-port <port>', 'node i uses the eight ports starting at this port + 10 × i', wholeNumber(1), 7400)
     .option('--fresh', 'delete the data of an earlier run before starting', false)
     .option('--tls', 'generate certificates and require TLS on all ports', false)
     .option('--verbose', 'print the node logs instead of writing them to files in the data directory', false)

@@ -1,4 +1,10 @@
-import { loadSettings, misspeltVariables, type NodeSettings, type SettingSources } from '../../config/settings.ts';
+import {
+  loadSettings,
+  misspeltVariables,
+  type NodeSettings,
+  portKeys,
+  type SettingSources,
+} from '../../config/settings.ts';
 import { SettingsError } from '../../config/settings-error.ts';
 import type { ServeMessage } from '../../dev/supervised-process.ts';
 import { pagesFrom, type RunningNode, startNode } from '../../node/start-node.ts';
@@ -88,7 +94,7 @@ async function serve({ name, start }: Runnable): Promise<number> {
 }
 
 function expectPortsApart(settings: NodeSettings): void {
-  const named = (['port', 'httpPort', 'etcdPort', 'dataPort', 'redisPort'] as const).filter((key) => settings[key]);
+  const named = portKeys.filter((key) => settings[key]);
   const twice = named.filter((key) => named.some((other) => other !== key && settings[other] === settings[key]));
   if (twice.length === 0) return;
   const found = twice.map((key) => `${key} (${settings[key]})`);
