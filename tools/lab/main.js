@@ -42,10 +42,14 @@ const { metafile } = await build({
   metafile: true,
 });
 
+// The database dashboard is served from a single URL, against which the relative import of a chunk would not resolve.
+await build({ ...BROWSER, entryPoints: { database: built('database/main.js') }, outdir: fileURLToPath(SITE), format: 'esm' });
+writeStyle(['parts', 'live', 'database'], 'database');
+
 await bundleWorkers(fileURLToPath(SITE));
 writeFileSync(new URL('licenses.txt', SITE), licensesOf(Object.keys(metafile.inputs)));
 copyFileSync(new URL('parts/icon.svg', SOURCES), new URL('icon.svg', SITE));
-writeStyle('parts', 'style');
+writeStyle(['parts'], 'style');
 for (const { load } of STEPS) {
   const { experiment } = await load();
   for (const { path } of experiment.sources)
@@ -53,7 +57,7 @@ for (const { load } of STEPS) {
 }
 const template = readFileSync(new URL('parts/page.html', SOURCES), 'utf8').replace('POLICY', SITE_POLICY);
 for (const { name, title, folder, section } of PAGES) {
-  const ownStyle = writeStyle(folder, name) ? `<link rel="stylesheet" href="${name}.css">` : '';
+  const ownStyle = writeStyle([folder], name) ? `<link rel="stylesheet" href="${name}.css">` : '';
   const page = template
     .replace(
       'TITLE',
@@ -65,15 +69,15 @@ for (const { name, title, folder, section } of PAGES) {
 }
 
 /**
- * Minifies a folder's style sheet into the site. Returns false if the folder has none.
+ * Minifies the style sheets of some folders into one file of the site. Returns false if they have none.
  *
- * @param {string} folder
+ * @param {readonly string[]} folders
  * @param {string} name
  */
-function writeStyle(folder, name) {
-  const style = new URL(`${folder}/style.css`, SOURCES);
-  if (!existsSync(style)) return false;
-  const { code } = transformSync(readFileSync(style, 'utf8'), { loader: 'css', minify: true });
-  writeFileSync(new URL(`${name}.css`, SITE), code);
+function writeStyle(folders, name) {
+  const sheets = folders.map((folder) => new URL(`${folder}/style.css`, SOURCES)).filter((sheet) => existsSync(sheet));
+  if (sheets.length === 0) return false;
+  const source = sheets.map((sheet) => readFileSync(sheet, 'utf8')).join('\n');
+  writeFileSync(new URL(`${name}.css`, SITE), transformSync(source, { loader: 'css', minify: true }).code);
   return true;
 }

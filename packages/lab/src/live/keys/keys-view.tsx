@@ -4,7 +4,7 @@ import { TableHead } from '../../parts/table-head.tsx';
 import { ResponseError } from '../calls/calls.ts';
 import { parseTypedKey, readable, truncate } from '../calls/key.ts';
 import { formatRoute, type Route } from '../route.ts';
-import { usePolling } from '../use-polling.ts';
+import { usePolling } from '../../parts/use-polling.ts';
 import { EntryView } from './entry-view.tsx';
 import { breadcrumbsTo, type FolderRow, type KeyRow, type Level, readLevel } from './level.ts';
 import { NewKey } from './new-key.tsx';

@@ -5,7 +5,7 @@ import { call, read } from '../calls/calls.ts';
 import { fromBase64, readable } from '../calls/key.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
 import { formatRoute, routeToKey } from '../route.ts';
-import { usePolling } from '../use-polling.ts';
+import { usePolling } from '../../parts/use-polling.ts';
 import { formatLeaseId, TimeToLive } from './lease-cells.tsx';
 
 interface Lease {

@@ -1,0 +1,126 @@
+/**
+ * What the database dashboard's server sends to its page. The server describes each view as data, and the page renders
+ * every string in it as text. See docs/decisions/0024-dashboard-views.md.
+ */
+
+/** The parameters of a view or an action. */
+export type Params = Readonly<Record<string, string>>;
+
+export type Tone = 'good' | 'warning' | 'bad' | 'neutral';
+
+/** A link to another view of the same section. */
+export interface Link {
+  readonly kind: 'link';
+  readonly text: string;
+  readonly to: Params;
+  readonly isCode?: boolean;
+}
+
+export interface Badge {
+  readonly kind: 'badge';
+  readonly text: string;
+  readonly tone: Tone;
+}
+
+/** A button that runs one of the section's actions. */
+export interface Action {
+  readonly label: string;
+  readonly name: string;
+  readonly params: Params;
+  /** A question that the user must confirm first. */
+  readonly confirm?: string;
+}
+
+/** A value in a table or a list of facts. Null is shown as a dash. */
+export type Value =
+  | string
+  | null
+  | Link
+  | Badge
+  /** `isCapped` means that counting stopped at `count`. `tone` applies unless the count is 0. */
+  | { readonly kind: 'count'; readonly count: number; readonly isCapped?: boolean; readonly tone?: Tone }
+  | { readonly kind: 'time'; readonly atMs: number }
+  | { readonly kind: 'duration'; readonly ms: number }
+  | { readonly kind: 'code' | 'error'; readonly text: string }
+  | { readonly kind: 'group'; readonly values: readonly Value[] };
+
+/** A tile with one figure. With `to`, it is a link. */
+export interface Stat {
+  readonly label: string;
+  readonly value: Value;
+  readonly to?: Params;
+  readonly isSelected?: boolean;
+}
+
+export interface Series {
+  readonly label: string;
+  readonly tone: Tone;
+  /** One value for each step. Null where nothing was measured. */
+  readonly points: readonly (number | null)[];
+}
+
+/** A time series: stacked bars of rates, or lines of durations in milliseconds. */
+export interface Chart {
+  readonly kind: 'rates' | 'durations';
+  readonly title: string;
+  readonly caption: string;
+  readonly startMs: number;
+  readonly stepMs: number;
+  readonly series: readonly Series[];
+}
+
+export interface Row {
+  /** Unique in its table. */
+  readonly id: string;
+  readonly cells: readonly Value[];
+  readonly actions?: readonly Action[];
+}
+
+export interface Table {
+  readonly kind: 'table';
+  readonly title: string;
+  readonly columns: readonly string[];
+  readonly rows: readonly Row[];
+  /** Shown instead of a table without rows. */
+  readonly empty: { readonly title: string; readonly hint?: string };
+  /** The label of a search box, which sets the parameter `search`. */
+  readonly search?: string;
+  /** Says which part of the data the rows cover. */
+  readonly note?: string | undefined;
+  /** The value of the parameter `page` for the following page. */
+  readonly next?: string | undefined;
+  readonly actions?: readonly Action[];
+}
+
+export type Block =
+  | Table
+  | { readonly kind: 'stats'; readonly stats: readonly Stat[] }
+  | { readonly kind: 'charts'; readonly charts: readonly Chart[] }
+  | { readonly kind: 'facts'; readonly facts: readonly (readonly [label: string, value: Value])[] }
+  | { readonly kind: 'text'; readonly title: string; readonly text: string; readonly tone?: Tone }
+  | { readonly kind: 'notice'; readonly text: string; readonly tone: Tone };
+
+export interface View {
+  readonly title: string;
+  /** Links to the views that contain this one, outermost first. */
+  readonly trail?: readonly Link[];
+  readonly badges?: readonly Badge[];
+  readonly actions?: readonly Action[];
+  readonly blocks: readonly Block[];
+}
+
+/** What the page needs before it can show a view. */
+export interface Session {
+  readonly title: string;
+  /** The name of the backend, such as `postgres`. */
+  readonly backend: string;
+  readonly isReadOnly: boolean;
+  readonly sections: readonly { readonly id: string; readonly title: string }[];
+}
+
+/** The body of a response with an error status. */
+export interface Failure {
+  readonly message: string;
+  /** Set if an action may have taken effect. */
+  readonly isOutcomeUnknown?: boolean;
+}
