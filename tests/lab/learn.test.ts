@@ -96,6 +96,19 @@ describe.skipIf(path === undefined)('the experiments, in a browser', { timeout: 
     },
   );
 
+  test('blast radius: shuffle sharding wins against a poison tenant, and cells against a bad deployment', async () => {
+    const page = await lab.open('learn.html', { reducedMotion: 'reduce' });
+    await page.getByRole('link', { name: 'Blast radius' }).click();
+    await page.getByRole('button', { name: 'Almost none' }).click();
+    await page.getByText('You were right.').waitFor();
+    expect(await said(page)).toMatch(/100 % .* fleet, 1\d % with 6 cells, and 0(\.\d+)? % with shuffle sharding/);
+    expect(await page.locator('.bars li:has(.good)').textContent()).toMatch(/^shuffle sharding/);
+    await page.getByRole('radio', { name: 'A bad deployment' }).check();
+    expect(await said(page)).toMatch(/^A bad release .* 1\d % with 6 cells, and 5\d % with shuffle sharding/);
+    expect(await page.locator('.bars li:has(.good)').textContent()).toMatch(/^cells/);
+    await page.close();
+  });
+
   test('the links to the neighbouring experiments fit on a small phone', async () => {
     const viewport = { width: 320, height: 640 };
     const page = await lab.open('learn.html#7', { viewport });

@@ -150,6 +150,22 @@ describe('on Node.js', () => {
     expect(await project.node('lazy.cjs', program, ...flags)).toBe('report 200 true');
   });
 
+  test.each([
+    ['ES modules', 'mjs', 'await import', []],
+    ['CommonJS', 'cjs', 'require', [COMMONJS]],
+  ])('the database dashboard finds its files as %s', async (_format, extension, load, flags) => {
+    const program = `
+      (async () => {
+        const { dashboard } = ${load}('quorate/dashboard');
+        const { memory } = ${load}('quorate/engines/memory');
+        const page = dashboard(memory(), { authorize: () => true });
+        const headers = { 'x-quorate-dashboard': '1' };
+        for (const query of ['', 'file=database.js', 'file=database.css', 'api=view&section=services'])
+          console.log((await page(new Request('http://localhost/?' + query, { headers }))).status);
+      })();`;
+    expect(await project.node(`dashboard.${extension}`, program, ...flags)).toBe('200\n200\n200\n200');
+  });
+
   test('the lab’s pages are included, but not the modules they were made from', async () => {
     const program = `
       import { readdirSync } from 'node:fs';

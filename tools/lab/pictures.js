@@ -5,6 +5,10 @@
  * Each shows a fixed seed at a fixed time, or fixed responses, so the results differ only in the machine's fonts.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { once } from 'node:events';
+import { dashboard } from 'quorate/dashboard';
+import { sampleShop } from './sample-shop.js';
 import { chromium } from 'playwright-core';
 import { startLabServer } from '../../packages/quorate/dist/commands/sim/lab-server.js';
 import { mutants } from '../../packages/scenarios/dist/mutants/index.js';
@@ -13,11 +17,14 @@ import { bundleWorker } from './bundle-worker.js';
 const CHROMIUM = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
 const FOLDER = new URL('../../docs/pictures/', import.meta.url);
 const BYTES_MAX = 150_000;
+/** Some pages show times, so their clock is fixed. */
+const NOW = new Date(2026, 0, 5, 9, 29, 59, 999);
 
 /**
  * @typedef {object} Picture
  * @property {string} name The file name, without `.png`.
  * @property {string} address The URL, relative to the site.
+ * @property {boolean} [isDatabase] Whether it shows the database dashboard, and not the lab's site.
  * @property {string} [mutant] A bug to inject into the simulated cluster.
  * @property {(poll: number) => object} [cluster] Returns the `/cluster` response for each poll.
  * @property {(page: import('playwright-core').Page) => Promise<void>} ready Waits until the page can be captured.
@@ -41,6 +48,12 @@ const PICTURES = [
     address:
       'data.html#seed=1&nodes=5&copies=3&do=add.n1.bread@2500,cut.n1@3000,cut.n2@3000,paint.n1.red@4000,paint.n4.blue@4000&at=9000',
     ready: (page) => page.locator('[aria-busy="false"] .node.lends').first().waitFor(),
+  },
+  {
+    name: 'database-dashboard',
+    address: '#queues?queue=emails&state=dead',
+    isDatabase: true,
+    ready: (page) => page.getByRole('table').waitFor(),
   },
   {
     name: 'cluster-members',
@@ -87,6 +100,10 @@ function clusterAt(poll) {
 
 mkdirSync(FOLDER, { recursive: true });
 const server = await startLabServer(0);
+const shop = await sampleShop(() => NOW.getTime());
+const shopServer = createServer(dashboard(shop, { authorize: () => true })).listen(0, '127.0.0.1');
+await once(shopServer, 'listening');
+const shopUrl = `http://127.0.0.1:${Object(shopServer.address()).port}/`;
 const browser = await chromium.launch({ executablePath: CHROMIUM, args: ['--no-sandbox'] });
 try {
   const named = process.argv.slice(2);
@@ -98,11 +115,13 @@ try {
   }
 } finally {
   await browser.close();
+  shopServer.close();
+  await shop.close({ timeoutMs: 0 });
   await server[Symbol.asyncDispose]();
 }
 
 /** @param {Picture} picture */
-async function take({ address, mutant, cluster, ready }) {
+async function take({ address, isDatabase, mutant, cluster, ready }) {
   const page = await browser.newPage({
     viewport: { width: 1200, height: 800 },
     colorScheme: 'light',
@@ -114,13 +133,12 @@ async function take({ address, mutant, cluster, ready }) {
     const body = await bundleWorker(mutants.find(({ name }) => name === mutant));
     await page.route('**/worker.js', (route) => route.fulfill({ body, contentType: 'text/javascript' }));
   }
+  if (cluster !== undefined || isDatabase) await page.clock.setFixedTime(NOW);
   if (cluster !== undefined) {
-    // The activity log shows times, so fix the clock.
-    await page.clock.setFixedTime(new Date(2026, 0, 5, 9, 30));
     let poll = 0;
     await page.route('**/cluster', (route) => route.fulfill({ json: cluster(poll++) }));
   }
-  await page.goto(`${server.url}${address}`);
+  await page.goto(`${isDatabase ? shopUrl : server.url}${address}`);
   await ready(page);
   const image = await page.screenshot({ animations: 'disabled' });
   await page.close();

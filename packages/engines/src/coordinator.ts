@@ -12,7 +12,7 @@ import { type HeldLock, heldLocks } from './features/inspection/locks.ts';
 import { type ListOptions, timeOfList } from './features/inspection/options.ts';
 import { listOutboxes } from './features/inspection/outboxes.ts';
 import { listQueues, type QueueStatus, type QueuesOptions } from './features/inspection/queues.ts';
-import { listSagas, type SagaStatus } from './features/inspection/sagas.ts';
+import { listSagas, type SagaListOptions, type SagaStatus } from './features/inspection/sagas.ts';
 import { SharedKv } from './features/kv/shared-kv.ts';
 import { Election } from './features/lock/election.ts';
 import { Lock, type LockOptions } from './features/lock/lock.ts';
@@ -383,9 +383,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   /** Lists the sagas that are running or stuck, optionally only those defined under `name`. */
-  async openSagas(name?: string, options?: ListOptions): Promise<readonly SagaStatus[]> {
-    const only = name === undefined ? undefined : checkName(name);
-    return listSagas(this.#context.env, this.backend, only, timeOfList('openSagas', options));
+  async openSagas(name?: string, options?: SagaListOptions): Promise<readonly SagaStatus[]> {
+    return listSagas(this.#context.env, this.backend, name === undefined ? undefined : checkName(name), options);
   }
 
   /**

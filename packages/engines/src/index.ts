@@ -31,7 +31,7 @@ export type { JobStatus } from './features/inspection/jobs.ts';
 export type { HeldLock } from './features/inspection/locks.ts';
 export type { ListOptions } from './features/inspection/options.ts';
 export type { QueueStatus, QueuesOptions } from './features/inspection/queues.ts';
-export type { SagaStatus } from './features/inspection/sagas.ts';
+export type { SagaDetails, SagaEvent, SagaListOptions, SagaStatus } from './features/inspection/sagas.ts';
 export type { Election } from './features/lock/election.ts';
 export type { AcquireOptions, Lock, LockAcquireOptions, LockOptions, TokenOption } from './features/lock/lock.ts';
 export type { LockHandle } from './features/lock/lock-handle.ts';

@@ -29,6 +29,8 @@ export interface Action {
   readonly params: Params;
   /** A question that the user must confirm first. */
   readonly confirm?: string;
+  /** The view to open afterwards, if the action removes what the current one shows. */
+  readonly goTo?: Params;
 }
 
 /** A value in a table or a list of facts. Null is shown as a dash. */

@@ -80,6 +80,11 @@ export const GROUPS: readonly Group[] = [
     load: async () => (await import('./commands/engines/engines.ts')).engineCommands(),
   },
   {
+    heading: 'Locks, jobs and workflows in your database:',
+    names: ['dashboard'],
+    load: async () => [(await import('./commands/dashboard/dashboard-command.ts')).dashboardCommand()],
+  },
+  {
     heading: 'Services:',
     names: ['services'],
     load: async () => [(await import('./commands/services/services-command.ts')).servicesCommand()],

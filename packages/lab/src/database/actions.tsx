@@ -3,6 +3,7 @@ import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import type { Action } from '../views.ts';
 import { type RequestError, runAction } from './requests.ts';
+import { formatRoute } from './route.ts';
 import { useScope } from './scope.ts';
 
 /** How long the report of a success stays. That of a failure stays until it is dismissed. */
@@ -33,6 +34,8 @@ export function useActions(section: string, onSettled: () => void): Actions {
       (message) => ({ kind: 'done', message }),
       (error: RequestError) => ({ kind: 'failed', message: describeFailure(error) }),
     );
+    if (action.goTo !== undefined && current.value.kind === 'done')
+      location.hash = formatRoute({ section, params: action.goTo });
     onSettled();
   };
   useEffect(() => {

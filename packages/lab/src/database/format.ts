@@ -9,7 +9,7 @@ const UNITS = [
 export function formatDuration(ms: number): string {
   const [unit, size] = UNITS.find(([, size]) => ms >= size) ?? ['ms', 1];
   const amount = ms / size;
-  return `${Number(amount.toFixed(amount < 10 ? 1 : 0))} ${unit}`;
+  return `${Number(amount.toFixed(amount < 10 && unit !== 'min' ? 1 : 0))} ${unit}`;
 }
 
 /** Formats a time relative to `nowMs`: `5 min ago`, `in 2 h`. */

@@ -18,6 +18,11 @@ const PARTS: readonly { readonly part: Step['part']; readonly title: string; rea
     title: 'Leaderless replication',
     about: 'Processes share data without a leader, and each accepts writes at any time.',
   },
+  {
+    part: 'isolation',
+    title: 'Failure isolation',
+    about: 'Cells and shuffle sharding limit how many tenants one failure can harm.',
+  },
 ];
 
 export function Overview(): JSX.Element {

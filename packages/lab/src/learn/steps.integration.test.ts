@@ -194,6 +194,15 @@ describe('leaderless replication', () => {
       expect(numbers(found)[0]).toBe(3);
     }
   });
+
+  test('25: shuffle sharding contains a poison tenant best, and cells contain a bad deployment best', async () => {
+    const [poison, release] = [await tried('25', 0, 2), await tried('25', 1, 2)];
+    expect(poison.right).toBe('Almost none');
+    // In theory, 1/6 of the tenants share a cell, and 1 - C(20, 4) / C(24, 4) share a server with the release.
+    const near = (percent: number) => expect.closeTo(percent, -1);
+    expect(numbers(poison)).toEqual([100, near(17), expect.closeTo(0, 0)]);
+    expect(numbers(release)).toEqual([100, near(17), near(54)]);
+  });
 });
 
 describe('the trade-offs', () => {

@@ -11,7 +11,7 @@ export interface Step {
   /** The URL fragment: a number for an experiment, or a word for a trade-off. */
   readonly id: string;
   readonly title: string;
-  readonly part: 'experiments' | 'fallacies' | 'data';
+  readonly part: 'experiments' | 'fallacies' | 'data' | 'isolation';
   load(): Promise<{ readonly experiment: Experiment }>;
 }
 
@@ -56,6 +56,7 @@ export const STEPS: readonly Step[] = [
     { id: '23', title: 'Hinted handoff: replicas are down', load: () => import('./steps/hinted-handoff.ts') },
     { id: '24', title: 'Anti-entropy: catching up', load: () => import('./steps/anti-entropy.ts') },
   ),
+  ...part('isolation', { id: '25', title: 'Blast radius: who else goes down?', load: () => import('./steps/blast-radius.ts') }),
 ];
 
 export const isExperiment = ({ id }: Step): boolean => /^\d+$/.test(id);

@@ -71,6 +71,36 @@ test('retries a stuck saga once, however many operators ask', () =>
     await shared.close();
   }));
 
+test('shows the input and history of an unfinished saga', () =>
+  simulated(async (shared) => {
+    const sagas = shared.sagas('orders', [
+      { name: 'pay', run: () => 'receipt' },
+      { name: 'send', run: () => Promise.reject(new Error('no stamps')), attemptsMax: 1 },
+    ]);
+    await sagas.run('a/7', { item: 'tea' });
+    const saga = await shared.admin.inspectSaga('orders', 'a/7');
+    expect(saga).toMatchObject({ state: 'stuck', step: 'send', input: { item: 'tea' } });
+    expect(saga?.events[1]).toMatchObject({ kind: 'done', step: 'pay', result: 'receipt' });
+    expect(saga?.events.at(-1)).toMatchObject({ kind: 'stuck', why: expect.stringContaining('no stamps') });
+    expect(await shared.admin.inspectSaga('orders', '8')).toBeUndefined();
+    await shared.close();
+  }));
+
+test('a limited list of sagas starts with the stuck ones, and a search reaches the others', () =>
+  simulated(async (shared, env) => {
+    const sagas = shared.sagas<boolean>('orders', [
+      { name: 'pay', run: () => {} },
+      { name: 'send', run: ({ input }) => (input ? sleep(env, 2000) : Promise.reject(new Error('no'))), attemptsMax: 1 },
+    ]);
+    const running = sagas.run('Running', true);
+    await sagas.run('stuck', false);
+    expect(await shared.openSagas(undefined, { limit: 1 })).toMatchObject([{ id: 'stuck' }]);
+    expect(await shared.openSagas(undefined, { limit: 1, search: 'rUN' })).toMatchObject([{ id: 'Running' }]);
+    await expect(shared.openSagas(undefined, { limit: 0 })).rejects.toMatchObject({ code: 'invalid-argument' });
+    await running;
+    await shared.close();
+  }));
+
 test('retries and drops dead letters', () =>
   simulated(async (shared, env) => {
     const outbox = shared.outbox('mail');

@@ -6,6 +6,7 @@ import { type ControlledJob, requestExtraRun, setPaused } from '../cron/job-cont
 import { JOB_PREFIX, type JobRecord } from '../cron/job-record.ts';
 import { JobStore } from '../cron/job-store.ts';
 import { StoredRules } from '../cron/stored-rules.ts';
+import { inspectSaga, type SagaDetails } from '../inspection/sagas.ts';
 import { Lock } from '../lock/lock.ts';
 import { unblockKey } from '../outbox/dead-letters.ts';
 import { resumeStuckSaga } from '../saga/resume-stuck.ts';
@@ -92,6 +93,12 @@ export class Admin {
    */
   async retrySaga(name: string, id: string, options?: AdminOptions): Promise<boolean> {
     return resumeStuckSaga(this.#context, name, id, timeoutOf('retrySaga', options));
+  }
+
+  /** Returns the input and history of an unfinished saga. Returns undefined if it has ended or does not exist. */
+  async inspectSaga(name: string, id: string, options?: AdminOptions): Promise<SagaDetails | undefined> {
+    const { env, backend } = this.#context;
+    return inspectSaga(env, backend, checkName(name), checkName(id, 'id'), timeoutOf('inspectSaga', options));
   }
 
   async #job(name: string, timeoutMs: number): Promise<ControlledJob> {

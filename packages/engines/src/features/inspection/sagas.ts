@@ -3,6 +3,11 @@ import type { Backend, RecordStore } from '../../ports/backend.ts';
 import { readEach } from '../../runtime/async/read-each.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
+import { checkAbove, checkKnown } from '../../runtime/validation/arguments.ts';
+import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { checkInteger } from '../queue/options.ts';
+import { SagaKeys } from '../saga/saga-keys.ts';
+import type { ListOptions } from './options.ts';
 import { type BegunEntry, readJournal } from '../saga/journal.ts';
 import { CRASHED, STEP_STALL_MS, unfinishedAttempts } from '../saga/saga-reporter.ts';
 
@@ -30,6 +35,40 @@ export interface SagaStatus {
   readonly since?: Date;
 }
 
+/** Options of {@link Coordinator.openSagas}. */
+export interface SagaListOptions extends ListOptions {
+  /** The maximum number of sagas, each of which costs a request. Stuck ones then come first. Unlimited by default. */
+  readonly limit?: number | undefined;
+  /** Lists only the sagas whose name or id contains this text, ignoring case. */
+  readonly search?: string | undefined;
+}
+
+/** Something that has happened to a saga. */
+export interface SagaEvent {
+  /**
+   * `started`, `done`, `failed` and `unknown` concern one attempt of a step. `turned` means that compensation began.
+   */
+  readonly kind: 'started' | 'done' | 'failed' | 'unknown' | 'turned' | 'stuck' | 'resumed' | 'ended';
+  /** When it was recorded, by the clock of the process that ran the saga. */
+  readonly at?: Date;
+  /** The name of the step. */
+  readonly step?: string;
+  /** `forward` for the step itself, and `back` for its compensation. */
+  readonly direction?: 'forward' | 'back';
+  /** What the step returned. */
+  readonly result?: unknown;
+  /** The error. */
+  readonly why?: string;
+}
+
+/** An unfinished saga with its input and history, from `shared.admin.inspectSaga()`. */
+export interface SagaDetails extends SagaStatus {
+  /** The input passed to `run()`. */
+  readonly input: unknown;
+  /** What has happened so far, oldest first. */
+  readonly events: readonly SagaEvent[];
+}
+
 const UNFINISHED_KEY = /^saga\/([^/]*)\/(?:open\/\d+\/(.*)|stuck\/(.*))$/s;
 
 type Entry = SagaRecord<unknown, unknown> & { readonly at?: number };
@@ -38,25 +77,60 @@ export async function listSagas(
   env: EngineEnv,
   backend: Backend<never>,
   only?: string,
-  timeoutMs?: number,
+  options: SagaListOptions = {},
 ): Promise<readonly SagaStatus[]> {
+  checkKnown('openSagas', options, { timeoutMs: true, limit: true, search: true });
+  const { timeoutMs, limit, search = '' } = options;
+  if (timeoutMs !== undefined) checkAbove('timeoutMs', timeoutMs, 0);
+  if (limit !== undefined) checkInteger('limit', limit, 1);
+  if (typeof search !== 'string') throw invalid(`search must be a string, not ${shown(search)}`);
   const [records, logs] = [withTimeouts(env, backend.records, timeoutMs), withTimeouts(env, backend.logs, timeoutMs)];
   const names = only === undefined ? await namesIn(records) : [only];
   const prefixes = names?.flatMap((name) => [`saga/${name}/open/`, `saga/${name}/stuck/`]) ?? ['saga/'];
   const keys = (await Promise.all(prefixes.map((prefix) => keysIn(records, prefix)))).flat();
-  const ids = new Map<string, readonly [name: string, id: string]>();
+  const ids = new Map<string, { name: string; id: string; isStuck: boolean }>();
   for (const key of keys) {
     const [, name, open, stuck] = UNFINISHED_KEY.exec(key) ?? [];
     const id = open ?? stuck;
+    if (name === undefined || id === undefined) continue;
+    if (![name, id].some((text) => text.toLowerCase().includes(search.toLowerCase()))) continue;
     // A saga that was resumed may be listed as both open and stuck.
-    if (name !== undefined && id !== undefined) ids.set(`${name}/${id}`, [name, id]);
+    ids.set(`${name}/${id}`, { name, id, isStuck: stuck !== undefined });
   }
-  return readEach([...ids.values()], async ([name, id]) => {
+  const found = [...ids.values()];
+  if (limit !== undefined) found.sort((a, b) => Number(b.isStuck) - Number(a.isStuck));
+  return readEach(found.slice(0, limit), async ({ name, id }) => {
     const journal = await readJournal((from, limit) => logs.read(`saga/${name}/log/${id}`, from, limit));
     // It has ended since it was listed, or its process crashed before writing the first entry.
     if (journal.length === 0) return undefined;
     return { name, id, ...progressOf(journal, env.clock.wall()) };
   });
+}
+
+export async function inspectSaga(
+  env: EngineEnv,
+  backend: Backend<unknown>,
+  name: string,
+  id: string,
+  timeoutMs: number,
+): Promise<SagaDetails | undefined> {
+  const logs = withTimeouts(env, backend.logs, timeoutMs);
+  const journal = await readJournal((from, limit) => logs.read(new SagaKeys(name).log(id), from, limit));
+  const [begun] = journal;
+  if (begun?.kind !== 'begun') return undefined;
+  return { name, id, ...progressOf(journal, env.clock.wall()), input: begun.input, events: journal.flatMap(eventsOf) };
+}
+
+function eventsOf(entry: Entry): SagaEvent[] {
+  if (entry.kind === 'begun') return [];
+  const event = {
+    kind: entry.kind,
+    ...(entry.at !== undefined && { at: new Date(entry.at) }),
+    ...('step' in entry && { step: entry.step, direction: entry.direction }),
+    ...('result' in entry && { result: entry.result }),
+    ...('why' in entry && { why: entry.why }),
+  };
+  return [event];
 }
 
 async function keysIn(records: RecordStore, prefix: string): Promise<readonly string[]> {

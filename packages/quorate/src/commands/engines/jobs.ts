@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Coordinator, JobStatus, ListOptions, ScheduleOptions } from '@quorate/engines';
+import type { Coordinator, JobStatus, ListOptions } from '@quorate/engines';
 import { type Action, type Listing, listed } from './engine-command.ts';
+import { scheduleText } from './schedule-text.ts';
 
 /**
  * Returns the names of jobs with an abandoned run: one that is recorded as running both before and after a moment at
@@ -20,19 +21,6 @@ async function abandonedOf(
   return before
     .filter((job) => isRunning(job) && !held.has(`job/${job.name}`) && isAsBefore(job))
     .map(({ name }) => name);
-}
-
-const UNITS = [
-  ['d', 86_400_000],
-  ['h', 3_600_000],
-  ['min', 60_000],
-  ['s', 1000],
-] as const;
-
-function scheduleText({ cron, timeZone, everyMs }: ScheduleOptions): string {
-  if (everyMs === undefined) return `${cron} ${timeZone}`;
-  const [unit, ms] = UNITS.find(([, ms]) => everyMs % ms === 0) ?? ['ms', 1];
-  return `every ${everyMs / ms} ${unit}`;
 }
 
 function action(

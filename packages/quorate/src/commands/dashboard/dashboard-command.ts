@@ -1,0 +1,70 @@
+import { isLoopback } from '@quorate/cluster/client';
+import { Command } from 'commander';
+import { SettingsError } from '../../config/settings-error.ts';
+import { DashboardApi, type WithBackend } from '../../dashboard/api.ts';
+import { type ConnectionFlags, engineUrlOf, exitSoon, forDisplay, withEngineOptions } from '../engines/engine-flags.ts';
+import { openEngine } from '../engines/engine-url.ts';
+import { wholeNumber } from '../support/arguments.ts';
+import { onStopSignal } from '../support/stop-signals.ts';
+import { withTlsOptions } from '../support/tls-flags.ts';
+import { timeoutOption, withExamples } from '../support/with-client.ts';
+import { startDashboardServer } from './dashboard-server.ts';
+import { EngineConnection } from './engine-connection.ts';
+
+interface DashboardFlags extends ConnectionFlags {
+  readonly host: string;
+  readonly port: number;
+  readonly allowHost?: readonly string[];
+  readonly readOnly: boolean;
+  readonly insecure: boolean;
+  readonly title?: string;
+}
+
+export function dashboardCommand(): Command {
+  const command = new Command('dashboard').description(
+    'serve a web page that shows and controls the queues, cron jobs, outboxes, sagas and locks in a database',
+  );
+  withEngineOptions(command)
+    .option('--port <port>', 'port to listen on, or 0 for any free port', wholeNumber(0, 65_535), 7400)
+    .option('--host <address>', 'address to listen on', '127.0.0.1')
+    .option('--allow-host <name...>', 'host names that browsers may use, besides localhost and IP addresses')
+    .option('--insecure', 'allow a --host other than loopback, although the page is served without TLS', false)
+    .option('--read-only', 'refuse all actions', false)
+    .option('--title <text>', 'heading of the page')
+    .addOption(timeoutOption())
+    .addHelpText('after', '\nIf QUORATE_DASHBOARD_PASSWORD is set, browsers must give that password, with any user name.');
+  const examples = [
+    'quorate dashboard --engine postgres://app@db.example/shop',
+    'quorate dashboard --engine redis://cache.example --read-only --title Production',
+  ];
+  return withTlsOptions(withExamples(command, examples), 'for a quorate:// engine also ').action(serveDashboard);
+}
+
+async function serveDashboard(flags: DashboardFlags): Promise<void> {
+  const { host, port, prefix, allowHost: allowedHosts = [], readOnly: isReadOnly } = flags;
+  const password = process.env['QUORATE_DASHBOARD_PASSWORD'];
+  if (password === '') throw new SettingsError('QUORATE_DASHBOARD_PASSWORD is empty: set a password, or unset it');
+  if (!isLoopback(host) && !flags.insecure)
+    throw new SettingsError(
+      `--host ${host} would expose payloads and actions to the network without TLS: use an SSH tunnel, or set QUORATE_DASHBOARD_PASSWORD and pass --insecure`,
+    );
+  const url = engineUrlOf(flags);
+  const timeoutMs = flags.timeout * 1000;
+  const connection = new EngineConnection(() => openEngine({ url, prefix, timeoutMs, tlsFlags: flags }));
+  const withBackend: WithBackend = (work) =>
+    connection.use(work).catch((error: unknown) => Promise.reject(forDisplay(error, url)));
+  try {
+    // Most clients connect on first use. A wrong URL should fail here, and not later in the browser.
+    await withBackend((shared) => shared.lostLocks({ timeoutMs }));
+    const api = new DashboardApi(withBackend, flags.title);
+    using server = await startDashboardServer(api, { host, port, allowedHosts, password, isReadOnly });
+    const stopped = new Promise<void>((resolve) => onStopSignal(['SIGINT', 'SIGTERM'], resolve));
+    if (!isLoopback(host) && password === undefined)
+      process.stderr.write('quorate: warning: anyone who can reach this port has access; set QUORATE_DASHBOARD_PASSWORD\n');
+    process.stdout.write(`${server.url}\nPress Ctrl-C to stop.\n`);
+    await stopped;
+  } finally {
+    void connection.close();
+    exitSoon();
+  }
+}

@@ -1,0 +1,61 @@
+/** The HTTP server of `quorate dashboard`. */
+import { createHash, timingSafeEqual } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer, type IncomingMessage } from 'node:http';
+import { type AddressInfo, isIP } from 'node:net';
+import { formatAddress } from '@quorate/cluster/client';
+import type { DashboardApi } from '../../dashboard/api.ts';
+import { handlerOf, send } from '../../dashboard/http/frameworks.ts';
+import { jsonReply, type Reply } from '../../dashboard/http/replies.ts';
+import { Router } from '../../dashboard/http/router.ts';
+
+export interface ServerSettings {
+  readonly host: string;
+  readonly port: number;
+  /** The names to accept in the `Host` header, besides `localhost` and IP addresses. */
+  readonly allowedHosts: readonly string[];
+  /** The password for HTTP basic authentication, with any user name. */
+  readonly password: string | undefined;
+  readonly isReadOnly: boolean;
+}
+
+export interface DashboardServer extends Disposable {
+  readonly url: string;
+}
+
+export async function startDashboardServer(api: DashboardApi, settings: ServerSettings): Promise<DashboardServer> {
+  const handler = handlerOf(new Router(api, async () => (settings.isReadOnly ? 'read-only' : true)));
+  const server = createServer((request, response) => {
+    const refusal = refusalOf(request, settings);
+    if (refusal === undefined) handler(request, response);
+    else send(response, refusal);
+  });
+  const { host, port } = settings;
+  await once(server.listen(port, host), 'listening').catch((cause: NodeJS.ErrnoException) => {
+    const why = cause.code === 'EADDRINUSE' ? 'the port is in use; choose another with --port' : cause.message;
+    throw new Error(`cannot listen on ${formatAddress({ host, port })}: ${why}`, { cause });
+  });
+  return {
+    url: `http://${formatAddress({ host, port: (server.address() as AddressInfo).port })}/`,
+    [Symbol.dispose]() {
+      server.close();
+      server.closeAllConnections();
+    },
+  };
+}
+
+function refusalOf({ headers }: IncomingMessage, { host, allowedHosts, password }: ServerSettings): Reply | undefined {
+  // In a DNS rebinding attack, another site points its own name at this address, and so becomes the same origin.
+  const name = (headers.host ?? '').replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1').toLowerCase();
+  if (isIP(name) === 0 && !['localhost', host, ...allowedHosts].some((each) => each.toLowerCase() === name))
+    return jsonReply(421, { message: `The host name ${name} is not allowed. If it is yours, pass it to --allow-host.` });
+  if (password !== undefined && !hasPassword(headers.authorization, password))
+    return jsonReply(401, { message: 'A password is required.' }, { 'www-authenticate': 'Basic realm="Quorate", charset="UTF-8"' });
+  return undefined;
+}
+
+function hasPassword(authorization: string | undefined, password: string): boolean {
+  const credentials = Buffer.from(/^basic (.*)$/i.exec(authorization ?? '')?.[1] ?? '', 'base64').toString();
+  const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
+  return timingSafeEqual(digest(credentials.slice(credentials.indexOf(':') + 1)), digest(password));
+}

@@ -1,0 +1,80 @@
+import type { Params, Session, View } from '@quorate/lab/views';
+import { HttpError, notFound, required, type Section, type Shared } from './section.ts';
+import { allSections } from './sections/all.ts';
+
+/** Runs `work` with a coordinator. The command's implementation reconnects after a failure. */
+export type WithBackend = <T>(work: (shared: Shared) => Promise<T>) => Promise<T>;
+
+/** Bounds the load that the dashboard puts on a pool that it shares with the application. */
+const VIEWS_IN_FLIGHT_MAX = 8;
+/** Some requests to a backend have no timeout of their own. */
+const VIEW_TIMEOUT_MS = 35_000;
+
+/** The operations behind the page, without HTTP. */
+export class DashboardApi {
+  readonly #withBackend: WithBackend;
+  readonly #title: string;
+  readonly #sections = allSections();
+  /** Browsers that show the same view share one read. */
+  readonly #inFlight = new Map<string, Promise<View>>();
+  /** Part of the key of a read, so that nobody joins one that began before their action. */
+  #actionsDone = 0;
+
+  constructor(withBackend: WithBackend, title: string = 'Quorate dashboard') {
+    this.#withBackend = withBackend;
+    this.#title = title;
+  }
+
+  session(isReadOnly: boolean): Promise<Session> {
+    return this.#withBackend(async (shared) => ({
+      title: this.#title,
+      backend: shared.backend.name,
+      isReadOnly,
+      sections: this.#supported(shared).map(({ id, title }) => ({ id, title })),
+    }));
+  }
+
+  async view(params: Params): Promise<View> {
+    const key = JSON.stringify([this.#actionsDone, params]);
+    let view = this.#inFlight.get(key);
+    if (view === undefined) {
+      if (this.#inFlight.size >= VIEWS_IN_FLIGHT_MAX)
+        throw new HttpError(503, 'The dashboard is still waiting for earlier requests to the database.');
+      const read = this.#withBackend((shared) => inTime(this.#section(shared, params).view(shared, params)));
+      view = read.finally(() => this.#inFlight.delete(key));
+      this.#inFlight.set(key, view);
+    }
+    return view;
+  }
+
+  async act(params: Params): Promise<string> {
+    try {
+      return await this.#withBackend((shared) => {
+        const [{ actions = {} }, name] = [this.#section(shared, params), required(params, 'action')];
+        if (!Object.hasOwn(actions, name)) throw notFound(`There is no action ${name}.`);
+        return actions[name]!(shared, params);
+      });
+    } finally {
+      this.#actionsDone++;
+    }
+  }
+
+  #supported(shared: Shared): Section[] {
+    return this.#sections.filter((section) => section.isSupported?.(shared) ?? true);
+  }
+
+  #section(shared: Shared, params: Params): Section {
+    const id = required(params, 'section');
+    const section = this.#supported(shared).find((each) => each.id === id);
+    if (section === undefined) throw notFound(`There is no section ${id} on ${shared.backend.name}.`);
+    return section;
+  }
+}
+
+function inTime(view: Promise<View>): Promise<View> {
+  return new Promise((resolve, reject) => {
+    const expire = (): void => reject(new Error(`the database did not respond within ${VIEW_TIMEOUT_MS / 1000} s`));
+    const timer = setTimeout(expire, VIEW_TIMEOUT_MS).unref();
+    view.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
+}

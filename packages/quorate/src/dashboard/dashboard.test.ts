@@ -1,0 +1,140 @@
+import type { Coordinator } from '@quorate/engines';
+import { memory } from '@quorate/engines/memory';
+import type { Params, Table, View } from '@quorate/lab/views';
+import { beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { type DashboardOptions, dashboard } from './dashboard.ts';
+
+const OWN = { 'x-quorate-dashboard': '1' };
+const PAUSE = { api: 'action', section: 'queues', action: 'pause', queue: 'emails' };
+
+let shared: Coordinator;
+beforeEach(() => {
+  shared = memory({ onWarning: () => {} });
+  return () => shared.close();
+});
+
+function send(params: Params, headers: Params = OWN, options: Partial<DashboardOptions> = {}): Promise<Response> {
+  const method = params['api'] === 'action' ? 'POST' : 'GET';
+  const request = new Request(`http://shop.test/admin?${new URLSearchParams(params)}`, { method, headers });
+  return dashboard(shared, { authorize: () => true, ...options })(request);
+}
+
+const viewOf = async (section: string, params: Params = {}): Promise<View> =>
+  (await send({ api: 'view', section, ...params })).json();
+
+const tableOf = async (section: string, params?: Params): Promise<Table> =>
+  (await viewOf(section, params)).blocks.find((block) => block.kind === 'table')!;
+
+const isPaused = async (): Promise<boolean> => (await shared.queue('emails').counts()).isPaused;
+
+describe('access', () => {
+  test.each([
+    [undefined, 'authorize is required'],
+    [{ authorize: true }, 'authorize is required'],
+    [{ authorize: () => true, readonly: true }, '"readOnly"'],
+    [{ authorize: () => true, readOnly: 'true' }, 'readOnly must be a boolean'],
+  ])('the options %j are refused', (options, message) => {
+    expect(() => dashboard(shared, options as never)).toThrow(message);
+  });
+
+  test.each([false, undefined, 'yes', { user: 'ann' }])('a result of %j from authorize grants nothing', async (result) => {
+    for (const params of [{}, { file: 'database.js' }, { api: 'session' }, PAUSE])
+      expect((await send(params, OWN, { authorize: async () => result as never })).status).toBe(403);
+    expect(await isPaused()).toBe(false);
+  });
+
+  test.each([{ readOnly: true }, { authorize: () => 'read-only' as const }])(
+    'read-only access shows views and refuses actions (%#)',
+    async (options) => {
+      expect(await (await send({ api: 'session' }, OWN, options)).json()).toMatchObject({ isReadOnly: true });
+      expect((await send({ api: 'view', section: 'queues' }, OWN, options)).status).toBe(200);
+      expect([(await send(PAUSE, OWN, options)).status, await isPaused()]).toEqual([403, false]);
+    },
+  );
+
+  test.each([
+    {},
+    { ...OWN, 'sec-fetch-site': 'cross-site' },
+    { ...OWN, 'sec-fetch-site': 'same-site' },
+    { ...OWN, origin: 'http://other.test' },
+    { ...OWN, origin: 'http://shop.test:81' },
+    { ...OWN, origin: 'null' },
+  ])('a request with the headers %j can neither read nor act', async (headers) => {
+    expect((await send({ api: 'view', section: 'queues' }, headers)).status).toBe(403);
+    expect([(await send(PAUSE, headers)).status, await isPaused()]).toEqual([403, false]);
+  });
+
+  test.each([{ origin: 'http://shop.test' }, { origin: 'https://proxy.test', 'sec-fetch-site': 'same-origin' }])(
+    'the page itself can act, with the headers %j',
+    async (headers) => {
+      expect([(await send(PAUSE, { ...OWN, ...headers })).status, await isPaused()]).toEqual([200, true]);
+    },
+  );
+
+  test('a GET request never acts', async () => {
+    const request = new Request(`http://shop.test/?${new URLSearchParams(PAUSE)}`, { headers: OWN });
+    const { status } = await dashboard(shared, { authorize: () => true })(request);
+    expect([status, await isPaused()]).toEqual([405, false]);
+  });
+});
+
+test.each<[Params, number]>([
+  [{ file: '../../package.json' }, 404],
+  [{ api: 'other' }, 404],
+  [{ api: 'view' }, 400],
+  [{ api: 'view', section: 'other' }, 404],
+  [{ api: 'view', section: 'queues', page: '-1' }, 400],
+  [{ api: 'view', section: 'queues', queue: 'a', state: 'constructor' }, 400],
+  [{ api: 'view', section: 'queues', queue: 'a', page: 'x' }, 400],
+  [{ api: 'view', section: 'queues', queue: 'a\0' }, 400],
+  [{ api: 'view', section: 'queues', search: 'a'.repeat(9000) }, 414],
+  [{ ...PAUSE, action: 'constructor' }, 404],
+  [{ ...PAUSE, action: 'purge', state: 'waiting' }, 400],
+  [{ ...PAUSE, action: 'redrive', job: 'gone' }, 409],
+  [{ api: 'action', section: 'cron', action: 'run', job: 'gone' }, 404],
+])('bad request %# is refused with a message', async (params, status) => {
+  const response = await send(params);
+  expect([response.status, await response.json()]).toMatchObject([status, { message: expect.any(String) }]);
+});
+
+test('a backend without queues has no such section', async () => {
+  Object.assign(shared.backend, { queues: undefined });
+  const { sections } = await (await send({ api: 'session' })).json();
+  expect(sections.slice(0, 2)).toMatchObject([{ id: 'cron' }, { id: 'outboxes' }]);
+  expect((await send({ api: 'view', section: 'queues' })).status).toBe(404);
+});
+
+describe('large queues', () => {
+  test('pages cover every job once, and a search finds a job by its payload or id', async () => {
+    const ids = await shared.queue('emails').addMany(Array.from({ length: 60 }, (_, i) => ({ data: `User ${i}.` })));
+    const listed: string[] = [];
+    for (let page: Params | undefined = {}; page !== undefined; ) {
+      const { rows, next }: Table = await tableOf('queues', { queue: 'emails', ...page });
+      listed.push(...rows.map(({ id }) => id));
+      page = next === undefined ? undefined : { page: next };
+    }
+    expect(listed).toEqual(ids);
+    for (const params of [{ search: 'user 57.' }, { search: ids[57]!, state: 'dead' }])
+      expect((await tableOf('queues', { queue: 'emails', ...params })).rows).toMatchObject([{ id: ids[57] }]);
+  });
+
+  test('a search stops at a limit of bytes, and continues on the next page', async () => {
+    const queue = shared.queue('emails');
+    for (let i = 0; i < 40; i++) await queue.add('x'.repeat(256 * 1024));
+    const id = await queue.add('needle');
+    const first = await tableOf('queues', { queue: 'emails', search: 'needle' });
+    expect(first).toMatchObject({ rows: [], note: expect.stringContaining('continues') });
+    const second = await tableOf('queues', { queue: 'emails', search: 'needle', page: first.next! });
+    expect([second.rows.map((row) => row.id), second.next]).toEqual([[id], undefined]);
+    expect(JSON.stringify(await viewOf('queues', { queue: 'emails' })).length).toBeLessThan(30_000);
+  });
+
+  test('browsers that show the same view share one read', async () => {
+    const names = vi.spyOn(shared.backend.queues!, 'names');
+    onTestFinished(() => names.mockRestore());
+    const handler = dashboard(shared, { authorize: () => true });
+    const request = new Request('http://shop.test/?api=view&section=queues', { headers: OWN });
+    await Promise.all([handler(request), handler(request)]);
+    expect(names).toHaveBeenCalledTimes(1);
+  });
+});

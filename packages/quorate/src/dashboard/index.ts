@@ -1,0 +1,1 @@
+export { type DashboardAccess, type DashboardHandler, type DashboardOptions, dashboard } from './dashboard.ts';

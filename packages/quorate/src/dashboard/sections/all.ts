@@ -1,0 +1,17 @@
+import type { Section } from '../section.ts';
+import { cronSection } from './cron.ts';
+import { locksSection } from './locks.ts';
+import { outboxesSection } from './outboxes.ts';
+import { queuesSection } from './queues/section.ts';
+import { sagasSection } from './sagas.ts';
+import { servicesSection } from './services.ts';
+
+/** Returns the sections of one dashboard, in the order of its tabs. */
+export const allSections = (): readonly Section[] => [
+  queuesSection(),
+  cronSection,
+  outboxesSection,
+  sagasSection,
+  locksSection,
+  servicesSection,
+];

@@ -1,0 +1,172 @@
+/** The database dashboard in a browser, mounted in Express. */
+import { once } from 'node:events';
+import type { Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import axe from 'axe-core';
+import express from 'express';
+import { type Browser, chromium, type Locator, type Page } from 'playwright-core';
+import { dashboard } from 'quorate/dashboard';
+import type { Coordinator } from 'quorate/engines';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { sampleShop } from '../../tools/lab/sample-shop.js';
+import { path } from './browser.fixture.ts';
+
+const row = (page: Page, text: string): Locator => page.getByRole('row').filter({ hasText: text }).first();
+const button = (within: Page | Locator, name: string): Locator => within.getByRole('button', { name, exact: true });
+const reported = (page: Page, text: string): Promise<void> => page.getByRole('status').getByText(text).waitFor();
+
+async function confirm(page: Page, within: Page | Locator, name: string): Promise<void> {
+  await button(within, name).click();
+  await button(page.getByRole('dialog'), name).click();
+}
+
+describe.skipIf(path === undefined)('the database dashboard, in a browser', { timeout: 300_000 }, () => {
+  let shared: Coordinator;
+  let server: Server;
+  let browser: Browser;
+  let page: Page;
+  /** Script errors and violations of the content security policy. */
+  const complaints: string[] = [];
+
+  beforeAll(async () => {
+    shared = await sampleShop();
+    const app = express();
+    app.use('/admin/jobs', dashboard(shared, { authorize: () => true }));
+    app.use('/support', dashboard(shared, { authorize: () => 'read-only', title: 'Support' }));
+    server = app.listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    // Chromium's sandbox does not work as root. The browser opens only our own pages.
+    browser = await chromium.launch({ executablePath: path!, args: ['--no-sandbox'] });
+    page = await browser.newPage({ reducedMotion: 'reduce' });
+    page.setDefaultTimeout(100_000);
+    page.on('pageerror', (error) => complaints.push(String(error)));
+    page.on('console', (message) => {
+      if (message.type() === 'error' && !message.text().startsWith('Failed to load')) complaints.push(message.text());
+    });
+  });
+  afterAll(async () => {
+    await browser?.close();
+    server?.close();
+    await shared?.close({ timeoutMs: 0 });
+  });
+
+  async function open(hash: string, mount = '/admin/jobs'): Promise<void> {
+    await page.goto(`http://127.0.0.1:${(server.address() as AddressInfo).port}${mount}#${hash}`);
+    await page.evaluate(() => new Promise(requestAnimationFrame));
+    await page.locator('main[aria-busy="false"]').waitFor();
+  }
+
+  test.each([
+    ['light', 1200, ['queues?queue=emails&state=dead', 'sagas?saga=orders&id=order-9', 'outboxes?outbox=webhooks']],
+    ['dark', 320, ['queues', 'queues?queue=emails&state=dead', 'cron']],
+  ] as const)('is accessible and fits the window: %s, %i pixels wide', async (colorScheme, width, hashes) => {
+    await page.emulateMedia({ colorScheme });
+    await page.setViewportSize({ width, height: 800 });
+    onTestFinished(() => page.setViewportSize({ width: 1200, height: 800 }));
+    for (const hash of hashes) {
+      await open(hash);
+      await page.evaluate(`globalThis.axe ?? (() => {${axe.source}})();0`);
+      const { violations } = (await page.evaluate('axe.run()')) as axe.AxeResults;
+      expect(violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`), hash).toEqual([]);
+      expect(await page.evaluate(() => document.documentElement.scrollWidth), hash).toBeLessThanOrEqual(width);
+    }
+  });
+
+  test('shows a queue’s counts and charts, and finds and redrives a dead letter', async () => {
+    const { dead } = await shared.queue('emails').counts();
+    await open('');
+    await page.getByRole('link', { name: 'emails' }).click();
+    await page.getByRole('img', { name: /^Throughput.* The peak is [1-9]\d\d\./ }).waitFor();
+    await page.getByRole('img', { name: /^Wait time.* The peak is [\d.]+ s\./ }).waitFor();
+    await page.getByRole('link', { name: `Dead ${dead}` }).click();
+    await page.getByRole('heading', { name: 'Dead letters' }).waitFor();
+    await page.getByRole('searchbox').fill('etimedout');
+    await page.keyboard.press('Enter');
+    await page.getByText(`Searched ${dead} jobs.`).waitFor();
+    expect(await row(page, '550 mailbox').count()).toBe(0);
+    await row(page, 'ETIMEDOUT').getByRole('link').click();
+    await page.getByRole('region', { name: 'Payload' }).getByText('@example.com').waitFor();
+    await button(page, 'Redrive').click();
+    await page.getByText('Waiting', { exact: true }).waitFor();
+    expect((await shared.queue('emails').counts()).dead).toBe(dead - 1);
+
+    await open('queues?queue=emails&state=dead');
+    await confirm(page, page, 'Redrive all');
+    await page.getByText('No dead letters').waitFor();
+  });
+
+  test('pages through jobs, cancels one after confirmation, and pauses the queue', async () => {
+    const queue = shared.queue('thumbnails');
+    await open('queues?queue=thumbnails');
+    await page.getByRole('link', { name: 'Next page' }).click();
+    await button(row(page, 'photo-25.jpg'), 'Cancel job').click();
+    await page.keyboard.press('Escape');
+    await confirm(page, row(page, 'photo-26.jpg'), 'Cancel job');
+    await reported(page, 'Cancelled the job');
+    expect((await queue.list('cancelled')).jobs).toMatchObject([{ data: { file: 'photo-26.jpg' } }]);
+    await page.getByRole('link', { name: 'Cancelled 1' }).waitFor();
+    await confirm(page, page, 'Pause');
+    await button(page, 'Resume').waitFor();
+    expect((await queue.counts()).isPaused).toBe(true);
+  });
+
+  test('runs and resumes cron jobs, and retries sagas and outbox messages', async () => {
+    await open('cron');
+    await button(row(page, 'purge-sessions'), 'Resume').click();
+    await button(row(page, 'purge-sessions'), 'Pause').waitFor();
+    await confirm(page, row(page, 'nightly-report'), 'Run now');
+    await reported(page, 'Requested a run');
+    expect((await shared.jobs()).find(({ name }) => name === 'nightly-report')?.runs).toHaveLength(1);
+
+    await open('sagas');
+    await button(row(page, 'the carrier has no capacity'), 'Retry').click();
+    await reported(page, 'Resumed order-9');
+    expect(await shared.openSagas()).toMatchObject([{ state: 'running' }]);
+
+    await open('outboxes?outbox=webhooks');
+    await button(row(page, 'order-7'), 'Retry').click();
+    await reported(page, 'Requeued 1 dead letter');
+    await row(page, 'order-8').getByRole('link').click();
+    await page.getByRole('region', { name: 'Body' }).waitFor();
+    await confirm(page, page, 'Drop');
+    await page.getByText('No dead letters').waitFor();
+    expect(await shared.outboxes()).toMatchObject([{ waiting: 1, parked: 0 }]);
+
+    await open('locks');
+    await row(page, 'invoices').waitFor();
+  });
+
+  test('renders names, keys and payloads as text', async () => {
+    const markup = '<img src=x onerror=alert(1)>&a=#?';
+    await shared.queue(markup).add(markup, { key: markup });
+    await open('queues');
+    await page.getByRole('link', { name: markup }).click();
+    await page.getByRole('heading', { name: markup }).waitFor();
+    await row(page, markup).getByRole('link').click();
+    expect(await page.locator('pre').textContent()).toBe(`"${markup}"`);
+    expect(await page.locator('img').count()).toBe(0);
+  });
+
+  test('keeps the last data during an outage, and says when the outcome of an action is unknown', async () => {
+    await open('queues');
+    const spies = (['names', 'setPaused'] as const).map((method) =>
+      vi.spyOn(shared.backend.queues!, method).mockRejectedValue(new Error('connection reset')),
+    );
+    await button(row(page, 'exports'), 'Resume').click();
+    await reported(page, 'may have taken effect');
+    await page.getByRole('alert').getByText('out of date').waitFor();
+    expect(await row(page, 'exports').count()).toBe(1);
+    for (const spy of spies) spy.mockRestore();
+    await page.getByRole('alert').waitFor({ state: 'detached' });
+  });
+
+  test('offers no actions to a read-only user', async () => {
+    await open('queues?queue=emails', '/support/');
+    expect(await page.getByRole('banner').textContent()).toBe('SupportmemoryRead-only');
+    expect(await page.getByRole('button').allTextContents()).toEqual(['Search']);
+  });
+
+  test('causes no script errors or content security policy violations', () => {
+    expect(complaints).toEqual([]);
+  });
+});
