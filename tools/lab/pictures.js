@@ -123,7 +123,7 @@ try {
 /** @param {Picture} picture */
 async function take({ address, isDatabase, mutant, cluster, ready }) {
   const page = await browser.newPage({
-    viewport: { width: 1200, height: 800 },
+    viewport: { width: 1200, height: isDatabase ? 695 : 800 },
     colorScheme: 'light',
     reducedMotion: 'reduce',
   });

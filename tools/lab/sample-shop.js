@@ -6,6 +6,7 @@ import { Instant, WallTime } from 'quorate/patterns/base';
 import { parseSeed, SeededStream } from 'quorate/sim/random';
 
 /** @import { Coordinator } from 'quorate/engines' */
+/** @import { Timers } from 'quorate/env' */
 
 const HISTORY_SECONDS = 900;
 const CUSTOMERS = ['ann', 'bob', 'chen', 'dara', 'emil', 'fay', 'gus'];
@@ -20,12 +21,15 @@ const BOUNCES = ['550 mailbox unavailable', '421 too many connections', 'connect
  */
 export async function sampleShop(wall = Date.now) {
   let playedMs = 0;
+  const node = createNodeEnv();
   const clock = {
     wall: () => WallTime.of(wall() - HISTORY_SECONDS * 1000 + playedMs),
-    monotonic: () => Instant.of(performance.now() + playedMs),
+    monotonic: () => Instant.of(node.clock.monotonic() + playedMs),
   };
-  const { timers } = createNodeEnv();
-  const random = { stream: (/** @type {string} */ label) => new SeededStream(parseSeed(1n), label) };
+  /** @type {Timers} */
+  const timers = { at: (when, run) => node.timers.at(Instant.of(when - playedMs), run) };
+  const stream = new SeededStream(parseSeed(1n), 'shop');
+  const random = { stream: () => stream };
   const shared = memory({ env: { clock, timers, random }, onWarning: () => {} });
   await playEmails(shared, (ms) => {
     playedMs += ms;
