@@ -67,7 +67,10 @@ describe.skipIf(path === undefined)('the database dashboard, in a browser', { ti
       await open(hash);
       await page.evaluate(`globalThis.axe ?? (() => {${axe.source}})();0`);
       const { violations } = (await page.evaluate('axe.run()')) as axe.AxeResults;
-      expect(violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`), hash).toEqual([]);
+      expect(
+        violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html}`),
+        hash,
+      ).toEqual([]);
       expect(await page.evaluate(() => document.documentElement.scrollWidth), hash).toBeLessThanOrEqual(width);
     }
   });

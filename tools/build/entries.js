@@ -16,5 +16,9 @@ export function subpaths() {
     .filter((path) => path.endsWith('.ts'))
     .map((path) => path.slice(0, -'.ts'.length).replaceAll('\\', '/'))
     .sort();
-  return { sim: 'sim/index', dashboard: 'dashboard/index', ...Object.fromEntries(names.map((name) => [name, `by-name/${name}`])) };
+  return {
+    sim: 'sim/index',
+    dashboard: 'dashboard/index',
+    ...Object.fromEntries(names.map((name) => [name, `by-name/${name}`])),
+  };
 }

@@ -43,7 +43,12 @@ const { metafile } = await build({
 });
 
 // The database dashboard is served from a single URL, against which the relative import of a chunk would not resolve.
-await build({ ...BROWSER, entryPoints: { database: built('database/main.js') }, outdir: fileURLToPath(SITE), format: 'esm' });
+await build({
+  ...BROWSER,
+  entryPoints: { database: built('database/main.js') },
+  outdir: fileURLToPath(SITE),
+  format: 'esm',
+});
 writeStyle(['parts', 'live', 'database'], 'database');
 
 await bundleWorkers(fileURLToPath(SITE));

@@ -4,15 +4,16 @@
  *
  * Each shows a fixed seed at a fixed time, or fixed responses, so the results differ only in the machine's fonts.
  */
+
+import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
-import { once } from 'node:events';
-import { dashboard } from 'quorate/dashboard';
-import { sampleShop } from './sample-shop.js';
 import { chromium } from 'playwright-core';
+import { dashboard } from 'quorate/dashboard';
 import { startLabServer } from '../../packages/quorate/dist/commands/sim/lab-server.js';
 import { mutants } from '../../packages/scenarios/dist/mutants/index.js';
 import { bundleWorker } from './bundle-worker.js';
+import { sampleShop } from './sample-shop.js';
 
 const CHROMIUM = process.env['CHROMIUM'] ?? '/usr/bin/chromium';
 const FOLDER = new URL('../../docs/pictures/', import.meta.url);

@@ -34,7 +34,9 @@ export async function sampleShop(wall = Date.now) {
   await playEmails(shared, (ms) => {
     playedMs += ms;
   });
-  await shared.queue('thumbnails').addMany(Array.from({ length: 60 }, (_, i) => ({ data: { file: `photo-${i}.jpg` } })));
+  await shared
+    .queue('thumbnails')
+    .addMany(Array.from({ length: 60 }, (_, i) => ({ data: { file: `photo-${i}.jpg` } })));
   await shared.queue('exports').add({ report: 'sales' }, { delayMs: 3_600_000 });
   await shared.queue('exports').pause();
 
@@ -42,7 +44,11 @@ export async function sampleShop(wall = Date.now) {
   await (await shared.job('purge-sessions', { everyMs: 86_400_000 }, () => {})).pause();
 
   const outbox = shared.outbox('webhooks');
-  await outbox.send(undefined, { key: 'order-7', body: { event: 'paid' } }, { key: 'order-8', body: { event: 'sent' } });
+  await outbox.send(
+    undefined,
+    { key: 'order-7', body: { event: 'paid' } },
+    { key: 'order-8', body: { event: 'sent' } },
+  );
   const relay = new AbortController();
   const relaying = outbox.relay(fail('HTTP 410 Gone'), { attemptsMax: 1, signal: relay.signal }).catch(() => {});
   while ((await outbox.deadLetters()).length < 2) await sleep(10);

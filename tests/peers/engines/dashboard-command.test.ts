@@ -71,7 +71,9 @@ describe.skipIf(programs === undefined)('quorate dashboard on PostgreSQL', () =>
     const withPassword = { ...environment, QUORATE_DASHBOARD_PASSWORD: 'a:b' };
     const { url } = await startDashboard(withPassword, '--read-only', '--allow-host', 'ops.test');
     const statusOf = (host: string, auth: string): Promise<number | undefined> =>
-      new Promise((resolve) => get(url, { headers: { host }, auth }, (response) => resolve(response.resume().statusCode)));
+      new Promise((resolve) =>
+        get(url, { headers: { host }, auth }, (response) => resolve(response.resume().statusCode)),
+      );
     for (const host of ['localhost:1', '[::1]:1', 'OPS.test']) expect(await statusOf(host, 'ann:a:b'), host).toBe(200);
     for (const host of ['other.test', '127.0.0.1.other.test']) expect(await statusOf(host, 'ann:a:b'), host).toBe(421);
     expect(await statusOf('localhost', 'ann:a')).toBe(401);

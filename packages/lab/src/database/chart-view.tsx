@@ -15,7 +15,9 @@ export function ChartView({ chart }: { readonly chart: Chart }): JSX.Element {
   const top = roundUp(peak);
   const y = (amount: number): number => HEIGHT - (HEIGHT * amount) / top;
   const describe = (step: number): string =>
-    series.map(({ label, points }) => `${label}: ${points[step] == null ? 'no data' : format(points[step])}`).join('\n');
+    series
+      .map(({ label, points }) => `${label}: ${points[step] == null ? 'no data' : format(points[step])}`)
+      .join('\n');
   const isEmpty = series.every(({ points }) => points.every((point) => (kind === 'rates' ? !point : point === null)));
   return (
     <figure class="card chart">

@@ -13,11 +13,22 @@ const POLL_MS = 3000;
 const SEARCH_POLL_MS = 30_000;
 
 /** Polls the view that `route` selects, and runs its actions. */
-export function SectionView({ route, isReadOnly }: { readonly route: Route; readonly isReadOnly: boolean }): JSX.Element {
+export function SectionView({
+  route,
+  isReadOnly,
+}: {
+  readonly route: Route;
+  readonly isReadOnly: boolean;
+}): JSX.Element {
   const hash = formatRoute(route);
   const everyMs = 'search' in route.params ? SEARCH_POLL_MS : POLL_MS;
   // The previous view stays on screen while the next one loads, which keeps the focus and the scroll position.
-  const { shown, refresh } = usePolling(route.section, everyMs, async () => ({ hash, view: await fetchView(route) }), hash);
+  const { shown, refresh } = usePolling(
+    route.section,
+    everyMs,
+    async () => ({ hash, view: await fetchView(route) }),
+    hash,
+  );
   const { start, isBusy, feedback } = useActions(route.section, refresh);
   const { value, problem } = shown.value;
   const isCurrent = value?.hash === hash;

@@ -56,7 +56,11 @@ export const STEPS: readonly Step[] = [
     { id: '23', title: 'Hinted handoff: replicas are down', load: () => import('./steps/hinted-handoff.ts') },
     { id: '24', title: 'Anti-entropy: catching up', load: () => import('./steps/anti-entropy.ts') },
   ),
-  ...part('isolation', { id: '25', title: 'Blast radius: who else goes down?', load: () => import('./steps/blast-radius.ts') }),
+  ...part('isolation', {
+    id: '25',
+    title: 'Blast radius: who else goes down?',
+    load: () => import('./steps/blast-radius.ts'),
+  }),
 ];
 
 export const isExperiment = ({ id }: Step): boolean => /^\d+$/.test(id);

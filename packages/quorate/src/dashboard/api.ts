@@ -2,9 +2,6 @@ import type { Params, Session, View } from '@quorate/lab/views';
 import { HttpError, notFound, required, type Section, type Shared } from './section.ts';
 import { allSections } from './sections/all.ts';
 
-/** Runs `work` with a coordinator. The command's implementation reconnects after a failure. */
-export type WithBackend = <T>(work: (shared: Shared) => Promise<T>) => Promise<T>;
-
 /** Bounds the load that the dashboard puts on a pool that it shares with the application. */
 const VIEWS_IN_FLIGHT_MAX = 8;
 /** Some requests to a backend have no timeout of their own. */
@@ -12,26 +9,23 @@ const VIEW_TIMEOUT_MS = 35_000;
 
 /** The operations behind the page, without HTTP. */
 export class DashboardApi {
-  readonly #withBackend: WithBackend;
+  readonly #shared: Shared;
   readonly #title: string;
-  readonly #sections = allSections();
+  readonly #sections: readonly Section[];
   /** Browsers that show the same view share one read. */
   readonly #inFlight = new Map<string, Promise<View>>();
   /** Part of the key of a read, so that nobody joins one that began before their action. */
   #actionsDone = 0;
 
-  constructor(withBackend: WithBackend, title: string = 'Quorate dashboard') {
-    this.#withBackend = withBackend;
+  constructor(shared: Shared, title: string = 'Quorate dashboard') {
+    this.#shared = shared;
     this.#title = title;
+    this.#sections = allSections().filter((section) => section.isSupported?.(shared) ?? true);
   }
 
-  session(isReadOnly: boolean): Promise<Session> {
-    return this.#withBackend(async (shared) => ({
-      title: this.#title,
-      backend: shared.backend.name,
-      isReadOnly,
-      sections: this.#supported(shared).map(({ id, title }) => ({ id, title })),
-    }));
+  session(isReadOnly: boolean): Session {
+    const sections = this.#sections.map(({ id, title }) => ({ id, title }));
+    return { title: this.#title, backend: this.#shared.backend.name, isReadOnly, sections };
   }
 
   async view(params: Params): Promise<View> {
@@ -40,7 +34,7 @@ export class DashboardApi {
     if (view === undefined) {
       if (this.#inFlight.size >= VIEWS_IN_FLIGHT_MAX)
         throw new HttpError(503, 'The dashboard is still waiting for earlier requests to the database.');
-      const read = this.#withBackend((shared) => inTime(this.#section(shared, params).view(shared, params)));
+      const read = inTime(this.#section(params).view(this.#shared, params));
       view = read.finally(() => this.#inFlight.delete(key));
       this.#inFlight.set(key, view);
     }
@@ -48,25 +42,15 @@ export class DashboardApi {
   }
 
   async act(params: Params): Promise<string> {
-    try {
-      return await this.#withBackend((shared) => {
-        const [{ actions = {} }, name] = [this.#section(shared, params), required(params, 'action')];
-        if (!Object.hasOwn(actions, name)) throw notFound(`There is no action ${name}.`);
-        return actions[name]!(shared, params);
-      });
-    } finally {
-      this.#actionsDone++;
-    }
+    const [{ actions = {} }, name] = [this.#section(params), required(params, 'action')];
+    if (!Object.hasOwn(actions, name)) throw notFound(`There is no action ${name}.`);
+    return actions[name]!(this.#shared, params).finally(() => this.#actionsDone++);
   }
 
-  #supported(shared: Shared): Section[] {
-    return this.#sections.filter((section) => section.isSupported?.(shared) ?? true);
-  }
-
-  #section(shared: Shared, params: Params): Section {
+  #section(params: Params): Section {
     const id = required(params, 'section');
-    const section = this.#supported(shared).find((each) => each.id === id);
-    if (section === undefined) throw notFound(`There is no section ${id} on ${shared.backend.name}.`);
+    const section = this.#sections.find((each) => each.id === id);
+    if (section === undefined) throw notFound(`There is no section ${id} on ${this.#shared.backend.name}.`);
     return section;
   }
 }

@@ -37,11 +37,14 @@ describe('access', () => {
     expect(() => dashboard(shared, options as never)).toThrow(message);
   });
 
-  test.each([false, undefined, 'yes', { user: 'ann' }])('a result of %j from authorize grants nothing', async (result) => {
-    for (const params of [{}, { file: 'database.js' }, { api: 'session' }, PAUSE])
-      expect((await send(params, OWN, { authorize: async () => result as never })).status).toBe(403);
-    expect(await isPaused()).toBe(false);
-  });
+  test.each([false, undefined, 'yes', { user: 'ann' }])(
+    'a result of %j from authorize grants nothing',
+    async (result) => {
+      for (const params of [{}, { file: 'database.js' }, { api: 'session' }, PAUSE])
+        expect((await send(params, OWN, { authorize: async () => result as never })).status).toBe(403);
+      expect(await isPaused()).toBe(false);
+    },
+  );
 
   test.each([{ readOnly: true }, { authorize: () => 'read-only' as const }])(
     'read-only access shows views and refuses actions (%#)',

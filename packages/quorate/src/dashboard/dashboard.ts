@@ -38,10 +38,13 @@ export type DashboardHandler = (...parameters: any[]) => any;
  * await fastify.register(page, { prefix: '/admin/jobs' });
  */
 // biome-ignore lint/suspicious/noExplicitAny: none of the frameworks is imported
-export function dashboard<R = any, Tx = never>(shared: Coordinator<Tx>, options: DashboardOptions<R>): DashboardHandler {
+export function dashboard<R = any, Tx = never>(
+  shared: Coordinator<Tx>,
+  options: DashboardOptions<R>,
+): DashboardHandler {
   const objection = objectionTo(shared, options);
   if (objection !== undefined) throw new EngineError('invalid-argument', `dashboard: ${objection}`);
-  const api = new DashboardApi((work) => work(shared as Coordinator<never>), options.title);
+  const api = new DashboardApi(shared as Coordinator<never>, options.title);
   const authorize = async (request: unknown): Promise<DashboardAccess> => {
     const access = await options.authorize(request as R);
     return access === true && options.readOnly === true ? 'read-only' : access;

@@ -90,7 +90,11 @@ test('a limited list of sagas starts with the stuck ones, and a search reaches t
   simulated(async (shared, env) => {
     const sagas = shared.sagas<boolean>('orders', [
       { name: 'pay', run: () => {} },
-      { name: 'send', run: ({ input }) => (input ? sleep(env, 2000) : Promise.reject(new Error('no'))), attemptsMax: 1 },
+      {
+        name: 'send',
+        run: ({ input }) => (input ? sleep(env, 2000) : Promise.reject(new Error('no'))),
+        attemptsMax: 1,
+      },
     ]);
     const running = sagas.run('Running', true);
     await sagas.run('stuck', false);

@@ -1,8 +1,8 @@
 import type { JSX } from 'preact';
 import { Partitions } from '../../parts/partitions.tsx';
 import { TableHead } from '../../parts/table-head.tsx';
-import { read } from '../calls/calls.ts';
 import { usePolling } from '../../parts/use-polling.ts';
+import { read } from '../calls/calls.ts';
 import type { DataProcess, DataStatus } from './status.ts';
 
 const EVERY_MS = 1000;

@@ -1,10 +1,10 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
+import { usePolling } from '../../parts/use-polling.ts';
 import { type Key, readable, textOf } from '../calls/key.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
 import { formatRoute, type Route } from '../route.ts';
-import { usePolling } from '../../parts/use-polling.ts';
 import { Editor } from './editor.tsx';
 import { type Entry, readEntry, remove } from './entry.ts';
 import { HistoryView } from './history-view.tsx';

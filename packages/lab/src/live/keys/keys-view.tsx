@@ -1,10 +1,10 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { TableHead } from '../../parts/table-head.tsx';
+import { usePolling } from '../../parts/use-polling.ts';
 import { ResponseError } from '../calls/calls.ts';
 import { parseTypedKey, readable, truncate } from '../calls/key.ts';
 import { formatRoute, type Route } from '../route.ts';
-import { usePolling } from '../../parts/use-polling.ts';
 import { EntryView } from './entry-view.tsx';
 import { breadcrumbsTo, type FolderRow, type KeyRow, type Level, readLevel } from './level.ts';
 import { NewKey } from './new-key.tsx';

@@ -1,11 +1,11 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { TableHead } from '../../parts/table-head.tsx';
+import { usePolling } from '../../parts/use-polling.ts';
 import { call, read } from '../calls/calls.ts';
 import { fromBase64, readable } from '../calls/key.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
 import { formatRoute, routeToKey } from '../route.ts';
-import { usePolling } from '../../parts/use-polling.ts';
 import { formatLeaseId, TimeToLive } from './lease-cells.tsx';
 
 interface Lease {

@@ -1,10 +1,10 @@
 import type { JSX } from 'preact';
 import { TableHead } from '../../parts/table-head.tsx';
+import { usePolling } from '../../parts/use-polling.ts';
 import { read } from '../calls/calls.ts';
 import { fromBase64, readable } from '../calls/key.ts';
 import { formatLeaseId, TimeToLive } from '../leases/lease-cells.tsx';
 import { formatRoute, routeToKey } from '../route.ts';
-import { usePolling } from '../../parts/use-polling.ts';
 
 /** One lock or election in the `/locks` response. `name`, `key` and `value` are in base64url. */
 interface HeldLock {

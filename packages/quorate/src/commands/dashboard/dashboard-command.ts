@@ -1,15 +1,15 @@
 import { isLoopback } from '@quorate/cluster/client';
 import { Command } from 'commander';
 import { SettingsError } from '../../config/settings-error.ts';
-import { DashboardApi, type WithBackend } from '../../dashboard/api.ts';
-import { type ConnectionFlags, engineUrlOf, exitSoon, forDisplay, withEngineOptions } from '../engines/engine-flags.ts';
-import { openEngine } from '../engines/engine-url.ts';
+import { DashboardApi } from '../../dashboard/api.ts';
+import { type ConnectionFlags, exitSoon, forDisplay, withEngineOptions } from '../engines/engine-flags.ts';
+import { engineUrlOf } from '../engines/engine-or-cluster.ts';
+import { type OpenEngine, openEngine } from '../engines/engine-url.ts';
 import { wholeNumber } from '../support/arguments.ts';
 import { onStopSignal } from '../support/stop-signals.ts';
 import { withTlsOptions } from '../support/tls-flags.ts';
 import { timeoutOption, withExamples } from '../support/with-client.ts';
 import { startDashboardServer } from './dashboard-server.ts';
-import { EngineConnection } from './engine-connection.ts';
 
 interface DashboardFlags extends ConnectionFlags {
   readonly host: string;
@@ -32,7 +32,10 @@ export function dashboardCommand(): Command {
     .option('--read-only', 'refuse all actions', false)
     .option('--title <text>', 'heading of the page')
     .addOption(timeoutOption())
-    .addHelpText('after', '\nIf QUORATE_DASHBOARD_PASSWORD is set, browsers must give that password, with any user name.');
+    .addHelpText(
+      'after',
+      '\nIf QUORATE_DASHBOARD_PASSWORD is set, browsers must give that password, with any user name.',
+    );
   const examples = [
     'quorate dashboard --engine postgres://app@db.example/shop',
     'quorate dashboard --engine redis://cache.example --read-only --title Production',
@@ -40,7 +43,7 @@ export function dashboardCommand(): Command {
   return withTlsOptions(withExamples(command, examples), 'for a quorate:// engine also ').action(serveDashboard);
 }
 
-async function serveDashboard(flags: DashboardFlags): Promise<void> {
+async function serveDashboard(flags: DashboardFlags, command: Command): Promise<void> {
   const { host, port, prefix, allowHost: allowedHosts = [], readOnly: isReadOnly } = flags;
   const password = process.env['QUORATE_DASHBOARD_PASSWORD'];
   if (password === '') throw new SettingsError('QUORATE_DASHBOARD_PASSWORD is empty: set a password, or unset it');
@@ -48,23 +51,27 @@ async function serveDashboard(flags: DashboardFlags): Promise<void> {
     throw new SettingsError(
       `--host ${host} would expose payloads and actions to the network without TLS: use an SSH tunnel, or set QUORATE_DASHBOARD_PASSWORD and pass --insecure`,
     );
-  const url = engineUrlOf(flags);
+  const url = engineUrlOf(command);
+  const redact = (error: unknown): unknown => forDisplay(error, url);
   const timeoutMs = flags.timeout * 1000;
-  const connection = new EngineConnection(() => openEngine({ url, prefix, timeoutMs, tlsFlags: flags }));
-  const withBackend: WithBackend = (work) =>
-    connection.use(work).catch((error: unknown) => Promise.reject(forDisplay(error, url)));
+  let engine: OpenEngine | undefined;
   try {
+    engine = await openEngine({ url, prefix, timeoutMs, tlsFlags: flags, isLongRunning: true });
     // Most clients connect on first use. A wrong URL should fail here, and not later in the browser.
-    await withBackend((shared) => shared.lostLocks({ timeoutMs }));
-    const api = new DashboardApi(withBackend, flags.title);
-    using server = await startDashboardServer(api, { host, port, allowedHosts, password, isReadOnly });
+    await engine.shared.lostLocks({ timeoutMs });
+    const api = new DashboardApi(engine.shared, flags.title);
+    using server = await startDashboardServer(api, { host, port, allowedHosts, password, isReadOnly, redact });
     const stopped = new Promise<void>((resolve) => onStopSignal(['SIGINT', 'SIGTERM'], resolve));
     if (!isLoopback(host) && password === undefined)
-      process.stderr.write('quorate: warning: anyone who can reach this port has access; set QUORATE_DASHBOARD_PASSWORD\n');
+      process.stderr.write(
+        'quorate: warning: anyone who can reach this port has access; set QUORATE_DASHBOARD_PASSWORD\n',
+      );
     process.stdout.write(`${server.url}\nPress Ctrl-C to stop.\n`);
     await stopped;
+  } catch (error) {
+    throw redact(error);
   } finally {
-    void connection.close();
+    void Promise.allSettled([engine?.close()]);
     exitSoon();
   }
 }

@@ -17,6 +17,8 @@ export interface ServerSettings {
   /** The password for HTTP basic authentication, with any user name. */
   readonly password: string | undefined;
   readonly isReadOnly: boolean;
+  /** Removes the database's credentials from an error. */
+  redact(error: unknown): unknown;
 }
 
 export interface DashboardServer extends Disposable {
@@ -24,7 +26,7 @@ export interface DashboardServer extends Disposable {
 }
 
 export async function startDashboardServer(api: DashboardApi, settings: ServerSettings): Promise<DashboardServer> {
-  const handler = handlerOf(new Router(api, async () => (settings.isReadOnly ? 'read-only' : true)));
+  const handler = handlerOf(new Router(api, async () => (settings.isReadOnly ? 'read-only' : true), settings.redact));
   const server = createServer((request, response) => {
     const refusal = refusalOf(request, settings);
     if (refusal === undefined) handler(request, response);
@@ -46,11 +48,20 @@ export async function startDashboardServer(api: DashboardApi, settings: ServerSe
 
 function refusalOf({ headers }: IncomingMessage, { host, allowedHosts, password }: ServerSettings): Reply | undefined {
   // In a DNS rebinding attack, another site points its own name at this address, and so becomes the same origin.
-  const name = (headers.host ?? '').replace(/:\d*$/, '').replace(/^\[(.*)\]$/, '$1').toLowerCase();
+  const name = (headers.host ?? '')
+    .replace(/:\d*$/, '')
+    .replace(/^\[(.*)\]$/, '$1')
+    .toLowerCase();
   if (isIP(name) === 0 && !['localhost', host, ...allowedHosts].some((each) => each.toLowerCase() === name))
-    return jsonReply(421, { message: `The host name ${name} is not allowed. If it is yours, pass it to --allow-host.` });
+    return jsonReply(421, {
+      message: `The host name ${name} is not allowed. If it is yours, pass it to --allow-host.`,
+    });
   if (password !== undefined && !hasPassword(headers.authorization, password))
-    return jsonReply(401, { message: 'A password is required.' }, { 'www-authenticate': 'Basic realm="Quorate", charset="UTF-8"' });
+    return jsonReply(
+      401,
+      { message: 'A password is required.' },
+      { 'www-authenticate': 'Basic realm="Quorate", charset="UTF-8"' },
+    );
   return undefined;
 }
 

@@ -1,14 +1,13 @@
 /** What the commands on an application's backend share: their flags, the connection, and their output. */
 import type { Coordinator, ListOptions } from '@quorate/engines';
-import { Command, Option } from 'commander';
+import { Command, type Option } from 'commander';
 import { SettingsError } from '../../config/settings-error.ts';
-import type { ClientTlsFlags } from '../../config/tls-settings.ts';
 import { columns } from '../support/columns.ts';
 import { withTlsOptions } from '../support/tls-flags.ts';
 import { print, timeoutOption, withExamples } from '../support/with-client.ts';
+import { type ConnectionFlags, exitSoon, forDisplay, withEngineOptions } from './engine-flags.ts';
 import { engineUrlOf, withClusterOptions } from './engine-or-cluster.ts';
-import { namingFlags } from './engine-tls.ts';
-import { openEngine, withoutSecrets } from './engine-url.ts';
+import { openEngine } from './engine-url.ts';
 
 /** The flags that a command adds with {@link Listing.options}. */
 export interface ListingFlags {
@@ -16,12 +15,10 @@ export interface ListingFlags {
   readonly limit?: number;
 }
 
-interface EngineFlags extends ClientTlsFlags, ListingFlags {
-  readonly prefix?: string;
+interface EngineFlags extends ConnectionFlags, ListingFlags {
   readonly json: boolean;
   readonly all?: boolean;
   readonly lost?: boolean;
-  readonly timeout: number;
 }
 
 type Cell = string | number | Date | undefined;
@@ -106,8 +103,6 @@ async function within<T>(seconds: number, work: () => Promise<T>): Promise<T> {
   }
 }
 
-const CLOSING_MS = 1000;
-
 async function execute(work: Work, url: URL, flags: EngineFlags): Promise<void> {
   try {
     const timeoutMs = flags.timeout * 1000;
@@ -121,13 +116,10 @@ async function execute(work: Work, url: URL, flags: EngineFlags): Promise<void> 
       else process.stdout.write(text);
     } finally {
       void Promise.allSettled([engine.close()]);
-      // A client may wait forever to disconnect from an unresponsive server. Force the exit once all output is flushed.
-      setInterval(() => process.stdout.writableLength === 0 && process.exit(), CLOSING_MS).unref();
+      exitSoon();
     }
   } catch (error) {
-    if (error instanceof Error) error.message = withoutSecrets(error.message, url);
-    if (error instanceof Error && error.name === 'EngineError') error.message = namingFlags(error.message);
-    throw error;
+    throw forDisplay(error, url);
   }
 }
 
@@ -166,15 +158,8 @@ const usageOf = (action: Action): string => [action.name, ...action.arguments].j
 
 export function engineCommand(listing: Listing): Command {
   const { name, description, argument, examples, actions = [], allFlag } = listing;
-  const engine =
-    'URL of the database, with the scheme postgres, redis, valkey, mysql, etcd, consul, zookeeper or quorate';
-  const command = new Command(name)
-    .description(description)
-    .argument(`[${argument[0]}]`, argument[1])
-    .addOption(new Option('--engine <url>', engine).env('QUORATE_ENGINE'))
-    .option('--prefix <text>', 'the schema, database or key prefix that the application uses, if it sets one')
-    .option('--json', 'print one JSON object per line', false)
-    .addOption(timeoutOption());
+  const command = new Command(name).description(description).argument(`[${argument[0]}]`, argument[1]);
+  withEngineOptions(command).option('--json', 'print one JSON object per line', false).addOption(timeoutOption());
   if (listing.defaultsToCluster) withClusterOptions(command);
   for (const option of listing.options?.() ?? []) command.addOption(option);
   if (allFlag !== undefined) command.option('--all', allFlag);

@@ -1,13 +1,10 @@
 /** The flags that select an application's backend, and the handling of its connection that all commands share. */
 import { type Command, Option } from 'commander';
-import { warnOfCommandLine } from '../../client/login.ts';
-import { SettingsError } from '../../config/settings-error.ts';
 import type { ClientTlsFlags } from '../../config/tls-settings.ts';
 import { namingFlags } from './engine-tls.ts';
-import { parseEngineUrl, withoutSecrets } from './engine-url.ts';
+import { withoutSecrets } from './engine-url.ts';
 
 export interface ConnectionFlags extends ClientTlsFlags {
-  readonly engine?: string;
   readonly prefix?: string;
   readonly timeout: number;
 }
@@ -20,17 +17,6 @@ export function withEngineOptions(command: Command): Command {
   return command
     .addOption(new Option('--engine <url>', engine).env('QUORATE_ENGINE'))
     .option('--prefix <text>', 'the schema, database or key prefix that the application uses, if it sets one');
-}
-
-/** Validates the URL here rather than in commander, whose errors would quote it with its password. */
-export function engineUrlOf({ engine }: ConnectionFlags): URL {
-  if (engine === undefined)
-    throw new SettingsError(
-      'no engine given: pass --engine or set QUORATE_ENGINE to a URL such as postgres://user@host/database',
-    );
-  const url = parseEngineUrl(engine);
-  if (url.password !== '') warnOfCommandLine(engine, 'QUORATE_ENGINE');
-  return url;
 }
 
 /** Removes the URL's secrets from an error's message, and names flags instead of options. */

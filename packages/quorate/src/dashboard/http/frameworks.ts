@@ -33,7 +33,8 @@ export function handlerOf(router: Router): (...parameters: any[]) => unknown {
 const fromNode = (request: NodeRequest): HttpRequest => ({
   method: request.method ?? 'GET',
   url: request.url ?? '/',
-  header: (name) => (request.headers[name] ?? (name === 'host' ? request.headers[':authority'] : undefined))?.toString(),
+  header: (name) =>
+    (request.headers[name] ?? (name === 'host' ? request.headers[':authority'] : undefined))?.toString(),
   native: request,
 });
 
@@ -43,7 +44,12 @@ export function send(response: ServerResponse, { status, headers, body }: Reply)
   response.writeHead(status, { ...headers, 'content-length': Buffer.byteLength(body) }).end(body);
 }
 
-function serveNode(router: Router, request: NodeRequest, response: ServerResponse, next?: (error: Error) => void): void {
+function serveNode(
+  router: Router,
+  request: NodeRequest,
+  response: ServerResponse,
+  next?: (error: Error) => void,
+): void {
   const fail = (cause: unknown): void => {
     // To Express, a falsy error or 'route' means that the request may continue.
     const error = cause instanceof Error ? cause : new Error("the dashboard's authorize function failed", { cause });

@@ -29,10 +29,17 @@ const QUERY_LENGTH_MAX = 8192;
 export class Router {
   readonly #api: DashboardApi;
   readonly #authorize: (native: unknown) => Promise<unknown>;
+  readonly #redact: (error: unknown) => unknown;
 
-  constructor(api: DashboardApi, authorize: (native: unknown) => Promise<unknown>) {
+  /** @param redact Prepares an error for the browser. */
+  constructor(
+    api: DashboardApi,
+    authorize: (native: unknown) => Promise<unknown>,
+    redact: (error: unknown) => unknown = (error) => error,
+  ) {
     this.#api = api;
     this.#authorize = authorize;
+    this.#redact = redact;
   }
 
   /** Rejects only if `authorize` does. */
@@ -40,7 +47,7 @@ export class Router {
     const access = await this.#authorize(request.native);
     if (access !== true && access !== 'read-only')
       return jsonReply(403, { message: 'You are not authorised to use this dashboard.' });
-    return this.#route(request, access === 'read-only').catch(failureReply);
+    return this.#route(request, access === 'read-only').catch((error: unknown) => failureReply(this.#redact(error)));
   }
 
   async #route(request: HttpRequest, isReadOnly: boolean): Promise<Reply> {
@@ -54,7 +61,7 @@ export class Router {
       throw new HttpError(403, 'Cross-site requests are refused. A proxy on plain HTTP must forward the Host header.');
     switch (api) {
       case 'session':
-        return jsonReply(200, await this.#api.session(isReadOnly));
+        return jsonReply(200, this.#api.session(isReadOnly));
       case 'view':
         return jsonReply(200, await this.#api.view(params));
       case 'action':

@@ -1,4 +1,5 @@
 import type { Section } from '../section.ts';
+import { cellsSection } from './cells.ts';
 import { cronSection } from './cron.ts';
 import { locksSection } from './locks.ts';
 import { outboxesSection } from './outboxes.ts';
@@ -14,4 +15,5 @@ export const allSections = (): readonly Section[] => [
   sagasSection,
   locksSection,
   servicesSection,
+  cellsSection,
 ];

@@ -63,7 +63,10 @@ function jobsTable(jobs: readonly JobStatus[], params: Params): Table {
         actions: actionsOf(job),
       };
     }),
-    empty: { title: 'No cron jobs yet', hint: 'A job appears here once an instance has declared it with shared.job().' },
+    empty: {
+      title: 'No cron jobs yet',
+      hint: 'A job appears here once an instance has declared it with shared.job().',
+    },
     ...footer,
   };
 }
@@ -92,7 +95,16 @@ function jobView(job: JobStatus): View {
     trail: [link(TITLE, {})],
     badges: badgesOf(job),
     actions: actionsOf(job),
-    blocks: [{ kind: 'facts', facts: [['Schedule', schedule], ['Next run', time(job.nextRunAt)]] }, history],
+    blocks: [
+      {
+        kind: 'facts',
+        facts: [
+          ['Schedule', schedule],
+          ['Next run', time(job.nextRunAt)],
+        ],
+      },
+      history,
+    ],
   };
 }
 

@@ -20,7 +20,10 @@ export const locksSection: Section = {
         id: name,
         cells: [name, { kind: 'code', text: String(token) }, time(since), duration(leftMs), count(waiting)],
       })),
-      empty: { title: 'No lock is held', hint: 'Locks, leaders and semaphore permits appear here while they are held.' },
+      empty: {
+        title: 'No lock is held',
+        hint: 'Locks, leaders and semaphore permits appear here while they are held.',
+      },
       ...footer,
     };
     const losses: Block = {

@@ -2,7 +2,18 @@ import type { DeadLetter } from '@quorate/engines';
 import type { Action, Params, Table, View } from '@quorate/lab/views';
 import { conflict, notFound, required, type Section, type Shared } from '../section.ts';
 import { pageOf } from './paging.ts';
-import { badge, count, counted, errorBlock, errorExcerpt, group, jsonBlock, jsonExcerpt, link, time } from './values.ts';
+import {
+  badge,
+  count,
+  counted,
+  errorBlock,
+  errorExcerpt,
+  group,
+  jsonBlock,
+  jsonExcerpt,
+  link,
+  time,
+} from './values.ts';
 
 const TITLE = 'Outboxes';
 /** The outbox store has no cursor, and returns whole bodies. */

@@ -89,7 +89,12 @@ async function sagaView(shared: Shared, name: string, id: string): Promise<View>
     ...heading,
     badges: [stateOf(saga)],
     actions: actionsOf(saga),
-    blocks: [{ kind: 'facts', facts }, ...errorBlock('Last error', saga.why), ...jsonBlock('Input', saga.input), history],
+    blocks: [
+      { kind: 'facts', facts },
+      ...errorBlock('Last error', saga.why),
+      ...jsonBlock('Input', saga.input),
+      history,
+    ],
   };
 }
 
