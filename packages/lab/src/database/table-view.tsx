@@ -35,7 +35,6 @@ function Rows({ table: { title, columns, rows } }: { readonly table: Table }): J
   const { isReadOnly } = useScope();
   const hasActions = !isReadOnly && rows.some(({ actions = [] }) => actions.length > 0);
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll a wide table
     <section class="scrolls" aria-label={title} tabindex={0}>
       <table class={hasActions ? 'list with-actions' : 'list'}>
         <TableHead columns={hasActions ? [...columns, 'Actions'] : columns} />

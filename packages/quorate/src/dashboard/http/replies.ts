@@ -39,9 +39,11 @@ export function jsonReply(status: number, value: object, headers?: Reply['header
   return reply(status, 'application/json', JSON.stringify(value), headers);
 }
 
-export function failureReply(error: unknown): Reply {
+export function failureReply(error: unknown, redact: (error: unknown) => unknown): Reply {
   if (error instanceof HttpError) return jsonReply(error.status, { message: error.message } satisfies Failure);
-  const { message = String(error), code, reason, retryable, outcome }: Partial<EngineError> = Object(error);
+  const { code, reason, retryable, outcome }: Partial<EngineError> = Object(error);
   const status = reason === 'not-found' ? 404 : code === 'invalid-argument' ? 400 : retryable === true ? 503 : 500;
+  // A refusal quotes the request. Redacting it would tell the sender that it has guessed a secret.
+  const { message = String(error) }: Partial<Error> = Object(status < 500 ? error : redact(error));
   return jsonReply(status, { message, isOutcomeUnknown: outcome !== 'not-applied' } satisfies Failure);
 }

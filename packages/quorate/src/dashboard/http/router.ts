@@ -47,7 +47,7 @@ export class Router {
     const access = await this.#authorize(request.native);
     if (access !== true && access !== 'read-only')
       return jsonReply(403, { message: 'You are not authorised to use this dashboard.' });
-    return this.#route(request, access === 'read-only').catch((error: unknown) => failureReply(this.#redact(error)));
+    return this.#route(request, access === 'read-only').catch((error: unknown) => failureReply(error, this.#redact));
   }
 
   async #route(request: HttpRequest, isReadOnly: boolean): Promise<Reply> {
