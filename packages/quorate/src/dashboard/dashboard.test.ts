@@ -28,7 +28,7 @@ const tableOf = async (section: string, params?: Params): Promise<Table> =>
 const isPaused = async (): Promise<boolean> => (await shared.queue('emails').counts()).isPaused;
 
 describe('access', () => {
-  test.each([
+  test.each<[unknown, string]>([
     [undefined, 'authorize is required'],
     [{ authorize: true }, 'authorize is required'],
     [{ authorize: () => true, readonly: true }, '"readOnly"'],
