@@ -59,7 +59,7 @@ export async function checkEviction(
   const what =
     loses === 'leases'
       ? 'held locks, which others can then acquire, and expiring values, whose keys stay listed until they expire'
-      : 'locks, records and logs';
+      : 'queued jobs, locks, records and logs';
   const message = `Redis: when its memory is full, this server evicts ${what}: set its maxmemory-policy to noeviction, not ${policy}`;
   // Fenced writes stay safe if only leases are evicted.
   if ((reaction ?? (loses === 'leases' ? 'warn' : 'refuse')) === 'warn')

@@ -1,6 +1,7 @@
 import type { Json } from '@quorate/patterns/crdt';
 import { type CloseOptions, Coordinator } from '../../coordinator.ts';
 import type { Backend, Guarantees, LeaseStore, LogStore, RateLimitStore, RecordStore } from '../../ports/backend.ts';
+import type { QueueStore } from '../../ports/queue-store.ts';
 import type { SharedChannel, SharedPresence, SharedSession, SharedTypes, Sharing } from '../../ports/sharing.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
@@ -15,6 +16,7 @@ import { epochOf, type RedisClient, type Run, runOf, scriptOf } from './client.t
 import { checkEviction, type OnEviction } from './eviction.ts';
 import { type Keys, keysIn } from './keys.ts';
 import { checkOneServer } from './one-server.ts';
+import { RedisQueues } from './queues/queues.ts';
 import { RedisLeases } from './redis-leases.ts';
 import { RedisMeters } from './redis-meters.ts';
 import { RedisLogs, RedisRecords, withSweepWhenFull } from './redis-store.ts';
@@ -36,8 +38,8 @@ export interface RedisOptions extends BackendOptions {
    */
   readonly eviction?: OnEviction;
   /**
-   * A dedicated pub/sub connection, such as `client.duplicate()`, so that lock waiters are notified instead of polling.
-   * Its user needs access to the channel `{<prefix>}:turns`. None by default.
+   * A dedicated pub/sub connection, such as `client.duplicate()`, so that lock waiters and queue workers are notified
+   * instead of polling. Its user needs access to the channels `{<prefix>}:turns` and `{<prefix>}:queues`. None by default.
    */
   readonly subscriber?: RedisSubscriber;
 }
@@ -62,6 +64,7 @@ export class RedisBackend implements Backend {
   readonly records: RecordStore;
   readonly logs: LogStore;
   readonly meters: RateLimitStore;
+  readonly queues: QueueStore;
   readonly #check: () => Promise<void>;
   readonly #asksInfo: boolean;
   readonly #run: Run;
@@ -93,6 +96,7 @@ export class RedisBackend implements Backend {
     this.records = new RedisRecords(write, keys, draw);
     this.logs = new RedisLogs(write, keys, draw);
     this.meters = new RedisMeters(write, keys);
+    this.queues = new RedisQueues(env, run, prefix, subscriber);
     this.sharing = new RedisSharing(env, run, prefix, subscriber, epochOf(client), warnings);
   }
 

@@ -1,0 +1,64 @@
+/**
+ * The names of the queues. In Redis Cluster they are on another node than the queues, so the list cannot be changed
+ * atomically with them. A name is registered after its queue has been created, and removed only if it has not been
+ * registered again since its queue was found missing.
+ */
+import { LruMap } from '@quorate/patterns/resilience';
+import type { EngineEnv } from '../../../runtime/async/time.ts';
+import { randomId } from '../../../runtime/random-id.ts';
+import { type Run, scriptOf } from '../client.ts';
+import { queueKeys } from './layout.ts';
+
+/** A name is registered again at this interval, in case the process that created the queue has crashed in between. */
+const REFRESH_MS = 60_000;
+const REMEMBERED_MAX = 1000;
+
+/** KEYS: directory. ARGV: name, a random stamp. */
+const REGISTER = scriptOf(`return redis.call('hset', KEYS[1], ARGV[1], ARGV[2])`);
+const UNREGISTER = scriptOf(
+  `return redis.call('hget', KEYS[1], ARGV[1]) == ARGV[2] and redis.call('hdel', KEYS[1], ARGV[1]) or 0`,
+);
+/** KEYS: directory. ARGV: cursor. */
+const SCAN = scriptOf(`return cjson.encode(redis.call('hscan', KEYS[1], ARGV[1], 'count', 100))`);
+const EXISTS = scriptOf(`return redis.call('exists', KEYS[1])`);
+
+export class QueueDirectory {
+  readonly #env: EngineEnv;
+  readonly #run: Run;
+  readonly #prefix: string;
+  readonly #key: string;
+  readonly #registeredAt = new LruMap<number>(REMEMBERED_MAX);
+
+  constructor(env: EngineEnv, run: Run, prefix: string) {
+    this.#env = env;
+    this.#run = run;
+    this.#prefix = prefix;
+    this.#key = `{${prefix}}:queues`;
+  }
+
+  /** Never rejects, because the caller's change has been made. The next call tries again. */
+  register(queue: string, isNew: boolean): Promise<unknown> | undefined {
+    const now = this.#env.clock.monotonic();
+    if (!isNew && now - (this.#registeredAt.get(queue) ?? Number.NEGATIVE_INFINITY) < REFRESH_MS) return undefined;
+    this.#registeredAt.set(queue, now);
+    return this.#run(REGISTER, [this.#key], [queue, randomId(this.#env)]).catch(() => this.#registeredAt.delete(queue));
+  }
+
+  async names(): Promise<readonly string[]> {
+    const names = new Set<string>();
+    const check = async (name: string, stamp: string): Promise<void> => {
+      if (Number(await this.#run(EXISTS, queueKeys(this.#prefix, name).slice(0, 1))) === 1) names.add(name);
+      // A user that may only read leaves the name to others.
+      else await this.#run(UNREGISTER, [this.#key], [name, stamp]).catch(() => {});
+    };
+    let cursor = '0';
+    do {
+      const page: [string, Record<number, string>] = JSON.parse(String(await this.#run(SCAN, [this.#key], [cursor])));
+      // Lua encodes an empty list as an object.
+      const entries = Object.values(page[1]);
+      await Promise.all(entries.map((name, at) => at % 2 === 0 && check(name, entries[at + 1]!)));
+      cursor = page[0];
+    } while (cursor !== '0');
+    return [...names];
+  }
+}

@@ -1,0 +1,70 @@
+/**
+ * The stored format of a queue in Redis. All its keys share a hash tag, and every script declares all of them.
+ *
+ * A job's `ref` is its sequence number in 12 hexadecimal digits, followed by its id. Sorted sets contain refs, so jobs
+ * with equal scores are in the order in which they were added. Times are milliseconds on the server's clock.
+ */
+import type { JobStage } from '../../support/queue-stages.ts';
+
+/** The version of the format. It is stored in `meta`, and a script refuses a queue with a later one. */
+export const FORMAT = 1;
+
+/**
+ * - `meta`: the `format`, the last `position` issued, and `paused`. It exists while the queue has jobs or is paused.
+ * - `jobs`, `data`, `results`: by job id, its {@link JobRecord}, its payload and its result.
+ * - `dedupe`: by dedupe key, the id of the job that has not started yet.
+ * - `slots`: by key, the number of slots in use.
+ */
+export const HASHES = ['meta', 'jobs', 'data', 'results', 'dedupe', 'slots'] as const;
+
+/**
+ * Sorted sets that are searched by prefix.
+ *
+ * - `lines`: the jobs that may get a slot of their key, as `<length of key>:<key><ref><number of slots>`.
+ * - `claims`: the running jobs, as `<claim id><ref>`.
+ */
+export const INDEXES = ['lines', 'claims'] as const;
+
+/**
+ * Each job is in exactly one of these sorted sets.
+ *
+ * - `ready`, `suspect`: it can be claimed. The score combines its priority and position.
+ * - `blocked`: it is due, but has no slot of its key.
+ * - The others are scored by the job's `due`.
+ */
+export const STAGES = ['ready', 'suspect', 'blocked', 'delayed', 'running', 'completed', 'dead', 'cancelled'] as const;
+
+export const SEQ_DIGITS = 12;
+
+/** A value of the hash `jobs`, as JSON. Fields that have their default are left out. */
+export interface JobRecord {
+  readonly ref: string;
+  readonly stage: JobStage;
+  readonly added: number;
+  /** When it may run, when its claim expires, or when it finished. */
+  readonly due: number;
+  /** The length of the payload in bytes. */
+  readonly size: number;
+  readonly priority?: number;
+  readonly options?: string;
+  readonly key?: string;
+  /** The number of slots of its key. */
+  readonly limit?: number;
+  /** Whether it is in the line of its key, or has a slot. */
+  readonly turn?: 'line' | 'slot';
+  readonly dedupe?: string;
+  readonly attempt?: number;
+  readonly crashes?: number;
+  readonly claim?: string;
+  readonly cancelling?: true;
+  readonly started?: number;
+  readonly progress?: string;
+  /** JSON text, because Lua's parser rejects the lone surrogates that a message can contain. */
+  readonly error?: string;
+}
+
+const SUFFIXES = [...HASHES, ...INDEXES, ...STAGES];
+
+/** A brace in the name shortens the hash tag, but does so for all keys alike. */
+export const queueKeys = (prefix: string, queue: string): string[] =>
+  SUFFIXES.map((suffix) => `{${prefix}:queue:${queue}}:${suffix}`);

@@ -1,0 +1,212 @@
+/**
+ * The Lua that all queue scripts start with. ARGV has the wake-up channel, the queue's name, and the input as JSON.
+ *
+ * A call of `redis.call` costs more than the command itself. So writes are buffered, and `flush` sends one command for
+ * each Redis key, whatever the number of jobs.
+ */
+import { SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
+import { FORMAT, HASHES, INDEXES, SEQ_DIGITS, STAGES } from './layout.ts';
+
+/** A priority outweighs any difference of positions. */
+const PRIORITY_WEIGHT = 2 ** 40;
+/** Lua can pass about 8,000 arguments. This is even, so that no pair is split. */
+const ARGUMENTS_MAX = 4000;
+
+const NAMED = [...HASHES, ...INDEXES].map((name) => name.toUpperCase());
+
+const STORAGE = `
+local ${NAMED} = unpack(KEYS)
+local STAGE = {${STAGES.map((stage, at) => `${stage} = KEYS[${NAMED.length + at + 1}]`)}}
+local IS_HASH = {${HASHES.map((name) => `[${name.toUpperCase()}] = true`)}}
+local input = cjson.decode(ARGV[3])
+local time = redis.call('time')
+local now = time[1] * 1000 + math.floor(time[2] / 1000)
+local format, position, paused = unpack(redis.call('hmget', META, 'format', 'position', 'paused'))
+if format and tonumber(format) > ${FORMAT} then
+  return redis.error_reply('FORMAT this queue was written by a newer release of Quorate: upgrade this process')
+end
+position = tonumber(position) or 0
+
+-- The jobs that were read, by id. Then the changed jobs, and the other buffered writes by Redis key.
+local loaded, changed, writes = {}, {}, {}
+
+local function idOf(ref) return string.sub(ref, ${SEQ_DIGITS + 1}) end
+local function seqOf(job) return tonumber(string.sub(job.ref, 1, ${SEQ_DIGITS}), 16) end
+
+-- Sets a field of a hash or the score of a member. False removes it.
+local function write(key, field, value)
+  local fields = writes[key]
+  if fields then fields[field] = value else writes[key] = {[field] = value} end
+end
+
+local function callInParts(command, key, list)
+  for from = 1, #list, ${ARGUMENTS_MAX} do
+    redis.call(command, key, unpack(list, from, math.min(#list, from + ${ARGUMENTS_MAX - 1})))
+  end
+end
+
+local function flush()
+  for job in pairs(changed) do write(JOBS, idOf(job.ref), cjson.encode(job)) end
+  for key, fields in pairs(writes) do
+    local isHash, puts, removals, p, r = IS_HASH[key], {}, {}, 0, 0
+    for field, value in pairs(fields) do
+      if not value then r = r + 1; removals[r] = field
+      elseif isHash then p = p + 2; puts[p - 1] = field; puts[p] = value
+      else p = p + 2; puts[p - 1] = value; puts[p] = field end
+    end
+    callInParts(isHash and 'hset' or 'zadd', key, puts)
+    callInParts(isHash and 'hdel' or 'zrem', key, removals)
+  end
+  changed, writes = {}, {}
+end
+
+local function readFields(key, fields)
+  local values = {}
+  for from = 1, #fields, ${ARGUMENTS_MAX} do
+    local part = redis.call('hmget', key, unpack(fields, from, math.min(#fields, from + ${ARGUMENTS_MAX - 1})))
+    for i = 1, #part do values[from + i - 1] = part[i] end
+  end
+  return values
+end
+
+local function map(list, convert)
+  local converted = {}
+  for i = 1, #list do converted[i] = convert(list[i]) end
+  return converted
+end
+
+-- Returns the job for each id, or false.
+local function load(ids)
+  local jobs = readFields(JOBS, ids)
+  for i = 1, #ids do
+    jobs[i] = loaded[ids[i]] or (jobs[i] and cjson.decode(jobs[i]))
+    loaded[ids[i]] = jobs[i]
+  end
+  return jobs
+end
+
+-- Returns the jobs for members of a stage. It drops members whose record the server has evicted.
+local function loadMembers(stage, refs)
+  local jobs = {}
+  for i, job in ipairs(load(map(refs, idOf))) do
+    if job then jobs[#jobs + 1] = job else write(STAGE[stage], refs[i], false) end
+  end
+  return jobs
+end
+
+local function firstUpTo(stage, score, limit)
+  return loadMembers(stage, redis.call('zrangebyscore', STAGE[stage], '-inf', score, 'limit', 0, limit))
+end
+
+local function firstScore(stage)
+  return tonumber(redis.call('zrange', STAGE[stage], 0, 0, 'withscores')[2])
+end
+
+-- A full server refuses a script only until its first write, and never refuses a deletion. Workers must go on.
+local function allowWhenFull() redis.call('hdel', META, '') end
+`;
+
+const TRANSITIONS = `
+-- The keys whose slots must be reassigned, in order, and by how much the use of their slots has changed.
+local touched, slotChanges = {}, {}
+-- Whether to wake idle workers, whether they may have been idle, and the earliest time that was scheduled.
+local wakes, hadNoneReady, earliest = false, nil, nil
+
+local function nextPosition()
+  position = position + 1
+  write(META, 'position', position)
+  return position
+end
+
+local function move(job, stage, score)
+  if job.stage == 'running' then write(CLAIMS, job.claim .. job.ref, false) end
+  if job.stage then write(STAGE[job.stage], job.ref, false) end
+  write(STAGE[stage], job.ref, score)
+  job.stage = stage
+  changed[job] = true
+end
+
+local function lineOf(key) return #key .. ':' .. key end
+
+local function setTurn(job, turn)
+  if job.turn == turn then return end
+  if not slotChanges[job.key] then touched[#touched + 1] = job.key end
+  slotChanges[job.key] = (slotChanges[job.key] or 0) - (job.turn == 'slot' and 1 or 0)
+  if turn == 'line' or job.turn == 'line' then
+    write(LINES, lineOf(job.key) .. job.ref .. job.limit, turn == 'line' and '0')
+  end
+  job.turn = turn
+end
+
+-- Puts an unfinished job where it has to wait next. Without a place, a job that is ready goes last.
+local function schedule(job, due, place)
+  job.due = due
+  local needsSlot = job.key and job.turn ~= 'slot'
+  if needsSlot then setTurn(job, (due <= now or job.limit == 1) and 'line' or nil) end
+  if due > now then
+    earliest = math.min(earliest or due, due)
+    return move(job, 'delayed', due)
+  end
+  if needsSlot then return move(job, 'blocked', '0') end
+  local isSuspect = (job.crashes or 0) >= ${SUSPECT_CRASHES}
+  if isSuspect then wakes = true
+  elseif hadNoneReady == nil then hadNoneReady = redis.call('exists', STAGE.ready) == 0 end
+  move(job, isSuspect and 'suspect' or 'ready', (place or nextPosition()) - (job.priority or 0) * ${PRIORITY_WEIGHT})
+end
+
+local function freeDedupeKey(job)
+  if job.dedupe then write(DEDUPE, job.dedupe, false) end
+  job.dedupe = nil
+end
+
+local function finish(job, stage)
+  job.due = now
+  move(job, stage, now)
+  job.claim = nil
+  freeDedupeKey(job)
+  setTurn(job, nil)
+end
+
+-- Gives the free slots of the touched keys to the next jobs in line, and writes all changes.
+local function assignSlots()
+  flush()
+  if #touched == 0 then return end
+  local ids = {}
+  for i, stored in ipairs(readFields(SLOTS, touched)) do
+    local key = touched[i]
+    local line, used = lineOf(key), math.max(0, (tonumber(stored) or 0) + slotChanges[key])
+    local from, count = '[' .. line, 1
+    while count > 0 do
+      local members = redis.call('zrangebylex', LINES, from, '(' .. line .. 'g', 'limit', '0', count)
+      count = 0
+      for _, member in ipairs(members) do
+        count = tonumber(string.sub(member, #line + ${SEQ_DIGITS + 25})) - used - 1
+        if count < 0 then break end
+        used, from = used + 1, '(' .. member
+        ids[#ids + 1] = string.sub(member, #line + ${SEQ_DIGITS + 1}, #line + ${SEQ_DIGITS + 24})
+        write(LINES, member, false)
+      end
+    end
+    if used ~= (tonumber(stored) or 0) then write(SLOTS, key, used > 0 and used) end
+  end
+  touched, slotChanges = {}, {}
+  for _, job in ipairs(load(ids)) do
+    if job then
+      job.turn = 'slot'
+      schedule(job, job.due)
+    end
+  end
+  flush()
+end
+
+-- Ends a script that changes jobs. Workers that are busy come back by themselves, so most changes publish nothing.
+local function commit()
+  assignSlots()
+  if wakes or (hadNoneReady and redis.call('exists', STAGE.ready) == 1) or (earliest and earliest == firstScore('delayed')) then
+    -- If this user may not publish, workers poll.
+    redis.pcall('publish', ARGV[1], ARGV[2])
+  end
+end
+`;
+
+export const LIBRARY: string = STORAGE + TRANSITIONS;

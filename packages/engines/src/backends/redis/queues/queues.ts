@@ -1,0 +1,205 @@
+/** Job queues in Redis. Each call is one script. `layout.ts` has the stored format. */
+import type {
+  FinishedJobState,
+  NewQueueJob,
+  QueueClaim,
+  QueueClaimRequest,
+  QueueCounts,
+  QueueExchange,
+  QueueExtension,
+  QueueJobState,
+  QueueRetention,
+  QueueSettlement,
+  QueueStore,
+  StoredQueueJob,
+} from '../../../ports/queue-store.ts';
+import { Notifier } from '../../../runtime/async/notifier.ts';
+import type { EngineEnv } from '../../../runtime/async/time.ts';
+import { CLAIM_MAX, invalidCursor } from '../../support/queue-limits.ts';
+import { isFinished, type JobStage, publicState, WAITING_STAGES } from '../../support/queue-stages.ts';
+import type { ReleaseSubscription } from '../../support/release-subscription.ts';
+import type { Run, Script } from '../client.ts';
+import { type RedisSubscriber, turnsOn } from '../subscriber.ts';
+import { QueueDirectory } from './directory.ts';
+import { type JobRecord, queueKeys, SEQ_DIGITS } from './layout.ts';
+import * as scripts from './scripts.ts';
+
+const CURSOR = /^([a-z]+) (-?\d{1,17}(?:\.\d+)?(?:e\+?\d{1,2})?) ([\da-f]{36})$/;
+
+interface Found {
+  readonly now: number;
+  readonly found?: readonly { readonly job: JobRecord; readonly data: string; readonly result?: string }[];
+  readonly next?: string;
+}
+
+const storedOf = ({ now, found = [] }: Found): StoredQueueJob[] =>
+  found.map(({ job, data, result }) => {
+    const state = publicState(job.stage, job.due <= now);
+    return {
+      id: job.ref.slice(SEQ_DIGITS),
+      data,
+      options: job.options,
+      key: job.key,
+      attempt: job.attempt ?? 0,
+      crashes: job.crashes ?? 0,
+      state,
+      priority: job.priority ?? 0,
+      addedAtMs: job.added,
+      runAtMs: state === 'delayed' ? job.due : undefined,
+      startedAtMs: job.started,
+      finishedAtMs: isFinished(state) ? job.due : undefined,
+      progress: job.progress,
+      result,
+      error: job.error === undefined ? undefined : JSON.parse(job.error),
+    };
+  });
+
+const inputOfJob = (job: NewQueueJob): object => ({
+  id: job.id,
+  data: job.data,
+  options: job.options,
+  priority: job.priority || undefined,
+  delay: Math.ceil(job.delayMs) || undefined,
+  runAt: job.runAtMs,
+  key: job.key,
+  limit: job.key === undefined ? undefined : job.keyConcurrentMax,
+  dedupe: job.dedupeKey,
+  replaces: job.replaces || undefined,
+});
+
+function inputOfSettlement(settlement: QueueSettlement): object {
+  if (settlement.kind === 'complete') return settlement;
+  return {
+    ...settlement,
+    delayMs: 'delayMs' in settlement ? Math.ceil(settlement.delayMs) : undefined,
+    error: 'error' in settlement ? JSON.stringify(settlement.error) : undefined,
+  };
+}
+
+export class RedisQueues implements QueueStore {
+  readonly #run: Run;
+  readonly #prefix: string;
+  readonly #channel: string;
+  readonly #directory: QueueDirectory;
+  readonly #subscriber: RedisSubscriber | undefined;
+  #subscription: ReleaseSubscription | undefined;
+  /** Without a subscriber, this wakes at least the workers of this coordinator. */
+  readonly #local = new Notifier();
+
+  constructor(env: EngineEnv, run: Run, prefix: string, subscriber: RedisSubscriber | undefined) {
+    this.#run = run;
+    this.#prefix = prefix;
+    this.#channel = `{${prefix}}:queues`;
+    this.#directory = new QueueDirectory(env, run, prefix);
+    this.#subscriber = subscriber;
+  }
+
+  async #call<T>(script: Script, queue: string, input: object): Promise<T> {
+    const args = [this.#channel, queue, JSON.stringify(input)];
+    return JSON.parse(String(await this.#run(script, queueKeys(this.#prefix, queue), args)));
+  }
+
+  /** Calls a script that can make jobs claimable. */
+  async #change<T>(script: Script, queue: string, input: object): Promise<T> {
+    const reply = await this.#call<T>(script, queue, input);
+    this.#local.notify(queue);
+    return reply;
+  }
+
+  async add(queue: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
+    type Reply = { readonly isNew: boolean; readonly twins?: Readonly<Record<string, string>> };
+    const { isNew, twins } = await this.#change<Reply>(scripts.ADD, queue, jobs.map(inputOfJob));
+    await this.#directory.register(queue, isNew);
+    return jobs.map(({ id }) => twins?.[id] ?? id);
+  }
+
+  async exchange(
+    queue: string,
+    settlements: readonly QueueSettlement[],
+    claim?: QueueClaimRequest,
+  ): Promise<QueueExchange> {
+    const reply = await this.#call<Partial<QueueExchange>>(scripts.EXCHANGE, queue, {
+      settlements: settlements.map(inputOfSettlement),
+      claim: claim && { ...claim, limit: Math.min(claim.limit, CLAIM_MAX), ttlMs: Math.ceil(claim.ttlMs) },
+    });
+    // This worker will not take the jobs that it has returned or unblocked.
+    if (claim === undefined && settlements.length > 0) this.#local.notify(queue);
+    return { jobs: reply.jobs ?? [], rejected: reply.rejected ?? [], dueInMs: reply.dueInMs };
+  }
+
+  async extend(queue: string, claims: readonly QueueClaim[], ttlMs: number): Promise<QueueExtension> {
+    const reply = await this.#call<Partial<QueueExtension>>(scripts.EXTEND, queue, { claims, ttlMs: Math.ceil(ttlMs) });
+    return { lost: reply.lost ?? [], cancelled: reply.cancelled ?? [] };
+  }
+
+  async maintain(queue: string, { keepMs, keepDeadMs }: QueueRetention): Promise<boolean> {
+    type Reply = Readonly<Record<'hasMore' | 'exists', boolean>>;
+    const { hasMore, exists } = await this.#call<Reply>(scripts.MAINTAIN, queue, { keepMs, keepDeadMs });
+    if (exists) await this.#directory.register(queue, false);
+    return hasMore;
+  }
+
+  cancel(queue: string, ids: readonly string[]): Promise<number> {
+    return this.#change(scripts.CANCEL, queue, [...new Set(ids)]);
+  }
+
+  redrive(queue: string, which: readonly string[] | number): Promise<number> {
+    const input = typeof which === 'number' ? { limit: which } : { ids: [...new Set(which)] };
+    return this.#change(scripts.REDRIVE, queue, input);
+  }
+
+  purge(queue: string, state: FinishedJobState, limit: number): Promise<number> {
+    return this.#call(scripts.PURGE, queue, { state, limit });
+  }
+
+  async setPaused(queue: string, isPaused: boolean): Promise<void> {
+    await this.#change(scripts.SET_PAUSED, queue, { isPaused });
+    if (isPaused) await this.#directory.register(queue, true);
+  }
+
+  async get(queue: string, ids: readonly string[]): Promise<readonly StoredQueueJob[]> {
+    return storedOf(await this.#call<Found>(scripts.GET, queue, ids));
+  }
+
+  async list(queue: string, state: QueueJobState, limit: number, cursor?: string): ReturnType<QueueStore['list']> {
+    const stages = state === 'waiting' ? WAITING_STAGES : [state];
+    const [, stage, score, ref] = CURSOR.exec(cursor ?? '') ?? [];
+    const first = cursor === undefined ? 0 : stages.indexOf(stage as JobStage);
+    if (first < 0) throw invalidCursor(cursor);
+    const reply = await this.#call<Found>(scripts.LIST, queue, {
+      stages: stages.slice(first),
+      isDue: state === 'waiting',
+      isLatestFirst: isFinished(state),
+      limit,
+      after: cursor && { score, ref },
+    });
+    return { jobs: storedOf(reply), next: reply.next };
+  }
+
+  async counts(queue: string, limit: number): Promise<QueueCounts> {
+    const counts = await this.#call<QueueCounts>(scripts.COUNTS, queue, {});
+    const count = (state: QueueJobState): number => Math.min(limit, counts[state]);
+    return {
+      waiting: count('waiting'),
+      delayed: count('delayed'),
+      running: count('running'),
+      completed: count('completed'),
+      dead: count('dead'),
+      cancelled: count('cancelled'),
+      isPaused: counts.isPaused,
+    };
+  }
+
+  names(): Promise<readonly string[]> {
+    return this.#directory.names();
+  }
+
+  async *wakeups(queue: string, signal: AbortSignal): AsyncGenerator<void, void> {
+    if (this.#subscriber === undefined) return yield* this.#local.listen(queue, signal);
+    this.#subscription ??= turnsOn(this.#subscriber, this.#channel);
+    await this.#subscription.start();
+    // Jobs may have been added before the subscription.
+    yield;
+    yield* this.#subscription.of(queue, signal);
+  }
+}

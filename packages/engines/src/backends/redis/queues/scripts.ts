@@ -1,0 +1,263 @@
+/** One script for each operation on a queue. Each returns a number or JSON text, and handles a bounded number of jobs. */
+import { CLAIM_MAX_BYTES, MAINTAIN_MAX } from '../../support/queue-limits.ts';
+import { type Script, scriptOf } from '../client.ts';
+import { FORMAT, SEQ_DIGITS } from './layout.ts';
+import { LIBRARY } from './library.ts';
+
+const queueScript = (body: string): Script => scriptOf(LIBRARY + body);
+
+/** Input: the jobs. Returns whether the queue is new, and the twins of the duplicates by their id. */
+export const ADD: Script = queueScript(`
+local existing, twins = readFields(JOBS, map(input, function(new) return new.id end)), {}
+for i, new in ipairs(input) do
+  local due = math.max(now + (new.delay or 0), new.runAt or 0)
+  local twinId = not existing[i] and new.dedupe and redis.call('hget', DEDUPE, new.dedupe)
+  local twin = twinId and load({twinId})[1]
+  if twin then
+    twins[new.id] = twinId
+    if new.replaces then
+      write(DATA, twinId, new.data)
+      twin.size = #new.data
+      schedule(twin, due)
+    end
+  elseif not existing[i] then
+    local seq = nextPosition()
+    local job = {ref = string.format('%0${SEQ_DIGITS}x', seq) .. new.id, added = now, size = #new.data,
+      priority = new.priority, options = new.options, key = new.key, limit = new.limit, dedupe = new.dedupe}
+    loaded[new.id] = job
+    write(DATA, new.id, new.data)
+    if new.dedupe then write(DEDUPE, new.dedupe, new.id) end
+    schedule(job, due, seq)
+  end
+end
+if not format then write(META, 'format', ${FORMAT}) end
+commit()
+return cjson.encode({isNew = not format, twins = next(twins) and twins})`);
+
+const CLAIMS = `
+local function idOfClaim(claim) return claim.id end
+
+-- Returns whether the job is running under this claim, and if so stores its progress.
+local function fence(job, claim)
+  if not job or job.stage ~= 'running' or job.claim ~= claim.claimId then return false end
+  job.progress = claim.progress or job.progress
+  return true
+end
+
+local function renew(job, ttl)
+  job.due = now + ttl
+  write(STAGE.running, job.ref, job.due)
+  changed[job] = true
+end
+`;
+
+/** Input: `settlements`, and optionally a `claim`. Returns `jobs`, `rejected` and `dueInMs`. */
+export const EXCHANGE: Script = queueScript(`${CLAIMS}
+local function settle(job, outcome)
+  local kind = outcome.kind
+  if kind == 'release' then job.attempt = job.attempt - 1 end
+  job.error = outcome.error or job.error
+  if outcome.result then write(RESULTS, outcome.id, outcome.result) end
+  if kind == 'complete' then return finish(job, 'completed') end
+  if job.cancelling then return finish(job, 'cancelled') end
+  if kind == 'fail' then return finish(job, 'dead') end
+  if kind == 'retry' and job.key and job.limit > 1 then setTurn(job, nil) end
+  schedule(job, now + outcome.delayMs, kind == 'release' and outcome.delayMs == 0 and seqOf(job))
+end
+
+local function reclaim(claim)
+  local members = redis.call('zrangebylex', CLAIMS, '[' .. claim.claimId, '(' .. claim.claimId .. 'g')
+  local jobs = loadMembers('running', map(members, function(member) return string.sub(member, #claim.claimId + 1) end))
+  for _, job in ipairs(jobs) do renew(job, claim.ttlMs) end
+  return jobs
+end
+
+local function claimNext(claim)
+  local found = claim.acceptsSuspect and firstUpTo('suspect', '+inf', 1) or {}
+  for _, job in ipairs(firstUpTo('ready', '+inf', claim.limit - #found)) do found[#found + 1] = job end
+  local jobs, size = {}, 0
+  for i, job in ipairs(found) do
+    size = size + job.size
+    if i > 1 and size > ${CLAIM_MAX_BYTES} then break end
+    freeDedupeKey(job)
+    job.attempt, job.claim, job.started, job.due = (job.attempt or 0) + 1, claim.claimId, now, now + claim.ttlMs
+    move(job, 'running', job.due)
+    write(CLAIMS, job.claim .. job.ref, '0')
+    jobs[i] = job
+  end
+  return jobs
+end
+
+allowWhenFull()
+local rejected, claimed, claim = {}, {}, input.claim
+for i, job in ipairs(load(map(input.settlements, idOfClaim))) do
+  local settlement = input.settlements[i]
+  if fence(job, settlement) then settle(job, settlement) else rejected[#rejected + 1] = settlement.id end
+end
+if claim then
+  assignSlots()
+  local jobs = claim.isRepeat and reclaim(claim) or {}
+  if #jobs == 0 and not paused then jobs = claimNext(claim) end
+  local ids = map(jobs, function(job) return idOf(job.ref) end)
+  for i, data in ipairs(readFields(DATA, ids)) do
+    local job = jobs[i]
+    if data then
+      claimed[#claimed + 1] = {id = ids[i], data = data, options = job.options, key = job.key, attempt = job.attempt, crashes = job.crashes or 0}
+    else
+      job.error = '"Redis has evicted the payload of this job"'
+      finish(job, 'dead')
+    end
+  end
+end
+commit()
+local due = math.min(firstScore('delayed') or math.huge, firstScore('running') or math.huge)
+return cjson.encode({jobs = claimed[1] and claimed, rejected = rejected[1] and rejected, dueInMs = due < math.huge and math.max(0, due - now) or nil})`);
+
+/** Input: `claims` and `ttlMs`. Returns `lost` and `cancelled`. */
+export const EXTEND: Script = queueScript(`${CLAIMS}
+allowWhenFull()
+local lost, cancelled = {}, {}
+for i, job in ipairs(load(map(input.claims, idOfClaim))) do
+  local claim = input.claims[i]
+  if fence(job, claim) then
+    renew(job, input.ttlMs)
+    if job.cancelling then cancelled[#cancelled + 1] = claim.id end
+  else lost[#lost + 1] = claim.id end
+end
+flush()
+return cjson.encode({lost = lost[1] and lost, cancelled = cancelled[1] and cancelled})`);
+
+const DELETION = `
+local function deleteOldest(stage, upTo, limit)
+  local refs = redis.call('zrangebyscore', STAGE[stage], '-inf', upTo, 'limit', 0, limit)
+  local ids = map(refs, idOf)
+  callInParts('zrem', STAGE[stage], refs)
+  for _, key in ipairs({JOBS, DATA, RESULTS}) do callInParts('hdel', key, ids) end
+  return #ids
+end
+
+local function deleteIfUnused()
+  if not paused and redis.call('exists', JOBS) == 0 then redis.call('unlink', unpack(KEYS)) end
+end
+`;
+
+/** Input: the retention. Returns whether old jobs remain, and whether the queue exists. */
+export const MAINTAIN: Script = queueScript(`${DELETION}
+allowWhenFull()
+for _, job in ipairs(firstUpTo('running', now, ${MAINTAIN_MAX})) do
+  job.crashes = (job.crashes or 0) + 1
+  if job.cancelling then finish(job, 'cancelled') else schedule(job, now, seqOf(job)) end
+end
+for _, job in ipairs(firstUpTo('delayed', now, ${MAINTAIN_MAX})) do schedule(job, job.due) end
+commit()
+local most = math.max(
+  deleteOldest('completed', now - input.keepMs, ${MAINTAIN_MAX}),
+  deleteOldest('cancelled', now - input.keepMs, ${MAINTAIN_MAX}),
+  deleteOldest('dead', now - input.keepDeadMs, ${MAINTAIN_MAX}))
+deleteIfUnused()
+return cjson.encode({hasMore = most == ${MAINTAIN_MAX}, exists = redis.call('exists', META) == 1})`);
+
+/** Input: `state` and `limit`. */
+export const PURGE: Script = queueScript(`${DELETION}
+local count = deleteOldest(input.state, '+inf', input.limit)
+deleteIfUnused()
+return count`);
+
+/** Input: whether to pause. */
+export const SET_PAUSED: Script = queueScript(`${DELETION}
+allowWhenFull()
+paused, wakes = input.isPaused, not input.isPaused
+write(META, 'format', ${FORMAT})
+write(META, 'paused', paused and '1')
+commit()
+deleteIfUnused()
+return 0`);
+
+/** Input: the ids. */
+export const CANCEL: Script = queueScript(`
+allowWhenFull()
+local count = 0
+for _, job in ipairs(load(input)) do
+  if job and job.stage ~= 'completed' and job.stage ~= 'dead' and job.stage ~= 'cancelled' then
+    count = count + 1
+    if job.stage == 'running' then job.cancelling, changed[job] = true, true else finish(job, 'cancelled') end
+  end
+end
+commit()
+return count`);
+
+/** Input: `ids` or a `limit`. */
+export const REDRIVE: Script = queueScript(`
+local jobs = {}
+for _, job in ipairs(input.ids and load(input.ids) or firstUpTo('dead', '+inf', input.limit)) do
+  if job and job.stage == 'dead' then jobs[#jobs + 1] = job end
+end
+table.sort(jobs, function(a, b) return seqOf(a) < seqOf(b) end)
+for _, job in ipairs(jobs) do
+  job.attempt, job.crashes = nil, nil
+  schedule(job, now)
+end
+commit()
+return #jobs`);
+
+const DESCRIBE = `
+local function describe(job)
+  local id = idOf(job.ref)
+  return {job = job, data = redis.call('hget', DATA, id) or 'null', result = redis.call('hget', RESULTS, id) or nil}
+end
+`;
+
+/** Input: the ids. Returns `now` and `found`. */
+export const GET: Script = queueScript(`${DESCRIBE}
+local found = {}
+for _, job in ipairs(load(input)) do found[#found + 1] = job and describe(job) or nil end
+return cjson.encode({now = now, found = found[1] and found})`);
+
+/**
+ * Input: the `stages` to read in turn, `isDue` to select a part of `delayed`, `isLatestFirst`, `limit`, and the position
+ * `after` which to start. Returns `now`, `found` and the position `next`. Large payloads make the page shorter.
+ */
+export const LIST: Script = queueScript(`${DESCRIBE}
+-- The number of members up to a position, which need not exist any more.
+local function rankOf(key, after, includes)
+  local low, high = redis.call('zcount', key, '-inf', '(' .. after.score), redis.call('zcount', key, '-inf', after.score)
+  while low < high do
+    local middle = math.floor((low + high) / 2)
+    local member = redis.call('zrange', key, middle, middle)[1]
+    if seqOf({ref = member}) < seqOf(after) + (includes and 1 or 0) then low = middle + 1 else high = middle end
+  end
+  return low
+end
+
+local found, size, last, after = {}, 0, nil, input.after
+for _, stage in ipairs(input.stages) do
+  local key = STAGE[stage]
+  local from, to = 0, redis.call('zcard', key)
+  if stage == 'delayed' then
+    local due = redis.call('zcount', key, '-inf', now)
+    if input.isDue then to = due else from = due end
+  end
+  if after and input.isLatestFirst then from = to - rankOf(key, after, false)
+  elseif after then from = math.max(from, rankOf(key, after, true)) end
+  after, to = nil, math.min(to, from + input.limit + 1 - #found)
+  local page = from < to and redis.call(input.isLatestFirst and 'zrevrange' or 'zrange', key, from, to - 1, 'withscores') or {}
+  for i = 1, #page, 2 do
+    if #found == input.limit or size > ${CLAIM_MAX_BYTES} then return cjson.encode({now = now, found = found, next = last}) end
+    local job = load({idOf(page[i])})[1]
+    if job then
+      local entry = describe(job)
+      found[#found + 1], size = entry, size + #entry.data + #(entry.result or '')
+      last = stage .. ' ' .. page[i + 1] .. ' ' .. page[i]
+    end
+  end
+end
+return cjson.encode({now = now, found = found[1] and found})`);
+
+/** Takes logarithmic time. */
+export const COUNTS: Script = queueScript(`
+local function count(stage) return redis.call('zcard', STAGE[stage]) end
+local due = redis.call('zcount', STAGE.delayed, '-inf', now)
+return cjson.encode({
+  waiting = count('ready') + count('suspect') + count('blocked') + due, delayed = count('delayed') - due,
+  running = count('running'), completed = count('completed'), dead = count('dead'), cancelled = count('cancelled'),
+  isPaused = paused ~= false})`);

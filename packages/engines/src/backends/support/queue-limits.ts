@@ -1,0 +1,12 @@
+/** The bounds that all queue stores put on one request. */
+import { type EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+
+/** The most jobs in one claim. */
+export const CLAIM_MAX = 1000;
+/** The payloads of one claim stop at this size. */
+export const CLAIM_MAX_BYTES: number = 16 * 2 ** 20;
+/** The most jobs that `maintain` handles for each of its tasks. */
+export const MAINTAIN_MAX = 1000;
+
+export const invalidCursor = (cursor: string | undefined): EngineError =>
+  invalid(`cursor must be the next of an earlier page, not ${shown(cursor)}`);
