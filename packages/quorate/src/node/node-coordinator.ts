@@ -1,6 +1,6 @@
 import type { Client } from '@quorate/cluster/client';
 import type { Coordinator } from '@quorate/engines';
-import { type KeyspaceOptions, quorate } from '@quorate/engines/quorate';
+import { type QuorateOptions, quorate } from '@quorate/engines/quorate';
 
 interface ClientOptions {
   /** Aborts this call's wait for a quorum. */
@@ -12,7 +12,7 @@ interface ClientOptions {
 }
 
 /** Options of `node.shared()`: those of `node.client()` and of the Quorate backend. */
-export interface NodeSharedOptions extends ClientOptions, KeyspaceOptions {}
+export interface NodeSharedOptions extends ClientOptions, QuorateOptions {}
 
 interface Opened {
   readonly client: Client;

@@ -25,6 +25,15 @@ interface StoredKey {
 interface Found {
   readonly revision: number;
   readonly kvs: readonly StoredKey[];
+  readonly count?: number;
+}
+
+/** The reply to one operation of a transaction. */
+export interface Reply {
+  readonly kind: string;
+  readonly kvs?: readonly StoredKey[];
+  readonly succeeded?: boolean;
+  readonly responses?: readonly Reply[];
 }
 
 interface RangeOptions {
@@ -34,14 +43,20 @@ interface RangeOptions {
   readonly maxCreateRevision?: number;
 }
 
-interface Compare {
+export interface Compare {
   readonly key: Uint8Array;
   readonly target: 'create' | 'mod';
   readonly result: 'equal' | 'greater';
   readonly operand: number;
 }
 
-type Operation =
+export type Operation =
+  | {
+      readonly kind: 'txn';
+      readonly compare: readonly Compare[];
+      readonly success: readonly Operation[];
+      readonly failure: readonly Operation[];
+    }
   | {
       readonly kind: 'put';
       readonly key: Uint8Array;
@@ -68,7 +83,12 @@ export interface QuorateClient {
   }>;
   range(
     keys: Uint8Array | { readonly from: Uint8Array; readonly to: Uint8Array },
-    options: RangeOptions & { readonly sortBy?: 'create' },
+    options: RangeOptions & {
+      readonly sortBy?: 'create';
+      readonly order?: 'descend';
+      readonly countOnly?: boolean;
+      readonly revision?: number;
+    },
   ): Promise<Found>;
   lease(ttlSeconds: number, options: { readonly id: number }): Promise<{ abandon(reason: string): void }>;
   watch(
@@ -166,7 +186,8 @@ export class ClientKeyspace implements Keyspace {
   }
 }
 
-async function asked<T>(call: () => Promise<T>): Promise<T> {
+/** Makes a call of the client, and translates its error. */
+export async function asked<T>(call: () => Promise<T>): Promise<T> {
   try {
     return await call();
   } catch (error) {
@@ -200,9 +221,11 @@ function translated(error: unknown): EngineError {
   return new EngineError(isTransient ? 'unavailable' : 'refused', `Quorate: ${message}`, details);
 }
 
-const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);
+const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
+
+export const bytes = (value: string): Uint8Array => Buffer.from(value);
 const rangeEnd = (within: string | undefined): Uint8Array => (within === undefined ? new Uint8Array(0) : endOf(within));
-const text = (value: Uint8Array): string => new TextDecoder('utf-8', { ignoreBOM: true }).decode(value);
+export const text = (value: Uint8Array): string => decoder.decode(value);
 
 function compared({ key, target, result, revision }: Condition): Compare {
   return { key: bytes(key), target, result, operand: Number(revision) };

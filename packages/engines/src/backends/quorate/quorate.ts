@@ -1,22 +1,37 @@
 import { Coordinator } from '../../coordinator.ts';
+import type { QueueStore } from '../../ports/queue-store.ts';
 import { BACKEND_OPTIONS } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
-import { checkKnown, type Names, warnIfInherited } from '../../runtime/validation/arguments.ts';
+import { checkFrom, checkKnown, type Names, warnIfInherited } from '../../runtime/validation/arguments.ts';
 import { Warnings } from '../../runtime/warnings.ts';
 import { KeyspaceEngine, type KeyspaceOptions } from '../keyspace/keyspace-engine.ts';
 import { ClientKeyspace, type QuorateClient } from './client.ts';
+import { QuorateQueues } from './queues/queues.ts';
 
-const OPTIONS: Names<KeyspaceOptions> = { prefix: true, ...BACKEND_OPTIONS };
+const OPTIONS: Names<QuorateOptions> = { prefix: true, queueBacklogMax: true, ...BACKEND_OPTIONS };
+
+/** Options of {@link quorate}. */
+export interface QuorateOptions extends KeyspaceOptions {
+  /**
+   * The most unfinished jobs and dead letters in one queue, because the cluster keeps all data in memory. Beyond it,
+   * `add()` rejects with the reason `overloaded`. Workers keep at most as many completed jobs. Default 100,000.
+   */
+  readonly queueBacklogMax?: number;
+}
 
 /** Lease durations are whole seconds. */
 const TTL_MIN_MS = 1000;
 
 /** The backend behind {@link quorate}. */
 export class QuorateBackend extends KeyspaceEngine {
-  constructor(client: QuorateClient, options: KeyspaceOptions = {}) {
+  readonly queues: QueueStore;
+
+  constructor(client: QuorateClient, options: QuorateOptions = {}) {
     checkKnown('quorate', options, OPTIONS);
     warnIfInherited(new Warnings(options), options, 'prefix');
-    super('quorate', new ClientKeyspace(client), { ...options, env: options.env ?? processEnv() }, TTL_MIN_MS);
+    const { prefix = 'quorate', queueBacklogMax = 100_000, env = processEnv() } = options;
+    super('quorate', new ClientKeyspace(client), { prefix, env }, TTL_MIN_MS);
+    this.queues = new QuorateQueues(env, client, prefix, checkFrom('queueBacklogMax', queueBacklogMax, 1));
   }
 }
 
@@ -27,6 +42,6 @@ export class QuorateBackend extends KeyspaceEngine {
  * @example
  * const shared = quorate(await connect());
  */
-export function quorate(client: QuorateClient, options: KeyspaceOptions = {}): Coordinator {
+export function quorate(client: QuorateClient, options: QuorateOptions = {}): Coordinator {
   return new Coordinator(new QuorateBackend(client, options), options.env ?? processEnv(), undefined, options);
 }

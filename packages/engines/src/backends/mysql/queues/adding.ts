@@ -1,0 +1,66 @@
+/** Adds jobs with one `insert`, which locks no key. A duplicate locks its twin, so that it cannot start before a commit. */
+import type { NewQueueJob } from '../../../ports/queue-store.ts';
+import { ZERO_IF_WITHIN } from '../driver/in-transaction.ts';
+import { ALL, bytes, INSERT, microseconds, NOW } from '../expressions.ts';
+import type { JobTable } from './job-table.ts';
+import { IN_LINE, scheduled } from './transitions.ts';
+
+const COLUMNS = `id, queue, priority, job_key, key_limit, dedupe_key, dedupe_open, replaces, size, data, options,
+attempt, added_at, due_at, stage, place, turn, hint`;
+
+const ON_DUPLICATE = Object.entries({
+  data: 'values(data)',
+  size: 'values(size)',
+  ...scheduled('values(due_at)'),
+})
+  .map(([column, value]) => `${column} = if(values(replaces) and id <> values(id), ${value}, ${column})`)
+  // A transaction sees the rows that it has changed, even if they are newer than its snapshot.
+  .concat('duplicates = duplicates + 1')
+  .join(',\n');
+
+export const optionalBytes = (text: string | undefined): Buffer | null => (text === undefined ? null : bytes(text));
+
+/** The values from `due_at` to `turn`. A value can refer to the columns before it. */
+function placement({ delayMs, runAtMs = 0, key, keyConcurrentMax }: NewQueueJob): string {
+  const [stage, place, turn] = key === undefined ? [`'ready'`, '-priority', 'null'] : [`'blocked'`, '0', `${IN_LINE}`];
+  if (delayMs === 0 && runAtMs === 0) return `added_at, ${stage}, ${place}, ${turn}`;
+  const ifDue = (value: string, otherwise: string): string => `if(due_at > added_at, ${otherwise}, ${value})`;
+  return `greatest(added_at + ${microseconds(delayMs)}, ${Math.ceil(runAtMs)} * 1000), ${ifDue(stage, `'delayed'`)},
+${ifDue(place, '0')}, ${keyConcurrentMax === 1 ? turn : ifDue(turn, 'null')}`;
+}
+
+/** Returns the statement and its parameters. If `isWithin`, the server rejects it outside a transaction. */
+export function insertion(table: JobTable, jobs: readonly NewQueueJob[], isWithin: boolean): [string, unknown[]] {
+  const hinted = new Set<string>();
+  const rows = jobs.map((job, index) => {
+    const needsHint = job.key !== undefined && !hinted.has(job.key);
+    // One hint for each key is enough, but a duplicate is not inserted.
+    if (needsHint && job.dedupeKey === undefined) hinted.add(job.key!);
+    return `(?, ${isWithin && index === 0 ? ZERO_IF_WITHIN : 0}, ${NOW}, ${placement(job)}, ${needsHint ? 'added_at' : 'null'})`;
+  });
+  const values = jobs.map((job) => {
+    const data = bytes(job.data);
+    const key = [optionalBytes(job.key), job.keyConcurrentMax];
+    const dedupe = [optionalBytes(job.dedupeKey), job.dedupeKey === undefined ? null : 1, Number(job.replaces)];
+    return [bytes(job.id), table.queue, job.priority, ...key, ...dedupe, data.length, data, optionalBytes(job.options)];
+  });
+  const onDuplicate = jobs.some(({ dedupeKey }) => dedupeKey !== undefined) ? ON_DUPLICATE : 'id = id';
+  const sql = `${INSERT} into ${table.tables.queueJob} (${COLUMNS}) values ${rows} on duplicate key update ${onDuplicate}`;
+  return [sql, values];
+}
+
+/** Returns for each job that was just added its id, or that of its twin. The twin may have started meanwhile. */
+export async function idsAfterInsertion(table: JobTable, jobs: readonly NewQueueJob[]): Promise<string[]> {
+  const { query, queue, tables } = table;
+  const candidates = jobs.filter(({ dedupeKey }) => dedupeKey !== undefined);
+  if (candidates.length === 0) return jobs.map(({ id }) => id);
+  const twin = (open: string): string => `(select id from ${tables.queueJob} force index (by_dedupe)
+where queue = ? and dedupe_key = dedupe and dedupe_open ${open} order by seq desc limit 1)`;
+  const { rows } = await query(
+    `select own, coalesce((select id from ${tables.queueJob} where id = own), ${twin('= 1')}, ${twin('is null')}, own) as kept
+from json_table(convert(? using utf8mb4), '$[*]' columns (own varbinary(24) path '$[0]', dedupe varbinary(600) path '$[1]')) given ${ALL}`,
+    [queue, queue, bytes(JSON.stringify(candidates.map(({ id, dedupeKey }) => [id, dedupeKey])))],
+  );
+  const kept = new Map(rows.map(({ own, kept }) => [String(own), String(kept)]));
+  return jobs.map(({ id }) => kept.get(id) ?? id);
+}

@@ -1,0 +1,96 @@
+/**
+ * Changes jobs with single statements. The store opens no transaction, because a worker that is paused inside one would
+ * keep its locks for hours.
+ *
+ * Jobs are found by a read that takes no locks. A statement then reaches each of them by a unique key, and checks again
+ * that it qualifies. A locking search would lock gaps, which block and deadlock the application's transactions.
+ */
+import type { JobStage } from '../../support/queue-stages.ts';
+import type { Query } from '../client.ts';
+import { bytes, withoutSafeUpdates } from '../expressions.ts';
+import type { Tables } from '../schema.ts';
+import type { Assignments } from './transitions.ts';
+
+/** The table `given`, with a row for each job. Its column `wanted` identifies the job. */
+export interface Given {
+  readonly by: 'seq' | 'id';
+  /** The definitions of the other columns, with their paths in a row. */
+  readonly columns?: string;
+  readonly rows: readonly (readonly unknown[])[];
+}
+
+export const bySeq = (seqs: readonly number[]): Given => ({ by: 'seq', rows: seqs.map((seq) => [seq]) });
+
+/** Ids that are too long would be truncated. */
+export const byId = (ids: readonly string[]): Given => ({
+  by: 'id',
+  rows: [...new Set(ids)].filter((id) => /^[\da-f]{24}$/.test(id)).map((id) => [id]),
+});
+
+export interface Selection {
+  readonly given: Given;
+  readonly where: string;
+  /** Whether to leave out jobs that another transaction has locked, instead of waiting for it. */
+  readonly skipsLocked?: boolean;
+  /** Takes only the first jobs that qualify. */
+  readonly limit?: number;
+}
+
+export class JobTable {
+  readonly query: Query;
+  readonly tables: Tables;
+  /** The name of the queue, as a parameter. */
+  readonly queue: Buffer;
+
+  constructor(query: Query, tables: Tables, queue: string) {
+    this.query = query;
+    this.tables = tables;
+    this.queue = bytes(queue);
+  }
+
+  /** What follows `from` to read one stage in index order. Its parameter is the queue. */
+  inStage(stage: JobStage): string {
+    const place = stage === 'ready' ? '' : ' and place = 0';
+    return `${this.tables.queueJob} force index (by_stage) where queue = ? and stage = '${stage}'${place}`;
+  }
+
+  /** What follows `from` to read the given jobs in order. `parameters` returns its parameters. */
+  joined({ by, columns }: Given): string {
+    const wanted = `wanted ${by === 'seq' ? 'bigint' : 'varbinary(24)'} path '$[0]'`;
+    return `json_table(convert(? using utf8mb4), '$[*]' columns (${wanted}${columns ? `, ${columns}` : ''})) given
+straight_join ${this.tables.queueJob} force index (${by === 'seq' ? 'primary' : 'by_id'}) on ${by} = wanted where queue = ?`;
+  }
+
+  parameters({ rows }: Given): unknown[] {
+    return [bytes(JSON.stringify(rows)), this.queue];
+  }
+
+  /**
+   * Locks the selected jobs and joins their rows. The derived table `picked` has their new values, because the order
+   * of the assignments in a multi-table update is undefined.
+   */
+  picked({ given, where, skipsLocked, limit = given.rows.length }: Selection, set: Assignments = {}): string {
+    const columns = Object.entries(set).map(([column, value]) => `, ${value} as next_${column}`);
+    return `(select seq as picked_seq${columns.join('')} from ${this.joined(given)} and ${where}
+limit ${limit} for update${skipsLocked ? ' skip locked' : ''}) picked
+straight_join ${this.tables.queueJob} force index (primary) on seq = picked_seq`;
+  }
+
+  /** Returns the number of changed jobs. `values` are the parameters in `set`. */
+  async update(selection: Selection, set: Assignments, values: readonly unknown[] = []): Promise<number> {
+    if (selection.given.rows.length === 0) return 0;
+    const sql = `update ${this.picked(selection, set)} set ${fromPicked(set)}`;
+    return (await this.query(withoutSafeUpdates(sql), [...values, ...this.parameters(selection.given)])).count;
+  }
+
+  async delete(selection: Selection): Promise<number> {
+    if (selection.given.rows.length === 0) return 0;
+    const sql = `delete ${this.tables.queueJob} from ${this.picked(selection)}`;
+    return (await this.query(withoutSafeUpdates(sql), this.parameters(selection.given))).count;
+  }
+}
+
+export const fromPicked = (set: Assignments): string =>
+  Object.keys(set)
+    .map((column) => `${column} = next_${column}`)
+    .join(', ');

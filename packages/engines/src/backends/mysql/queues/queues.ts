@@ -1,0 +1,165 @@
+/** Job queues in MySQL and MariaDB. `transitions.ts` has the stored format, and `job-table.ts` the rules for locking. */
+import type {
+  FinishedJobState,
+  NewQueueJob,
+  QueueClaim,
+  QueueClaimRequest,
+  QueueCounts,
+  QueueExchange,
+  QueueExtension,
+  QueueJobState,
+  QueueRetention,
+  QueueSettlement,
+  QueueStore,
+  StoredQueueJob,
+} from '../../../ports/queue-store.ts';
+import { Notifier } from '../../../runtime/async/notifier.ts';
+import { type EngineEnv, sleepUnlessAborted } from '../../../runtime/async/time.ts';
+import { randomId } from '../../../runtime/random-id.ts';
+import type { LeaseConnection } from '../../sql/lease-connection.ts';
+import type { Lane } from '../../sql/reserved-connection.ts';
+import type { MysqlClient, Query } from '../client.ts';
+import { queryWithin, writeWithin } from '../driver/in-transaction.ts';
+import { ALL, INSERT } from '../expressions.ts';
+import type { Tables } from '../schema.ts';
+import { idsAfterInsertion, insertion } from './adding.ts';
+import { claimNext, extend, reclaim, settle } from './claims.ts';
+import { byId, bySeq, JobTable } from './job-table.ts';
+import { maintain, purge } from './maintenance.ts';
+import { countJobs, getJobs, listJobs } from './reading.ts';
+import { CANCELLED, REDRIVEN } from './transitions.ts';
+
+/** A worker renews its hold on the reserved connection at this interval. It lasts three times as long. */
+const HOLD_MS = 30_000;
+
+export interface MysqlQueueOptions {
+  readonly env: EngineEnv;
+  readonly tables: Tables;
+  readonly connection: LeaseConnection<MysqlClient>;
+  /** For the application's calls. */
+  readonly query: Query;
+  /** For workers. These can use the reserved connection. */
+  queryIn(lane: Lane): Query;
+}
+
+export class MysqlQueues implements QueueStore<MysqlClient> {
+  readonly #options: MysqlQueueOptions;
+  readonly #workerQuery: Query;
+  readonly #renewalQuery: Query;
+  /** MySQL has no notifications, so this wakes only the workers of this coordinator. */
+  readonly #local = new Notifier();
+
+  constructor(options: MysqlQueueOptions) {
+    this.#options = options;
+    this.#workerQuery = options.queryIn('other');
+    this.#renewalQuery = options.queryIn('renewal');
+  }
+
+  #table(queue: string, query: Query = this.#options.query): JobTable {
+    return new JobTable(query, this.#options.tables, queue);
+  }
+
+  async add(queue: string, jobs: readonly NewQueueJob[], tx?: MysqlClient): Promise<readonly string[]> {
+    if (jobs.length === 0) return [];
+    const table = this.#table(queue, tx === undefined ? undefined : queryWithin(tx));
+    const [sql, values] = insertion(table, jobs, tx !== undefined);
+    if (tx === undefined) await table.query(sql, values);
+    else await writeWithin(tx, sql, values);
+    const ids = await idsAfterInsertion(table, jobs);
+    if (tx === undefined) this.#local.notify(queue);
+    return ids;
+  }
+
+  async exchange(
+    queue: string,
+    settlements: readonly QueueSettlement[],
+    claim?: QueueClaimRequest,
+  ): Promise<QueueExchange> {
+    const table = this.#table(queue, this.#workerQuery);
+    const rejected = await settle(table, settlements, randomId(this.#options.env));
+    // This worker will not take the jobs that it has returned or unblocked.
+    if (claim === undefined && settlements.length > 0) this.#local.notify(queue);
+    const jobs = claim?.isRepeat === true ? await reclaim(table, claim) : [];
+    if (jobs.length > 0) return { ...(await claimNext(table)), jobs, rejected };
+    return { ...(await claimNext(table, claim)), rejected };
+  }
+
+  extend(queue: string, claims: readonly QueueClaim[], ttlMs: number): Promise<QueueExtension> {
+    return extend(this.#table(queue, this.#renewalQuery), claims, ttlMs);
+  }
+
+  async completeWithin(tx: MysqlClient, queue: string, claim: QueueClaim, result: string | undefined): Promise<boolean> {
+    const table = this.#table(queue, queryWithin(tx));
+    return (await settle(table, [{ ...claim, kind: 'complete', result }], randomId(this.#options.env))).length === 0;
+  }
+
+  maintain(queue: string, retention: QueueRetention): Promise<boolean> {
+    return maintain(this.#table(queue, this.#workerQuery), retention);
+  }
+
+  async cancel(queue: string, ids: readonly string[]): Promise<number> {
+    const where = `stage not in ('completed', 'dead', 'cancelled')`;
+    const count = await this.#table(queue).update({ given: byId(ids), where }, CANCELLED);
+    this.#local.notify(queue);
+    return count;
+  }
+
+  async redrive(queue: string, which: readonly string[] | number): Promise<number> {
+    const table = this.#table(queue);
+    const oldest = `select seq from ${table.inStage('dead')} order by due_at, seq limit ?`;
+    const given =
+      typeof which === 'number'
+        ? bySeq((await table.query(oldest, [table.queue, which])).rows.map(({ seq }) => Number(seq)))
+        : byId(which);
+    const count = await table.update({ given, where: `stage = 'dead'` }, REDRIVEN);
+    this.#local.notify(queue);
+    return count;
+  }
+
+  purge(queue: string, state: FinishedJobState, limit: number): Promise<number> {
+    return purge(this.#table(queue), state, limit);
+  }
+
+  async setPaused(queue: string, isPaused: boolean): Promise<void> {
+    const { query, tables, queue: name } = this.#table(queue);
+    const sql = `${INSERT} into ${tables.queue} (name, paused) values (?, ?) on duplicate key update paused = ?`;
+    await query(sql, [name, Number(isPaused), Number(isPaused)]);
+    this.#local.notify(queue);
+  }
+
+  get(queue: string, ids: readonly string[]): Promise<readonly StoredQueueJob[]> {
+    return getJobs(this.#table(queue), ids);
+  }
+
+  list(queue: string, state: QueueJobState, limit: number, cursor?: string): ReturnType<QueueStore['list']> {
+    return listJobs(this.#table(queue), state, limit, cursor);
+  }
+
+  counts(queue: string, limit: number): Promise<QueueCounts> {
+    return countJobs(this.#table(queue), limit);
+  }
+
+  /** The server jumps through the index from one name to the next. */
+  async names(): Promise<readonly string[]> {
+    const { query, tables } = this.#options;
+    const sql = `(select queue from ${tables.queueJob} force index (by_stage) group by queue)
+union (select name from ${tables.queue} where paused) ${ALL}`;
+    return (await query(sql)).rows.map(({ queue }) => String(queue));
+  }
+
+  /** Also keeps the pool's reserved connection, so that handlers cannot starve the renewal of their own claims. */
+  wakeups(queue: string, signal: AbortSignal): AsyncIterable<void> {
+    void this.#holdConnection(signal);
+    return this.#local.listen(queue, signal);
+  }
+
+  async #holdConnection(signal: AbortSignal): Promise<void> {
+    const { env, connection } = this.#options;
+    const id = randomId(env);
+    while (!signal.aborted) {
+      connection.hold(id, 3 * HOLD_MS);
+      await sleepUnlessAborted(env, HOLD_MS, signal);
+    }
+    connection.drop(id);
+  }
+}

@@ -1,0 +1,99 @@
+/** Reads, lists and counts jobs. Each state is a few ranges of one index, so no query visits jobs of another state. */
+import type {
+  ClaimedQueueJob,
+  QueueCounts,
+  QueueJobState,
+  QueueStore,
+  StoredQueueJob,
+} from '../../../ports/queue-store.ts';
+import { invalidCursor } from '../../support/queue-limits.ts';
+import { isFinished, type JobStage, publicState, WAITING_STAGES } from '../../support/queue-stages.ts';
+import type { Row } from '../client.ts';
+import { ALL, NOW, SELECT_BY_KEYS } from '../expressions.ts';
+import { byId, type JobTable } from './job-table.ts';
+
+export const CLAIMED = 'id, data, options, job_key, attempt, crashes';
+const STORED = `${CLAIMED}, stage, priority, progress, result, error, due_at <= ${NOW} as is_due,
+added_at div 1000 as added_ms, started_at div 1000 as started_ms, due_at div 1000 as due_ms`;
+
+const CURSOR = /^([a-z]+) (-?\d{1,4}) (\d{1,18}) (\d{1,18})$/;
+const STATES: readonly QueueJobState[] = ['waiting', 'delayed', 'running', 'completed', 'dead', 'cancelled'];
+
+const textIn = (column: unknown): string | undefined => (column === null ? undefined : String(column));
+
+export const claimedOf = (row: Row): ClaimedQueueJob => ({
+  id: String(row['id']),
+  data: String(row['data']),
+  options: textIn(row['options']),
+  key: textIn(row['job_key']),
+  attempt: Number(row['attempt']),
+  crashes: Number(row['crashes']),
+});
+
+function storedOf(row: Row): StoredQueueJob {
+  const state = publicState(String(row['stage']) as JobStage, Number(row['is_due']) === 1);
+  return {
+    ...claimedOf(row),
+    state,
+    priority: Number(row['priority']),
+    addedAtMs: Number(row['added_ms']),
+    runAtMs: state === 'delayed' ? Number(row['due_ms']) : undefined,
+    startedAtMs: row['started_ms'] === null ? undefined : Number(row['started_ms']),
+    finishedAtMs: isFinished(state) ? Number(row['due_ms']) : undefined,
+    progress: textIn(row['progress']),
+    result: textIn(row['result']),
+    error: row['error'] === null ? undefined : JSON.parse(String(row['error'])),
+  };
+}
+
+const stagesOf = (state: QueueJobState): readonly JobStage[] => (state === 'waiting' ? WAITING_STAGES : [state]);
+
+/** What follows `from` to read the jobs of a stage that are in a state. */
+const range = (table: JobTable, stage: JobStage, state: QueueJobState): string =>
+  table.inStage(stage) + (stage === 'delayed' ? ` and due_at ${state === 'delayed' ? '>' : '<='} ${NOW}` : '');
+
+export async function getJobs(table: JobTable, ids: readonly string[]): Promise<StoredQueueJob[]> {
+  const given = byId(ids);
+  const sql = `${SELECT_BY_KEYS} ${STORED} from ${table.joined(given)} ${ALL}`;
+  return (await table.query(sql, table.parameters(given))).rows.map(storedOf);
+}
+
+export async function listJobs(
+  table: JobTable,
+  state: QueueJobState,
+  limit: number,
+  cursor: string | undefined,
+): ReturnType<QueueStore['list']> {
+  const stages = stagesOf(state);
+  const [, cursorStage, place, dueAt, seq] = CURSOR.exec(cursor ?? '') ?? [];
+  const first = cursor === undefined ? 0 : stages.indexOf(cursorStage as JobStage);
+  if (first < 0) throw invalidCursor(cursor);
+  const [beyond, direction] = isFinished(state) ? ['<', 'desc'] : ['>', 'asc'];
+  // The servers do not turn a comparison of rows into an index range.
+  const afterCursor = `and (place ${beyond} ${place} or (place = ${place} and
+(due_at ${beyond} ${dueAt} or (due_at = ${dueAt} and seq ${beyond} ${seq}))))`;
+  const found: Row[] = [];
+  for (const stage of stages.slice(first)) {
+    if (found.length > limit) break;
+    const order = `${stage === 'ready' ? 'place, ' : ''}due_at ${direction}, seq ${direction}`;
+    const sql = `select ${STORED}, concat_ws(' ', stage, place, due_at, seq) as next_cursor
+from ${range(table, stage, state)} ${stage === cursorStage ? afterCursor : ''} order by ${order} limit ?`;
+    found.push(...(await table.query(sql, [table.queue, limit + 1 - found.length])).rows);
+  }
+  const next = found.length > limit ? String(found[limit - 1]!['next_cursor']) : undefined;
+  return { jobs: found.slice(0, limit).map(storedOf), next };
+}
+
+export async function countJobs(table: JobTable, limit: number): Promise<QueueCounts> {
+  // A derived table with a limit is copied, which costs more than it saves if the limit is never reached.
+  const count = (from: string): string =>
+    limit === Number.MAX_SAFE_INTEGER
+      ? `(select count(*) from ${from})`
+      : `(select count(*) from (select 1 from ${from} limit ${limit}) found)`;
+  const terms = STATES.map((state) => stagesOf(state).map((stage) => count(range(table, stage, state))));
+  const sql = `${SELECT_BY_KEYS} ${terms.map((each, index) => `${each.join(' + ')} as \`${STATES[index]}\``).join(',\n')},
+(select count(*) from ${table.tables.queue} where name = ? and paused) as paused limit 1`;
+  const [row = {}] = (await table.query(sql, Array(terms.flat().length + 1).fill(table.queue))).rows;
+  const counts = Object.fromEntries(STATES.map((state) => [state, Math.min(limit, Number(row[state]))]));
+  return { ...(counts as Record<QueueJobState, number>), isPaused: Number(row['paused']) === 1 };
+}

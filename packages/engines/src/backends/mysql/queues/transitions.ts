@@ -1,0 +1,97 @@
+/**
+ * The life cycle of a job in `quorate_queue_job`, as SQL expressions for the columns that change. They all refer to the
+ * row as it was before. Times are microseconds since the Unix epoch.
+ *
+ * - `stage` is a `JobStage`. Within it, jobs are ordered by `place`, `due_at` and `seq`.
+ * - `due_at` is when a waiting job may run, when the claim of a running job expires, and when a finished job finished.
+ * - `turn` says whether the job is in the line of its key, or has one of its slots.
+ * - `hint` is set if the slots of the job's key must be reassigned. Such a row is not deleted.
+ * - `dedupe_open` is 1 until the job starts, and then null, which takes it out of the unique index.
+ */
+import { SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
+import { NOW } from '../expressions.ts';
+
+export const IN_LINE = 1;
+export const HAS_SLOT = 2;
+
+/** The new value of each column. */
+export type Assignments = Readonly<Record<string, string>>;
+
+/** It differs from the previous value, so that clearing the hint that was read cannot clear a later one. */
+const NEW_HINT = `greatest(ifnull(hint, 0) + 1, ${NOW})`;
+
+function choose(condition: string, ifTrue: Assignments, ifFalse: Assignments): Assignments {
+  const columns = Object.keys({ ...ifTrue, ...ifFalse });
+  return Object.fromEntries(
+    columns.map((column) => [column, `if(${condition}, ${ifTrue[column] ?? column}, ${ifFalse[column] ?? column})`]),
+  );
+}
+
+/** Puts an unfinished job where it has to wait next. Only the last assignment changes a column that the others read. */
+export function scheduled(dueAt: string, hasSlot: string = `turn <=> ${HAS_SLOT}`, crashes: string = 'crashes'): Assignments {
+  const needsSlot = `(job_key is not null and not (${hasSlot}))`;
+  const isDelayed = `(${dueAt} > ${NOW})`;
+  const isSuspect = `${crashes} >= ${SUSPECT_CRASHES}`;
+  return {
+    stage: `case when ${isDelayed} then 'delayed' when ${needsSlot} then 'blocked' when ${isSuspect} then 'suspect' else 'ready' end`,
+    place: `if(${isDelayed} or ${needsSlot} or ${isSuspect}, 0, -priority)`,
+    hint: `if(${needsSlot}, ${NEW_HINT}, hint)`,
+    due_at: dueAt,
+    turn: `case when job_key is null then null when ${hasSlot} then ${HAS_SLOT} when key_limit = 1 or not ${isDelayed} then ${IN_LINE} end`,
+  };
+}
+
+const finished = (stage: string): Assignments => ({
+  stage,
+  place: '0',
+  due_at: NOW,
+  turn: 'null',
+  hint: `if(turn is null, hint, ${NEW_HINT})`,
+  dedupe_open: 'null',
+});
+
+/** Reads the columns of a settlement from the table `given`. */
+export const SETTLED: Assignments = {
+  ...choose(
+    `kind in ('complete', 'fail') or cancelling`,
+    finished(`case when kind = 'complete' then 'completed' when cancelling then 'cancelled' else 'dead' end`),
+    scheduled(
+      `if(kind = 'release' and delay = 0, added_at, ${NOW} + delay)`,
+      `(kind = 'release' or key_limit = 1)`,
+    ),
+  ),
+  attempt: `attempt - (kind = 'release')`,
+  settled_by: 'request',
+  result: 'new_result',
+  error: 'ifnull(new_error, error)',
+  progress: 'ifnull(new_progress, progress)',
+};
+
+export const renewed = (ttlUs: number): Assignments => ({
+  due_at: `${NOW} + ${ttlUs}`,
+  progress: 'ifnull(new_progress, progress)',
+});
+
+/** Its parameter is the id of the claim. */
+export const claimed = (ttlUs: number): Assignments => ({
+  stage: `'running'`,
+  place: '0',
+  due_at: `${NOW} + ${ttlUs}`,
+  claim_id: '?',
+  started_at: NOW,
+  attempt: 'attempt + 1',
+  dedupe_open: 'null',
+});
+
+export const PROMOTED: Assignments = scheduled('due_at');
+
+export const EXPIRED: Assignments = {
+  ...choose('cancelling', finished(`'cancelled'`), scheduled('added_at', 'true', 'crashes + 1')),
+  crashes: 'crashes + 1',
+};
+
+export const GIVEN_SLOT: Assignments = scheduled(`greatest(due_at, ${NOW})`, 'true');
+
+export const CANCELLED: Assignments = choose(`stage = 'running'`, { cancelling: '1' }, finished(`'cancelled'`));
+
+export const REDRIVEN: Assignments = { ...scheduled(NOW, 'false', '0'), attempt: '0', crashes: '0' };

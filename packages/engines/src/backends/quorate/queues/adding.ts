@@ -1,0 +1,186 @@
+/**
+ * Adds jobs, all or none. Producers do not conflict with each other or with workers.
+ *
+ * Jobs that fit into one request are added by it. Others are first stored as the chunks of a batch. One write commits
+ * the batch, and its chunks are then turned into jobs in order. If the process fails, `maintain` finishes a committed
+ * batch and deletes any other.
+ */
+import type { NewQueueJob } from '../../../ports/queue-store.ts';
+import { asUnknown, EngineError } from '../../../runtime/errors/engine-error.ts';
+import { type Reply, text } from '../client.ts';
+import { type Change, change, inRequests } from './directory.ts';
+import { CONFLICTS_MAX, contended, type JobTable } from './job-table.ts';
+import { BACKLOG, dedupeKey, type Job, positionOf } from './layout.ts';
+import { created, debounced } from './transitions.ts';
+
+/** A batch is left to its process for this long. */
+const BATCH_MS = 10_000;
+
+interface Addition {
+  readonly job: Job;
+  readonly data: string;
+  readonly replaces: boolean;
+}
+
+/** The value of `batch/<id>`. The id is that of the first job, so a repeated call continues the same batch. */
+interface Batch {
+  /** The revision in the positions of its jobs. */
+  readonly revision: number;
+  readonly until: number;
+  readonly isCommitted: boolean;
+}
+
+/** By the id of each duplicate, that of its twin. */
+type Twins = Map<string, string>;
+
+/** One line of JSON, followed by the payloads. Escaping them could make a chunk too large. */
+const chunkText = (additions: readonly Addition[]): string =>
+  `${JSON.stringify(additions.map(({ job, replaces }) => ({ job, replaces })))}\n${additions.map(({ data }) => data).join('')}`;
+
+function additionsIn(chunk: string): Addition[] {
+  let end = chunk.indexOf('\n') + 1;
+  return (JSON.parse(chunk.slice(0, end)) as Omit<Addition, 'data'>[]).map((addition) => {
+    end += addition.job.size;
+    return { ...addition, data: chunk.slice(end - addition.job.size, end) };
+  });
+}
+
+const takenOver = (): EngineError =>
+  new EngineError('unavailable', 'Quorate: adding the jobs took so long that another process has taken over');
+
+export async function addJobs(
+  table: JobTable,
+  specs: readonly NewQueueJob[],
+  backlogMax: number,
+): Promise<readonly string[]> {
+  const { directory, now } = table;
+  const batchId = specs[0]?.id ?? '';
+  const [backlog, earlier] = await Promise.all([
+    directory.scan(BACKLOG, { limit: 0 }),
+    specs.length > 1 ? directory.get(`batch/${batchId}`) : undefined,
+  ]);
+  if (earlier === undefined && backlog.count + specs.length > backlogMax)
+    throw new EngineError(
+      'unavailable',
+      `Quorate: the queue has ${backlog.count} unfinished jobs and dead letters, and queueBacklogMax is ${backlogMax}: add workers, purge dead letters or raise the limit`,
+      { reason: 'overloaded', outcome: 'not-applied' },
+    );
+  const { revision } = earlier === undefined ? backlog : (JSON.parse(earlier.value) as Batch);
+  const additions = specs.map((spec, index) => ({
+    job: created(spec, { now, position: positionOf(revision, index) }),
+    data: spec.data,
+    replaces: spec.replaces,
+  }));
+  const requests = inRequests(additions.map((addition) => insertion(table, addition)));
+  const twins: Twins = new Map();
+  // A debounce takes a second request.
+  if (specs.length === 1 || (requests.length === 1 && !specs.some(({ replaces }) => replaces)))
+    await insert(table, additions, twins, requests[0]);
+  else {
+    const chunks = requests.map(({ length }) => additions.splice(0, length));
+    await addBatch(table, batchId, { revision, until: now + BATCH_MS, isCommitted: false }, chunks, twins);
+  }
+  return specs.map(({ id }) => twins.get(id) ?? id);
+}
+
+/** Stores a job unless it exists. For a duplicate, it reads the id of the twin instead. */
+function insertion(table: JobTable, { job, data }: Addition): Change {
+  const { directory } = table;
+  const writes = [...table.writes(undefined, job, job.seq), directory.put(`data/${job.id}`, data)];
+  const isNew = [directory.isAt(`job/${job.id}`, 0)];
+  if (job.dedupe === undefined) return change(isNew, writes);
+  const key = dedupeKey(job.dedupe);
+  return change(isNew, [change([directory.isAt(key, 0)], writes, [directory.read(key)])]);
+}
+
+const twinIn = (reply: Reply | undefined): Uint8Array | undefined =>
+  reply?.responses?.[0]?.responses?.[0]?.kvs?.[0]?.value;
+
+/** Returns false, and does nothing, if `chunk` is given and has been deleted. */
+async function insert(
+  table: JobTable,
+  additions: readonly Addition[],
+  twins: Twins,
+  changes?: readonly Change[],
+  chunk?: string,
+): Promise<boolean> {
+  const { directory } = table;
+  const guard = chunk === undefined ? [] : [directory.exists(chunk)];
+  let left = additions;
+  for (let conflicts = 0; left.length > 0; conflicts++) {
+    if (conflicts === CONFLICTS_MAX) throw contended();
+    const request = (conflicts === 0 && changes) || left.map((addition) => insertion(table, addition));
+    const replies = await directory.commit(guard, request, [table.wakeUp]);
+    if (replies === undefined) return false;
+    const replacing = new Map<string, Addition>();
+    for (const [index, addition] of left.entries()) {
+      const twin = twinIn(replies[index]);
+      if (twin === undefined) continue;
+      twins.set(addition.job.id, text(twin));
+      if (addition.replaces) replacing.set(text(twin), addition);
+    }
+    const replaced = await table.update(
+      [...replacing.keys()],
+      (twin, at) => debounced(twin, replacing.get(twin.id)!.job, at),
+      { wakes: true, also: ({ id }) => [directory.put(`data/${id}`, replacing.get(id)!.data)] },
+    );
+    for (const { id } of replaced) replacing.delete(id);
+    // The remaining twins have started meanwhile.
+    left = [...replacing.values()];
+    for (const { job } of left) twins.delete(job.id);
+  }
+  return true;
+}
+
+async function addBatch(
+  table: JobTable,
+  id: string,
+  batch: Batch,
+  chunks: readonly (readonly Addition[])[],
+  twins: Twins,
+): Promise<void> {
+  const { directory } = table;
+  const marker = `batch/${id}`;
+  const keyOf = (chunk: readonly Addition[]): string => `chunk/${id}/${chunk[0]!.job.seq}`;
+  const write = async (key: string, value: string): Promise<void> => {
+    if (!(await directory.commit([directory.exists(marker)], [], [directory.put(key, value)]))) throw takenOver();
+  };
+  await directory.commit([directory.isAt(marker, 0)], [], [directory.put(marker, JSON.stringify(batch))]);
+  for (const chunk of chunks) await write(keyOf(chunk), chunkText(chunk));
+  await write(marker, JSON.stringify({ ...batch, isCommitted: true }));
+  try {
+    for (const chunk of chunks) {
+      const isOwn = await applyChunk(table, keyOf(chunk), chunk, twins);
+      // The ids of its twins are unknown.
+      if (!isOwn && chunk.some(({ job }) => job.dedupe !== undefined)) throw takenOver();
+    }
+    await deleteBatch(table, id);
+  } catch (error) {
+    throw error instanceof EngineError ? asUnknown(error) : error;
+  }
+}
+
+async function applyChunk(table: JobTable, key: string, chunk: readonly Addition[], twins: Twins): Promise<boolean> {
+  const isOwn = await insert(table, chunk, twins, undefined, key);
+  await table.directory.commit([], [], [table.directory.delete(key)]);
+  return isOwn;
+}
+
+async function deleteBatch({ directory }: JobTable, id: string, revision?: number): Promise<void> {
+  const guard = revision === undefined ? [] : [directory.isAt(`batch/${id}`, revision)];
+  await directory.commit(guard, [], [directory.delete(`batch/${id}`), directory.deleteAll(`chunk/${id}/`)]);
+}
+
+/** Takes one step with each abandoned batch. Returns whether there were any. */
+export async function recoverBatches(table: JobTable): Promise<boolean> {
+  const { entries } = await table.directory.scan('batch/', { limit: 10 });
+  const abandoned = entries.filter(({ value }) => (JSON.parse(value) as Batch).until <= table.now);
+  for (const { key, value, revision } of abandoned) {
+    const id = key.slice('batch/'.length);
+    const { isCommitted } = JSON.parse(value) as Batch;
+    const [chunk] = isCommitted ? (await table.directory.scan(`chunk/${id}/`, { limit: 1 })).entries : [];
+    if (chunk === undefined) await deleteBatch(table, id, revision);
+    else await applyChunk(table, chunk.key, additionsIn(chunk.value), new Map());
+  }
+  return abandoned.length > 0;
+}

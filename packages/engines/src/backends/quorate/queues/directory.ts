@@ -1,0 +1,156 @@
+/** Reads and conditional writes under one key prefix, in batches that fit the cluster's limits. */
+import { endOf } from '../../keyspace/keyspace.ts';
+import { asked, bytes, type Compare, type Operation, type QuorateClient, type Reply, text } from '../client.ts';
+
+/** A request has at most 1.5 MiB, and this leaves room for its encoding. */
+const REQUEST_MAX_BYTES = 1_400_000;
+const OVERHEAD_BYTES = 16;
+/** A list has at most 128 operations, a limit that nested lists share. So changes are nested in groups. */
+const GROUP_MAX = 50;
+const CHANGES_MAX = 500;
+
+/** A nested transaction. It succeeds or fails independently of the others in its request. */
+export type Change = Extract<Operation, { kind: 'txn' }>;
+
+export interface Entry {
+  /** Without the prefix of the directory. */
+  readonly key: string;
+  readonly value: string;
+  readonly revision: number;
+}
+
+export interface Page {
+  /** The revision of the cluster. Every write that had been acknowledged before the read is included in it. */
+  readonly revision: number;
+  readonly entries: readonly Entry[];
+  /** The number of keys in the range, regardless of the limit. */
+  readonly count: number;
+}
+
+export interface ScanOptions {
+  /** 0 only counts. */
+  readonly limit: number;
+  /** The first suffix to include, and the first to exclude. */
+  readonly from?: string | undefined;
+  readonly to?: string | undefined;
+  readonly isReversed?: boolean;
+  /** Reads the state at this revision instead of the latest. */
+  readonly revision?: number;
+}
+
+export const change = (
+  compare: readonly Compare[],
+  success: readonly Operation[],
+  failure: readonly Operation[] = [],
+): Change => ({ kind: 'txn', compare, success, failure });
+
+function sizeOf(part: Operation | Compare): number {
+  if ('compare' in part)
+    return [...part.compare, ...part.success, ...part.failure].reduce((sum, each) => sum + sizeOf(each), 0);
+  return OVERHEAD_BYTES + part.key.length + ('value' in part ? part.value.length : 0);
+}
+
+function inParts<T>(items: readonly T[], countMax: number, size: (item: T) => number = () => 0): T[][] {
+  const parts: T[][] = [];
+  let sizeBytes = Number.POSITIVE_INFINITY;
+  for (const item of items) {
+    const itemBytes = size(item);
+    sizeBytes += itemBytes;
+    if (sizeBytes <= REQUEST_MAX_BYTES && parts.at(-1)!.length < countMax) parts.at(-1)!.push(item);
+    else {
+      parts.push([item]);
+      sizeBytes = itemBytes;
+    }
+  }
+  return parts;
+}
+
+/** Splits changes into the requests that can carry them. */
+export const inRequests = (changes: readonly Change[]): Change[][] => inParts(changes, CHANGES_MAX, sizeOf);
+
+const NO_END = new Uint8Array(0);
+
+export class Directory {
+  readonly #client: QuorateClient;
+  readonly #prefix: string;
+
+  constructor(client: QuorateClient, prefix: string) {
+    this.#client = client;
+    this.#prefix = prefix;
+  }
+
+  async get(key: string): Promise<Entry | undefined> {
+    const [found] = (await asked(() => this.#client.range(this.#bytes(key), {}))).kvs;
+    return found && { key, value: text(found.value), revision: found.modRevision };
+  }
+
+  /** Reads keys that start with `prefix`. */
+  async scan(prefix: string, { limit, from = '', to, isReversed, revision: at }: ScanOptions): Promise<Page> {
+    const end = to === undefined ? endOf(this.#prefix + prefix) : this.#bytes(prefix + to);
+    const options = {
+      ...(limit === 0 ? { countOnly: true } : { limit }),
+      ...(isReversed && { order: 'descend' as const }),
+      ...(at !== undefined && { revision: at }),
+    };
+    const range = { from: this.#bytes(prefix + from), to: end };
+    const { revision, kvs, count = 0 } = await asked(() => this.#client.range(range, options));
+    const entries = kvs.map(({ key, value, modRevision }) => ({
+      key: text(key).slice(this.#prefix.length),
+      value: text(value),
+      revision: modRevision,
+    }));
+    return { revision, entries, count };
+  }
+
+  /**
+   * Sends one atomic request. Returns the reply to each change, or undefined if the guard did not hold.
+   *
+   * @param changes One element of {@link inRequests}.
+   * @param also Further operations, which depend only on the guard.
+   */
+  async commit(
+    guard: readonly Compare[],
+    changes: readonly Change[],
+    also: readonly Operation[] = [],
+  ): Promise<readonly Reply[] | undefined> {
+    const groups = inParts(changes, GROUP_MAX).map((group) => change([], group));
+    const parts = { if: guard, then: [...groups, ...also], else: [] };
+    const { succeeded, responses } = await asked(() => this.#client.txn(parts));
+    return succeeded ? responses.flatMap((group: Reply) => group.responses ?? []) : undefined;
+  }
+
+  /** Yields for each change of a key after `revision`, until the watch ends. */
+  async *changes(key: string, revision: number, signal: AbortSignal): AsyncGenerator<void, void> {
+    for await (const _ of this.#client.watch({ prefix: this.#prefix + key }, { fromRevision: revision + 1, signal }))
+      yield;
+  }
+
+  /** Holds if the key was last written at `revision`. That of a missing key is 0. */
+  isAt(key: string, revision: number): Compare {
+    return { key: this.#bytes(key), target: 'mod', result: 'equal', operand: revision };
+  }
+
+  exists(key: string): Compare {
+    return { key: this.#bytes(key), target: 'mod', result: 'greater', operand: 0 };
+  }
+
+  put(key: string, value: string): Operation {
+    return { kind: 'put', key: this.#bytes(key), value: bytes(value), lease: 0, ignoreLease: false };
+  }
+
+  read(key: string): Operation {
+    return { kind: 'range', key: this.#bytes(key), rangeEnd: NO_END, sortOrder: 'none', sortTarget: 'key' };
+  }
+
+  delete(key: string): Operation {
+    return { kind: 'delete-range', key: this.#bytes(key), rangeEnd: NO_END };
+  }
+
+  deleteAll(prefix: string): Operation {
+    return { kind: 'delete-range', key: this.#bytes(prefix), rangeEnd: endOf(this.#prefix + prefix) };
+  }
+
+  #bytes(key: string): Uint8Array {
+    return bytes(this.#prefix + key);
+  }
+}

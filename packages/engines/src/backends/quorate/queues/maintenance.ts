@@ -1,0 +1,84 @@
+/** The work that becomes due by itself. Workers do it concurrently, and one that loses a conflict leaves it to the winner. */
+import type { FinishedJobState, QueueRetention } from '../../../ports/queue-store.ts';
+import { MAINTAIN_MAX } from '../../support/queue-limits.ts';
+import { recoverBatches } from './adding.ts';
+import { change, inRequests } from './directory.ts';
+import type { JobTable } from './job-table.ts';
+import { idIn, linePrefix, slotPrefix, stagePrefix, timeIn } from './layout.ts';
+import { advanced, givenSlot } from './transitions.ts';
+
+/** The hints of one step. Their deletion and one assignment for each fit into one request. */
+const HINTS_MAX = 250;
+
+/** Returns whether work remains that `dueInMs` does not report. */
+export async function maintain(table: JobTable, retention: QueueRetention, finishedMax: number): Promise<boolean> {
+  const advance = async (): Promise<void> => {
+    const due = await Promise.all([
+      table.first('running', MAINTAIN_MAX, table.now),
+      table.first('delayed', MAINTAIN_MAX, table.now),
+    ]);
+    await table.tryUpdate(await table.load([...new Set(due.flat())]), advanced, { wakes: true });
+    await assignSlots(table);
+  };
+  const remains = await Promise.all([
+    advance(),
+    recoverBatches(table),
+    deleteOld(table, 'completed', retention.keepMs, finishedMax),
+    deleteOld(table, 'cancelled', retention.keepMs, finishedMax),
+    deleteOld(table, 'dead', retention.keepDeadMs, Number.POSITIVE_INFINITY),
+  ]);
+  return remains.includes(true);
+}
+
+export async function dueInMs({ directory, now }: JobTable): Promise<number | undefined> {
+  const [hints, ...timed] = await Promise.all(
+    ['hint/', stagePrefix('delayed'), stagePrefix('running')].map((prefix) => directory.scan(prefix, { limit: 1 })),
+  );
+  if (hints!.count > 0) return 0;
+  const times = timed.flatMap(({ entries }) => entries.map(({ key }) => timeIn(key)));
+  return times.length === 0 ? undefined : Math.max(0, Math.min(...times) - now);
+}
+
+/**
+ * Slots are assigned only if the epoch is unchanged since before they were counted, so the count is never too low. If a
+ * job has changed since it was read, that change has written another hint.
+ */
+async function assignSlots(table: JobTable): Promise<void> {
+  const { directory } = table;
+  const [epoch, hints] = await Promise.all([directory.get('epoch'), directory.scan('hint/', { limit: HINTS_MAX })]);
+  if (hints.count === 0) return;
+  const keys = [...new Set(hints.entries.map(({ value }) => value))];
+  const ids = (await Promise.all(keys.map((key) => nextInLine(table, key)))).flat();
+  const assignments = (await table.load(ids)).flatMap((loaded) => {
+    const next = givenSlot(loaded.job, loaded.at);
+    return next === undefined ? [] : table.replace(loaded, next);
+  });
+  // The hints come last, so they stay if the assignments do not all fit.
+  const [request] = inRequests([...assignments, ...hints.entries.map(({ key }) => change([], [directory.delete(key)]))]);
+  const also = [directory.put('epoch', ''), ...(assignments.length > 0 ? [table.wakeUp] : [])];
+  await directory.commit([directory.isAt('epoch', epoch?.revision ?? 0)], request!, also);
+}
+
+/** Returns the ids of the jobs that get the free slots of a key. */
+async function nextInLine({ directory }: JobTable, key: string): Promise<string[]> {
+  const [slots, head] = await Promise.all([
+    directory.scan(slotPrefix(key), { limit: 0 }),
+    directory.scan(linePrefix(key), { limit: 1 }),
+  ]);
+  const free = Number(head.entries[0]?.value ?? 0) - slots.count;
+  const { entries } = free > 1 ? await directory.scan(linePrefix(key), { limit: free }) : head;
+  const end = entries.findIndex(({ value }, index) => Number(value) <= slots.count + index);
+  return entries.slice(0, end < 0 ? undefined : end).map((entry) => idIn(entry.key));
+}
+
+/** Deletes the jobs that are too old or too many. Returns whether such jobs remain. */
+async function deleteOld(table: JobTable, state: FinishedJobState, keepMs: number, countMax: number): Promise<boolean> {
+  const [old, { count }] = await Promise.all([
+    table.first(state, MAINTAIN_MAX, table.now - keepMs),
+    table.directory.scan(stagePrefix(state), { limit: 0 }),
+  ]);
+  const excess = Math.min(count - countMax, MAINTAIN_MAX);
+  const ids = excess > old.length ? await table.first(state, excess) : old;
+  await table.delete(state, ids);
+  return ids.length === MAINTAIN_MAX;
+}
