@@ -9,6 +9,7 @@ import type {
   TransactionalStore,
 } from '../../ports/backend.ts';
 import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
+import type { QueueStore } from '../../ports/queue-store.ts';
 import type { TransactionalEngine, Transactions } from '../../ports/transactions.ts';
 import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
@@ -32,6 +33,7 @@ import { MysqlMeters } from './meters/mysql-meters.ts';
 import { prepareSchema } from './migrations/prepare.ts';
 import { migrationScript } from './migrations/script.ts';
 import { MysqlOutboxes } from './outboxes.ts';
+import { MysqlQueues } from './queues/queues.ts';
 import { MysqlRecords } from './records.ts';
 import { tablesIn } from './schema.ts';
 import { checkDurability, warnIfMultiPrimary } from './server-checks.ts';
@@ -63,6 +65,7 @@ export class MysqlBackend implements TransactionalEngine<MysqlClient>, OutboxEng
   readonly joined: TransactionalStore<MysqlClient>;
   readonly transactions: Transactions<MysqlClient>;
   readonly outboxes: OutboxStore<MysqlClient>;
+  readonly queues: QueueStore<MysqlClient>;
   readonly migration: string;
   readonly #query: Query;
   readonly #connection: LeaseConnection<MysqlClient>;
@@ -104,6 +107,7 @@ export class MysqlBackend implements TransactionalEngine<MysqlClient>, OutboxEng
       expectPool: () => poolOf(client),
       check: (under) => checkHeld(query, tables, under),
     });
+    this.queues = new MysqlQueues({ env, tables, connection, query: poolQuery, queryIn });
     this.joined = {
       guard: (tx, name, token) => guard(queryWithin(tx), tables, { name, token }),
       records: (tx) => new MysqlRecords(queryWithin(tx), tables, expiry, true),
@@ -128,7 +132,7 @@ export class MysqlBackend implements TransactionalEngine<MysqlClient>, OutboxEng
 
 /**
  * Creates a coordinator on MySQL or MariaDB, using your `mysql2` pool. It opens no connections of its own. While it
- * holds locks, it keeps one of the pool's connections for their renewal. Call `prepare()` to create its tables.
+ * holds locks or runs queue workers, it keeps one of the pool's connections for renewals. Call `prepare()` to create its tables.
  *
  * @example
  * const shared = mysql(createPool(process.env.DATABASE_URL));

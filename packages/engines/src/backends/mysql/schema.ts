@@ -18,6 +18,9 @@ export interface Tables {
   readonly outbox: string;
   /** The last position that each outbox has assigned. */
   readonly number: string;
+  /** Whether each queue is paused, and the epoch of its key slots. */
+  readonly queue: string;
+  readonly queueJob: string;
   /** One row for each migration that has been applied. */
   readonly migration: string;
 }
@@ -43,6 +46,8 @@ export function tablesIn(database: string | undefined): Tables {
     claim: named('claim'),
     outbox: named('outbox'),
     number: named('outbox_number'),
+    queue: named('queue'),
+    queueJob: named('queue_job'),
     migration: named('migration'),
   };
 }

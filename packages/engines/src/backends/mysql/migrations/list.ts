@@ -61,4 +61,26 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
       ),
     ],
   },
+  {
+    // `queues/transitions.ts` explains the columns.
+    version: 4,
+    steps: [
+      table(
+        tables.queue,
+        'name varbinary(600) primary key, paused tinyint not null default 0, epoch bigint not null default 0',
+      ),
+      table(
+        tables.queueJob,
+        `seq bigint primary key auto_increment, id varbinary(24) not null, queue varbinary(600) not null,
+        stage varbinary(9) not null, place smallint not null, due_at bigint not null, priority smallint not null,
+        job_key varbinary(600), key_limit smallint not null, turn tinyint, hint bigint,
+        dedupe_key varbinary(600), dedupe_open tinyint, replaces tinyint not null, duplicates bigint not null default 0,
+        attempt int not null, crashes int not null default 0, claim_id varbinary(24), settled_by varbinary(24),
+        cancelling tinyint not null default 0, added_at bigint not null, started_at bigint,
+        size int not null, data longblob not null, options longblob, progress longblob, result longblob, error longblob,
+        unique index by_id (id), unique index by_dedupe (queue, dedupe_key, dedupe_open),
+        index by_stage (queue, stage, place, due_at), index by_key (queue, job_key, turn), index by_hint (queue, hint)`,
+      ),
+    ],
+  },
 ];

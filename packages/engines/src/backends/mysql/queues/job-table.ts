@@ -7,9 +7,12 @@
  */
 import type { JobStage } from '../../support/queue-stages.ts';
 import type { Query } from '../client.ts';
-import { bytes, withoutSafeUpdates } from '../expressions.ts';
+import { bytes, either, withoutSafeUpdates } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 import type { Assignments } from './transitions.ts';
+
+/** MySQL would try to lock the list too, and MariaDB does not know this clause. */
+const OF_JOB = either('', 'of job');
 
 /** The table `given`, with a row for each job. Its column `wanted` identifies the job. */
 export interface Given {
@@ -58,7 +61,7 @@ export class JobTable {
   joined({ by, columns }: Given): string {
     const wanted = `wanted ${by === 'seq' ? 'bigint' : 'varbinary(24)'} path '$[0]'`;
     return `json_table(convert(? using utf8mb4), '$[*]' columns (${wanted}${columns ? `, ${columns}` : ''})) given
-straight_join ${this.tables.queueJob} force index (${by === 'seq' ? 'primary' : 'by_id'}) on ${by} = wanted where queue = ?`;
+straight_join ${this.tables.queueJob} job force index (${by === 'seq' ? 'primary' : 'by_id'}) on ${by} = wanted where queue = ?`;
   }
 
   parameters({ rows }: Given): unknown[] {
@@ -72,7 +75,7 @@ straight_join ${this.tables.queueJob} force index (${by === 'seq' ? 'primary' : 
   picked({ given, where, skipsLocked, limit = given.rows.length }: Selection, set: Assignments = {}): string {
     const columns = Object.entries(set).map(([column, value]) => `, ${value} as next_${column}`);
     return `(select seq as picked_seq${columns.join('')} from ${this.joined(given)} and ${where}
-limit ${limit} for update${skipsLocked ? ' skip locked' : ''}) picked
+limit ${limit} for update ${OF_JOB}${skipsLocked ? ' skip locked' : ''}) picked
 straight_join ${this.tables.queueJob} force index (primary) on seq = picked_seq`;
   }
 
