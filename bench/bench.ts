@@ -9,6 +9,7 @@ import { benchPartitioning } from './partitioning/main.ts';
 import { READY_GROUPS } from './patterns/groups.ts';
 import { benchPatterns } from './patterns/main.ts';
 import { benchServices } from './services/main.ts';
+import { benchQueue } from './queue/main.ts';
 import { benchShuffleSharding } from './shuffle-sharding/main.ts';
 import { benchStore } from './store/main.ts';
 import { benchTls } from './tls/main.ts';
@@ -26,6 +27,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
   members            failure detection time and false positives among up to 1,000 simulated members
   partitioning       balance, key movement and lookup cost of the key placement methods
   patterns           each pattern compared with its npm peers
+  queue              the job queue compared with BullMQ, graphile-worker and pg-boss; needs Redis or PostgreSQL
   ready              each function of quorate/ready compared with its npm peers and with the pattern it wraps
   services           the proxy, mesh.fetch, DNS and health queries compared with their peers
   shuffle-sharding   shard overlap and blast radius
@@ -35,6 +37,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
   --short      run a smaller, quicker version
   --runs N     measurements per implementation (default: 5, or 9 for patterns and ready)
   --only a,b   run only these groups (patterns and ready; for store: writes, reads, restart, growth;
+               for queue: redis, postgres, drain, add, latency, keys, and on request backlog, long-transaction;
                for services: proxy, fetch, dns, health;
                for engines: locks, limits, outbox, jobs)
   --keys N     number of keys (store; default: 1,000,000)`;
@@ -130,6 +133,8 @@ async function bench({ name, short, runs: asked, only, keys }: Options): Promise
     }
     case 'services':
       return benchServices({ runs, short }, only, print);
+    case 'queue':
+      return benchQueue({ runs, short, only }, print);
     case 'shuffle-sharding': {
       const size = short
         ? { hands: 1_000, pairs: 50_000, customers: 300 }

@@ -11,9 +11,6 @@ import { bytes, either, withoutSafeUpdates } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 import type { Assignments } from './transitions.ts';
 
-/** MySQL would try to lock the list too, and MariaDB does not know this clause. */
-const OF_JOB = either('', 'of job');
-
 /** The table `given`, with a row for each job. Its column `wanted` identifies the job. */
 export interface Given {
   readonly by: 'seq' | 'id';
@@ -61,7 +58,7 @@ export class JobTable {
   joined({ by, columns }: Given): string {
     const wanted = `wanted ${by === 'seq' ? 'bigint' : 'varbinary(24)'} path '$[0]'`;
     return `json_table(convert(? using utf8mb4), '$[*]' columns (${wanted}${columns ? `, ${columns}` : ''})) given
-straight_join ${this.tables.queueJob} job force index (${by === 'seq' ? 'primary' : 'by_id'}) on ${by} = wanted where queue = ?`;
+straight_join ${this.tables.queueJob} force index (${by === 'seq' ? 'primary' : 'by_id'}) on ${by} = wanted where queue = ?`;
   }
 
   parameters({ rows }: Given): unknown[] {
@@ -74,8 +71,10 @@ straight_join ${this.tables.queueJob} job force index (${by === 'seq' ? 'primary
    */
   picked({ given, where, skipsLocked, limit = given.rows.length }: Selection, set: Assignments = {}): string {
     const columns = Object.entries(set).map(([column, value]) => `, ${value} as next_${column}`);
+    // MySQL would try to lock the list too, and MariaDB does not know this clause.
+    const locked = either('', `of ${this.tables.queueJob}`);
     return `(select seq as picked_seq${columns.join('')} from ${this.joined(given)} and ${where}
-limit ${limit} for update ${OF_JOB}${skipsLocked ? ' skip locked' : ''}) picked
+limit ${limit} for update ${locked}${skipsLocked ? ' skip locked' : ''}) picked
 straight_join ${this.tables.queueJob} force index (primary) on seq = picked_seq`;
   }
 
