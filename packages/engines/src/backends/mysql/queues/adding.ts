@@ -2,7 +2,7 @@
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
 import { ZERO_IF_WITHIN } from '../driver/in-transaction.ts';
 import { ALL, bytes, INSERT, microseconds, NOW } from '../expressions.ts';
-import type { JobTable } from './job-table.ts';
+import { type Given, type JobTable, parametersOf, tableOf } from './job-table.ts';
 import { IN_LINE, scheduled } from './transitions.ts';
 
 const COLUMNS = `id, queue, priority, job_key, key_limit, dedupe_key, dedupe_open, replaces, size, data, options,
@@ -18,7 +18,7 @@ const ON_DUPLICATE = Object.entries({
   .concat('duplicates = duplicates + 1')
   .join(',\n');
 
-export const optionalBytes = (text: string | undefined): Buffer | null => (text === undefined ? null : bytes(text));
+const optionalBytes = (text: string | undefined): Buffer | null => (text === undefined ? null : bytes(text));
 
 /** The values from `due_at` to `turn`. A value can refer to the columns before it. */
 function placement({ delayMs, runAtMs = 0, key, keyConcurrentMax }: NewQueueJob): string {
@@ -56,11 +56,12 @@ export async function idsAfterInsertion(table: JobTable, jobs: readonly NewQueue
   if (candidates.length === 0) return jobs.map(({ id }) => id);
   const twin = (open: string): string => `(select id from ${tables.queueJob} force index (by_dedupe)
 where queue = ? and dedupe_key = dedupe and dedupe_open ${open} order by seq desc limit 1)`;
+  const given: Given = { by: 'id', columns: ['dedupe'], rows: candidates.map(({ id, dedupeKey }) => [id, dedupeKey]) };
+  const own = `(select id from ${tables.queueJob} where id = wanted)`;
   const { rows } = await query(
-    `select own, coalesce((select id from ${tables.queueJob} where id = own), ${twin('= 1')}, ${twin('is null')}, own) as kept
-from json_table(convert(? using utf8mb4), '$[*]' columns (own varbinary(24) path '$[0]', dedupe varbinary(600) path '$[1]')) given ${ALL}`,
-    [queue, queue, bytes(JSON.stringify(candidates.map(({ id, dedupeKey }) => [id, dedupeKey])))],
+    `select wanted, coalesce(${own}, ${twin('= 1')}, ${twin('is null')}, wanted) as kept from ${tableOf(given)} ${ALL}`,
+    [queue, queue, ...parametersOf(given)],
   );
-  const kept = new Map(rows.map(({ own, kept }) => [String(own), String(kept)]));
+  const kept = new Map(rows.map(({ wanted, kept }) => [String(wanted), String(kept)]));
   return jobs.map(({ id }) => kept.get(id) ?? id);
 }

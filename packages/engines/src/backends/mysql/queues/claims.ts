@@ -15,9 +15,8 @@ import { CLAIMED, claimedOf } from './reading.ts';
 import { claimed, renewed, SETTLED } from './transitions.ts';
 
 const FENCED = `stage = 'running' and claim_id = claim`;
-const CLAIM_COLUMNS = `claim varbinary(24) path '$[1]', new_progress longblob path '$[2]'`;
-const SETTLEMENT_COLUMNS = `${CLAIM_COLUMNS}, kind varbinary(8) path '$[3]', delay bigint path '$[4]',
-new_result longblob path '$[5]', new_error longblob path '$[6]', request varbinary(24) path '$[7]'`;
+const CLAIM_COLUMNS = ['claim', 'new_progress'];
+const SETTLEMENT_COLUMNS = [...CLAIM_COLUMNS, 'kind', 'delay', 'new_result', 'new_error', 'request'];
 
 /** The candidates that a claim reads in each of its tries, as a multiple of its limit. Other workers take some. */
 const WINDOWS: readonly number[] = [2, 4, 8];
@@ -26,7 +25,7 @@ const WINDOW_MIN = 16;
 const givenClaims = (claims: readonly QueueClaim[]): Given => ({
   by: 'id',
   columns: CLAIM_COLUMNS,
-  rows: claims.map(({ id, claimId, progress }) => (progress === undefined ? [id, claimId] : [id, claimId, progress])),
+  rows: claims.map(({ id, claimId, progress }) => [id, claimId, progress]),
 });
 
 /**
@@ -43,7 +42,7 @@ export async function settle(
     ...[each.id, each.claimId, each.progress, each.kind],
     'delayMs' in each ? microseconds(each.delayMs) : 0,
     'result' in each ? each.result : undefined,
-    // As JSON text, because the server rejects the lone surrogates that a message can contain.
+    // As JSON text, because UTF-8 cannot encode the lone surrogates that a message can contain.
     'error' in each ? JSON.stringify(each.error) : undefined,
     request,
   ]);
@@ -152,6 +151,7 @@ async function select(
   values: readonly unknown[] = [],
   limit: number = given.rows.length,
 ): Promise<readonly Row[]> {
+  if (given.rows.length === 0) return [];
   const sql = `${SELECT_BY_KEYS} ${columns} from ${table.joined(given)} and ${where} limit ${limit}`;
   return (await table.query(sql, [...table.parameters(given), ...values])).rows;
 }

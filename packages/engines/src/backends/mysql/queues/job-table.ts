@@ -7,25 +7,36 @@
  */
 import type { JobStage } from '../../support/queue-stages.ts';
 import type { Query } from '../client.ts';
-import { bytes, either, withoutSafeUpdates } from '../expressions.ts';
+import { bytes, withoutSafeUpdates } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 import type { Assignments } from './transitions.ts';
 
-/** The table `given`, with a row for each job. Its column `wanted` identifies the job. */
+/** The table `given`, with a row for each job. Its first column, `wanted`, identifies the job. */
 export interface Given {
   readonly by: 'seq' | 'id';
-  /** The definitions of the other columns, with their paths in a row. */
-  readonly columns?: string;
-  readonly rows: readonly (readonly unknown[])[];
+  /** The names of the other columns. */
+  readonly columns?: readonly string[];
+  /** At least one row. Strings are sent as bytes, and undefined as null. */
+  readonly rows: readonly (readonly (string | number | undefined)[])[];
 }
 
 export const bySeq = (seqs: readonly number[]): Given => ({ by: 'seq', rows: seqs.map((seq) => [seq]) });
 
-/** Ids that are too long would be truncated. */
-export const byId = (ids: readonly string[]): Given => ({
-  by: 'id',
-  rows: [...new Set(ids)].filter((id) => /^[\da-f]{24}$/.test(id)).map((id) => [id]),
-});
+export const byId = (ids: readonly string[]): Given => ({ by: 'id', rows: [...new Set(ids)].map((id) => [id]) });
+
+/** Only MySQL needs this word before each row of `values`, and only MySQL reads this comment. */
+const ROW = '/*!80019 row*/';
+
+/** The definition of `given`. MySQL rejects `json_table` in an update if the connection has no current database. */
+export function tableOf({ columns = [], rows }: Given): string {
+  const first = ['wanted', ...columns].map((name) => `? as ${name}`).join(', ');
+  return `(select ${first}${rows.length > 1 ? ` union all values ${Array(rows.length - 1).fill(`${ROW}(?)`)}` : ''}) given`;
+}
+
+export function parametersOf({ rows }: Given): unknown[] {
+  const [first = [], ...others] = rows.map((row) => row.map((value) => (typeof value === 'string' ? bytes(value) : (value ?? null))));
+  return [...first, ...others];
+}
 
 export interface Selection {
   readonly given: Given;
@@ -55,14 +66,13 @@ export class JobTable {
   }
 
   /** What follows `from` to read the given jobs in order. `parameters` returns its parameters. */
-  joined({ by, columns }: Given): string {
-    const wanted = `wanted ${by === 'seq' ? 'bigint' : 'varbinary(24)'} path '$[0]'`;
-    return `json_table(convert(? using utf8mb4), '$[*]' columns (${wanted}${columns ? `, ${columns}` : ''})) given
-straight_join ${this.tables.queueJob} force index (${by === 'seq' ? 'primary' : 'by_id'}) on ${by} = wanted where queue = ?`;
+  joined(given: Given): string {
+    const index = given.by === 'seq' ? 'primary' : 'by_id';
+    return `${tableOf(given)} straight_join ${this.tables.queueJob} force index (${index}) on ${given.by} = wanted where queue = ?`;
   }
 
-  parameters({ rows }: Given): unknown[] {
-    return [bytes(JSON.stringify(rows)), this.queue];
+  parameters(given: Given): unknown[] {
+    return [...parametersOf(given), this.queue];
   }
 
   /**
@@ -71,10 +81,8 @@ straight_join ${this.tables.queueJob} force index (${by === 'seq' ? 'primary' : 
    */
   picked({ given, where, skipsLocked, limit = given.rows.length }: Selection, set: Assignments = {}): string {
     const columns = Object.entries(set).map(([column, value]) => `, ${value} as next_${column}`);
-    // MySQL would try to lock the list too, and MariaDB does not know this clause.
-    const locked = either('', `of ${this.tables.queueJob}`);
     return `(select seq as picked_seq${columns.join('')} from ${this.joined(given)} and ${where}
-limit ${limit} for update ${locked}${skipsLocked ? ' skip locked' : ''}) picked
+limit ${limit} for update${skipsLocked ? ' skip locked' : ''}) picked
 straight_join ${this.tables.queueJob} force index (primary) on seq = picked_seq`;
   }
 

@@ -70,7 +70,7 @@ async function assignSlots(table: JobTable, hints: readonly Row[]): Promise<void
   const isComplete = seqs.length === 0 || (await assign(table, epoch, seqs.slice(0, ASSIGNMENTS_MAX))) === seqs.length;
   const done = hints.filter((row) => isComplete || !lines.has(String(row['job_key'])));
   const rows = done.map(({ seq, seen }) => [Number(seq), Number(String(seen))]);
-  const given = { by: 'seq', columns: `seen bigint path '$[1]'`, rows } as const;
+  const given = { by: 'seq', columns: ['seen'], rows } as const;
   await table.update({ given, where: 'hint = seen', skipsLocked: true }, { hint: 'null' });
 }
 

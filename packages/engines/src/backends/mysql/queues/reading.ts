@@ -53,6 +53,7 @@ const range = (table: JobTable, stage: JobStage, state: QueueJobState): string =
   table.inStage(stage) + (stage === 'delayed' ? ` and due_at ${state === 'delayed' ? '>' : '<='} ${NOW}` : '');
 
 export async function getJobs(table: JobTable, ids: readonly string[]): Promise<StoredQueueJob[]> {
+  if (ids.length === 0) return [];
   const given = byId(ids);
   const sql = `${SELECT_BY_KEYS} ${STORED} from ${table.joined(given)} ${ALL}`;
   return (await table.query(sql, table.parameters(given))).rows.map(storedOf);

@@ -1,0 +1,208 @@
+/** The job queues that are compared. Each peer has the settings that its documentation recommends for throughput. */
+import { Queue, Worker } from 'bullmq';
+import { type LogFunctionFactory, Logger, makeWorkerUtils, run } from 'graphile-worker';
+import { Redis } from 'ioredis';
+import pg from 'pg';
+import PgBoss10 from 'pg-boss';
+import type { Coordinator } from 'quorate/engines';
+import { postgres } from 'quorate/engines/postgres';
+import { redis } from 'quorate/engines/redis';
+
+export type ServerKind = 'Redis' | 'PostgreSQL';
+
+/** A server on loopback. `database` is used only on PostgreSQL. */
+export interface Address {
+  readonly port: number;
+  readonly database: string;
+}
+
+export interface Payload {
+  readonly number: number;
+}
+
+export interface NewJob {
+  readonly data: Payload;
+  /** Only Quorate supports these. */
+  readonly key?: string;
+  readonly delayMs?: number;
+}
+
+export interface QueueClient {
+  add(job: NewJob): Promise<unknown>;
+  addMany(jobs: readonly NewJob[]): Promise<unknown>;
+  /** Starts a worker, which runs until `close`. */
+  work(handle: (data: Payload) => void): Promise<unknown>;
+  /** Whether the server still has a claimed job that has not been acknowledged. */
+  hasRunning(): Promise<boolean>;
+  close(): Promise<unknown>;
+}
+
+export interface Contender {
+  readonly name: string;
+  readonly server: ServerKind;
+  open(address: Address): Promise<QueueClient>;
+}
+
+const QUEUE = 'bench';
+const CONNECTIONS = 10;
+const SILENT: LogFunctionFactory = () => () => {};
+
+export const postgresConfig = ({ port, database }: Address): pg.PoolConfig => ({
+  host: '127.0.0.1',
+  port,
+  database,
+  user: 'postgres',
+  max: CONNECTIONS,
+});
+
+function openPool(address: Address): pg.Pool {
+  const ignore = (): void => {};
+  return new pg.Pool(postgresConfig(address)).on('error', ignore).on('connect', (client) => client.on('error', ignore));
+}
+
+/** Quorate runs with its defaults, so it keeps the completed jobs. */
+function quorateClient<Tx>(shared: Coordinator<Tx>, disconnect: () => unknown): QueueClient {
+  const queue = shared.queue<Payload>(QUEUE);
+  return {
+    add: ({ data, ...options }) => queue.add(data, options),
+    addMany: (jobs) => queue.addMany(jobs),
+    work: async (handle) => queue.work(async ({ data }) => handle(data)),
+    hasRunning: async () => (await queue.list('running', { limit: 1 })).jobs.length > 0,
+    close: () => shared.close().then(disconnect),
+  };
+}
+
+const bullmq: Contender = {
+  name: 'BullMQ',
+  server: 'Redis',
+  async open({ port }) {
+    const connection = new Redis(port, '127.0.0.1', { maxRetriesPerRequest: null });
+    const queue = new Queue<Payload>(QUEUE, { connection, defaultJobOptions: { removeOnComplete: true } });
+    await queue.waitUntilReady();
+    let worker: Worker<Payload> | undefined;
+    return {
+      add: ({ data }) => queue.add(QUEUE, data),
+      addMany: (jobs) => queue.addBulk(jobs.map(({ data }) => ({ name: QUEUE, data }))),
+      work(handle) {
+        worker = new Worker<Payload>(QUEUE, async ({ data }) => handle(data), { connection, concurrency: 100 });
+        return worker.waitUntilReady();
+      },
+      hasRunning: async () => (await queue.getActiveCount()) > 0,
+      async close() {
+        await worker?.close();
+        await queue.close();
+        connection.disconnect();
+      },
+    };
+  },
+};
+
+const graphileWorker: Contender = {
+  name: 'graphile-worker',
+  server: 'PostgreSQL',
+  async open(address) {
+    const common = { pgPool: openPool(address), logger: new Logger(SILENT) };
+    const utils = await makeWorkerUtils(common);
+    await utils.migrate();
+    let runner: { stop(): Promise<void> } | undefined;
+    return {
+      add: ({ data }) => utils.addJob(QUEUE, data),
+      addMany: (jobs) => utils.addJobs(jobs.map(({ data }) => ({ identifier: QUEUE, payload: data }))),
+      async work(handle) {
+        runner = await run({
+          ...common,
+          concurrency: 24,
+          noHandleSignals: true,
+          taskList: { [QUEUE]: async (data) => handle(data as Payload) },
+          preset: { worker: { localQueue: { size: 500 }, completeJobBatchDelay: 0, failJobBatchDelay: 0 } },
+        });
+      },
+      hasRunning: async () =>
+        (await common.pgPool.query('select from graphile_worker._private_jobs limit 1')).rowCount === 1,
+      async close() {
+        await runner?.stop();
+        await utils.release();
+        await common.pgPool.end();
+      },
+    };
+  },
+};
+
+const hasActive = async (db: { executeSql(text: string, values: never[]): Promise<{ rows: unknown[] }> }) =>
+  (await db.executeSql(`select 1 from pgboss.job where state = 'active' limit 1`, [])).rows.length > 0;
+
+const pgBoss10: Contender = {
+  name: 'pg-boss 10',
+  server: 'PostgreSQL',
+  async open({ port, database }) {
+    const boss = new PgBoss10({ host: '127.0.0.1', port, database, user: 'postgres', max: CONNECTIONS });
+    await boss.on('error', () => {}).start();
+    await boss.createQueue(QUEUE);
+    return {
+      add: ({ data }) => boss.send(QUEUE, data),
+      addMany: (jobs) => boss.insert(jobs.map(({ data }) => ({ name: QUEUE, data }))),
+      // It fetches one batch for each polling interval, so the batch must be large.
+      work: (handle) =>
+        boss.work<Payload>(QUEUE, { batchSize: 5000, pollingIntervalSeconds: 0.5 }, async (jobs) => {
+          for (const { data } of jobs) handle(data);
+        }),
+      hasRunning: () => hasActive(boss.getDb()),
+      close: () => boss.stop({ graceful: false }),
+    };
+  },
+};
+
+const pgBoss12: Contender = {
+  name: 'pg-boss 12',
+  server: 'PostgreSQL',
+  async open({ port, database }) {
+    const { PgBoss } = await import('pg-boss-12');
+    const connection = { host: '127.0.0.1', port, database, user: 'postgres', max: CONNECTIONS };
+    const boss = new PgBoss({ ...connection, useListenNotify: true });
+    await boss.on('error', () => {}).start();
+    await boss.createQueue(QUEUE, { notify: true });
+    const polling = { pollingIntervalSeconds: 0.5, notifyPollingIntervalSeconds: 0.5 };
+    return {
+      add: ({ data }) => boss.send(QUEUE, data),
+      addMany: (jobs) =>
+        boss.insert(
+          QUEUE,
+          jobs.map(({ data }) => ({ data })),
+        ),
+      work: (handle) =>
+        boss.work<Payload>(QUEUE, { batchSize: 1000, burstWhenBatchFull: true, ...polling }, async (jobs) => {
+          for (const { data } of jobs) handle(data);
+        }),
+      hasRunning: () => hasActive(boss.getDb()),
+      close: () => boss.stop({ graceful: false }),
+    };
+  },
+};
+
+export const CONTENDERS: readonly Contender[] = [
+  bullmq,
+  {
+    name: 'Quorate',
+    server: 'Redis',
+    async open({ port }) {
+      const client = new Redis(port, '127.0.0.1');
+      const subscriber = client.duplicate();
+      const shared = redis(client, { subscriber });
+      await shared.prepare();
+      return quorateClient(shared, () => Promise.all([client.quit(), subscriber.quit()]));
+    },
+  },
+  graphileWorker,
+  // pg-boss 12 needs Node.js 22.
+  Number.parseInt(process.versions.node, 10) >= 22 ? pgBoss12 : pgBoss10,
+  {
+    name: 'Quorate',
+    server: 'PostgreSQL',
+    async open(address) {
+      const pool = openPool(address);
+      const shared = postgres(pool);
+      await shared.prepare();
+      return quorateClient(shared, () => pool.end());
+    },
+  },
+];

@@ -1,0 +1,122 @@
+/** Compares the job queue with BullMQ on Redis, and with graphile-worker and pg-boss on PostgreSQL. */
+import { type Figure, median, table } from '../core/report.ts';
+import { type Measure, measureAlternating } from '../engines/measure.ts';
+import { CONTENDERS, type Contender, type ServerKind } from './contenders.ts';
+import { Site } from './site.ts';
+import { Workers } from './workers.ts';
+import {
+  BULK,
+  CALLERS,
+  measureAdding,
+  measureDrain,
+  measureLatency,
+  type Rig,
+  reportBacklog,
+  reportLongTransaction,
+} from './workloads.ts';
+
+export interface QueueBenchOptions {
+  readonly runs: number;
+  readonly short: boolean;
+  /** Rows and servers. Without a row, those in `USUAL_ROWS` run. Without a server, both do. */
+  readonly only: readonly string[];
+}
+
+const USUAL_ROWS = ['drain', 'add', 'latency', 'keys'] as const;
+const ROWS = [...USUAL_ROWS, 'backlog', 'long-transaction'] as const;
+const SERVERS: Readonly<Record<string, ServerKind>> = { redis: 'Redis', postgres: 'PostgreSQL' };
+const WORKERS = 4;
+const KEYS = 1000;
+
+const FULL = { jobs: 100_000, keyedJobs: 20_000, forMs: 500, backlog: 1_000_000, transactionMs: 600_000 };
+const SHORT = { jobs: 5000, keyedJobs: 3000, forMs: 150, backlog: 50_000, transactionMs: 20_000 };
+
+const count = (value: number): string => value.toLocaleString('en-US');
+
+/** Puts the best peer first, because the first contender is the baseline of the ratios. */
+function againstBestPeer(figure: Figure): Figure {
+  const sign = figure.better === 'higher' ? -1 : 1;
+  const peers = [...figure.samples].filter(([name]) => name !== 'Quorate');
+  peers.sort(([, a], [, b]) => sign * (median(a) - median(b)));
+  return { ...figure, samples: new Map([...peers, ...figure.samples]) };
+}
+
+async function measureRow(rig: Rig, row: (typeof ROWS)[number], options: QueueBenchOptions): Promise<readonly Figure[]> {
+  const { jobs, keyedJobs, forMs, backlog, transactionMs } = options.short ? SHORT : FULL;
+  const { print, site } = rig;
+  const contenders = CONTENDERS.filter(({ server }) => server === site.kind);
+  const own = contenders.at(-1)!;
+  const rate = (label: string, target: number): Measure => ({
+    label: `${site.kind}: ${label}`,
+    unit: 'jobs/s',
+    better: 'higher',
+    target,
+  });
+  const compare = async (measures: Measure[], measure: (contender: Contender) => Promise<number[]>) =>
+    (await measureAlternating(options.runs, measures, contenders, measure, print)).map(againstBestPeer);
+  switch (row) {
+    case 'drain':
+      return compare([rate(`draining ${count(jobs)} jobs`, site.kind === 'Redis' ? 2 : 1.2)], async (contender) => [
+        await measureDrain(rig, contender, { jobs }),
+      ]);
+    case 'add': {
+      const labels = ['adding one at a time', `adding singly, ${CALLERS} callers`, `adding ${count(BULK)} at a time`];
+      return compare(
+        labels.map((label) => rate(label, 1)),
+        (contender) => measureAdding(rig, contender, forMs),
+      );
+    }
+    case 'latency':
+      return compare(
+        [{ label: `${site.kind}: from add to the handler`, unit: 'ms', better: 'lower', target: 1 }],
+        async (contender) => [await measureLatency(rig, contender, 2 * forMs)],
+      );
+    case 'keys': {
+      const variants = [
+        { name: 'without keys', jobs: keyedJobs },
+        { name: `Quorate, ${count(KEYS)} keys`, jobs: keyedJobs, keys: KEYS },
+        { name: `Quorate, behind ${count(jobs)} blocked jobs`, jobs: keyedJobs, blocked: jobs },
+      ];
+      const measures = [rate(`draining ${count(keyedJobs)} jobs`, 0.5)];
+      return measureAlternating(options.runs, measures, variants, async (each) => [await measureDrain(rig, own, each)], print);
+    }
+    case 'backlog':
+      print(`${site.kind}: a backlog of ${count(backlog)} jobs`);
+      await reportBacklog(rig, own, backlog);
+      return [];
+    case 'long-transaction':
+      if (site.kind !== 'PostgreSQL') return [];
+      print(`PostgreSQL: ${transactionMs / 1000} s under an open transaction`);
+      await reportLongTransaction(rig, own, { forMs: transactionMs, jobsPerSecond: 500, burst: keyedJobs });
+      return [];
+  }
+}
+
+export async function benchQueue(options: QueueBenchOptions, print: (text: string) => void): Promise<number> {
+  const known = [...ROWS, ...Object.keys(SERVERS)];
+  const unknown = options.only.find((name) => !known.includes(name));
+  if (unknown !== undefined) {
+    print(`bench: --only accepts ${known.join(', ')}, got ${unknown}`);
+    return 2;
+  }
+  const rows = ROWS.filter((row) => options.only.includes(row));
+  const kinds = options.only.flatMap((name) => SERVERS[name] ?? []);
+  print(`Node.js ${process.versions.node}, ${WORKERS} worker processes`);
+  const workers = new Workers(WORKERS);
+  const figures: Figure[] = [];
+  let hasServer = false;
+  for (const kind of kinds.length > 0 ? kinds : Object.values(SERVERS)) {
+    const site = await Site.start(kind);
+    if (site === undefined) {
+      print(`Skipping ${kind}: it is not installed`);
+      continue;
+    }
+    hasServer = true;
+    for (const row of rows.length > 0 ? rows : USUAL_ROWS)
+      figures.push(...(await measureRow({ site, workers, print }, row, options)));
+    await site.stop();
+  }
+  await workers.stop();
+  if (figures.length > 0) print(`\n${table(figures)}`);
+  return hasServer ? 0 : 2;
+}
