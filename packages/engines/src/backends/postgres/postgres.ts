@@ -139,7 +139,7 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
     this.#wakeups = wakeups;
     // These statements are never prepared, because the table can grow from empty to millions between two analyses.
     this.outboxes = new PostgresOutboxes(queryOf(client, 'client', { warnings, route }), within, tables, wakeups);
-    this.queues = new PostgresQueues({ warnings, client, connection, tables, wakeups });
+    this.queues = new PostgresQueues({ env, warnings, client, connection, tables, wakeups });
     this.#kvStore = new PostgresKvStore({
       env,
       query: queryOf(client, 'client', { warnings }),

@@ -14,17 +14,21 @@ import type {
   QueueStore,
   StoredQueueJob,
 } from '../../../ports/queue-store.ts';
-import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import type { EngineEnv } from '../../../runtime/async/time.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
+import { CLAIM_MAX, invalidCursor } from '../../support/queue-limits.ts';
+import { isFinished } from '../../support/queue-stages.ts';
 import { type PostgresClient, type Query, queryOf } from '../client.ts';
 import { queryWithin } from '../driver/in-transaction.ts';
 import { isNull } from '../driver/rows.ts';
 import type { Tables } from '../schema.ts';
+import { ScanFloors } from './floors.ts';
+import { QueueStatements, STORED_STATES } from './statements.ts';
 import type { Wakeups } from '../wakeups.ts';
-import { CLAIM_MAX, QueueStatements } from './statements.ts';
 
 export interface PostgresQueueOptions {
+  readonly env: EngineEnv;
   readonly warnings: Warnings;
   readonly client: PostgresClient;
   readonly connection: LeaseConnection<PostgresClient>;
@@ -48,8 +52,8 @@ interface StoredRow extends ClaimedRow, Record<'progress' | 'result' | 'error', 
 
 const listIn = <T>(column: unknown): T[] => (isNull(column) ? [] : JSON.parse(column as string));
 
-const isFinished = (state: QueueJobState): boolean =>
-  state === 'completed' || state === 'dead' || state === 'cancelled';
+const isPlain = ({ key, dedupeKey, delayMs, runAtMs }: NewQueueJob): boolean =>
+  delayMs === 0 && (key ?? dedupeKey ?? runAtMs) === undefined;
 
 const claimedOf = ({ id, data, attempt, crashes, key, options }: ClaimedRow): ClaimedQueueJob => ({
   id,
@@ -95,6 +99,7 @@ function byId(claims: readonly (QueueClaim | QueueSettlement)[]): string {
 
 export class PostgresQueues implements QueueStore<PostgresClient> {
   readonly #sql: QueueStatements;
+  readonly #floors: ScanFloors;
   readonly #warnings: Warnings;
   /** For the application's calls. No statement is prepared, because the table's size changes faster than its plans. */
   readonly #query: Query;
@@ -103,16 +108,30 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   readonly #renewalQuery: Query;
   readonly #wakeups: Wakeups;
 
-  constructor({ warnings, client, connection, tables, wakeups }: PostgresQueueOptions) {
+  constructor({ env, warnings, client, connection, tables, wakeups }: PostgresQueueOptions) {
     this.#sql = new QueueStatements(tables);
     this.#warnings = warnings;
     this.#query = queryOf(client, 'client', { warnings });
     this.#workerQuery = queryOf(client, 'client', { warnings, route: connection.route('other') });
+    this.#floors = new ScanFloors(env, this.#workerQuery, this.#sql.probe());
     this.#renewalQuery = queryOf(client, 'client', { warnings, route: connection.route('renewal') });
     this.#wakeups = wakeups;
   }
 
   async add(queue: string, jobs: readonly NewQueueJob[], tx?: PostgresClient): Promise<readonly string[]> {
+    const query = tx === undefined ? this.#query : queryWithin(tx, this.#warnings);
+    const [row] = await query(...this.#insertion(queue, jobs));
+    if (tx === undefined) this.#wakeups.notify(queue);
+    else this.#wakeups.notifyAfterTransaction(queue);
+    const kept = listIn<{ dedupe_key: string; id: string }>(row?.['kept']);
+    const ids = new Map<string | undefined, string>(kept.map((each) => [each.dedupe_key, each.id]));
+    return jobs.map(({ id, dedupeKey }) => ids.get(dedupeKey) ?? id);
+  }
+
+  #insertion(queue: string, jobs: readonly NewQueueJob[]): Parameters<Query> {
+    const [first] = jobs;
+    if (jobs.length === 1 && isPlain(first!))
+      return [this.#sql.addPlain(), [queue, first!.id, first!.priority, first!.data, first!.options ?? null]];
     const rows = jobs.map((job) => ({
       id: job.id,
       key: job.key,
@@ -124,14 +143,8 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
       run_at: job.runAtMs,
       options: job.options,
     }));
-    const query = tx === undefined ? this.#query : queryWithin(tx, this.#warnings);
     const statement = this.#sql.add(jobs.some(({ dedupeKey }) => dedupeKey !== undefined));
-    const [row] = await query(statement, [queue, JSON.stringify(rows), `[${jobs.map(({ data }) => data)}]`]);
-    if (tx === undefined) this.#wakeups.notify(queue);
-    else this.#wakeups.notifyAfterTransaction(queue);
-    const kept = listIn<{ dedupe_key: string; id: string }>(row?.['kept']);
-    const ids = new Map<string | undefined, string>(kept.map((each) => [each.dedupe_key, each.id]));
-    return jobs.map(({ id, dedupeKey }) => ids.get(dedupeKey) ?? id);
+    return [statement, [queue, JSON.stringify(rows), `[${jobs.map(({ data }) => data)}]`]];
   }
 
   async exchange(
@@ -150,12 +163,13 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
       Math.min(claim.limit, CLAIM_MAX),
       claim.acceptsSuspect ? 1 : 0,
     ];
-    const statement = this.#sql.exchange(settlements.length > 0, claim !== undefined);
+    const statement = this.#sql.exchange(settlements.length > 0, claim !== undefined, this.#floors.of(queue));
     const [row = {}] = await this.#workerQuery(statement, [queue, byId(settlements), ...(wanted ?? [])]);
     // This worker will not take the jobs that it has returned or unblocked.
     if (claim === undefined && settlements.length > 0) this.#wakeups.notify(queue);
     const settled = new Set(listIn<string>(row['settled']));
     const claimed = new Map(listIn<ClaimedRow>(row['jobs']).map((job) => [job.id, job]));
+    this.#floors.exchanged(queue, claimed.size);
     return {
       jobs: listIn<string>(row['ids']).map((id) => claimedOf(claimed.get(id)!)),
       rejected: settlements.filter(({ id }) => !settled.has(id)).map(({ id }) => id),
@@ -185,7 +199,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   }
 
   async maintain(queue: string, { keepMs, keepDeadMs }: QueueRetention): Promise<boolean> {
-    const [row] = await this.#workerQuery(this.#sql.maintain(), [queue, keepMs, keepDeadMs]);
+    const [row] = await this.#workerQuery(this.#sql.maintain(this.#floors.of(queue)), [queue, keepMs, keepDeadMs]);
     return row?.['more'] === true;
   }
 
@@ -218,9 +232,9 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   }
 
   async list(queue: string, state: QueueJobState, limit: number, cursor?: string): ReturnType<QueueStore['list']> {
-    const position = cursor === undefined ? [] : CURSOR.exec(cursor)?.slice(1);
-    if (position === undefined) throw invalid(`cursor must be the next of an earlier page, not ${shown(cursor)}`);
-    const statement = this.#sql.list(state, isFinished(state), cursor !== undefined);
+    const [, stored, ...position] = CURSOR.exec(cursor ?? '') ?? [];
+    if (cursor !== undefined && !STORED_STATES[state].includes(stored!)) throw invalidCursor(cursor);
+    const statement = this.#sql.list(state, isFinished(state), stored);
     const [row] = await this.#query(statement, [queue, limit + 1, ...position]);
     const found = listIn<StoredRow>(row?.['jobs']);
     return {

@@ -6,7 +6,9 @@
  * hint. `maintain` sees a hint exactly when it sees the change, so no key is forgotten, and adding a job locks nothing.
  */
 import type { FinishedJobState, QueueJobState } from '../../../ports/queue-store.ts';
+import { CLAIM_MAX, CLAIM_MAX_BYTES, MAINTAIN_MAX } from '../../support/queue-limits.ts';
 import type { Tables } from '../schema.ts';
+import type { Floors } from './floors.ts';
 import { HAS_SLOT, QUEUE_NAME, RANK, SUSPECT_RANK, TURN } from './tables.ts';
 
 /** Unlike `clock_timestamp()`, it can bound an index scan. Unlike `now()`, it advances within a transaction. */
@@ -14,12 +16,15 @@ const NOW = 'statement_timestamp()';
 const after = (ms: string): string => `${NOW} + ${ms}::float8 * interval '1 millisecond'`;
 const epochMs = (time: string): string => `floor(extract(epoch from ${time}) * 1000)::bigint`;
 
-/** The most rows that `maintain` handles for each of its tasks. */
-const MAINTAIN_MAX = 1000;
-/** The most jobs in one claim. As a visible limit, it keeps the estimated cost of a claim below the threshold of JIT. */
-export const CLAIM_MAX = 1000;
-/** The payloads of one claim stop at this size. */
-const CLAIM_MAX_BYTES = 16 * 2 ** 20;
+/** Floors stay this far behind the clock, so that a job whose `add` commits within this time is not missed. */
+const FLOOR_MARGIN_MS = 1000;
+/** With floors, `exchange` looks only this far ahead. Completed claims leave dead entries up to their old deadline. */
+const LOOK_AHEAD_MS = 1000;
+/** A probe looks at this many waiting jobs that have a priority. If there are more, claims get no floor. */
+const PROBED_MAX = 1000;
+
+const since = (floorMs: number | undefined): string =>
+  floorMs === undefined ? '' : `and due_at >= to_timestamp(${floorMs / 1000})`;
 
 /** A limit that the planner cannot see makes it follow the index, even if it expects few rows. */
 const limit = (count: string | number): string => `limit (select ${count}::bigint)`;
@@ -42,20 +47,34 @@ const STORED = `${CLAIMED}, priority, progress::text as progress, result::text a
   ${epochMs('added_at')} as added, ${epochMs('started_at')} as started, ${epochMs('due_at')} as due`;
 const POSITION = ['state', RANK, 'due_at', 'seq'];
 
-const IN_PUBLIC_STATE: Record<QueueJobState, string> = {
-  waiting: `queue = $1 and state >= 'waiting' and due_at <= ${NOW}`,
-  delayed: `queue = $1 and state > 'waiting' and due_at > ${NOW}`,
-  running: `queue = $1 and state = 'running'`,
-  completed: `queue = $1 and state = 'completed'`,
-  dead: `queue = $1 and state = 'dead'`,
-  cancelled: `queue = $1 and state = 'cancelled'`,
+/** The stored states of each public one, in the order of the index. */
+export const STORED_STATES: Readonly<Record<QueueJobState, readonly string[]>> = {
+  waiting: ['waiting', 'waiting-key', 'waiting-time'],
+  delayed: ['waiting-key', 'waiting-time'],
+  running: ['running'],
+  completed: ['completed'],
+  dead: ['dead'],
+  cancelled: ['cancelled'],
 };
+
+/** The jobs of a stored state that are in a public one. They are one range of the index. */
+function range(stored: string, state: QueueJobState): string {
+  if (stored === 'waiting') return `queue = $1 and state = 'waiting'`;
+  if (stored === state) return inState(stored);
+  return `${inState(stored)} and due_at ${state === 'delayed' ? '>' : '<='} ${NOW}`;
+}
 
 export class QueueStatements {
   readonly #tables: Tables;
 
   constructor(tables: Tables) {
     this.#tables = tables;
+  }
+
+  /** For the commonest call: one job without a key, a dedupe key or a delay. It takes a fraction of the time to plan. */
+  addPlain(): string {
+    return `insert into ${this.#tables.queueJob} (queue, id, priority, data, options, size, state, due_at, key_limit)
+values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text), 'waiting', ${NOW}, 1) on conflict (id) do nothing`;
   }
 
   /** `$2` lists the jobs, and `$3` their payloads, which could not be extracted from an object if they contain NUL. */
@@ -87,10 +106,13 @@ select ${asJson('(select dedupe_key, id from added where dedupe_key is not null)
   }
 
   /** `$2` has the settlements. With a claim, `$3` is its id, `$4` its TTL, `$5` its limit and `$6` that of suspects. */
-  exchange(hasSettlements: boolean, hasClaim: boolean): string {
+  exchange(hasSettlements: boolean, hasClaim: boolean, floors: Floors | undefined): string {
     const { queueJob: job, queueHint: hint } = this.#tables;
-    const earliest = (from: string): string => `(select due_at from ${from} order by due_at limit 1)`;
+    const horizon = after(`${LOOK_AHEAD_MS}`);
+    const bounds = floors === undefined ? '' : `${since(floors.timed)} and due_at < ${horizon}`;
+    const earliest = (from: string): string => `(select due_at from ${from} ${bounds} order by due_at limit 1)`;
     const dueTimes = [
+      ...(floors === undefined ? [] : [horizon]),
       earliest(`${job} where ${inState('waiting-time')}`),
       earliest(`${job} where ${inState('running')}`),
       earliest(`${hint} where queue = $1`),
@@ -99,7 +121,7 @@ select ${asJson('(select dedupe_key, id from added where dedupe_key is not null)
         ? ['(select min(due_at) from hints)', `(select min(due_at) from settled where state = 'waiting-time')`]
         : []),
     ];
-    return `with ${hasSettlements ? this.#settle() : 'settled as (select $2::text as id where false)'}${hasClaim ? `, ${this.#claim()}` : ''}
+    return `with ${hasSettlements ? this.#settle() : 'settled as (select $2::text as id where false)'}${hasClaim ? `, ${this.#claim(floors)}` : ''}
 select (select json_agg(id) from settled)::text as settled,
   ${hasClaim ? `${asJson('claimed')} as jobs, (select json_agg(id order by n) from picked)::text as ids,` : ''}
   ceil(extract(epoch from least(${dueTimes.join(',\n    ')}) - ${NOW}) * 1000)::text as due`;
@@ -134,19 +156,24 @@ from settled`;
 ), ${this.#hintsFor('settled')}`;
   }
 
-  /** The subqueries are materialised, because the planner could otherwise repeat them and exceed the limit. */
-  #claim(): string {
+  /**
+   * The subqueries are materialised, because the planner could otherwise repeat them and exceed the limit. The visible
+   * `CLAIM_MAX` keeps the estimated cost below the threshold of JIT.
+   */
+  #claim(floors: Floors | undefined): string {
     const { queue, queueJob: job } = this.#tables;
-    const next = (
-      rank: string,
-      count: string,
-    ): string => `select * from (select id, size, ${RANK} as rank, due_at, seq from ${job}
-  where queue = $1 and state = 'waiting' and ${RANK} ${rank} and not exists (select from ${queue} where name = $1 and paused)
-  order by ${RANK}, due_at, seq ${limit(count)} for update skip locked) locked limit ${CLAIM_MAX}`;
+    const locked = (rank: string, count: string): string => `select * from (
+  select id, size, ${RANK} as rank, due_at, seq from ${job} where queue = $1 and state = 'waiting' and ${RANK} ${rank}
+    ${since(floors?.waiting)} and not exists (select from ${queue} where name = $1 and paused)
+  order by ${RANK}, due_at, seq ${limit(count)} for update skip locked) locked`;
+    const next = (ranks: readonly string[], count: string): string =>
+      `select * from (${ranks.map((rank) => locked(rank, count)).join(' union all ')} ${limit(count)}) next limit ${CLAIM_MAX}`;
+    // A scan can start at a floor only within one rank, so the default priority gets its own.
+    const ranks = floors === undefined ? [`< ${SUSPECT_RANK}`] : ['< 0', '= 0', `between 1 and ${SUSPECT_RANK - 1}`];
     return `suspect as materialized (
-  ${next(`= ${SUSPECT_RANK}`, '$6')}
+  ${next([`= ${SUSPECT_RANK}`], '$6')}
 ), ordinary as materialized (
-  ${next(`< ${SUSPECT_RANK}`, '($5::bigint - (select count(*) from suspect))')}
+  ${next(ranks, '($5::bigint - (select count(*) from suspect))')}
 ), picked as materialized (
   select id, n from (
     select id, row_number() over line as n, sum(size) over line as total from (table suspect union all table ordinary) found
@@ -156,6 +183,22 @@ from settled`;
   update ${job} set state = 'running', claim_id = $3, due_at = ${after('$4')}, started_at = ${NOW}, attempt = attempt + 1, dedupe_key = null
   where ${idIn('picked')} returning ${CLAIMED}
 )`;
+  }
+
+  /** Returns the {@link Floors}, and how long it took to find them as `ms`. */
+  probe(): string {
+    const { queueJob: job, queueHint: hint } = this.#tables;
+    const first = (from: string): string => `(select due_at from ${from} order by due_at limit 1)`;
+    const floor = (...times: string[]): string => epochMs(`least(${after(`-${FLOOR_MARGIN_MS}`)}, ${times})`);
+    const prioritised = (rank: string): string => `(select case when count(*) < ${PROBED_MAX} then min(due_at) else 'epoch' end
+    from (select due_at from ${job} where queue = $1 and state = 'waiting' and ${RANK} ${rank} order by ${RANK} limit ${PROBED_MAX}) found)`;
+    return `with started as materialized (select clock_timestamp() as at), floors as materialized (
+  select at, ${floor(first(`${job} where ${inState('waiting')}`), prioritised('< 0'), prioritised('> 0'))} as waiting,
+    ${floor(first(`${job} where ${inState('waiting-time')}`), first(`${job} where ${inState('running')}`), first(`${hint} where queue = $1`))} as timed,
+    ${floor(first(`${job} where ${inState('completed')}`))} as completed
+  from started
+) select least(waiting, timed)::text as waiting, timed::text, completed::text,
+  (extract(epoch from clock_timestamp() - at) * 1000)::text as ms from floors`;
   }
 
   /** Renews and returns the jobs of the claim `$2`, with the TTL `$3`. */
@@ -177,20 +220,20 @@ from settled`;
    * `$2` and `$3` are the retention times. It does not wait for the disk: whatever a crash undoes is due again, and a
    * claim that depends on it flushes it.
    */
-  maintain(): string {
+  maintain(floors: Floors | undefined): string {
     const { queueJob: job, asyncCommit } = this.#tables;
-    const due = (state: string, ageMs: string = '0'): string => `select id from ${job}
-    where ${inState(state)} and due_at <= ${after(`-${ageMs}`)} order by due_at ${limit(MAINTAIN_MAX)} for update skip locked`;
+    const due = (state: string, ageMs: string = '0', floorMs?: number): string => `select id from ${job}
+    where ${inState(state)} ${since(floorMs)} and due_at <= ${after(`-${ageMs}`)} order by due_at ${limit(MAINTAIN_MAX)} for update skip locked`;
     return `with promoted as (
-  update ${job} set state = 'waiting' where id = any (array(${due('waiting-time')}))
+  update ${job} set state = 'waiting' where id = any (array(${due('waiting-time', '0', floors?.timed)}))
 ), recovered as (
   update ${job} set crashes = crashes + 1, state = case when cancelling then 'cancelled' else 'waiting' end,
     due_at = case when cancelling then ${NOW} else added_at end
-  where id = any (array(${due('running')})) ${CHANGED}
+  where id = any (array(${due('running', '0', floors?.timed)})) ${CHANGED}
 ), ${this.#hintsFor('recovered')}, deleted as (
-  delete from ${job} where id = any (array(${due('completed', '$2')}) || array(${due('cancelled', '$2')}) || array(${due('dead', '$3')}))
+  delete from ${job} where id = any (array(${due('completed', '$2', floors?.completed)}) || array(${due('cancelled', '$2')}) || array(${due('dead', '$3')}))
   returning 1
-), ${this.#assignSlots()}
+), ${this.#assignSlots(floors)}
 select (select count(*) from deleted) >= ${MAINTAIN_MAX} as more, ${asyncCommit} as durable`;
   }
 
@@ -200,12 +243,12 @@ select (select count(*) from deleted) >= ${MAINTAIN_MAX} as more, ${asyncCommit}
    *
    * If a job that is next in line is locked, its key gets another hint.
    */
-  #assignSlots(): string {
+  #assignSlots(floors: Floors | undefined): string {
     const { queue, queueJob: job, queueHint: hint } = this.#tables;
     const ofKey = `${job} where key = keys.key and ${IN_QUEUE}`;
     const line = `${ofKey} and state = 'waiting-key' and ${TURN} <= ${NOW} order by ${TURN}, seq`;
     return `due_hints as materialized (
-  select seq, key from ${hint} where queue = $1 and due_at <= ${NOW} order by due_at ${limit(MAINTAIN_MAX)}
+  select seq, key from ${hint} where queue = $1 ${since(floors?.timed)} and due_at <= ${NOW} order by due_at ${limit(MAINTAIN_MAX)}
 ), turn as (
   insert into ${queue} as current (name, epoch) select $1, 1 where exists (select from due_hints)
   on conflict (name) do update set epoch = current.epoch + 1 where current.epoch = (select epoch from ${queue} where name = $1)
@@ -274,21 +317,37 @@ on conflict (name) do update set paused = excluded.paused`;
     return `select ${asJson(`(select ${STORED} from ${this.#tables.queueJob} where ${IDS})`)} as jobs`;
   }
 
-  /** `$2` is the limit. With a cursor, `$3` to `$6` are its parts. */
-  list(state: QueueJobState, isLatestFirst: boolean, hasCursor: boolean): string {
-    const cursor = `and (${POSITION}) ${isLatestFirst ? '<' : '>'} ($3::text, $4::int, $5::text::timestamptz, $6::bigint)`;
+  /** `$2` is the limit. With a cursor, the page starts in its stored state, and `$3` to `$5` are its other parts. */
+  list(state: QueueJobState, isLatestFirst: boolean, cursorState: string | undefined): string {
+    const beyond = isLatestFirst ? '<' : '>';
+    const position = '$4::text::timestamptz, $5::bigint';
+    // The comparison bounds the scan only if it starts at the first column that is not fixed.
+    const afterCursor =
+      cursorState === 'waiting'
+        ? `and (${RANK}, due_at, seq) ${beyond} ($3::int, ${position})`
+        : `and $3::int = 0 and (due_at, seq) ${beyond} (${position})`;
+    const order = POSITION.map((column) => (isLatestFirst ? `${column} desc` : column));
+    const parts = STORED_STATES[state]
+      .filter((stored) => stored >= (cursorState ?? ''))
+      .map(
+        (stored) => `(select * from ${this.#tables.queueJob}
+  where ${range(stored, state)} ${stored === cursorState ? afterCursor : ''} order by ${order} ${limit('$2')})`,
+      );
     // The inner query is separate, because the outer one gives `state` its public meaning.
     return `select ${asJson(`(select ${STORED}, concat_ws(' ', state, ${RANK}, to_json(due_at) #>> '{}', seq) as cursor from (
-  select * from ${this.#tables.queueJob} where ${IN_PUBLIC_STATE[state]} ${hasCursor ? cursor : ''}
-  order by ${POSITION.map((column) => (isLatestFirst ? `${column} desc` : column))} ${limit('$2')}) page)`)} as jobs`;
+  select * from (${parts.join(' union all ')}) parts order by ${order} ${limit('$2')}) page)`)} as jobs`;
   }
 
+  /** The order keeps the planner from scanning the table in the hope of reaching the limit early. */
   counts(): string {
     const { queue, queueJob: job } = this.#tables;
-    const counts = Object.entries(IN_PUBLIC_STATE).map(
-      ([state, condition]) =>
-        `(select count(*) from (select from ${job} where ${condition} limit $2::bigint) found)::text as ${state}`,
-    );
+    const counts = Object.entries(STORED_STATES).map(([state, stored]) => {
+      const terms = stored.map(
+        (each) => `(select count(*) from (select from ${job} where ${range(each, state as QueueJobState)}
+    order by ${POSITION} ${limit('$2')}) found)`,
+      );
+      return `least($2::bigint, ${terms.join(' + ')})::text as ${state}`;
+    });
     return `select ${counts.join(',\n  ')}, exists (select from ${queue} where name = $1 and paused) as paused`;
   }
 

@@ -1,0 +1,84 @@
+/**
+ * Keeps claims quick while an old snapshot prevents vacuum. Every job then leaves dead entries at the start of the index
+ * ranges that workers read, and a scan has to visit the row of each.
+ *
+ * A probe reads the first live entry of these ranges from time to time. While that is slow, statements start at the
+ * times that it has found. A job that appears before them, because it was returned or committed late, waits for the
+ * next probe.
+ */
+import { LruMap } from '@quorate/patterns/resilience';
+import type { EngineEnv } from '../../../runtime/async/time.ts';
+import type { Query } from '../client.ts';
+
+/** The earliest `due_at` that scans consider, in milliseconds since the Unix epoch. */
+export interface Floors {
+  readonly waiting: number;
+  /** For delayed jobs, running jobs and hints. */
+  readonly timed: number;
+  readonly completed: number;
+}
+
+/** A probe counts as slow if the server takes this long for it. Floors are used after two slow probes in a row. */
+const SLOW_MS = 3;
+const SLOW_PROBES_MIN = 2;
+/** The pause after a probe is a multiple of its duration, within these bounds. */
+const PAUSE_FACTOR = 30;
+const PAUSE_MIN_MS = 1000;
+const PAUSE_MAX_MS = 5000;
+/** If probes fail or hang, floors are dropped after this time. */
+const VALID_MS = 2 * PAUSE_MAX_MS;
+/** A queue with fewer claimed jobs than this is not probed. */
+const CLAIMED_MIN = 1000;
+const QUEUES_MAX = 1000;
+
+interface Probed {
+  claimed: number;
+  slowProbes: number;
+  /** Infinite while a probe is in flight. */
+  nextProbeAt: number;
+  found?: { readonly floors: Floors; readonly at: number };
+}
+
+export class ScanFloors {
+  readonly #env: EngineEnv;
+  readonly #query: Query;
+  readonly #probe: string;
+  readonly #queues = new LruMap<Probed>(QUEUES_MAX);
+
+  /** @param probe A statement that returns the floors, and its own duration as `ms`. */
+  constructor(env: EngineEnv, query: Query, probe: string) {
+    this.#env = env;
+    this.#query = query;
+    this.#probe = probe;
+  }
+
+  /** Returns undefined if scans should start at the beginning. */
+  of(queue: string): Floors | undefined {
+    const { slowProbes = 0, found } = this.#queues.get(queue) ?? {};
+    const isValid = found !== undefined && this.#env.clock.monotonic() - found.at < VALID_MS;
+    return isValid && slowProbes >= SLOW_PROBES_MIN ? found.floors : undefined;
+  }
+
+  /** Reports an exchange, and starts a probe in the background if one is due. */
+  exchanged(queue: string, claimed: number): void {
+    const probed = this.#queues.get(queue) ?? { claimed: 0, slowProbes: 0, nextProbeAt: Number.NEGATIVE_INFINITY };
+    this.#queues.set(queue, probed);
+    probed.claimed += claimed;
+    if (probed.claimed >= CLAIMED_MIN && this.#env.clock.monotonic() >= probed.nextProbeAt)
+      void this.#refresh(queue, probed);
+  }
+
+  async #refresh(queue: string, probed: Probed): Promise<void> {
+    probed.nextProbeAt = Number.POSITIVE_INFINITY;
+    // The exchanges report a failure of the server.
+    const [row] = await this.#query(this.#probe, [queue]).catch(() => []);
+    const now = this.#env.clock.monotonic();
+    const ms = Number(row?.['ms'] ?? 0);
+    probed.slowProbes = ms >= SLOW_MS ? probed.slowProbes + 1 : 0;
+    probed.nextProbeAt = now + Math.min(PAUSE_MAX_MS, Math.max(PAUSE_MIN_MS, PAUSE_FACTOR * ms));
+    if (probed.slowProbes === 0) probed.claimed = 0;
+    if (row === undefined) return;
+    const floors = { waiting: Number(row['waiting']), timed: Number(row['timed']), completed: Number(row['completed']) };
+    probed.found = { floors, at: now };
+  }
+}
