@@ -12,6 +12,7 @@ import { testConformance } from './conformance.fixture.ts';
 import { expectRemovalAroundBacklog } from './mysql-backlog.fixture.ts';
 import { testLimitRows } from './mysql-limits.fixture.ts';
 import { testPool } from './mysql-pool.fixture.ts';
+import { testQueues } from './mysql-queues.fixture.ts';
 import { testRequestsOnMysql } from './mysql-requests.fixture.ts';
 import { testSchema } from './mysql-schema.fixture.ts';
 import { MysqlServer, mysqlPrograms } from './mysql-server.fixture.ts';
@@ -121,6 +122,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
 
   testSessions(() => server.port);
   testSchema(() => server.port);
+  testQueues(() => server.port);
 
   // The remaining tests run on the first server only.
   if (program !== programs[0]) return;

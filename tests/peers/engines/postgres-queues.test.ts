@@ -7,6 +7,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { quorate } from '../../chaos/quorate-command.ts';
 import { surviveOnPostgres } from './postgres-queue-survival.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
+import { testQueueStore } from './queue-store.fixture.ts';
 
 const programs = postgresPrograms();
 if (programs === undefined) console.log('skipped: PostgreSQL is not installed (Debian: postgresql)');
@@ -43,6 +44,12 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
     await tx.query('begin');
     return tx;
   }
+
+  testQueueStore(async () => {
+    const shared = postgres(pool, { onWarning() {} });
+    onTestFinished(() => shared.close({ timeoutMs: 0 }));
+    return shared;
+  });
 
   test('a sample of stored jobs runs in order', async () => {
     await pool.query(`

@@ -5,6 +5,7 @@ import { createNodeEnv } from '@quorate/env/node';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ProcessCluster } from '../../chaos/process-cluster.ts';
 import { testConformance } from './conformance.fixture.ts';
+import { testQueues } from './quorate-queues.fixture.ts';
 
 describe('a Quorate node', () => {
   const env = createNodeEnv({ log: { level: 'silent' } });
@@ -50,6 +51,8 @@ describe('a Quorate node', () => {
       open: (port, prefix, env) => ({ shared: etcd({ endpoints: [`127.0.0.1:${port}`], prefix, env }) }),
       restart,
     }));
+
+  testQueues(() => connect({ env, endpoints: cluster.endpoints, timeoutMs: 30_000 }));
 
   test('a sample of format 1 of a rate limit is read', async () => {
     await using client = await connect({ env, endpoints: cluster.endpoints, timeoutMs: 30_000 });

@@ -12,6 +12,7 @@ import { testCases } from './cases.fixture.ts';
 import { expectBoundedAcquires } from './herd.fixture.ts';
 import { expectPollingWithinTurn } from './missed-turn.fixture.ts';
 import { RedisCluster } from './redis-cluster.fixture.ts';
+import { testQueueStorage, testQueuesWith } from './redis-queues.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
 
 interface Opened {
@@ -324,6 +325,11 @@ function testServer(program: string): void {
     await small.stop();
   });
 
+  describe('job queues', () => {
+    testQueuesWith('queues', () => drivers['ioredis']!(server.port));
+    testQueueStorage(program);
+  });
+
   describe('as a cluster of three', () => {
     let cluster: RedisCluster;
     beforeAll(async () => {
@@ -345,6 +351,9 @@ function testServer(program: string): void {
       expect(await shared.backend.records.list('of name 1')).toHaveLength(11);
       close();
     });
+
+    describe.each(Object.entries(clusterDrivers))('job queues with %s', (driver, open) =>
+      testQueuesWith(`queues ${driver}`, () => open(cluster.port)));
 
     test('a list that spans several pages is complete', async () => {
       const { client, close } = await clusterDrivers['ioredis']!(cluster.nodes[0]!.port);

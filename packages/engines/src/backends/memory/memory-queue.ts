@@ -11,6 +11,7 @@ import {
   type StoredQueueJob,
   SUSPECT_CRASHES,
 } from '../../ports/queue-store.ts';
+import { isFinished } from '../support/queue-stages.ts';
 
 /** A priority outweighs any difference of positions. */
 const PRIORITY_WEIGHT = 2 ** 40;
@@ -44,9 +45,6 @@ export interface Job {
   error?: string;
 }
 
-export const isFinished = (state: string): state is FinishedJobState =>
-  state === 'completed' || state === 'dead' || state === 'cancelled';
-
 export class MemoryQueue {
   readonly jobs: Map<string, Job> = new Map();
   /** Each set is in the order in which its jobs finished. */
@@ -55,6 +53,8 @@ export class MemoryQueue {
     dead: new Set(),
     cancelled: new Set(),
   };
+  /** The running jobs, and those that were not due when they last moved. Counting visits no others. */
+  readonly timedJobs: Set<Job> = new Set();
   isPaused = false;
   readonly #clock: Clock;
   readonly #ready = new DeadlineHeap<Entry>();
@@ -195,9 +195,9 @@ export class MemoryQueue {
     return count;
   }
 
-  stateOf({ stage, dueAt }: Job): QueueJobState {
+  stateOf({ stage, dueAt }: Job, now: number = this.#clock.monotonic()): QueueJobState {
     if (stage === 'running' || isFinished(stage)) return stage;
-    return dueAt > this.#clock.monotonic() ? 'delayed' : 'waiting';
+    return dueAt > now ? 'delayed' : 'waiting';
   }
 
   snapshot(job: Job): StoredQueueJob {
@@ -254,6 +254,7 @@ export class MemoryQueue {
   #finish(job: Job, state: FinishedJobState): void {
     job.entry?.heap.remove(job.entry);
     job.entry = undefined;
+    this.timedJobs.delete(job);
     job.stage = state;
     job.dueAt = this.#clock.monotonic();
     job.position = -++this.#position;
@@ -268,5 +269,7 @@ export class MemoryQueue {
     job.position = job.seq;
     job.entry = { job, heap, dueAt, gone: false };
     heap.add(job.entry);
+    if (stage === 'running' || job.dueAt > this.#clock.monotonic()) this.timedJobs.add(job);
+    else this.timedJobs.delete(job);
   }
 }

@@ -14,10 +14,11 @@ import type {
   StoredQueueJob,
 } from '../../ports/queue-store.ts';
 import { Notifier } from '../../runtime/async/notifier.ts';
-import { invalid, shown } from '../../runtime/errors/engine-error.ts';
-import { MemoryQueue } from './memory-queue.ts';
+import { invalidCursor } from '../support/queue-limits.ts';
+import { isFinished } from '../support/queue-stages.ts';
+import { type Job, MemoryQueue } from './memory-queue.ts';
 
-/** Job queues within one process. Counting and listing visit every job of a queue. */
+/** Job queues within one process. */
 export class MemoryQueues implements QueueStore {
   readonly #clock: Clock;
   readonly #queues = new Map<string, MemoryQueue>();
@@ -98,21 +99,36 @@ export class MemoryQueues implements QueueStore {
   async list(name: string, state: QueueJobState, limit: number, cursor?: string): ReturnType<QueueStore['list']> {
     const queue = this.#find(name);
     const after = cursor === undefined ? Number.NEGATIVE_INFINITY : Number(cursor);
-    if (Number.isNaN(after)) throw invalid(`cursor must be the next of an earlier page, not ${shown(cursor)}`);
-    const found = [...queue.jobs.values()].filter((job) => job.position > after && queue.stateOf(job) === state);
-    const page = found.sort((a, b) => a.position - b.position).slice(0, limit);
-    const next = found.length > limit ? String(page.at(-1)!.position) : undefined;
-    return { jobs: page.map((job) => queue.snapshot(job)), next };
+    if (Number.isNaN(after)) throw invalidCursor(cursor);
+    const now = this.#clock.monotonic();
+    const found: Job[] = [];
+    // Both are in the order of their positions.
+    for (const job of isFinished(state) ? [...queue.finished[state]].reverse() : queue.jobs.values()) {
+      if (job.position > after && queue.stateOf(job, now) === state) found.push(job);
+      if (found.length > limit) break;
+    }
+    const next = found.length > limit ? String(found[limit - 1]!.position) : undefined;
+    return { jobs: found.slice(0, limit).map((job) => queue.snapshot(job)), next };
   }
 
   async counts(name: string, limit: number): Promise<QueueCounts> {
     const queue = this.#find(name);
-    const counts = { waiting: 0, delayed: 0, running: 0, completed: 0, dead: 0, cancelled: 0 };
-    for (const job of queue.jobs.values()) {
-      const state = queue.stateOf(job);
-      counts[state] = Math.min(limit, counts[state] + 1);
+    const { completed, dead, cancelled } = queue.finished;
+    const now = this.#clock.monotonic();
+    let [delayed, running] = [0, 0];
+    for (const job of queue.timedJobs) {
+      if (job.stage === 'running') running += 1;
+      else if (job.dueAt > now) delayed += 1;
     }
-    return { ...counts, isPaused: queue.isPaused };
+    return {
+      waiting: Math.min(limit, queue.jobs.size - delayed - running - completed.size - dead.size - cancelled.size),
+      delayed: Math.min(limit, delayed),
+      running: Math.min(limit, running),
+      completed: Math.min(limit, completed.size),
+      dead: Math.min(limit, dead.size),
+      cancelled: Math.min(limit, cancelled.size),
+      isPaused: queue.isPaused,
+    };
   }
 
   async names(): Promise<readonly string[]> {

@@ -1,0 +1,84 @@
+import { mysql } from '@quorate/engines/mysql';
+import { createPool, type Pool, type PoolConnection } from 'mysql2/promise';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { expectSampleRuns, testQueueStore, WAIT } from './queue-store.fixture.ts';
+
+export function testQueues(port: () => number): void {
+  describe('job queues', () => {
+    let pool: Pool;
+    beforeAll(async () => {
+      pool = createPool({ host: '127.0.0.1', port: port(), user: 'root', connectionLimit: 8 });
+      await mysql(pool, { database: 'queues', onWarning() {} }).prepare();
+    });
+    afterAll(() => pool?.end());
+
+    async function open() {
+      const shared = mysql(pool, { database: 'queues', onWarning() {} });
+      onTestFinished(() => shared.close({ timeoutMs: 0 }));
+      return shared;
+    }
+
+    async function begin(): Promise<PoolConnection> {
+      const tx = await pool.getConnection();
+      onTestFinished(() => tx.destroy());
+      await tx.beginTransaction();
+      return tx;
+    }
+
+    testQueueStore(open);
+
+    test('a sample of stored jobs runs in order', async () => {
+      await pool.query(`insert into queues.quorate_queue_job
+        (id, queue, stage, place, due_at, priority, job_key, key_limit, turn, hint, replaces, attempt, added_at, size, data) values
+        ('126bdca8ab74e5eeac96cbcc', 'sample', 'blocked', 0, 1577836800000000, 0, 'k', 1, 1, 1577836800000000, 0, 0, 1577836800000000, 1, '1'),
+        ('c85d8bcd9eece242ee133d39', 'sample', 'blocked', 0, 1577836800000000, 0, 'k', 1, 1, null, 0, 0, 1577836800000000, 1, '2'),
+        ('0521e9b259827e1cadee6c38', 'sample', 'delayed', 0, 32472144000000000, 0, null, 1, null, null, 0, 0, 1577836800000000, 1, '3')`);
+      await expectSampleRuns(open);
+    });
+
+    test('an open transaction blocks no key, and its jobs run once it commits', async () => {
+      const queue = (await open()).queue<number>('late');
+      const tx = await begin();
+      const late = await queue.add(1, { tx, key: 'k' });
+      queue.work(({ data }) => data, { pollMs: 50 });
+      expect(await queue.result(await queue.add(2, { key: 'k' }))).toBe(2);
+      await tx.commit();
+      expect(await queue.result(late)).toBe(1);
+      await expect(queue.add(3, { tx })).rejects.toMatchObject({ code: 'invalid-argument' });
+      expect(await queue.counts()).toMatchObject({ waiting: 0, completed: 2 });
+    });
+
+    test('a job waits for the transaction that added its duplicate, and other jobs do not', async () => {
+      const queue = (await open()).queue<number>('twins');
+      const tx = await begin();
+      // The twin is newer than the transaction's snapshot.
+      await tx.query('select count(*) from queues.quorate_queue_job');
+      const id = await queue.add(1, { dedupeKey: 'd' });
+      expect(await queue.add(2, { tx, dedupeKey: 'd', debounce: true })).toBe(id);
+      queue.work(({ data }) => data, { pollMs: 50 });
+      expect(await queue.result(await queue.add(3, { key: 'b' }))).toBe(3);
+      await tx.commit();
+      expect(await queue.result(id)).toBe(2);
+    });
+
+    test('concurrent handlers take effect once, and one that has lost its claim cannot commit', async () => {
+      await pool.query('create table queues.effects (data int, attempt int)');
+      const queue = (await open()).queue<number>('effects');
+      const numbers = Array.from({ length: 40 }, (_, data) => data);
+      await queue.addMany(numbers.map((data) => ({ data, key: `${data % 8}` })));
+      for (const _ of [1, 2])
+        queue.work(
+          ({ id, data, attempt, transaction }) =>
+            transaction(async (tx) => {
+              await tx.query('insert into queues.effects values (?, ?)', [data, attempt]);
+              if (data === 0 && attempt === 1)
+                await pool.query("update queues.quorate_queue_job set stage = 'ready' where id = ?", [id]);
+            }),
+          { concurrentMax: 3, pollMs: 50, ttlMs: 60_000 },
+        );
+      await expect.poll(async () => (await queue.counts()).completed, WAIT).toBe(numbers.length);
+      const [rows] = await pool.query('select data, attempt from queues.effects order by data');
+      expect(rows).toEqual(numbers.map((data) => ({ data, attempt: data === 0 ? 2 : 1 })));
+    });
+  });
+}

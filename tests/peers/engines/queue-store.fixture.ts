@@ -1,0 +1,143 @@
+/** Tests of a `QueueStore` that are too slow for the conformance suite, which also runs with many seeds. */
+import type { Coordinator } from '@quorate/engines';
+import { memory } from '@quorate/engines/memory';
+import { expect, test } from 'vitest';
+
+type Store = NonNullable<Coordinator['backend']['queues']>;
+type NewJob = Parameters<Store['add']>[1][number];
+type Settlement = Parameters<Store['exchange']>[1][number];
+
+export const HOUR_MS = 3_600_000;
+export const KEEP = { keepMs: HOUR_MS, keepDeadMs: HOUR_MS };
+export const WAIT = { timeout: 40_000, interval: 20 };
+const STATES = ['waiting', 'delayed', 'running', 'completed', 'dead', 'cancelled'] as const;
+const STEPS = 150;
+/** Text that needs escaping in every format. */
+const ODD = `}{'"\\/?%é🎈 `;
+
+export const idOf = (number: number): string => number.toString(16).padStart(24, '0');
+
+/** Opens a coordinator, which is closed at the end of the test. */
+export type Open = () => Promise<{ readonly backend: { readonly queues?: Store }; queue: Coordinator['queue'] }>;
+
+async function listAll(store: Store, queue: string, state: (typeof STATES)[number], cursor?: string): Promise<object[]> {
+  const { jobs, next } = await store.list(queue, state, 3, cursor);
+  const page = jobs.map(({ addedAtMs: _, runAtMs, startedAtMs, finishedAtMs, ...job }) => ({
+    ...job,
+    hasTimes: [runAtMs, startedAtMs, finishedAtMs].map((time) => time !== undefined),
+  }));
+  return next === undefined ? page : [...page, ...(await listAll(store, queue, state, next))];
+}
+
+const byId = (jobs: readonly object[]): object => Object.fromEntries(jobs.map((job) => [Object(job).id, job]));
+
+async function compareWithMemory(store: Store, seed: number): Promise<void> {
+  const reference = memory().backend.queues!;
+  const queue = `model ${seed} ${ODD}`;
+  let state = seed;
+  const pick = <T>(...choices: readonly T[]): T => {
+    state = (state * 48_271) % 0x7fff_ffff;
+    return choices[state % choices.length]!;
+  };
+  const both = async <T>(what: string, call: (store: Store) => Promise<T>): Promise<T> => {
+    const expected = await call(reference);
+    expect(await call(store), `seed ${seed}: ${what}`).toEqual(expected);
+    return expected;
+  };
+  let lastId = seed * 10_000;
+  const ids = [idOf(0)];
+  const claims: { id: string; claimId: string; key: string | undefined }[] = [];
+  const newJob = (dedupeKey: string | undefined): NewJob => {
+    // Stores may order the line of an unordered key by due time, so its jobs are not debounced or redriven.
+    const key = dedupeKey === undefined ? pick(undefined, 'a', ODD, 'wide') : pick(undefined, 'a');
+    ids.push(idOf(++lastId));
+    return {
+      ...{ id: idOf(lastId), data: JSON.stringify(`${lastId}${ODD}\0`), options: pick(undefined, '{"a":1}') },
+      ...{ priority: pick(0, 0, -3, 7), delayMs: pick(0, 0, 0, 0, HOUR_MS), runAtMs: pick(undefined, undefined, 1) },
+      ...{ key, keyConcurrentMax: key === 'wide' ? 3 : 1, dedupeKey, replaces: !!dedupeKey && pick(true, false) },
+    };
+  };
+  const add = (): Promise<unknown> => {
+    const jobs = pick([undefined], [ODD], [undefined, 'd', undefined, ODD]).map(newJob);
+    return both('add', (each) => each.add(queue, jobs));
+  };
+  const claim = async (): Promise<void> => {
+    const request = { claimId: idOf(++lastId), isRepeat: false, limit: 100, ttlMs: HOUR_MS, acceptsSuspect: true };
+    const claimed = await both('claim', async (each) => {
+      const { jobs } = await each.exchange(queue, [], request);
+      return jobs.map(({ id, data, key, attempt }) => ({ id, data, key, attempt })).sort((a, b) => a.id.localeCompare(b.id));
+    });
+    claims.push(...claimed.map(({ id, key }) => ({ id, key, claimId: request.claimId })));
+  };
+  const settle = async (): Promise<unknown> => {
+    const chosen = pick(...claims, ...claims.slice(-3));
+    if (chosen === undefined) return undefined;
+    // Some claims stay in the list, and are used again when they are stale.
+    if (pick(true, true, true, false)) claims.splice(claims.indexOf(chosen), 1);
+    const [error, delayMs] = [`${ODD}\0\ud800`, pick(0, 0, HOUR_MS)];
+    const outcomes = [
+      { kind: 'complete', result: pick(undefined, JSON.stringify(ODD)) },
+      { kind: 'release', delayMs },
+      { kind: 'retry', error, delayMs: chosen.key === 'wide' ? HOUR_MS : delayMs },
+      ...(chosen.key === 'wide' ? [] : [{ kind: 'fail', error } as const]),
+    ] as const;
+    const { id, claimId } = chosen;
+    const settlement: Settlement = { id, claimId, progress: pick(undefined, '1'), ...pick(...outcomes) };
+    return both(settlement.kind, async (each) => (await each.exchange(queue, [settlement])).rejected);
+  };
+  const manage = (): Promise<unknown> => {
+    const id = pick(...ids);
+    const extended = claims.slice(-1).map(({ id, claimId }) => ({ id, claimId, progress: '2' }));
+    return pick<() => Promise<unknown>>(
+      () => both('cancel', (each) => each.cancel(queue, [id])),
+      () => both('redrive', (each) => each.redrive(queue, 100)),
+      () => both('purge', (each) => each.purge(queue, 'cancelled', 100)),
+      () => both('extend', (each) => each.extend(queue, extended, HOUR_MS)),
+    )();
+  };
+  for (let step = 1; step <= STEPS; step++) {
+    await pick(add, claim, settle, settle, settle, manage)();
+    await both('maintain', (each) => each.maintain(queue, KEEP));
+    await both(`the counts after step ${step}`, (each) => each.counts(queue, 1000));
+  }
+  for (const state of STATES) await both(state, async (each) => byId(await listAll(each, queue, state)));
+  expect(await store.names()).toContain(queue);
+}
+
+export function testQueueStore(open: Open): void {
+  test('random queue operations have the same results as in memory', async () => {
+    await compareWithMemory((await open()).backend.queues!, Number(process.env['QUORATE_SEED'] ?? 1));
+  });
+
+  test('a large batch with large payloads is added, and runs in the order of each key', async () => {
+    const queue = (await open()).queue<string>('large');
+    const data = (number: number): string => (number % 500 === 0 ? `${number} ${'"'.repeat(450_000)}` : `${number}`);
+    const numbers = Array.from({ length: 1200 }, (_, number) => number);
+    const ids = await queue.addMany(numbers.map((number) => ({ data: data(number), key: `${number % 300}` })));
+    expect(new Set(ids).size).toBe(numbers.length);
+    const seen: number[] = [];
+    for (const _ of [1, 2]) queue.work((job) => void seen.push(Number.parseInt(job.data, 10)), { ttlMs: 60_000 });
+    await expect.poll(async () => (await queue.counts()).completed, WAIT).toBe(numbers.length);
+    const byKey = (list: number[]): number[] => list.toSorted((a, b) => (a % 300) - (b % 300));
+    expect(byKey(seen)).toEqual(byKey(numbers));
+  });
+}
+
+/** Expects that a worker which hardly polls runs the jobs that another coordinator adds. */
+export async function expectWakeUps(open: Open): Promise<void> {
+  (await open()).queue<number>('idle').work(({ data }) => data, { pollMs: HOUR_MS });
+  const queue = (await open()).queue<number>('idle');
+  // The periodic cleanup would find one job every ten seconds.
+  const signal = AbortSignal.timeout(25_000);
+  for (let data = 0; data < 6; data++)
+    expect(await queue.result(await queue.add(data, { delayMs: (data % 2) * 20 }), { signal })).toBe(data);
+}
+
+/** Expects the jobs of the stored samples: 1 and 2 in the line of a key, and 3 delayed. */
+export async function expectSampleRuns(open: Open): Promise<void> {
+  const queue = (await open()).queue<number>('sample');
+  const ran: number[] = [];
+  queue.work(({ data }) => void ran.push(data));
+  await expect.poll(() => queue.counts(), WAIT).toMatchObject({ completed: 2, delayed: 1 });
+  expect(ran).toEqual([1, 2]);
+}

@@ -1,0 +1,98 @@
+import { type RedisClient, type RedisSubscriber, redis } from '@quorate/engines/redis';
+import { Redis } from 'ioredis';
+import { expect, onTestFinished, test } from 'vitest';
+import { expectSampleRuns, expectWakeUps, type Open, testQueueStore, WAIT } from './queue-store.fixture.ts';
+import { RedisServer } from './redis-server.fixture.ts';
+
+interface Connected {
+  readonly client: RedisClient;
+  close(): void;
+}
+
+const opener =
+  (connect: () => Promise<Connected>, prefix: string) =>
+  async (): Promise<Awaited<ReturnType<Open>>> => {
+    const [main, other] = [await connect(), await connect()];
+    const shared = redis(main.client, { prefix, subscriber: other.client as unknown as RedisSubscriber, onWarning() {} });
+    onTestFinished(async () => {
+      await shared.close({ timeoutMs: 0 });
+      main.close();
+      other.close();
+    });
+    return shared;
+  };
+
+/** Tests that apply to every client, on a single server or a cluster. */
+export function testQueuesWith(prefix: string, connect: () => Promise<Connected>): void {
+  testQueueStore(opener(connect, prefix));
+  test('an idle queue worker is woken by a message', () => expectWakeUps(opener(connect, prefix)));
+}
+
+/** Tests of the stored format and of a server that is short of memory. */
+export function testQueueStorage(program: string): void {
+  async function start(): Promise<{ client: Redis; open: Open }> {
+    const server = await RedisServer.start(program);
+    const client = new Redis(server.port, server.host);
+    const shared = redis(client, { onWarning() {} });
+    onTestFinished(async () => {
+      await shared.close({ timeoutMs: 0 });
+      client.disconnect();
+      await server.stop();
+    });
+    return { client, open: async () => shared };
+  }
+  const key = (suffix: string): string => `{quorate:queue:sample}:${suffix}`;
+
+  test('a sample of format 1 of a queue runs, and a later format is refused', async () => {
+    const { client, open } = await start();
+    const [a, b, c] = ['a', 'b', 'c'].map((digit) => digit.repeat(24));
+    const common = '"added":1577836800000,"size":1';
+    await client.hset(key('meta'), { format: 1, position: 4 });
+    await client.hset(key('data'), { [a!]: 1, [b!]: 2, [c!]: 3 });
+    await client.hset(key('jobs'), {
+      [a!]: `{"ref":"000000000001${a}","stage":"ready","due":1577836800000,"key":"k","limit":1,"turn":"slot",${common}}`,
+      [b!]: `{"ref":"000000000002${b}","stage":"blocked","due":1577836800000,"key":"k","limit":1,"turn":"line",${common}}`,
+      [c!]: `{"ref":"000000000003${c}","stage":"delayed","due":32472144000000,${common}}`,
+    });
+    await client.hset(key('slots'), { k: 1 });
+    await client.zadd(key('ready'), 4, `000000000001${a}`);
+    await client.zadd(key('blocked'), 0, `000000000002${b}`);
+    await client.zadd(key('lines'), 0, `1:k000000000002${b}1`);
+    await client.zadd(key('delayed'), 32_472_144_000_000, `000000000003${c}`);
+    await expectSampleRuns(open);
+    await client.hset(key('meta'), { format: 2 });
+    await expect((await open()).queue('sample').add(4)).rejects.toThrow('written by a newer release');
+  });
+
+  test('a full server refuses new jobs whole, and lets workers drain and delete the others', async () => {
+    const { client, open } = await start();
+    const shared = await open();
+    const queue = shared.queue<number>('sample');
+    await queue.addMany([1, 2].map((data) => ({ data, key: 'k' })));
+    await client.config('SET', 'maxmemory', '1');
+    await expect(queue.addMany([{ data: 3 }, { data: 4 }])).rejects.toMatchObject({ outcome: 'not-applied' });
+    queue.work(() => {});
+    await expect.poll(() => queue.counts(), WAIT).toMatchObject({ waiting: 0, running: 0, completed: 2 });
+    expect(await queue.purge('completed')).toBe(2);
+    expect([await shared.backend.queues!.names(), await client.keys('*')]).toEqual([[], []]);
+  });
+
+  test('a server that may evict jobs is refused', async () => {
+    const { client, open } = await start();
+    await client.config('SET', 'maxmemory', '50mb', 'maxmemory-policy', 'allkeys-lru');
+    await expect((await open()).queue('sample').add(1)).rejects.toThrow('evicts queued jobs');
+  });
+
+  test('a queue keeps working after a part of it has been evicted', async () => {
+    const { client, open } = await start();
+    const queue = (await open()).queue<number>('sample');
+    await queue.add(1);
+    await client.del(key('jobs'));
+    const withoutData = await queue.add(2);
+    await client.del(key('data'));
+    const whole = await queue.add(3);
+    queue.work(({ data }) => data);
+    expect(await queue.result(whole)).toBe(3);
+    await expect(queue.result(withoutData)).rejects.toThrow('evicted the payload');
+  });
+}
