@@ -41,7 +41,11 @@ function againstBestPeer(figure: Figure): Figure {
   return { ...figure, samples: new Map([...peers, ...figure.samples]) };
 }
 
-async function measureRow(rig: Rig, row: (typeof ROWS)[number], options: QueueBenchOptions): Promise<readonly Figure[]> {
+async function measureRow(
+  rig: Rig,
+  row: (typeof ROWS)[number],
+  options: QueueBenchOptions,
+): Promise<readonly Figure[]> {
   const { jobs, keyedJobs, forMs, backlog, transactionMs } = options.short ? SHORT : FULL;
   const { print, site } = rig;
   const contenders = CONTENDERS.filter(({ server }) => server === site.kind);
@@ -78,7 +82,13 @@ async function measureRow(rig: Rig, row: (typeof ROWS)[number], options: QueueBe
         { name: `Quorate, behind ${count(jobs)} blocked jobs`, jobs: keyedJobs, blocked: jobs },
       ];
       const measures = [rate(`draining ${count(keyedJobs)} jobs`, 0.5)];
-      return measureAlternating(options.runs, measures, variants, async (each) => [await measureDrain(rig, own, each)], print);
+      return measureAlternating(
+        options.runs,
+        measures,
+        variants,
+        async (each) => [await measureDrain(rig, own, each)],
+        print,
+      );
     }
     case 'backlog':
       print(`${site.kind}: a backlog of ${count(backlog)} jobs`);

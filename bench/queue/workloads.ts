@@ -61,7 +61,11 @@ export interface Backlog {
 
 export const measureDrain = (rig: Rig, contender: Contender, { jobs, keys, blocked = 0 }: Backlog): Promise<number> =>
   rig.site.withEmptyQueue(contender, async (client) => {
-    await fill(client, blocked, (number) => ({ ...plain(number), key: 'blocked', delayMs: number === 0 ? 3_600_000 : 0 }));
+    await fill(client, blocked, (number) => ({
+      ...plain(number),
+      key: 'blocked',
+      delayMs: number === 0 ? 3_600_000 : 0,
+    }));
     await fill(client, jobs, keys === undefined ? plain : (number) => ({ ...plain(number), key: `${number % keys}` }));
     return drain(rig, contender, client, jobs);
   });
@@ -156,7 +160,9 @@ export const reportLongTransaction = (rig: Rig, contender: Contender, load: Pace
       return performance.now() - startedAt;
     };
     const burst = async (): Promise<void> =>
-      print(`  a burst is added and handled at ${Math.round((load.burst / (await addAndWait(load.burst, POLL_MS))) * 1000)} jobs/s`);
+      print(
+        `  a burst is added and handled at ${Math.round((load.burst / (await addAndWait(load.burst, POLL_MS))) * 1000)} jobs/s`,
+      );
     await burst();
     for (let part = 1; part <= 10; part++) {
       const [startedAt, before, waits] = [performance.now(), added, [] as number[]];
@@ -167,7 +173,9 @@ export const reportLongTransaction = (rig: Rig, contender: Contender, load: Pace
       }
       const rate = Math.round(((added - before) / (performance.now() - startedAt)) * 1000);
       const { heapBytes } = await workers.send({ kind: 'weigh' });
-      print(`  ${10 * part}%: ${rate} jobs/s, median wait ${median(waits).toFixed(1)} ms, heap ${(heapBytes / MIB).toFixed(1)} MiB`);
+      print(
+        `  ${10 * part}%: ${rate} jobs/s, median wait ${median(waits).toFixed(1)} ms, heap ${(heapBytes / MIB).toFixed(1)} MiB`,
+      );
     }
     await burst();
     await workers.send({ kind: 'close' });

@@ -20,10 +20,16 @@ export const idOf = (number: number): string => number.toString(16).padStart(24,
 /** Opens a coordinator, which is closed at the end of the test. */
 export type Open = () => Promise<{ readonly backend: { readonly queues?: Store }; queue: Coordinator['queue'] }>;
 
-async function listAll(store: Store, queue: string, state: (typeof STATES)[number], cursor?: string): Promise<object[]> {
+async function listAll(
+  store: Store,
+  queue: string,
+  state: (typeof STATES)[number],
+  cursor?: string,
+): Promise<object[]> {
   const { jobs, next } = await store.list(queue, state, 3, cursor);
   const page = jobs.map(({ addedAtMs: _, runAtMs, startedAtMs, finishedAtMs, ...job }) => ({
     ...job,
+    result: job.result && JSON.parse(job.result),
     hasTimes: [runAtMs, startedAtMs, finishedAtMs].map((time) => time !== undefined),
   }));
   return next === undefined ? page : [...page, ...(await listAll(store, queue, state, next))];
@@ -65,7 +71,9 @@ async function compareWithMemory(store: Store, seed: number): Promise<void> {
     const request = { claimId: idOf(++lastId), isRepeat: false, limit: 100, ttlMs: HOUR_MS, acceptsSuspect: true };
     const claimed = await both('claim', async (each) => {
       const { jobs } = await each.exchange(queue, [], request);
-      return jobs.map(({ id, data, key, attempt }) => ({ id, data, key, attempt })).sort((a, b) => a.id.localeCompare(b.id));
+      return jobs
+        .map(({ id, data, key, attempt }) => ({ id, data, key, attempt }))
+        .sort((a, b) => a.id.localeCompare(b.id));
     });
     claims.push(...claimed.map(({ id, key }) => ({ id, key, claimId: request.claimId })));
   };

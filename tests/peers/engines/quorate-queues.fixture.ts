@@ -43,7 +43,10 @@ export function testQueues(connect: () => Promise<Client>): void {
         await put(`line/k/${seq}${id}`, '1');
         await put(`hint/${seq}${id}`, 'k');
       }
-      await put(`job/${c}`, `{"id":"${c}","seq":"${third}","place":"${third}","stage":"delayed","due":17592186044416,${common}}`);
+      await put(
+        `job/${c}`,
+        `{"id":"${c}","seq":"${third}","place":"${third}","stage":"delayed","due":17592186044416,${common}}`,
+      );
       await put(`data/${c}`, '3');
       await put(`open/delayed/00100000000000${third}${c}`, '');
       await expectSampleRuns(open);

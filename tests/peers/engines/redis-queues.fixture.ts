@@ -1,6 +1,6 @@
 import { type RedisClient, type RedisSubscriber, redis } from '@quorate/engines/redis';
 import { Redis } from 'ioredis';
-import { expect, onTestFinished, test } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import { expectSampleRuns, expectWakeUps, type Open, testQueueStore, WAIT } from './queue-store.fixture.ts';
 import { RedisServer } from './redis-server.fixture.ts';
 
@@ -9,39 +9,51 @@ interface Connected {
   close(): void;
 }
 
-const opener =
-  (connect: () => Promise<Connected>, prefix: string) =>
-  async (): Promise<Awaited<ReturnType<Open>>> => {
+/** Stands in for `onTestFinished`, which picks the wrong test while the suites of two servers run concurrently. */
+function cleanUpAfterEach(): (cleanUp: () => Promise<void>) => void {
+  const pending: (() => Promise<void>)[] = [];
+  afterEach(async () => {
+    for (const cleanUp of pending.splice(0)) await cleanUp();
+  });
+  return (cleanUp) => void pending.push(cleanUp);
+}
+
+/** Tests that apply to every client, on a single server or a cluster. */
+export function testQueuesWith(prefix: string, connect: () => Promise<Connected>): void {
+  const onFinished = cleanUpAfterEach();
+  const open: Open = async () => {
     const [main, other] = [await connect(), await connect()];
-    const shared = redis(main.client, { prefix, subscriber: other.client as unknown as RedisSubscriber, onWarning() {} });
-    onTestFinished(async () => {
+    const shared = redis(main.client, {
+      prefix,
+      subscriber: other.client as unknown as RedisSubscriber,
+      onWarning() {},
+    });
+    onFinished(async () => {
       await shared.close({ timeoutMs: 0 });
       main.close();
       other.close();
     });
     return shared;
   };
-
-/** Tests that apply to every client, on a single server or a cluster. */
-export function testQueuesWith(prefix: string, connect: () => Promise<Connected>): void {
-  testQueueStore(opener(connect, prefix));
-  test('an idle queue worker is woken by a message', () => expectWakeUps(opener(connect, prefix)));
+  testQueueStore(open);
+  test('an idle queue worker is woken by a message', () => expectWakeUps(open));
 }
 
 /** Tests of the stored format and of a server that is short of memory. */
 export function testQueueStorage(program: string): void {
+  const onFinished = cleanUpAfterEach();
   async function start(): Promise<{ client: Redis; open: Open }> {
     const server = await RedisServer.start(program);
     const client = new Redis(server.port, server.host);
     const shared = redis(client, { onWarning() {} });
-    onTestFinished(async () => {
+    onFinished(async () => {
       await shared.close({ timeoutMs: 0 });
       client.disconnect();
       await server.stop();
     });
     return { client, open: async () => shared };
   }
-  const key = (suffix: string): string => `{quorate:queue:sample}:${suffix}`;
+  const key = (suffix: string): string => `{quorate/queue/sample}:${suffix}`;
 
   test('a sample of format 1 of a queue runs, and a later format is refused', async () => {
     const { client, open } = await start();

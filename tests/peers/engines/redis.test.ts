@@ -353,7 +353,8 @@ function testServer(program: string): void {
     });
 
     describe.each(Object.entries(clusterDrivers))('job queues with %s', (driver, open) =>
-      testQueuesWith(`queues ${driver}`, () => open(cluster.port)));
+      testQueuesWith(`queues ${driver}`, () => open(cluster.port)),
+    );
 
     test('a list that spans several pages is complete', async () => {
       const { client, close } = await clusterDrivers['ioredis']!(cluster.nodes[0]!.port);

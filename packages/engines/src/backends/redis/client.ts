@@ -283,6 +283,12 @@ export function translated(error: unknown, followsSlots: boolean = false): Engin
       'Redis: this server does not run scripts: if it is a Sentinel, use the address of its master',
       { ...details, reason: 'scripts-unsupported' },
     );
+  if (message.startsWith('ERR scripts need coordination'))
+    return new EngineError(
+      'refused',
+      'Redis: this is the Redis gateway of a Quorate cluster, which cannot run the scripts of redis(): use quorate(await connect()) or node.shared()',
+      { ...details, reason: 'scripts-unsupported' },
+    );
   // Redis 7.0 does not name the command.
   if (message.includes("can't run this command"))
     return new EngineError('refused', `Redis: ${message}: grant the user +@read +@write +@pubsub +time`, {

@@ -34,7 +34,9 @@ export function tableOf({ columns = [], rows }: Given): string {
 }
 
 export function parametersOf({ rows }: Given): unknown[] {
-  const [first = [], ...others] = rows.map((row) => row.map((value) => (typeof value === 'string' ? bytes(value) : (value ?? null))));
+  const [first = [], ...others] = rows.map((row) =>
+    row.map((value) => (typeof value === 'string' ? bytes(value) : (value ?? null))),
+  );
   return [...first, ...others];
 }
 

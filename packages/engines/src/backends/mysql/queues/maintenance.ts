@@ -24,7 +24,8 @@ export async function maintain(table: JobTable, { keepMs, keepDeadMs }: QueueRet
   };
   const isDue = (stage: JobStage): string => `due_at <= ${NOW} - ${microseconds(ages[stage]!)}`;
   const parts = (Object.keys(ages) as JobStage[]).map(
-    (stage) => `(select stage, seq from ${table.inStage(stage)} and ${isDue(stage)} order by due_at limit ${MAINTAIN_MAX})`,
+    (stage) =>
+      `(select stage, seq from ${table.inStage(stage)} and ${isDue(stage)} order by due_at limit ${MAINTAIN_MAX})`,
   );
   const { rows } = await table.query(`${parts.join(' union all ')} ${ALL}`, Array(parts.length).fill(table.queue));
   const due = (stage: JobStage, condition: string = 'true'): Selection => ({
@@ -93,7 +94,8 @@ async function nextInLines(table: JobTable, keys: readonly string[]): Promise<Ma
   const first = async (counts: readonly (readonly [string, number])[]): Promise<readonly Row[]> => {
     if (counts.length === 0) return [];
     const parts = counts.map(
-      ([, count]) => `(select seq, job_key, key_limit from ${ofKeys} and turn = ${IN_LINE} order by seq limit ${count})`,
+      ([, count]) =>
+        `(select seq, job_key, key_limit from ${ofKeys} and turn = ${IN_LINE} order by seq limit ${count})`,
     );
     const values = counts.flatMap(([key]) => [queue, bytes(key)]);
     return (await query(`select * from (${parts.join(' union all ')}) found order by seq ${ALL}`, values)).rows;

@@ -88,7 +88,12 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     return extend(this.#table(queue, this.#renewalQuery), claims, ttlMs);
   }
 
-  async completeWithin(tx: MysqlClient, queue: string, claim: QueueClaim, result: string | undefined): Promise<boolean> {
+  async completeWithin(
+    tx: MysqlClient,
+    queue: string,
+    claim: QueueClaim,
+    result: string | undefined,
+  ): Promise<boolean> {
     const table = this.#table(queue, queryWithin(tx));
     return (await settle(table, [{ ...claim, kind: 'complete', result }], randomId(this.#options.env))).length === 0;
   }

@@ -28,7 +28,11 @@ function choose(condition: string, ifTrue: Assignments, ifFalse: Assignments): A
 }
 
 /** Puts an unfinished job where it has to wait next. Only the last assignment changes a column that the others read. */
-export function scheduled(dueAt: string, hasSlot: string = `turn <=> ${HAS_SLOT}`, crashes: string = 'crashes'): Assignments {
+export function scheduled(
+  dueAt: string,
+  hasSlot: string = `turn <=> ${HAS_SLOT}`,
+  crashes: string = 'crashes',
+): Assignments {
   const needsSlot = `(job_key is not null and not (${hasSlot}))`;
   const isDelayed = `(${dueAt} > ${NOW})`;
   const isSuspect = `${crashes} >= ${SUSPECT_CRASHES}`;
@@ -55,10 +59,7 @@ export const SETTLED: Assignments = {
   ...choose(
     `kind in ('complete', 'fail') or cancelling`,
     finished(`case when kind = 'complete' then 'completed' when cancelling then 'cancelled' else 'dead' end`),
-    scheduled(
-      `if(kind = 'release' and delay = 0, added_at, ${NOW} + delay)`,
-      `(kind = 'release' or key_limit = 1)`,
-    ),
+    scheduled(`if(kind = 'release' and delay = 0, added_at, ${NOW} + delay)`, `(kind = 'release' or key_limit = 1)`),
   ),
   attempt: `attempt - (kind = 'release')`,
   settled_by: 'request',

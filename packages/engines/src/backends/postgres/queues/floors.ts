@@ -78,7 +78,11 @@ export class ScanFloors {
     probed.nextProbeAt = now + Math.min(PAUSE_MAX_MS, Math.max(PAUSE_MIN_MS, PAUSE_FACTOR * ms));
     if (probed.slowProbes === 0) probed.claimed = 0;
     if (row === undefined) return;
-    const floors = { waiting: Number(row['waiting']), timed: Number(row['timed']), completed: Number(row['completed']) };
+    const floors = {
+      waiting: Number(row['waiting']),
+      timed: Number(row['timed']),
+      completed: Number(row['completed']),
+    };
     probed.found = { floors, at: now };
   }
 }

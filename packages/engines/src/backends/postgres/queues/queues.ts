@@ -23,9 +23,9 @@ import { type PostgresClient, type Query, queryOf } from '../client.ts';
 import { queryWithin } from '../driver/in-transaction.ts';
 import { isNull } from '../driver/rows.ts';
 import type { Tables } from '../schema.ts';
+import type { Wakeups } from '../wakeups.ts';
 import { ScanFloors } from './floors.ts';
 import { QueueStatements, STORED_STATES } from './statements.ts';
-import type { Wakeups } from '../wakeups.ts';
 
 export interface PostgresQueueOptions {
   readonly env: EngineEnv;

@@ -190,7 +190,9 @@ from settled`;
     const { queueJob: job, queueHint: hint } = this.#tables;
     const first = (from: string): string => `(select due_at from ${from} order by due_at limit 1)`;
     const floor = (...times: string[]): string => epochMs(`least(${after(`-${FLOOR_MARGIN_MS}`)}, ${times})`);
-    const prioritised = (rank: string): string => `(select case when count(*) < ${PROBED_MAX} then min(due_at) else 'epoch' end
+    const prioritised = (
+      rank: string,
+    ): string => `(select case when count(*) < ${PROBED_MAX} then min(due_at) else 'epoch' end
     from (select due_at from ${job} where queue = $1 and state = 'waiting' and ${RANK} ${rank} order by ${RANK} limit ${PROBED_MAX}) found)`;
     return `with started as materialized (select clock_timestamp() as at), floors as materialized (
   select at, ${floor(first(`${job} where ${inState('waiting')}`), prioritised('< 0'), prioritised('> 0'))} as waiting,

@@ -54,7 +54,10 @@ async function assignSlots(table: JobTable): Promise<void> {
     return next === undefined ? [] : table.replace(loaded, next);
   });
   // The hints come last, so they stay if the assignments do not all fit.
-  const [request] = inRequests([...assignments, ...hints.entries.map(({ key }) => change([], [directory.delete(key)]))]);
+  const [request] = inRequests([
+    ...assignments,
+    ...hints.entries.map(({ key }) => change([], [directory.delete(key)])),
+  ]);
   const also = [directory.put('epoch', ''), ...(assignments.length > 0 ? [table.wakeUp] : [])];
   await directory.commit([directory.isAt('epoch', epoch?.revision ?? 0)], request!, also);
 }

@@ -38,10 +38,23 @@ const finished = (job: Job, stage: FinishedJobState, now: number): Job => ({
 });
 
 export function created(spec: NewQueueJob, at: Moment): Job {
-  const { id, priority, options, key } = spec;
   const job: Job = {
-    ...{ id, priority, options, key, limit: spec.keyConcurrentMax, dedupe: spec.dedupeKey, size: spec.data.length },
-    ...{ seq: at.position, place: at.position, stage: 'ready', added: at.now, due: at.now, attempt: 0, crashes: 0 },
+    id: spec.id,
+    seq: at.position,
+    place: at.position,
+    stage: 'ready',
+    added: at.now,
+    due: at.now,
+    size: spec.data.length,
+    priority: spec.priority,
+    attempt: 0,
+    crashes: 0,
+    options: spec.options,
+    key: spec.key,
+    limit: spec.keyConcurrentMax,
+    turn: undefined,
+    dedupe: spec.dedupeKey,
+    claim: undefined,
   };
   return scheduled(job, Math.max(at.now + Math.ceil(spec.delayMs), spec.runAtMs ?? 0), at);
 }

@@ -67,4 +67,4 @@ const SUFFIXES = [...HASHES, ...INDEXES, ...STAGES];
 
 /** A brace in the name shortens the hash tag, but does so for all keys alike. */
 export const queueKeys = (prefix: string, queue: string): string[] =>
-  SUFFIXES.map((suffix) => `{${prefix}:queue:${queue}}:${suffix}`);
+  SUFFIXES.map((suffix) => `{${prefix}/queue/${queue}}:${suffix}`);
