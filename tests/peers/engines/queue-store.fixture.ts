@@ -1,11 +1,16 @@
 /** Tests of a `QueueStore` that are too slow for the conformance suite, which also runs with many seeds. */
-import type { Coordinator } from '@quorate/engines';
+import type { Coordinator, Queue } from '@quorate/engines';
 import { memory } from '@quorate/engines/memory';
 import { expect, test } from 'vitest';
 
 type Store = NonNullable<Coordinator['backend']['queues']>;
 type NewJob = Parameters<Store['add']>[1][number];
 type Settlement = Parameters<Store['exchange']>[1][number];
+
+/** The part of a queue that is the same for every type of transaction. */
+interface AnyQueue<D> extends Pick<Queue<D>, 'add' | 'addMany' | 'result' | 'counts' | 'purge'> {
+  work(handler: (job: { readonly data: D }) => unknown, options?: { pollMs?: number; ttlMs?: number }): unknown;
+}
 
 export const HOUR_MS = 3_600_000;
 export const KEEP = { keepMs: HOUR_MS, keepDeadMs: HOUR_MS };
@@ -18,7 +23,10 @@ const ODD = `}{'"\\/?%é🎈 `;
 export const idOf = (number: number): string => number.toString(16).padStart(24, '0');
 
 /** Opens a coordinator, which is closed at the end of the test. */
-export type Open = () => Promise<{ readonly backend: { readonly queues?: Store }; queue: Coordinator['queue'] }>;
+export type Open = () => Promise<{
+  readonly backend: { readonly queues?: Store };
+  queue<D>(name: string): AnyQueue<D>;
+}>;
 
 async function listAll(
   store: Store,
@@ -90,7 +98,12 @@ async function compareWithMemory(store: Store, seed: number): Promise<void> {
       ...(chosen.key === 'wide' ? [] : [{ kind: 'fail', error } as const]),
     ] as const;
     const { id, claimId } = chosen;
-    const settlement: Settlement = { id, claimId, progress: pick(undefined, '1'), ...pick(...outcomes) };
+    const settlement: Settlement = {
+      id,
+      claimId,
+      progress: pick(undefined, '1'),
+      ...pick<(typeof outcomes)[number]>(...outcomes),
+    };
     return both(settlement.kind, async (each) => (await each.exchange(queue, [settlement])).rejected);
   };
   const manage = (): Promise<unknown> => {
