@@ -1,7 +1,13 @@
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import type { Client } from '@quorate/cluster/client';
 import { type QuorateOptions, quorate } from '@quorate/engines/quorate';
+import { redis } from '@quorate/engines/redis';
 import { createNodeEnv } from '@quorate/env/node';
 import { WallTime } from '@quorate/patterns/base';
+import { Redis } from 'ioredis';
+import { startNode } from 'quorate';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { expectSampleRuns, expectWakeUps, HOUR_MS, KEEP, testQueueStore, WAIT } from './queue-store.fixture.ts';
 
@@ -50,6 +56,19 @@ export function testQueues(connect: () => Promise<Client>): void {
       await put(`data/${c}`, '3');
       await put(`open/delayed/00100000000000${third}${c}`, '');
       await expectSampleRuns(open);
+    });
+
+    test('they run on an embedded node, whose Redis gateway redis() refuses', async () => {
+      const dataDir = await mkdtemp(join(tmpdir(), 'quorate-'));
+      onTestFinished(() => rm(dataDir, { recursive: true }));
+      const settings = { name: 'a', dataDir, port: 0, dataPort: 0, redisPort: 0, logLevel: 'error' } as const;
+      await using node = await startNode({ ...settings, initialCluster: { a: '127.0.0.1:1' } });
+      const queue = (await node.shared({ queueBacklogMax: 10 })).queue<number, number>('doubles');
+      queue.work(({ data }) => 2 * data);
+      expect(await queue.result(await queue.add(21, { key: 'k' }))).toBe(42);
+      const client = new Redis(`redis://${node.addresses.redis}`);
+      onTestFinished(() => client.disconnect());
+      await expect(redis(client).queue('doubles').add(1)).rejects.toMatchObject({ reason: 'scripts-unsupported' });
     });
 
     test('the backlog and the completed jobs are capped', async () => {

@@ -1,8 +1,6 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { redis } from '@quorate/engines/redis';
-import { Redis } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
 import { startNode } from './start-node.ts';
 
@@ -26,23 +24,4 @@ test('an embedded node has one coordinator, whose locks stop() releases', async 
   }
   await using node = await startNode(settings);
   expect(await (await node.shared()).locks()).toEqual([]);
-});
-
-test('queues run on an embedded node, and redis() refuses its Redis gateway', async () => {
-  const dataDir = await mkdtemp(join(tmpdir(), 'quorate-'));
-  onTestFinished(() => rm(dataDir, { recursive: true }));
-  const ports = { port: 0, dataPort: 0, redisPort: 0 };
-  await using node = await startNode({
-    name: 'a',
-    dataDir,
-    ...ports,
-    initialCluster: { a: '127.0.0.1:1' },
-    logLevel: 'error',
-  });
-  const queue = (await node.shared({ queueBacklogMax: 10 })).queue<number, number>('doubles');
-  queue.work(({ data }) => 2 * data);
-  expect(await queue.result(await queue.add(21, { key: 'k' }))).toBe(42);
-  const client = new Redis(`redis://${node.addresses.redis}`);
-  onTestFinished(() => client.disconnect());
-  await expect(redis(client).queue('doubles').add(1)).rejects.toMatchObject({ reason: 'scripts-unsupported' });
 });
