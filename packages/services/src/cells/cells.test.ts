@@ -95,6 +95,8 @@ describe('the control plane', () => {
     await expectConsistent();
     await expect(control.move(tenant, 'b')).rejects.toThrow(/draining/);
     await control.remove('b');
+    await control.drain('c');
+    await expect(control.drain('a')).rejects.toThrow(/no other cell/);
     await expectConsistent();
   });
 

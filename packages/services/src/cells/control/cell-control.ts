@@ -181,7 +181,8 @@ export class CellControl {
 function startDrain(layout: Layout, name: string): Layout {
   const drained = cellNamed(layout, name);
   const cells = layout.cells.map((cell) => (cell === drained ? { ...cell, isDraining: true } : cell));
-  if (cells.every(({ isDraining }) => isDraining)) throw invalid(`no other cell can take the tenants of ${name}`);
+  // Throws if there is nowhere to go, before the cell is marked.
+  planDrain(layout, name);
   return { ...layout, cells };
 }
 

@@ -43,6 +43,7 @@ export function planRebalance(layout: Layout): readonly PlannedMove[] {
 export function planDrain(layout: Layout, cell: string): PlannedMove[] {
   const table = CellTable.restore(layout.migration.table);
   const targets = layout.cells.filter(({ name, isDraining }) => !isDraining && name !== cell);
+  if (targets.length === 0) throw invalid(`no other cell can take the tenants of ${cell}`);
   const buckets = balance(table, targets).filter(({ from }) => from === cell);
   const after = buckets.reduce((next, { unit, to }) => next.move(unit, to), table);
   const tenants = table.pins
