@@ -16,7 +16,7 @@ const { parseTypedKey } = await built('lab/dist/live/calls/key.js');
 const discovery = await built('patterns/dist/discovery/index.js');
 const addresses = await built('cluster/dist/protocol/addresses.js');
 const { MembersFile } = await built('cluster/dist/node/members-file.js');
-const { replaceText } = await built('cluster/dist/node/text-file.js');
+const { replaceText } = await built('cluster/dist/storage/text-file.js');
 const { SimDisk } = await built('sim/dist/disk/index.js');
 
 const sample = (/** @type {string} */ name) =>

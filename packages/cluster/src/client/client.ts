@@ -23,6 +23,9 @@ import { ClientLeases } from './client-leases.ts';
 import { earliestRead, withCompactRevision } from './compacted.ts';
 import type { KeyCalls, ReadOptions, ScanOptions } from './key-calls.ts';
 import { type Bytes, bytesOf, type Keys, toRange } from './keys.ts';
+import type { Kv } from '../kv/kv.ts';
+import type { RangeAdministration } from '../ranges/client/range-administration.ts';
+import { KvCalls } from './kv-calls.ts';
 import type { Lease } from './lease.ts';
 import {
   type DeleteOptions,
@@ -92,6 +95,7 @@ export class Client implements KeyCalls, AsyncDisposable {
   readonly cluster: ClusterAdministration;
   readonly #requester: Requester;
   readonly #leases: ClientLeases;
+  readonly #kvCalls: KvCalls;
   /** The name plus a random suffix, because clients may share a name and a restarted process may reuse its name. */
   readonly #uniqueName: string;
   #unique = 0;
@@ -104,6 +108,7 @@ export class Client implements KeyCalls, AsyncDisposable {
     this.#uniqueName = `${resolved.name}-${drawn.toString(36)}`;
     this.#requester = new Requester(resolved);
     this.#leases = new ClientLeases(this, resolved.env, this.#requester);
+    this.#kvCalls = new KvCalls(this.#requester);
     this.cluster = new ClusterAdministration(this.#requester);
   }
 
@@ -307,6 +312,22 @@ export class Client implements KeyCalls, AsyncDisposable {
     return Settings.open(this, name, defaults, options);
   }
 
+  /**
+   * Returns the cluster's transactional key-value store. Its keys are separate from those of {@link get} and {@link put},
+   * and are divided among many Raft groups. The cluster starts the store at its first use.
+   *
+   * @example
+   * await client.kv().set(['accounts', 'ann'], 100);
+   */
+  kv(): Kv {
+    return this.#kvCalls.kv;
+  }
+
+  /** Operator commands for the ranges of {@link kv}. */
+  get ranges(): RangeAdministration {
+    return this.#kvCalls.ranges;
+  }
+
   /** Returns a string that is unique across all calls and all clients. */
   unique(): string {
     this.#unique += 1;
@@ -320,6 +341,7 @@ export class Client implements KeyCalls, AsyncDisposable {
    * reject with `stopped`. Leases from {@link lease} are no longer renewed, and expire after their TTL.
    */
   close(): Promise<void> {
+    this.#kvCalls.close();
     this.#closing ??= this.#requester.close(this.#leases.close());
     return this.#closing;
   }

@@ -4,6 +4,7 @@ import type { HistoryLimits } from '../core/service/compactor.ts';
 import type { Passwords } from '../core/users/passwords.ts';
 import { parseAddress } from '../protocol/addresses.ts';
 import type { CreateKernel, GroupOptions } from '../raft/index.ts';
+import { objectionToRangesConfig, type RangesConfig } from '../ranges/settings.ts';
 import type { LogStoreOptions } from '../storage/index.ts';
 
 /** The configuration of one node of the consistent core. */
@@ -51,6 +52,8 @@ export interface CoreNodeConfig {
    * slice of a write takes.
    */
   readonly slices?: { readonly units: number; readonly pauseMs: number } | undefined;
+  /** Options of the transactional key-value store. */
+  readonly ranges?: RangesConfig | undefined;
   /** Options for the write-ahead log. */
   readonly storage?: Omit<LogStoreOptions, 'clusterId' | 'nodeId'>;
   /** The version that `status` reports. Default: this package's version. */
@@ -87,6 +90,8 @@ export function checkConfig(config: CoreNodeConfig): void {
   for (const [limit, value] of Object.entries(config.history ?? {})) {
     if (value !== undefined && !(value >= 0)) fail('history', `expected ${limit} to be 0 or more, got ${value}`);
   }
+  const objection = objectionToRangesConfig(config.ranges ?? {});
+  if (objection !== undefined) fail('ranges', objection);
   if (join !== undefined && join.length > 0) {
     if (initialCluster !== undefined && Object.keys(initialCluster).length > 0) {
       fail('join', 'cannot be used together with initialCluster: a node either founds a cluster or joins one');

@@ -1,7 +1,7 @@
 /**
  * Starts and stops one node of the consistent core. Components start in dependency order and stop in reverse:
  *
- *     identity -> data directory (lock) -> log, snapshots -> port -> Raft -> core -> native server
+ *     identity -> data directory (lock) -> log, snapshots -> port -> Raft -> core -> ranges -> native server
  *
  * If a step fails, the earlier ones are stopped before the error is thrown.
  */
@@ -41,6 +41,8 @@ import { identify, type NodeIdentity, ownRecord } from './identity.ts';
 import { waitsForPromotion } from './learner-mark.ts';
 import { MemberRegistration } from './member-registration.ts';
 import { MembersFile } from './members-file.ts';
+import { kvServer, type NodeRanges, nodeRanges } from './node-ranges.ts';
+import { RangeService } from '../ranges/range-service.ts';
 import { RemovalWatch } from './removal-watch.ts';
 import { logRoles } from './role-log.ts';
 import { UsersFile } from './users-file.ts';
@@ -58,6 +60,8 @@ const VERSION = '0.1.0';
 export interface CoreNode extends AsyncDisposable {
   /** Direct access to the key space from this process, without permission checks. */
   readonly core: Core;
+  /** Direct access to the transactional key-value store from this process. */
+  readonly ranges: NodeRanges;
   /** The address that the node listens on, with the actual port if 0 was configured. */
   readonly address: Address;
   /** The node's current status. */
@@ -123,6 +127,7 @@ class RunningNode implements CoreNode {
   readonly #logWrites: Histogram = Histogram.doubling(0.001, 14);
   #transport!: NodeTransport;
   #service!: CoreService;
+  #ranges!: RangeService;
   #server: NativeServer | undefined;
   /** Open clients from `client()`, which close with the node. */
   readonly #clients: Set<Client> = new Set();
@@ -164,9 +169,12 @@ class RunningNode implements CoreNode {
       this.#service.stop();
       await host.stop();
     });
-    this.#server = new NativeServer(this.#env, this.#service, this.#config.audit);
+    this.#ranges = this.#createRanges(directory, machine);
+    this.#started.push(() => this.#ranges.close());
+    this.#server = new NativeServer(this.#env, this.#service, this.#config.audit, kvServer(this.#ranges));
     this.#started.push(async () => this.#server?.stop());
     this.#startMembershipTasks(machine, group, remembered, this.#config.joinAs !== 'learner' && !waits);
+    await this.#ranges.open();
     this.#env.log.info('node started', {
       node: this.#config.name,
       id: this.#identity.nodeId,
@@ -272,12 +280,27 @@ class RunningNode implements CoreNode {
       areUsersBehind: () => usersFile.isAheadOf(machine.machine.users),
       areUsersUnknown: () => usersFile.isUnknown,
       onCurrent: () => usersFile.caughtUp(machine.machine.users),
+      beforeRemoval: (member) => this.#ranges.drain(member),
       onMembers: (members) => membersFile.save(members),
       ...(pagesUrl === undefined ? {} : { pagesUrl }),
       isStarting,
       ...(quotaBytes === undefined ? {} : { quotaBytes }),
       ...(history === undefined ? {} : { history }),
       ...(raft?.electionTimeoutMs === undefined ? {} : { electionTimeoutMs: raft.electionTimeoutMs }),
+    });
+  }
+
+  #createRanges(directory: DataDirectory, { machine }: ServedMachine): RangeService {
+    return new RangeService({
+      env: this.#env,
+      path: `${directory.path}/ranges`,
+      owner: { clusterId: this.#identity.clusterId, nodeId: this.#identity.nodeId },
+      transport: this.#transport,
+      core: this.#service,
+      epochRecord: (name) => machine.epochRecord(name),
+      config: this.#config.ranges ?? {},
+      logOptions: this.#config.storage,
+      onFatal: (reason) => this.#fail(reason),
     });
   }
 
@@ -341,6 +364,10 @@ class RunningNode implements CoreNode {
     return this.#service;
   }
 
+  get ranges(): NodeRanges {
+    return nodeRanges(this.#ranges, this.#service);
+  }
+
   get address(): Address {
     return this.#transport.address;
   }
@@ -388,7 +415,7 @@ class RunningNode implements CoreNode {
     if (this.#server !== undefined && this.failure === undefined) {
       // Release the clients' locks while the cluster is still reachable.
       await Promise.all(Array.from(this.#clients, (client) => leasesOf(client).leave()));
-      await this.#handOver();
+      await Promise.all([this.#handOver(), this.#ranges.handOver(HAND_OVER_MS)]);
       await this.#drain();
     }
     for (const undo of this.#started.reverse()) {

@@ -3,5 +3,6 @@ export type { Passwords } from '../core/users/passwords.ts';
 export { type CoreNodeConfig, NodeConfigError } from './config.ts';
 export { type CoreNode, startCoreNode } from './core-node.ts';
 export { clusterIdOf, founderIdOf } from './founder-ids.ts';
+export type { NodeRanges } from './node-ranges.ts';
 export { type RecoverConfig, type RecoveryReport, recoverDataDirectory } from './recover.ts';
 export { type RestoreConfig, type Restored, restoreDataDirectory } from './restore.ts';

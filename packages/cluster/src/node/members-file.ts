@@ -1,6 +1,6 @@
 import { DiskError, type Env } from '@quorate/env';
 import type { MemberRecord } from '../protocol/requests.ts';
-import { readText, replaceText } from './text-file.ts';
+import { readText, replaceText } from '../storage/text-file.ts';
 
 const FILE = 'members.json';
 

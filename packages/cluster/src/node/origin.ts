@@ -1,7 +1,7 @@
 import type { Disk } from '@quorate/env';
 import { crc32c } from '@quorate/patterns/integrity';
 import { StorageError } from '../storage/index.ts';
-import { readText, replaceText } from './text-file.ts';
+import { readText, replaceText } from '../storage/text-file.ts';
 
 const FILE = 'origin.json';
 

@@ -54,6 +54,8 @@ export const Operation = {
   authenticate: 26,
   changeUsers: 27,
   showUsers: 28,
+  /** A request to the transactional key-value store, which has its own leaders. */
+  kv: 29,
 } as const;
 export type Operation = (typeof Operation)[keyof typeof Operation];
 
@@ -66,6 +68,7 @@ const ANY_SERVER: ReadonlySet<number> = new Set([
   Operation.snapshotClose,
   Operation.serializableSnapshot,
   Operation.authenticate,
+  Operation.kv,
 ]);
 const KNOWN: ReadonlySet<number> = new Set(Object.values(Operation));
 const NEEDS_LEADER: readonly boolean[] = Array.from(

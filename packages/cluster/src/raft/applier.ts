@@ -110,6 +110,11 @@ export class Applier {
     return this.#restores > 0 || this.#partial !== undefined;
   }
 
+  /** Resolves once the restores in progress have ended. */
+  get restored(): Promise<void> {
+    return this.#restoring;
+  }
+
   /** The oldest index to keep in the log, so that the applied entries from there on total about `trailingBytes`. */
   get trailFrom(): number {
     return this.#trail.keepFrom;

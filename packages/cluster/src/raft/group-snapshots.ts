@@ -20,6 +20,7 @@ interface GroupSnapshotsParts {
   readonly transport: PeerTransport;
   readonly log: LogStore;
   readonly snapshots: SnapshotStore;
+  readonly resumesSnapshots?: boolean;
   readonly group: (id: GroupId) => HostedGroup | undefined;
   /** Called when the disk fails while a snapshot is written. The node must stop. */
   readonly fatal: (reason: Error) => void;
@@ -43,6 +44,7 @@ export class GroupSnapshots {
     this.#parts = parts;
     this.#sender = new SnapshotSender(parts.transport, parts.snapshots);
     this.#receiver = new SnapshotReceiver(parts.env, parts.snapshots, {
+      resumes: parts.resumesSnapshots ?? true,
       has: (id, index) => (parts.group(id)?.status.commitIndex ?? 0) >= index,
       objection: (id) => {
         if (this.#stopped || parts.group(id) === undefined) return 'the receiving node does not host this Raft group';
@@ -75,9 +77,10 @@ export class GroupSnapshots {
     if (this.#stopped || this.#taking.has(id)) return;
     if (this.#receiver.isReceiving(id)) return group.snapshotFailed();
     const { snapshots, env } = this.#parts;
-    const taken = takeSnapshot(id, mark, { machine, snapshots, tasks: env.tasks, stopped: () => this.#stopped })
+    const stopped = (): boolean => this.#stopped || this.#parts.group(id) !== group;
+    const taken = takeSnapshot(id, mark, { machine, snapshots, tasks: env.tasks, stopped })
       .then((sizeBytes) => {
-        if (sizeBytes === undefined || this.#stopped) return;
+        if (sizeBytes === undefined || stopped()) return;
         this.taken += 1;
         group.snapshotTaken(sizeBytes);
         this.#release(group, mark, trailing);
@@ -144,6 +147,11 @@ export class GroupSnapshots {
   #release(group: HostedGroup, mark: SnapshotMark, trailing: number): void {
     const releasable = group.compacted(mark, trailing);
     if (releasable > 0) this.#parts.log.release(group.id, releasable);
+  }
+
+  /** Waits until nothing is written for a group that the host has removed. */
+  async removed(id: GroupId): Promise<void> {
+    await Promise.all([this.#taking.get(id), this.#receiver.cancel(id)]);
   }
 
   async stop(): Promise<void> {

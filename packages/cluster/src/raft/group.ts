@@ -223,6 +223,11 @@ export class HostedGroup implements RaftGroup {
     return isInTransition || applied.index > this.#commitIndex ? undefined : applied;
   }
 
+  /** Resolves once no snapshot is being restored. */
+  get restored(): Promise<void> {
+    return this.#applier.restored;
+  }
+
   get configuration(): Configuration {
     return this.#kernel.status.configuration;
   }

@@ -38,6 +38,11 @@ export interface RaftHostParts {
   /** Above this log size, the groups that pin its oldest segment are forced to take a snapshot. Default 512 MiB. */
   readonly logBytesMax?: number;
   /**
+   * Whether an interrupted snapshot transfer continues where it stopped. Default true. It must be false if
+   * `SnapshotStore.openForSending` can return different bytes for the same position in the log.
+   */
+  readonly resumesSnapshots?: boolean;
+  /**
    * Called once if the disk fails or an invariant is violated. The host has then stopped, and the process must exit.
    */
   readonly onFatal: (reason: Error) => void;
@@ -160,6 +165,17 @@ export class RaftHost {
     return group;
   }
 
+  /** Stops one group, and fails its pending proposals and reads. Its data stays on the disk, for the caller to delete. */
+  async removeGroup(id: GroupId): Promise<void> {
+    const group = this.#groups.get(id);
+    if (group === undefined) return;
+    this.#groups.delete(id);
+    group.stop();
+    this.#toStep = this.#toStep.filter((other) => other !== group);
+    this.#toApply.delete(group);
+    await Promise.all([this.#snapshots.removed(id), group.restored]);
+  }
+
   /** Stops all groups and fails pending proposals and reads. The caller must close the log, snapshots and transport. */
   async stop(): Promise<void> {
     this.#halt();
@@ -188,7 +204,7 @@ export class RaftHost {
   }
 
   #schedule(group: HostedGroup): void {
-    if (this.#stopped) return;
+    if (this.#stopped || this.#groups.get(group.id) !== group) return;
     if (!group.scheduled) {
       group.scheduled = true;
       this.#toStep.push(group);

@@ -6,10 +6,13 @@ import type { SnapshotReply, SnapshotRequest } from './snapshot-messages.ts';
 
 /** A transfer is aborted after this long without a request. */
 const IDLE_MS = 30_000;
+const CANCEL_POLL_MS = 10;
 /** Maximum number of concurrent transfers across all groups. */
 const RECEPTIONS_MAX = 8;
 
 interface ReceiverOwner {
+  /** Whether an interrupted transfer may continue where it stopped. */
+  readonly resumes: boolean;
   /** Whether the group has already committed this index. */
   has(group: GroupId, index: number): boolean;
   /** Why the group cannot receive a snapshot now, or `undefined` if it can. */
@@ -77,6 +80,14 @@ export class SnapshotReceiver {
     }
   }
 
+  /** Abandons a group's transfer, and waits for its files to be closed. The owner must object to new ones. */
+  async cancel(group: GroupId): Promise<void> {
+    while (this.#opening.has(group)) {
+      await new Promise<void>((resolve) => this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), CANCEL_POLL_MS), resolve));
+    }
+    await this.#abort(group).catch(() => {});
+  }
+
   async stop(): Promise<void> {
     await Promise.allSettled([...this.#receptions.keys()].map((group) => this.#abort(group)));
   }
@@ -95,7 +106,7 @@ export class SnapshotReceiver {
     if (known !== undefined) {
       const { mark, sizeBytes } = known;
       const same = mark.index === offer.mark.index && mark.term === offer.mark.term && sizeBytes === offer.sizeBytes;
-      if (known.from === from && same) {
+      if (this.#owner.resumes && known.from === from && same) {
         await known.tail;
         return { kind: 'continue', position: known.position };
       }

@@ -50,7 +50,7 @@ export class SnapshotSender {
     if (this.#running.size >= SENDS_MAX) throw new Error(`${SENDS_MAX} snapshots are already being sent`);
     this.#running.add(name);
     try {
-      await using reader = await this.#snapshots.open(job.group);
+      await using reader = await (this.#snapshots.openForSending?.(job.group) ?? this.#snapshots.open(job.group));
       if (reader === undefined) throw new Error(`group ${job.group} has no snapshot to send`);
       await this.#stream(job, reader);
       this.sent += 1;

@@ -40,6 +40,11 @@ export class LogGroup {
     return this.#commit;
   }
 
+  /** Whether it has neither entries nor damage to report. */
+  get isDiscarded(): boolean {
+    return this.#lastIndex <= this.#base && this.#damage === undefined;
+  }
+
   /** Releases the entries up to `index`. Returns false if they were already released. */
   release(index: number): boolean {
     if (index <= this.#base) return false;

@@ -45,6 +45,7 @@ interface Unit {
 }
 
 const NOTHING = (): void => {};
+const NO_MEMBERS = { voters: [], outgoing: [], learners: [], learnersNext: [] };
 const SEGMENT_BYTES = 64 * 1024 * 1024;
 const BATCH_BYTES_MAX = 4 * 1024 * 1024;
 const ZERO_AHEAD_BYTES = 1024 * 1024;
@@ -152,6 +153,17 @@ class SegmentedLogStore implements LogStore {
       durable: NOTHING,
     });
     this.#start();
+  }
+
+  discard(id: GroupId): void {
+    // The group's queued writes must come first, because they can raise its commit index.
+    this.persist([], () => {
+      const group = this.#groups.get(id);
+      if (group === undefined || group.isDiscarded || this.#closing !== undefined) return;
+      const commit = Math.max(group.commit, group.writtenBase);
+      const restart = { index: commit, term: 0, configuration: NO_MEMBERS };
+      this.persist([{ group: id, restart, entries: [], state: undefined, commit, repaired: true }], NOTHING);
+    });
   }
 
   close(): Promise<void> {

@@ -52,6 +52,8 @@ export interface LogStore {
    * deleted.
    */
   release(group: GroupId, index: number): void;
+  /** Releases all entries of a group that will never be written again. */
+  discard?(group: GroupId): void;
   /**
    * The groups that pin the oldest segment; empty if only one segment is left. To shrink the log, make them take a
    * snapshot and call `release`.
@@ -90,4 +92,6 @@ export interface SnapshotStore {
   latest(group: GroupId): SnapshotMark | undefined;
   create(group: GroupId, mark: SnapshotMark): Promise<SnapshotWriter>;
   open(group: GroupId): Promise<SnapshotReader | undefined>;
+  /** If present, it is used instead of `open` for a snapshot that is sent to a follower. */
+  openForSending?(group: GroupId): Promise<SnapshotReader | undefined>;
 }

@@ -20,4 +20,10 @@ export const Channels = {
   placements: 9,
   /** Requests between protocol gateways. */
   gateways: 12,
+  /** Requests between the nodes of the transactional key-value store. */
+  ranges: 20,
+  /** Raft messages of that store's groups. */
+  rangeRaft: 21,
+  /** Requests that transfer snapshots of that store's groups. */
+  rangeSnapshot: 22,
 } as const;

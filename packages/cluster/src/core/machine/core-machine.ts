@@ -12,6 +12,7 @@
  */
 import { ByteReader, BytesError } from '@quorate/patterns/base';
 import { malformed } from '../../protocol/codec/malformed.ts';
+import type { EpochRecord } from '../../protocol/epoch-records.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type {
@@ -139,6 +140,10 @@ export class CoreMachine implements StateMachine {
 
   get leases(): Iterable<Lease> {
     return this.#state.leases.all();
+  }
+
+  epochRecord(name: string): EpochRecord | undefined {
+    return this.#state.epochs.get(name);
   }
 
   get leaseIds(): readonly number[] {

@@ -1,4 +1,4 @@
-import { ByteReader, BytesError } from '@quorate/patterns/base';
+import { ByteReader, BytesError, bytesFromBinary } from '@quorate/patterns/base';
 import { decodeCommand } from '../../commands/encoding.ts';
 import { readMember } from '../../protocol/codec/admin-requests.ts';
 import { readRange } from '../../protocol/codec/key-requests.ts';
@@ -8,6 +8,7 @@ import { readWatchRequest } from '../../protocol/codec/watches.ts';
 import { CoreError, isLeaderError } from '../../protocol/errors.ts';
 import { Operation } from '../../protocol/operations.ts';
 import type { WriteRequest } from '../../protocol/requests.ts';
+import { type ClientRequest, clientRequestCodec } from '../../ranges/protocol/messages.ts';
 import { type Audit, type AuditEntry, auditedChange, auditedKey, isAuthError } from '../audit.ts';
 import type { Reply } from '../machine/reply.ts';
 
@@ -90,6 +91,13 @@ function ofWrite(body: Uint8Array): Asked | undefined {
   return { command: command.kind, isChange: change !== undefined, ...change };
 }
 
+function ofKv(request: ClientRequest): Asked {
+  if (request.kind === 'administer') return { command: `ranges-${request.request.kind}`, isChange: request.request.kind !== 'status' };
+  if (request.kind !== 'commit') return { command: `kv-${request.kind}`, isChange: false };
+  const keys = request.transaction.mutations.map(({ start }) => auditedKey(bytesFromBinary(start), undefined));
+  return { command: 'kv-commit', isChange: true, keys };
+}
+
 function ofOthers(operation: number, body: ByteReader): Asked | undefined {
   const command = NAMES.get(operation) ?? 'unknown';
   switch (operation) {
@@ -121,6 +129,8 @@ function ofOthers(operation: number, body: ByteReader): Asked | undefined {
     case Operation.snapshot:
     case Operation.serializableSnapshot:
       return { command: 'snapshot', isChange: true };
+    case Operation.kv:
+      return ofKv(clientRequestCodec.read(body));
     case Operation.openSession:
     case Operation.keepAlive:
     case Operation.showUsers:

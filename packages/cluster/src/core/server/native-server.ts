@@ -4,7 +4,7 @@ import type { ClientConnection, ClientHandler } from '../../transport/types.ts';
 import type { Audit } from '../audit.ts';
 import type { CoreBackend } from '../service/core-backend.ts';
 import { LeaderAbsence } from '../service/leader-absence.ts';
-import { ServedClient } from './served-client.ts';
+import { ServedClient, type ServeKv } from './served-client.ts';
 import { WatchEncoder } from './watch-encoder.ts';
 
 /** Minimum interval between progress messages to all watches. */
@@ -15,6 +15,7 @@ export class NativeServer {
   readonly #env: Pick<Env, 'tasks' | 'log' | 'clock' | 'timers'>;
   readonly #backend: CoreBackend;
   readonly #audit: Audit | undefined;
+  readonly #serveKv: ServeKv | undefined;
   readonly #sessions: Set<ServedClient> = new Set();
   readonly #encoder: WatchEncoder = new WatchEncoder();
   /** Clients with buffered responses. */
@@ -27,7 +28,8 @@ export class NativeServer {
   #stopped = false;
 
   /** `audit` receives an entry for each change that a client requests, and for each authorisation failure. */
-  constructor(env: Pick<Env, 'tasks' | 'log' | 'clock' | 'timers'>, backend: CoreBackend, audit?: Audit) {
+  constructor(env: Pick<Env, 'tasks' | 'log' | 'clock' | 'timers'>, backend: CoreBackend, audit?: Audit, serveKv?: ServeKv) {
+    this.#serveKv = serveKv;
     this.#env = env;
     this.#audit = audit;
     this.#backend = backend;
@@ -71,6 +73,7 @@ export class NativeServer {
       gone: () => this.#sessions.delete(session),
       dirty: this.#dirty,
       audit: this.#audit,
+      serveKv: this.#serveKv,
     });
     this.#sessions.add(session);
     return session;

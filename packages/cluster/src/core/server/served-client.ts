@@ -22,6 +22,7 @@ import type { RangeRequest } from '../../protocol/requests.ts';
 import type { ClientConnection, ClientHandler } from '../../transport/types.ts';
 import { WireError } from '../../wire/index.ts';
 import type { Audit } from '../audit.ts';
+import type { CoreUsers } from '../core.ts';
 import { Reply } from '../machine/reply.ts';
 import type { CoreBackend } from '../service/core-backend.ts';
 import { encodedReadableByAll } from '../service/long-leases.ts';
@@ -43,7 +44,11 @@ export const CONNECTION_BYTES_MAX: number = 32 * 1024 * 1024;
 /** Requests beyond this many are refused. Pausing is not enough, because one frame can hold many requests. */
 const CONNECTION_REQUESTS_HARD_MAX: number = 4 * CONNECTION_REQUESTS_MAX;
 
+/** Serves a request to the transactional key-value store. Throws `CoreError` or `BytesError`, and never rejects. */
+export type ServeKv = (request: ByteReader, users: CoreUsers) => Promise<Body>;
+
 interface ServedClientParts {
+  readonly serveKv?: ServeKv | undefined;
   readonly env: Pick<Env, 'tasks' | 'log'>;
   readonly backend: CoreBackend;
   readonly encoder: WatchEncoder;
@@ -65,6 +70,7 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Respons
   readonly #watches: ClientWatches;
   readonly #administration: Administration;
   readonly #admission: WriteAdmission;
+  readonly #serveKv: ServeKv | undefined;
   readonly #isOpen: () => boolean = () => !this.#closed;
   /** The core for the current user: the name in the client certificate, if any, until the client logs in. */
   #core: CheckedCore;
@@ -85,6 +91,7 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Respons
     this.#backend = parts.backend;
     this.#connection = parts.connection;
     this.#gone = parts.gone;
+    this.#serveKv = parts.serveKv;
     this.#dirty = parts.dirty;
     this.#core = parts.backend.users.checked(parts.connection.connection.caller?.commonName);
     const core = (): CheckedCore => this.#core;
@@ -230,6 +237,10 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Respons
       // A malformed request throws before the count is decremented, and gets a normal error response.
       this.#watches.serve(id, operation, body);
       this.#unanswered -= 1;
+    } else if (operation === Operation.kv && this.#serveKv !== undefined) {
+      const bytes = body.remaining;
+      void this.#serveKv(body, this.#core.users).then((reply) => this.answer(id, reply));
+      this.#unansweredBytes += bytes;
     } else this.#administration.serve(id, operation, body);
   }
 

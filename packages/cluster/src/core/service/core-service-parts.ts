@@ -42,6 +42,8 @@ export interface CoreServiceParts {
   readonly areUsersUnknown?: () => boolean;
   /** Called whenever a read barrier confirms that this node is up to date. */
   readonly onCurrent?: () => void;
+  /** Called on the leader before it removes a member. A rejection refuses the removal. */
+  readonly beforeRemoval?: (member: number) => Promise<void>;
   /** Called with the member list whenever it changes. */
   readonly onMembers?: (members: readonly MemberRecord[]) => void;
 }

@@ -151,6 +151,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
       isReachable,
       pause: () => this.#pause(MEMBERS_PAUSE_MS),
       barrier: () => this.#localReads.barrier('change the members'),
+      beforeRemoval: parts.beforeRemoval,
     });
     const catchUp = (): Promise<void> => this.barrier('catch up with the member list', { timeoutMs: CATCH_UP_MS });
     this.#memberCalls = new MemberCalls({ line, calls, membership, view: this.view, self, catchUp });

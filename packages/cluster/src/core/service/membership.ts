@@ -36,6 +36,7 @@ interface MembershipParts {
   readonly pause: () => Promise<void>;
   /** A read barrier. A new leader may not have applied all member records yet. */
   readonly barrier: () => Promise<void>;
+  readonly beforeRemoval?: ((member: number) => Promise<void>) | undefined;
 }
 
 export class Membership {
@@ -90,6 +91,7 @@ export class Membership {
         const wanted = without(voters, id);
         if (wanted.length === 0) throw coreError('unhealthy-cluster', { detail: 'the last voter cannot be removed' });
         await this.#expectQuorum(wanted);
+        await this.#parts.beforeRemoval?.(id);
         await this.#configure(wanted, without(learners, id));
       }
       if (known) await this.#parts.write({ kind: 'member-remove', id });

@@ -1,0 +1,84 @@
+/** The source's side of a transfer (see `machine/transfers.ts`). After a failure or an election it starts over. */
+import type { Result } from '../machine/validation.ts';
+import { inPages } from '../machine/version-store.ts';
+import type { KeyVersion, TransferCommand, Version } from '../protocol/commands.ts';
+import type { Transfer } from '../protocol/directory.ts';
+import { containsKey } from '../protocol/spans.ts';
+import type { LeaderContext } from './leader-context.ts';
+
+const RETRY_MS = 50;
+const ATTEMPTS_MAX = 40;
+/** How often the changes made during the copy are sent before the span is frozen. */
+const CATCH_UP_ROUNDS = 3;
+
+export class Exporter {
+  readonly transfer: Transfer;
+  readonly done: Promise<void>;
+  /** Whether the destination is known to own the span. */
+  isTransferred = false;
+  readonly #context: LeaderContext;
+  /** The keys before this one have been read for copying. */
+  #cursor: string;
+  /** The versions written since then. */
+  #changes: KeyVersion[] = [];
+
+  constructor(context: LeaderContext, transfer: Transfer) {
+    this.#context = context;
+    this.transfer = transfer;
+    this.#cursor = transfer.start;
+    this.done = this.#run();
+  }
+
+  written(key: string, version: Version): void {
+    if (key < this.#cursor && containsKey(this.transfer, key)) this.#changes.push({ key, version });
+  }
+
+  async #run(): Promise<void> {
+    const { state } = this.#context;
+    const { id: transfer, start, end } = this.transfer;
+    const span = { start, end };
+    if (!(await this.#inSource({ kind: 'begin-export', transfer, span }))) return;
+    while (this.#cursor < end) {
+      const versions: KeyVersion[] = [];
+      this.#cursor = state.versions.page({ start: this.#cursor, end }, (key, chain) => {
+        for (const version of chain) versions.push({ key, version });
+      });
+      if (!(await this.#send(versions))) return;
+    }
+    for (let round = 0; round < CATCH_UP_ROUNDS; round++) if (!(await this.#sendChanges())) return;
+    if (!(await this.#inSource({ kind: 'freeze', transfer })) || !(await this.#sendChanges())) return;
+    await this.#inDestination({ kind: 'end-import', transfer, span, ledger: state.ledger });
+  }
+
+  #sendChanges(): Promise<boolean> {
+    return this.#send(this.#changes.splice(0));
+  }
+
+  async #send(all: readonly KeyVersion[]): Promise<boolean> {
+    for (const versions of inPages(all)) {
+      if (!(await this.#inDestination({ kind: 'import', transfer: this.transfer.id, versions }))) return false;
+    }
+    return true;
+  }
+
+  #inSource(command: TransferCommand): Promise<boolean> {
+    return this.#repeat(() => this.#context.batcher.submit(command));
+  }
+
+  #inDestination(command: TransferCommand): Promise<boolean> {
+    return this.#repeat(() => this.#context.router.call(this.transfer.to, { kind: 'propose', command }));
+  }
+
+  /** Repeats an idempotent step. Returns whether the export should go on. */
+  async #repeat(step: () => Promise<Result>): Promise<boolean> {
+    const { leadership } = this.#context;
+    for (let attempt = 0; attempt < ATTEMPTS_MAX && !leadership.isOver; attempt++) {
+      const { kind } = await step();
+      if (kind === 'transferred') this.isTransferred = true;
+      // Once the leadership is over, `written` is no longer called, and the copy could be incomplete.
+      if (kind === 'ok' || kind === 'transferred') return kind === 'ok' && !leadership.isOver;
+      await leadership.pauses.sleep(Math.min(RETRY_MS, 2 ** attempt));
+    }
+    return false;
+  }
+}

@@ -1,0 +1,176 @@
+/** Serves a range while this node leads it. It exists for one term, from the first confirmed heartbeat round. */
+import type { Lock } from '../machine/lock-table.ts';
+import type { RangeObserver } from '../machine/range-state.ts';
+import { holds } from '../machine/validation.ts';
+import type { Command, Decision, Version } from '../protocol/commands.ts';
+import type { Transfer } from '../protocol/directory.ts';
+import { failed, type GroupReport, MOVED, OK, type RangeRequest, type Reply, retry } from '../protocol/messages.ts';
+import { containsKey } from '../protocol/spans.ts';
+import { anchorOf, type Check, isOlder, type Transaction } from '../protocol/transactions.ts';
+import { NO_LEADER } from '../routing/peers.ts';
+import type { Timestamps } from '../time/timestamps.ts';
+import { Batcher } from './batcher.ts';
+import { Exporter } from './exporter.ts';
+import type { LeaderContext } from './leader-context.ts';
+import { LoadMeter } from './load-meter.ts';
+import { Resolver } from './resolver.ts';
+import { LOCKED, readAt } from './snapshot-reads.ts';
+import { Sweeper } from './sweeper.ts';
+import { Waiters } from './waiters.ts';
+
+const LOCK_WAIT_MS = 500;
+/** How many locks one command waits for in turn. */
+const LOCK_WAITS_MAX = 3;
+/** How long a `wait` is held if nothing changes. */
+export const WATCH_MS = 2500;
+/** How long an `export` is held while the copy is running. */
+const EXPORT_POLL_MS = 1000;
+
+export interface RangeLeaderParts extends Omit<LeaderContext, 'batcher'> {
+  readonly timestamps: Timestamps;
+  /** Whether this node's replicas have reached its quota. */
+  readonly isFull: () => boolean;
+}
+
+export type RangeFigures = Omit<GroupReport, 'group' | 'term' | 'voters' | 'lagging'>;
+
+export class RangeLeader implements RangeObserver {
+  readonly #context: LeaderContext;
+  readonly #isFull: () => boolean;
+  readonly #lockWaiters: Waiters<Lock>;
+  readonly #watchers: Waiters<string>;
+  readonly #resolver: Resolver;
+  readonly #sweeper: Sweeper;
+  #load: LoadMeter;
+  #exporter: Exporter | undefined;
+
+  constructor(parts: RangeLeaderParts) {
+    const { env, leadership, timestamps, state } = parts;
+    this.#context = { ...parts, batcher: new Batcher(env.tasks, leadership, timestamps) };
+    this.#isFull = parts.isFull;
+    this.#lockWaiters = new Waiters(env.clock, LOCK_WAIT_MS);
+    this.#watchers = new Waiters(env.clock, WATCH_MS);
+    this.#resolver = new Resolver(this.#context);
+    this.#sweeper = new Sweeper(this.#context);
+    this.#load = new LoadMeter(env.clock);
+    state.observer = this;
+  }
+
+  serve(request: RangeRequest): Reply | Promise<Reply> {
+    switch (request.kind) {
+      case 'read':
+        for (const { start } of request.scans) this.#load.count(start);
+        return readAt(this.#context, this.#lockWaiters, request.at, request.scans);
+      case 'propose':
+        return this.#propose(request.command);
+      case 'wait':
+        return this.#waitForChange(request.checks);
+      case 'export':
+        return this.#export(request.transfer);
+    }
+  }
+
+  tick(): void {
+    this.#lockWaiters.expire();
+    this.#watchers.expire();
+    this.#resolver.tick();
+    this.#sweeper.tick();
+  }
+
+  /** Takes the directory's horizon, and returns what the directory plans with. */
+  sync(horizon: number): RangeFigures {
+    const { state, settings } = this.#context;
+    const { sizeBytes, keys } = state.versions.usage;
+    const { medianKey, wantsHorizon } = this.#sweeper;
+    this.#sweeper.offerHorizon(horizon);
+    const operationsPerSecond = this.#load.perSecond();
+    let sampleKeys: readonly string[] = [];
+    if (sizeBytes > settings.rangeBytesMax && medianKey !== undefined) sampleKeys = [state.span.start, medianKey];
+    else if (operationsPerSecond > settings.rangeOperationsMax) sampleKeys = this.#load.sortedSamples();
+    return { sizeBytes, keys, locks: state.locks.size, operationsPerSecond, sampleKeys, wantsHorizon };
+  }
+
+  stop(): void {
+    this.#context.state.observer = undefined;
+    this.#lockWaiters.expireAll();
+    this.#watchers.expireAll();
+  }
+
+  // --- Changes of the state
+
+  written(key: string, version: Version): void {
+    this.#watchers.wake(key);
+    this.#sweeper.written(key, version);
+    this.#exporter?.written(key, version);
+  }
+
+  unlocked(lock: Lock): void {
+    this.#lockWaiters.wake(lock);
+  }
+
+  decided(decision: Decision): void {
+    this.#resolver.announce(decision);
+  }
+
+  resized(): void {
+    this.#load = new LoadMeter(this.#context.env.clock);
+    this.#sweeper.resized();
+    this.#watchers.expireAll();
+  }
+
+  // --- Requests
+
+  async #propose(command: Command): Promise<Reply> {
+    const { batcher, state, leadership, settings } = this.#context;
+    if (command.kind === 'prepare' || command.kind === 'commit') {
+      this.#load.count(anchorOf(command.part));
+      if (this.#isFull() && storesValues(command.part)) {
+        const advice = 'delete keys, add nodes, or keep the data on disk';
+        return failed('no-space', `a node holds more than its quota of ${settings.quotaBytes} bytes: ${advice}`);
+      }
+    }
+    for (let waits = 0; ; waits++) {
+      const result = await batcher.submit(command);
+      if (result.kind !== 'locked') return result;
+      const { lock } = result;
+      if (leadership.isOver) return NO_LEADER;
+      if (waits === LOCK_WAITS_MAX || !mayWaitFor(command, lock)) return LOCKED;
+      if (state.locks.of(lock.id) === lock && !(await this.#lockWaiters.wait([lock]))) return LOCKED;
+    }
+  }
+
+  async #waitForChange(checks: readonly Check[]): Promise<Reply> {
+    const { state } = this.#context;
+    if (!checks.every(({ key }) => containsKey(state.span, key))) return MOVED;
+    if (checks.every((check) => holds(state, check))) await this.#watchers.wait(checks.map(({ key }) => key));
+    return OK;
+  }
+
+  async #export(transfer: Transfer): Promise<Reply> {
+    const { leadership, spawn } = this.#context;
+    if (this.#exporter === undefined) {
+      this.#exporter = new Exporter(this.#context, transfer);
+      spawn(
+        this.#exporter.done.then(() => {
+          this.#exporter = undefined;
+        }),
+      );
+    }
+    const exporter = this.#exporter;
+    await leadership.pauses.sleep(EXPORT_POLL_MS, exporter.done);
+    return exporter.transfer.id === transfer.id && exporter.isTransferred ? OK : retry('the keys are being copied');
+  }
+}
+
+/**
+ * Wait-die (Rosenkrantz et al., 1978): a transaction that may hold locks elsewhere waits only for a younger one, so no
+ * cycle can form. A transaction within one range holds none, and may always wait.
+ */
+function mayWaitFor(command: Command, lock: Lock): boolean {
+  if (command.kind === 'commit' && command.participants.length === 0) return true;
+  return 'id' in command && isOlder(command.id, lock.id);
+}
+
+function storesValues({ mutations }: Transaction): boolean {
+  return mutations.some(({ kind }) => kind !== 'delete');
+}

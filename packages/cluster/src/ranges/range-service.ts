@@ -1,0 +1,254 @@
+/**
+ * One node's part of the transactional key-value store. docs/internals/transactions.md explains the design.
+ *
+ *     client -> Coordinator (any node) -> Router -> RangeLeader -> Batcher -> Raft -> RangeMachine
+ *                      |                                              |
+ *                      +------------> Timestamps <--------------------+
+ *
+ * The service is dormant, with no timer and no file, until a client uses the store or the directory's leader calls.
+ */
+import type { Env } from '@quorate/env';
+import { Instant } from '@quorate/patterns/base';
+import type { NodeId } from '@quorate/patterns/consensus/raft';
+import type { CoreUsers } from '../core/core.ts';
+import { CoreError } from '../protocol/errors.ts';
+import { coreError } from '../protocol/messages.ts';
+import type { RaftCounters } from '../raft/index.ts';
+import type { PeerTransport } from '../transport/types.ts';
+import type { KvStore } from '../kv/store.ts';
+import { LocalCalls } from './client/local-calls.ts';
+import { RangeAdministration } from './client/range-administration.ts';
+import { RangeStore } from './client/range-store.ts';
+import { objectionToCaller, objectionToRequest } from './coordinator/admission.ts';
+import { Coordinator } from './coordinator/coordinator.ts';
+import { type CoreAccess, FoundingRecord } from './founding-record.ts';
+import { DIRECTORY_GROUP } from './protocol/directory.ts';
+import { type ClientRequest, failed, OK, type PeerRequest, type Reply, retry, type Sync, UNKNOWN } from './protocol/messages.ts';
+import type { RangesStatus, ReplicaSummary } from './protocol/status.ts';
+import type { ReplicaStorageParts } from './replicas/replica-storage.ts';
+import { Replicas } from './replicas/replicas.ts';
+import { NO_LEADER, Peers } from './routing/peers.ts';
+import { Router } from './routing/router.ts';
+import { type Settings, settingsOf } from './settings.ts';
+import { Pauses } from './support/pauses.ts';
+import { Rounds } from './support/rounds.ts';
+import { CommitWait } from './time/commit-wait.ts';
+import { Timestamps } from './time/timestamps.ts';
+
+const TICK_MS = 100;
+const LOCAL_TIMEOUT_MS = 5000;
+const ORACLE_TIMEOUT_MS = 1000;
+/** How long a member's removal waits for its replicas to move, before it asks the operator to try again. */
+const DRAIN_WAIT_MS = 2500;
+
+const NEVER_USED: RangesStatus = { ranges: [], nodes: [] };
+
+export interface RangeServiceParts extends ReplicaStorageParts, CoreAccess {
+  readonly transport: PeerTransport & { isReachable(peer: NodeId): boolean };
+}
+
+export class RangeService {
+  readonly #parts: RangeServiceParts;
+  readonly #env: Env;
+  readonly #settings: Settings;
+  readonly #pauses: Pauses;
+  readonly #record: FoundingRecord;
+  readonly #peers: Peers;
+  readonly #router: Router;
+  readonly #replicas: Replicas;
+  readonly #coordinator: Coordinator;
+  readonly #commitWait: CommitWait;
+  readonly #foundings: Rounds<Reply>;
+  readonly #localCalls: LocalCalls;
+  readonly #closed: AbortController = new AbortController();
+  #ticker: Disposable | undefined;
+  #phase: 'opening' | 'serving' | 'leaving' | 'stopped' = 'opening';
+
+  constructor(parts: RangeServiceParts) {
+    const { env, core, config, transport } = parts;
+    this.#parts = parts;
+    this.#env = env;
+    this.#settings = settingsOf(config);
+    this.#pauses = new Pauses(env);
+    this.#record = new FoundingRecord(parts);
+    this.#peers = new Peers(transport, (from, group, request) => this.#servePeer(from, group, request));
+    this.#router = new Router(this.#peers);
+    this.#commitWait = new CommitWait(env, this.#pauses, () => config.clockBound?.());
+    this.#localCalls = new LocalCalls(env, (request, users) => this.serve(request, users));
+    this.#foundings = new Rounds(env.tasks, () => this.#found());
+    const timestamps = new Timestamps(env.tasks, (count) => this.#issueTimestamps(count));
+    this.#coordinator = new Coordinator(this.#router, timestamps);
+    this.#replicas = new Replicas({
+      ...parts,
+      settings: this.#settings,
+      peers: this.#peers,
+      router: this.#router,
+      timestamps,
+      spawn: (work) => void work.catch((error: unknown) => this.#fail(error)),
+      membership: {
+        members: () => core.members,
+        founding: () => this.#record.founding,
+        markFounded: () => this.#record.markFounded(),
+      },
+    });
+  }
+
+  /** The work of the ranges' Raft host, or undefined if this node has never had a replica. */
+  get counters(): RaftCounters | undefined {
+    return this.#replicas.counters;
+  }
+
+  summaries(): readonly ReplicaSummary[] {
+    return this.#replicas.summaries();
+  }
+
+  async open(): Promise<void> {
+    await this.#replicas.open();
+    if (this.#phase !== 'opening') return;
+    this.#phase = 'serving';
+    if (this.#replicas.isOpen) this.#wake();
+  }
+
+  /** Serves a client. Throws a `CoreError` if `users` denies the request. The promise never rejects. */
+  serve(request: ClientRequest, users: CoreUsers): Promise<Reply> {
+    const denial = objectionToCaller(users, request);
+    if (denial !== undefined) throw denial;
+    const objection = objectionToRequest(request);
+    if (objection !== undefined) return Promise.resolve(objection);
+    if (this.#router.directory !== undefined) return this.#coordinator.serve(request);
+    return request.kind === 'administer' && request.request.kind === 'status' ? this.#dormantStatus() : this.#foundings.join();
+  }
+
+  /** Returns the store for callers in this process, with the permissions that `users` enforces. */
+  storeFor(users: CoreUsers): KvStore {
+    return new RangeStore(this.#env, this.#localCalls.senderFor(users), LOCAL_TIMEOUT_MS, this.#closed.signal);
+  }
+
+  /** Returns the operator's commands for callers in this process. */
+  administrationFor(users: CoreUsers): RangeAdministration {
+    return new RangeAdministration(this.#env, this.#localCalls.senderFor(users), LOCAL_TIMEOUT_MS);
+  }
+
+  /** Moves all replicas off a member that is about to be removed. Rejects with a retryable error if some remain. */
+  async drain(member: number): Promise<void> {
+    const { transport } = this.#parts;
+    // The replicas of an unreachable member are rebuilt after its removal.
+    if (!this.#record.exists || !(member === transport.self || transport.isReachable(member as NodeId))) return;
+    const request = { kind: 'administer', request: { kind: 'drain', node: member, isDraining: true } } as const;
+    const until = Instant.add(this.#env.clock.monotonic(), DRAIN_WAIT_MS);
+    for (;;) {
+      const reply = await this.#router.call(DIRECTORY_GROUP, request, ORACLE_TIMEOUT_MS);
+      if (reply.kind === 'ok') return;
+      if (reply.kind === 'failed' || this.#env.clock.monotonic() >= until || this.#phase === 'stopped') {
+        const why = reply.kind === 'failed' ? reply.message : reply.kind === 'retry' ? reply.reason : 'no response';
+        const detail = `the member still has ranges of the key-value store (${why}): wait with "quorate ranges drain"`;
+        throw coreError('configuration-in-progress', { detail });
+      }
+      await this.#pauses.sleep(TICK_MS);
+    }
+  }
+
+  /** Passes this node's leaderships to other nodes, within `timeoutMs`. */
+  async handOver(timeoutMs: number): Promise<void> {
+    this.#phase = 'leaving';
+    if (this.#replicas.isOpen) await this.#pauses.sleep(timeoutMs, this.#replicas.handOver());
+  }
+
+  async close(): Promise<void> {
+    this.#phase = 'stopped';
+    this.#ticker?.[Symbol.dispose]();
+    this.#pauses.stop();
+    this.#closed.abort();
+    this.#localCalls.stop();
+    await this.#replicas.close();
+  }
+
+  #servePeer(from: number, group: number, request: PeerRequest): Reply | Promise<Reply> {
+    if (this.#phase === 'stopped') return NO_LEADER;
+    try {
+      if (request.kind === 'sync') return this.#phase === 'serving' ? this.#sync(from, request) : NO_LEADER;
+      if (request.kind === 'found') {
+        if (this.#phase !== 'serving') return NO_LEADER;
+        this.#replicas.found(request.founding.founders);
+        this.#wake();
+        return OK;
+      }
+      const reply = this.#replicas.get(group)?.serve(request) ?? NO_LEADER;
+      return reply instanceof Promise ? reply.catch(this.#fail) : reply;
+    } catch (error) {
+      return this.#fail(error);
+    }
+  }
+
+  #sync(from: number, sync: Sync): Reply {
+    const router = this.#router;
+    this.#wake();
+    if (sync.directory !== undefined && sync.version > (router.directory?.version ?? 0)) {
+      router.update(sync.directory);
+      this.#replicas.follow(sync.directory);
+    }
+    const version = router.directory?.version ?? 0;
+    if (version !== sync.version) return { kind: 'report', version, groups: [] };
+    router.learnLeader(DIRECTORY_GROUP, from);
+    return { kind: 'report', version, groups: this.#replicas.sync(sync) };
+  }
+
+  async #issueTimestamps(count: number): Promise<readonly number[] | undefined> {
+    if (this.#router.directory?.timestamps === 'commit-wait') return this.#commitWait.issue(count);
+    const reply = await this.#router.call(DIRECTORY_GROUP, { kind: 'timestamps', count }, ORACLE_TIMEOUT_MS);
+    return reply.kind === 'timestamps' ? reply.timestamps : undefined;
+  }
+
+  /** Starts the store at its first use. Returns the reply to the requests that arrive before the directory does. */
+  async #found(): Promise<Reply> {
+    const { core, config, transport } = this.#parts;
+    if (this.#record.isFounded) return retry('this node has not received the directory of ranges yet');
+    const rank = ({ id, isLearner }: (typeof core.members)[number]): number =>
+      (id === transport.self || transport.isReachable(id as NodeId) ? 0 : 2) + (isLearner ? 1 : 0);
+    try {
+      await core.barrier('start the key-value store');
+      const candidates = [...core.members].sort((a, b) => rank(a) - rank(b) || a.id - b.id);
+      const founding = await this.#record.propose({
+        founders: candidates.slice(0, this.#settings.replicas).map(({ id }) => id),
+        timestamps: config.clockBound === undefined ? 'oracle' : 'commit-wait',
+      });
+      for (const node of founding?.founders ?? []) {
+        void this.#peers.send(node, DIRECTORY_GROUP, { kind: 'found', founding: founding! }, ORACLE_TIMEOUT_MS);
+      }
+    } catch (error) {
+      if (!(error instanceof CoreError)) return this.#fail(error);
+      return error.code === 'wrong-protocol' ? failed('unsupported', error.message) : retry(error.message);
+    }
+    await this.#pauses.sleep(TICK_MS);
+    return retry('the key-value store is starting');
+  }
+
+  /** Asking for the status does not start the store. */
+  async #dormantStatus(): Promise<Reply> {
+    const isCurrent = await this.#parts.core.barrier('look for the key-value store').then(
+      () => true,
+      () => false,
+    );
+    if (!isCurrent) return retry('the cluster has no leader');
+    return this.#record.exists ? this.#foundings.join() : { kind: 'status', json: JSON.stringify(NEVER_USED) };
+  }
+
+  #wake(): void {
+    if (this.#ticker !== undefined) return;
+    const { clock, timers } = this.#env;
+    const tick = (): void => {
+      this.#ticker = timers.at(Instant.add(clock.monotonic(), TICK_MS), tick);
+      try {
+        this.#replicas.tick();
+      } catch (error) {
+        this.#fail(error);
+      }
+    };
+    this.#ticker = timers.at(clock.monotonic(), tick);
+  }
+
+  readonly #fail = (error: unknown): Reply => {
+    if (this.#phase !== 'stopped') this.#parts.onFatal(error instanceof Error ? error : new Error(String(error)));
+    return UNKNOWN;
+  };
+}

@@ -1,0 +1,130 @@
+import type { Env } from '@quorate/env';
+import type { NodeId } from '@quorate/patterns/consensus/raft';
+import type { GroupStatus, RaftGroup } from '../../raft/index.ts';
+import { DirectoryLeader } from '../directory/directory-leader.ts';
+import { type RangeFigures, RangeLeader } from '../leader/range-leader.ts';
+import { healthyMembers, nextReconfiguration } from '../leader/reconfiguration.ts';
+import type { Group } from '../protocol/directory.ts';
+import { type DirectoryRequest, failed, type GroupReport, type RangeRequest, type Reply, retry, type Sync } from '../protocol/messages.ts';
+import { Jobs, type Spawn } from '../support/jobs.ts';
+import { Leadership } from '../support/leadership.ts';
+
+type Leader = RangeLeader | DirectoryLeader;
+
+type Role =
+  | { readonly kind: 'follower' }
+  /** Elected, but the state may not include all earlier commits yet. */
+  | { readonly kind: 'elected'; readonly leadership: Leadership }
+  | { readonly kind: 'leader'; readonly leadership: Leadership; readonly leader: Leader };
+
+interface ReplicaParts {
+  readonly env: Env;
+  readonly id: number;
+  readonly group: RaftGroup;
+  readonly spawn: Spawn;
+  readonly lead: (leadership: Leadership) => Leader;
+  readonly onLeader: (node: number) => void;
+}
+
+const CONFIRM_AGAIN_MS = 50;
+const NO_FIGURES: RangeFigures = { sizeBytes: 0, keys: 0, locks: 0, operationsPerSecond: 0, sampleKeys: [], wantsHorizon: false };
+
+/** This node's member of one Raft group. While it leads, it serves requests and changes the group's membership. */
+export class Replica {
+  readonly #parts: ReplicaParts;
+  readonly #jobs: Jobs<'reconfigure'>;
+  readonly #subscription: Disposable;
+  #role: Role = { kind: 'follower' };
+  #live: readonly number[] = [];
+
+  constructor(parts: ReplicaParts) {
+    this.#parts = parts;
+    this.#jobs = new Jobs(parts.spawn);
+    this.#subscription = parts.group.onChange((status) => this.#changed(status));
+    this.#changed(parts.group.status);
+  }
+
+  serve(request: RangeRequest | DirectoryRequest): Reply | Promise<Reply> {
+    const role = this.#role;
+    if (role.kind === 'follower') return { kind: 'not-leader', leader: this.#parts.group.status.leader };
+    if (role.kind === 'elected') return retry(`Raft group ${this.#parts.id} has just elected a leader`);
+    const { leader } = role;
+    if (request.kind === 'timestamps' || request.kind === 'pin' || request.kind === 'administer') {
+      if (leader instanceof DirectoryLeader) return leader.serve(request);
+    } else if (leader instanceof RangeLeader) return leader.serve(request);
+    return failed('unsupported', `Raft group ${this.#parts.id} does not serve ${request.kind} requests`);
+  }
+
+  tick(): void {
+    if (this.#role.kind === 'leader') this.#role.leader.tick();
+  }
+
+  /** Acts on the group's entry in the directory. Returns a report if this node leads it. */
+  sync(entry: Group, { live, horizon }: Sync): GroupReport | undefined {
+    this.#live = live;
+    if (this.#role.kind !== 'leader') return undefined;
+    const { leader } = this.#role;
+    const { group, id } = this.#parts;
+    const { status } = group;
+    if (status.role !== 'leader') return undefined;
+    const step = nextReconfiguration(status, entry.replicas as NodeId[], live);
+    if (step !== undefined) {
+      // A step that fails is tried again at the next sync.
+      this.#jobs.start('reconfigure', () =>
+        (step.kind === 'configure' ? group.configure(step.voters, step.learners) : group.transferLeadership(step.to)).catch(() => {}),
+      );
+    }
+    const { voters, outgoing, learners } = status.configuration;
+    const isStable = outgoing.length + learners.length === 0 && !this.#jobs.isRunning('reconfigure');
+    const healthy = healthyMembers(status, live);
+    return {
+      group: id,
+      term: status.term,
+      voters: isStable ? voters : [],
+      lagging: [...voters, ...learners].filter((node) => !healthy.has(node)),
+      ...(leader instanceof RangeLeader ? leader.sync(horizon) : NO_FIGURES),
+    };
+  }
+
+  /** Passes the leadership to another voter, so that a shutdown causes no election timeout. */
+  async handOver(): Promise<void> {
+    const { group } = this.#parts;
+    const { status } = group;
+    if (status.role !== 'leader') return;
+    const healthy = healthyMembers(status, this.#live);
+    const successor = status.configuration.voters.find((node) => node !== status.leader && healthy.has(node));
+    if (successor !== undefined) await group.transferLeadership(successor).catch(() => {});
+  }
+
+  stop(): void {
+    this.#subscription[Symbol.dispose]();
+    this.#stepDown();
+  }
+
+  #changed({ role, term, leader }: GroupStatus): void {
+    if (leader !== undefined) this.#parts.onLeader(leader);
+    if (this.#role.kind !== 'follower' && role === 'leader' && term === this.#role.leadership.term) return;
+    this.#stepDown();
+    if (role !== 'leader') return;
+    const leadership = new Leadership(this.#parts.env, this.#parts.group, term);
+    this.#role = { kind: 'elected', leadership };
+    this.#parts.spawn(this.#takeOffice(leadership));
+  }
+
+  async #takeOffice(leadership: Leadership): Promise<void> {
+    while (!leadership.isOver) {
+      if ((await leadership.confirm()) && !leadership.isOver) {
+        this.#role = { kind: 'leader', leadership, leader: this.#parts.lead(leadership) };
+        return this.tick();
+      }
+      await leadership.pauses.sleep(CONFIRM_AGAIN_MS);
+    }
+  }
+
+  #stepDown(): void {
+    const role = this.#role;
+    this.#role = { kind: 'follower' };
+    if (role.kind !== 'follower') role.leadership.end();
+    if (role.kind === 'leader' && role.leader instanceof RangeLeader) role.leader.stop();
+  }
+}
