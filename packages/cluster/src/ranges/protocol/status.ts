@@ -56,11 +56,13 @@ export interface RangesStatus {
 
 /** One node's replica of a range. */
 export interface ReplicaSummary {
-  /** The id of the range. */
+  /** The id of the range, or 0 for the directory. */
   readonly range: number;
   /** Whether this replica serves the range's requests. */
   readonly isLeader: boolean;
-  /** The index of the last command that it has applied. */
+  /** Whether it is new or has lost data, and so does not vote yet. */
+  readonly isCatchingUp: boolean;
+  /** The index of the last log entry that it has applied. */
   readonly appliedIndex: number;
   /** The approximate size of its keys and values, including old versions. */
   readonly sizeBytes: number;

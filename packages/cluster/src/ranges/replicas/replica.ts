@@ -44,6 +44,10 @@ export class Replica {
     this.#changed(parts.group.status);
   }
 
+  get status(): GroupStatus {
+    return this.#parts.group.status;
+  }
+
   serve(request: RangeRequest | DirectoryRequest): Reply | Promise<Reply> {
     const role = this.#role;
     if (role.kind === 'follower') return { kind: 'not-leader', leader: this.#parts.group.status.leader };

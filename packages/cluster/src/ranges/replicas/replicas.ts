@@ -45,15 +45,19 @@ export class Replicas {
   }
 
   summaries(): readonly ReplicaSummary[] {
-    return Array.from(this.#ranges, ([range, { state }]) => ({
-      range,
-      isLeader: state.observer !== undefined,
-      appliedIndex: state.appliedIndex,
-      sizeBytes: state.versions.usage.sizeBytes,
-      keys: state.versions.usage.keys,
-      locks: state.locks.size,
-      decisions: state.outcomes.decisions.size,
-    }));
+    return Array.from(this.#running, ([range, { status }]) => {
+      const state = this.#ranges.get(range)?.state;
+      return {
+        range,
+        isLeader: status.role === 'leader',
+        isCatchingUp: status.damaged || status.commitIndex === 0,
+        appliedIndex: status.appliedIndex,
+        sizeBytes: state?.versions.usage.sizeBytes ?? 0,
+        keys: state?.versions.usage.keys ?? 0,
+        locks: state?.locks.size ?? 0,
+        decisions: state?.outcomes.decisions.size ?? 0,
+      };
+    });
   }
 
   get(group: number): Replica | undefined {

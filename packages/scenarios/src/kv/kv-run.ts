@@ -1,0 +1,172 @@
+/**
+ * One simulation of the transactional key-value store, derived from one seed. Clients run transactions and an operator
+ * splits, merges and moves ranges, under faults. The healed cluster must then serve reads and finish all that it began.
+ */
+import type { Client } from '@quorate/cluster/client';
+import type { Env } from '@quorate/env';
+import { drawProfile, type FaultFamily, Nemesis, type Profile, planFaults, worldOptions } from '@quorate/sim/nemesis';
+import { World } from '@quorate/sim/world';
+import { nodeNames } from '../core/core-cluster.ts';
+import { type Violation, Violations } from '../core/violations.ts';
+import { KvCluster } from './kv-cluster.ts';
+import { attempt, type KvOutcomes, KvWorkload, sleep } from './kv-workload.ts';
+import { drawKvShape, type KvShape } from './shape.ts';
+
+/** How long the healed cluster has to finish its calls, and then its background work. */
+const RECOVERY_MS = 30_000;
+const POLL_MS = 200;
+/** With commit wait, each clock starts off by up to this much, within its stated bound. */
+const CLOCK_OFFSET_MS = 15;
+/** Errors that may end a process: failures of its disk, the network or the cluster. Any other error is a bug. */
+const EXPECTED_ERRORS = ['StorageError', 'DiskError', 'NetError', 'CoreError', 'ProcessEnded'];
+
+/** Options of {@link KvRun}. */
+export interface KvSeedOptions {
+  /** Determines the whole run. */
+  readonly seed: string;
+  /** With four or more, replicas also move between nodes. */
+  readonly nodes: number;
+  /** The kinds of fault from which the seed chooses. With commit wait, clocks do not jump. */
+  readonly families: readonly FaultFamily[];
+  /** Length of the fault phase in simulated seconds. */
+  readonly seconds: number;
+  /** Where timestamps come from. */
+  readonly timestamps: 'oracle' | 'commit-wait';
+  /** Overrides for settings that are otherwise derived from the seed. */
+  readonly shape?: Partial<KvShape> | undefined;
+  /** Receives the nodes' log messages. */
+  readonly onLog?: ((line: string) => void) | undefined;
+}
+
+/** The result of {@link KvRun.run}. */
+export interface KvSeedResult {
+  /** The seed of the run. */
+  readonly seed: string;
+  /** A hash of everything that happened, as 16 hex digits. */
+  readonly digest: string;
+  /** The simulated duration. */
+  readonly simulatedMs: number;
+  /** The number of simulated events. */
+  readonly events: number;
+  /** Number of injected faults by kind. */
+  readonly injected: ReadonlyMap<string, number>;
+  /** How often the run reached each named situation, such as `split`. */
+  readonly marks: ReadonlyMap<string, number>;
+  /** The number of transactions by outcome. */
+  readonly transactions: KvOutcomes;
+  /** The failed checks. */
+  readonly violations: readonly Violation[];
+}
+
+/** One run of `quorate sim kv`. */
+export class KvRun {
+  readonly #options: KvSeedOptions;
+  readonly #profile: Profile;
+  readonly #world: World;
+  readonly #violations: Violations;
+  readonly #cluster: KvCluster;
+  readonly #workload: KvWorkload;
+
+  /** Prepares the run. */
+  constructor(options: KvSeedOptions) {
+    const { seed, nodes, seconds, timestamps, onLog } = options;
+    const shape = { ...drawKvShape(seed), ...options.shape };
+    const families = options.families.filter((family) => family !== 'clock' || timestamps === 'oracle');
+    this.#options = options;
+    this.#profile = drawProfile({ seed, nodes: nodeNames(nodes), durationMs: seconds * 1000, families });
+    const world = new World({
+      ...worldOptions(this.#profile),
+      trace: 'off',
+      onProcessError: ({ node, error }) => {
+        this.#ended(node, error);
+        return 'exit';
+      },
+      onLog: ({ timeMs, node, message, fields }) => {
+        if (fields?.['chunks'] !== undefined) world.mark('snapshot received');
+        onLog?.(`${timeMs.toFixed(1)} ${node} ${message} ${JSON.stringify(fields ?? {})}`);
+      },
+    });
+    this.#world = world;
+    this.#violations = new Violations(() => world.nowMs);
+    const offsets = world.stream('clock offsets');
+    for (const [i, name] of this.#profile.nodes.entries()) {
+      world.node(name).clock.setDriftPpm(this.#profile.driftPpm[i]!);
+      world.node(name).clock.jump(offsets.between(-CLOCK_OFFSET_MS, CLOCK_OFFSET_MS));
+    }
+    this.#cluster = new KvCluster(world, { ...shape, nodes, timestamps, onFatal: (name, reason) => this.#ended(name, reason) });
+    this.#workload = new KvWorkload(world, this.#cluster, shape, this.#violations);
+  }
+
+  /** Runs to the end. */
+  async run(): Promise<KvSeedResult> {
+    const [world, workload, violations] = [this.#world, this.#workload, this.#violations];
+    const auditor = world.node('auditor');
+    auditor.start(() => {});
+    await world.settle(auditor.call((env) => workload.splitInitially(env)));
+    workload.start();
+    const nemesis = this.#makeNemesis();
+    await world.run({ until: () => violations.any, forMs: this.#options.seconds * 1000 });
+    workload.end();
+    nemesis.heal();
+    await world.run({ until: () => workload.isIdle || violations.any, forMs: RECOVERY_MS });
+    if (!violations.any && !workload.isIdle) violations.report('liveness', 'a call has not returned, although the faults have ended');
+    if (!violations.any) await world.settle(auditor.call((env) => this.#audit(env)), 4 * RECOVERY_MS);
+    workload.checkHistories();
+    const { seed, digest, nowMs: simulatedMs, events, marks } = world;
+    return { seed, digest, simulatedMs, events, marks, injected: nemesis.injected, transactions: workload.outcomes, violations: violations.found };
+  }
+
+  /** One node may lose data, once, and only while every replica could vote: a group survives the loss of a minority. */
+  #makeNemesis(): Nemesis {
+    const cluster = this.#cluster;
+    const leaders = this.#world.stream('leaders');
+    let hasLostData = false;
+    const mayLoseData = (): boolean => {
+      if (hasLostData || !cluster.isHealthy) return false;
+      hasLostData = true;
+      return true;
+    };
+    return new Nemesis(this.#world, {
+      nodes: cluster.names,
+      faults: planFaults(this.#profile),
+      leader: () => (cluster.leaders.length === 0 ? undefined : leaders.pick(cluster.leaders)),
+      // An older copy of a disk cannot be told from a lagging node in every group at once.
+      mayForget: (_, what) => what === 'all' && mayLoseData(),
+      mayFlip: (path) => (path.includes('/log/') || path.includes('/snapshots/')) && mayLoseData(),
+    });
+  }
+
+  async #audit(env: Env): Promise<void> {
+    await using client = await this.#cluster.connect(env, 0);
+    const until = this.#world.nowMs + RECOVERY_MS;
+    for (;;) {
+      const unfinished = (await this.#unfinishedWork(client)) ?? (await this.#workload.readFinally(client.kv()));
+      if (unfinished === undefined || this.#violations.any) return;
+      if (this.#world.nowMs > until) return this.#violations.report('liveness', `long after the faults have ended, ${unfinished}`);
+      await sleep(env, POLL_MS);
+    }
+  }
+
+  async #unfinishedWork(client: Client): Promise<string | undefined> {
+    const status = await attempt(client.ranges.status());
+    if (status === undefined) return 'the directory does not respond';
+    const replicas = [...this.#cluster.running.values()].flatMap((node) => node.ranges.replicas());
+    for (const { id, leader, lagging, activity, keys } of status.ranges) {
+      if (leader === undefined) return `range ${id} has no leader`;
+      if (lagging.length > 0) return `range ${id} lags on ${lagging.join(', ')}`;
+      if (activity !== 'idle') return `range ${id} is still ${activity}`;
+      const own = replicas.filter(({ range }) => range === id);
+      if (own.some(({ locks, decisions }) => locks + decisions > 0)) return `range ${id} has an unfinished transaction`;
+      if (own.some((replica) => replica.keys !== keys)) return `the replicas of range ${id} have different numbers of keys`;
+    }
+    return undefined;
+  }
+
+  #ended(name: string, error: unknown): void {
+    let reason = error instanceof Error ? error : new Error(String(error));
+    while (reason.cause instanceof Error) reason = reason.cause;
+    this.#world.mark(`process ended: ${reason.name}`);
+    const isNode = this.#profile.nodes.includes(name);
+    if (!isNode || !EXPECTED_ERRORS.includes(reason.name)) this.#violations.report('no-crash', `${name} crashed with ${reason.stack}`);
+  }
+}

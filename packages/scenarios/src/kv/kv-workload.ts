@@ -1,0 +1,160 @@
+/** The clients and the operator of a run, and the checks of what they observed. */
+import type { Client } from '@quorate/cluster/client';
+import { type Kv, KvError, type KvKey } from '@quorate/cluster/kv';
+import { BankWorkload, ListAppendWorkload } from '@quorate/cluster/kv/testing';
+import type { Env } from '@quorate/env';
+import { Instant } from '@quorate/patterns/base';
+import { checkBank, checkListAppend, explainAnomalies } from '@quorate/sim/check';
+import type { SeededStream } from '@quorate/sim/random';
+import type { World } from '@quorate/sim/world';
+import type { Violations } from '../core/violations.ts';
+import { BlindWrites } from './blind-writes.ts';
+import type { KvCluster } from './kv-cluster.ts';
+import type { KvShape } from './shape.ts';
+
+const TRANSACTION_TIMEOUT_MS = 5000;
+const OPERATION_TIMEOUT_MS = 3000;
+const PREFIXES = { lists: 'lists', bank: 'accounts', counters: 'counters', events: 'counters' } as const;
+
+export type KvOutcomes = Readonly<Record<'committed' | 'aborted' | 'unknown', number>>;
+
+export function sleep({ clock, timers }: Env, ms: number): Promise<void> {
+  return new Promise((resolve) => timers.at(Instant.add(clock.monotonic(), ms), resolve));
+}
+
+/** Resolves with undefined after a `KvError`. Any other error is a bug. */
+export function attempt<T>(call: Promise<T>): Promise<T | undefined> {
+  return call.catch((error: unknown) => {
+    if (!(error instanceof KvError)) throw error;
+    return undefined;
+  });
+}
+
+export class KvWorkload {
+  readonly #world: World;
+  readonly #cluster: KvCluster;
+  readonly #shape: KvShape;
+  readonly #violations: Violations;
+  readonly #random: SeededStream;
+  readonly #lists: ListAppendWorkload;
+  readonly #bank: BankWorkload;
+  readonly #blind: BlindWrites;
+  /** The number of callers that have not finished. */
+  #active = 0;
+  #isBankOpen = false;
+  #isEnding = false;
+
+  constructor(world: World, cluster: KvCluster, shape: KvShape, violations: Violations) {
+    const random = world.stream('workload');
+    this.#world = world;
+    this.#cluster = cluster;
+    this.#shape = shape;
+    this.#violations = violations;
+    this.#random = random;
+    this.#lists = new ListAppendWorkload({ random, slots: shape.keys, timeoutMs: TRANSACTION_TIMEOUT_MS });
+    this.#bank = new BankWorkload({ random, accounts: shape.keys, timeoutMs: TRANSACTION_TIMEOUT_MS });
+    this.#blind = new BlindWrites(random, shape.keys);
+  }
+
+  get isIdle(): boolean {
+    return this.#active === 0;
+  }
+
+  get outcomes(): KvOutcomes {
+    const counts = { committed: 0, aborted: 0, unknown: 0 };
+    for (const { history } of [this.#lists, this.#bank, this.#blind]) for (const { outcome } of history) counts[outcome] += 1;
+    return counts;
+  }
+
+  async splitInitially(env: Env): Promise<void> {
+    await using client = await this.#cluster.connect(env, 0);
+    for (let i = 0; i < this.#shape.initialSplits; i++) await client.ranges.split(this.#boundary());
+  }
+
+  start(): void {
+    const { clients, callers, meanPauseMs, meanOperationMs } = this.#shape;
+    for (let i = 0; i < clients; i++) {
+      this.#startClient(`c${i + 1}`, i, callers, meanPauseMs, (client, caller) => this.#step(client.kv(), caller));
+    }
+    this.#startClient('operator', 0, 1, meanOperationMs, (client) => attempt(this.#operate(client)));
+  }
+
+  /** Lets each caller finish its call, and start no other. */
+  end(): void {
+    this.#isEnding = true;
+  }
+
+  /** Reads everything once more. Resolves with what the store has yet to do, or undefined if the reads are final. */
+  async readFinally(kv: Kv): Promise<string | undefined> {
+    const lists = await this.#lists.readAll(kv, 'final');
+    const bank = this.#isBankOpen ? await this.#bank.readAll(kv, 'final') : lists;
+    const failure = lists.error ?? bank.error;
+    if (failure !== undefined) return `reads fail: ${failure.message}`;
+    const blind = await attempt(this.#blind.check(kv));
+    for (const problem of blind?.problems ?? []) this.#violations.report('exactly-once', problem);
+    return blind?.hasExpired === true ? undefined : 'an expired key is still there';
+  }
+
+  checkHistories(): void {
+    const lists = explainAnomalies(this.#lists.history, checkListAppend(this.#lists.history));
+    if (lists !== '') this.#violations.report('strict-serializability', lists);
+    const bank = explainAnomalies(this.#bank.history, checkBank(this.#bank.history, this.#bank));
+    if (bank !== '') this.#violations.report('bank', bank);
+  }
+
+  #startClient(name: string, index: number, callers: number, meanPauseMs: number, step: (client: Client, caller: string) => Promise<unknown>): void {
+    this.#active += callers;
+    this.#world.node(name).start(async (env) => {
+      const client = await this.#cluster.connect(env, index);
+      const loop = async (caller: number): Promise<void> => {
+        for (;;) {
+          await sleep(env, 2 * meanPauseMs * this.#random.float());
+          if (this.#isEnding) break;
+          await step(client, `${name}.${caller}`);
+        }
+        this.#active -= 1;
+      };
+      await Promise.all(Array.from({ length: callers }, (_, caller) => loop(caller)));
+      await client.close();
+    });
+  }
+
+  async #step(kv: Kv, caller: string): Promise<unknown> {
+    switch (this.#random.pick(this.#shape.workloads)) {
+      case 'lists':
+        return this.#lists.step(kv, caller);
+      case 'counters':
+        return this.#blind.sum(kv);
+      case 'events':
+        return this.#blind.event(kv);
+      case 'bank':
+        if (this.#isBankOpen) return this.#bank.step(kv, caller);
+        return attempt(this.#openBank(kv));
+    }
+  }
+
+  async #openBank(kv: Kv): Promise<void> {
+    await this.#bank.setUp(kv);
+    this.#isBankOpen = true;
+  }
+
+  async #operate({ ranges }: Client): Promise<void> {
+    const options = { timeoutMs: OPERATION_TIMEOUT_MS };
+    const status = await ranges.status();
+    const action = this.#random.pick(['split', 'split', 'merge', 'drain'] as const);
+    if (action === 'split') await ranges.split(this.#boundary(), options);
+    else if (action === 'merge' && status.ranges.length > 1) {
+      const { start } = this.#random.pick(status.ranges.slice(1));
+      await ranges.merge(Uint8Array.from(start.match(/../g)!, (byte) => Number.parseInt(byte, 16)), options);
+    } else if (action === 'drain' && status.nodes.length > 3) {
+      // Only one node is ever drained, so that three remain for the replicas.
+      const { id, isDraining } = status.nodes[0]!;
+      await (isDraining ? ranges.undrain(id, options) : ranges.drain(id, options));
+    } else return;
+    this.#world.mark(action);
+  }
+
+  #boundary(): KvKey {
+    return [PREFIXES[this.#random.pick(this.#shape.workloads)], this.#random.below(this.#shape.keys)];
+  }
+}
