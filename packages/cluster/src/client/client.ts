@@ -2,6 +2,7 @@ import type { Address } from '@quorate/env';
 import type { ByteReader } from '@quorate/patterns/base';
 import { readResponse } from '../commands/responses.ts';
 import type { Command } from '../commands/table.ts';
+import type { Kv } from '../kv/kv.ts';
 import { writeRange } from '../protocol/codec/key-requests.ts';
 import { CoreError } from '../protocol/errors.ts';
 import { Operation } from '../protocol/operations.ts';
@@ -17,14 +18,13 @@ import type {
   TxnResponse,
 } from '../protocol/requests.ts';
 import type { CallOptions } from '../protocol/statuses.ts';
+import type { RangeAdministration } from '../ranges/client/range-administration.ts';
 import { ClusterAdministration } from './administration.ts';
 import { wholeNumber } from './arguments.ts';
 import { ClientLeases } from './client-leases.ts';
 import { earliestRead, withCompactRevision } from './compacted.ts';
 import type { KeyCalls, ReadOptions, ScanOptions } from './key-calls.ts';
 import { type Bytes, bytesOf, type Keys, toRange } from './keys.ts';
-import type { Kv } from '../kv/kv.ts';
-import type { RangeAdministration } from '../ranges/client/range-administration.ts';
 import { KvCalls } from './kv-calls.ts';
 import type { Lease } from './lease.ts';
 import {

@@ -1,7 +1,7 @@
 import { Kv } from '../kv/kv.ts';
 import { Operation } from '../protocol/operations.ts';
-import type { SendToRanges } from '../ranges/client/range-caller.ts';
 import { RangeAdministration } from '../ranges/client/range-administration.ts';
+import type { SendToRanges } from '../ranges/client/range-caller.ts';
 import { RangeStore } from '../ranges/client/range-store.ts';
 import { clientRequestCodec, replyCodec } from '../ranges/protocol/messages.ts';
 import type { Requester } from './requester.ts';

@@ -19,6 +19,7 @@ import { CoreError } from '../protocol/errors.ts';
 import type { MemberRecord } from '../protocol/requests.ts';
 import type { CoreStatus } from '../protocol/statuses.ts';
 import { type RaftGroup, RaftHost } from '../raft/index.ts';
+import { RangeService } from '../ranges/range-service.ts';
 import {
   type DataDirectory,
   GroupId,
@@ -42,7 +43,6 @@ import { waitsForPromotion } from './learner-mark.ts';
 import { MemberRegistration } from './member-registration.ts';
 import { MembersFile } from './members-file.ts';
 import { kvServer, type NodeRanges, nodeRanges } from './node-ranges.ts';
-import { RangeService } from '../ranges/range-service.ts';
 import { RemovalWatch } from './removal-watch.ts';
 import { logRoles } from './role-log.ts';
 import { UsersFile } from './users-file.ts';

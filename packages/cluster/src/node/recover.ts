@@ -1,12 +1,12 @@
 import type { Env } from '@quorate/env';
 import { lockDataDirectory, RECOVERY_PLAN, readDataDirectoryOwner } from '../storage/index.ts';
+import { readText, replaceText } from '../storage/text-file.ts';
 import { type CoreNodeConfig, checkFounding, NodeConfigError } from './config.ts';
 import { founder } from './identity.ts';
 import { MembersFile } from './members-file.ts';
 import { freeName, isHalfReplaced, prepareReplacement, type Replacement, replaceData } from './replacement.ts';
 import { FOUNDING_INDEX, foundWith } from './restore.ts';
 import { readSurvivor } from './survivor.ts';
-import { readText, replaceText } from '../storage/text-file.ts';
 
 /** Options for turning a surviving member's directory into a new one-member cluster after the majority was lost. */
 export interface RecoverConfig extends Pick<CoreNodeConfig, 'name' | 'dataDirectory' | 'clusterToken'> {

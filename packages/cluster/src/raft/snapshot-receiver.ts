@@ -83,7 +83,9 @@ export class SnapshotReceiver {
   /** Abandons a group's transfer, and waits for its files to be closed. The owner must object to new ones. */
   async cancel(group: GroupId): Promise<void> {
     while (this.#opening.has(group)) {
-      await new Promise<void>((resolve) => this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), CANCEL_POLL_MS), resolve));
+      await new Promise<void>((resolve) =>
+        this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), CANCEL_POLL_MS), resolve),
+      );
     }
     await this.#abort(group).catch(() => {});
   }

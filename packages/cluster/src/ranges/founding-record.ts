@@ -42,7 +42,9 @@ export class FoundingRecord {
 
   /** Returns the proposal that won, or undefined if the directory exists. Rejects with a `CoreError`. */
   async propose(founding: Founding): Promise<Founding | undefined> {
-    const [record] = await this.#core.advance([{ name: NAME, epoch: PROPOSED, value: encode(foundingCodec, founding) }]);
+    const [record] = await this.#core.advance([
+      { name: NAME, epoch: PROPOSED, value: encode(foundingCodec, founding) },
+    ]);
     return record!.epoch === PROPOSED ? decode(foundingCodec, record!.value) : undefined;
   }
 

@@ -11,11 +11,11 @@ import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import type { CoreUsers } from '../core/core.ts';
+import type { KvStore } from '../kv/store.ts';
 import { CoreError } from '../protocol/errors.ts';
 import { coreError } from '../protocol/messages.ts';
 import type { RaftCounters } from '../raft/index.ts';
 import type { PeerTransport } from '../transport/types.ts';
-import type { KvStore } from '../kv/store.ts';
 import { LocalCalls } from './client/local-calls.ts';
 import { RangeAdministration } from './client/range-administration.ts';
 import { RangeStore } from './client/range-store.ts';
@@ -23,7 +23,16 @@ import { objectionToCaller, objectionToRequest } from './coordinator/admission.t
 import { Coordinator } from './coordinator/coordinator.ts';
 import { type CoreAccess, FoundingRecord } from './founding-record.ts';
 import { DIRECTORY_GROUP } from './protocol/directory.ts';
-import { type ClientRequest, failed, OK, type PeerRequest, type Reply, retry, type Sync, UNKNOWN } from './protocol/messages.ts';
+import {
+  type ClientRequest,
+  failed,
+  OK,
+  type PeerRequest,
+  type Reply,
+  retry,
+  type Sync,
+  UNKNOWN,
+} from './protocol/messages.ts';
 import type { RangesStatus, ReplicaSummary } from './protocol/status.ts';
 import type { ReplicaStorageParts } from './replicas/replica-storage.ts';
 import { Replicas } from './replicas/replicas.ts';
@@ -116,7 +125,9 @@ export class RangeService {
     const objection = objectionToRequest(request);
     if (objection !== undefined) return Promise.resolve(objection);
     if (this.#router.directory !== undefined) return this.#coordinator.serve(request);
-    return request.kind === 'administer' && request.request.kind === 'status' ? this.#dormantStatus() : this.#foundings.join();
+    return request.kind === 'administer' && request.request.kind === 'status'
+      ? this.#dormantStatus()
+      : this.#foundings.join();
   }
 
   /** Returns the store for callers in this process, with the permissions that `users` enforces. */

@@ -47,7 +47,9 @@ export class BlindWrites {
   /** Returns what is wrong with the final state. `hasExpired` is false while an expiring event remains. */
   async check(kv: Kv): Promise<{ readonly problems: readonly string[]; readonly hasExpired: boolean }> {
     const problems = this.#writes.flatMap(({ versionstamp, after }) =>
-      versionstamp !== undefined && versionstamp <= after ? [`a commit got the versionstamp ${versionstamp} after ${after} was acknowledged`] : [],
+      versionstamp !== undefined && versionstamp <= after
+        ? [`a commit got the versionstamp ${versionstamp} after ${after} was acknowledged`]
+        : [],
     );
     const stored = new Map<number, number>();
     let total = 0;
@@ -55,10 +57,12 @@ export class BlindWrites {
       for await (const { value } of snapshot.list<KvU64>({ prefix: ['counters'] })) total += Number(value.value);
       for await (const { key, value, versionstamp } of snapshot.list<number>({ prefix: ['events'] })) {
         stored.set(value, (stored.get(value) ?? 0) + 1);
-        if (key[1] !== versionstamp) problems.push(`the event with the versionstamp ${versionstamp} has the key ${String(key[1])}`);
+        if (key[1] !== versionstamp)
+          problems.push(`the event with the versionstamp ${versionstamp} has the key ${String(key[1])}`);
       }
     });
-    const sums = (outcome: Write['outcome']): number => this.#writes.filter((write) => write.kind === 'sum' && write.outcome === outcome).length;
+    const sums = (outcome: Write['outcome']): number =>
+      this.#writes.filter((write) => write.kind === 'sum' && write.outcome === outcome).length;
     const [least, most] = [2 * sums('committed'), 2 * (sums('committed') + sums('unknown'))];
     if (total < least || total > most || total % 2 !== 0) {
       problems.push(`the counters add up to ${total}, but should be an even number from ${least} to ${most}`);
@@ -68,12 +72,16 @@ export class BlindWrites {
       const copies = stored.get(id) ?? 0;
       if (kind === 'expiring event' && copies > 0) hasExpired = false;
       const isLost = kind === 'event' && outcome === 'committed' && copies === 0;
-      if (isLost || copies > (outcome === 'aborted' ? 0 : 1)) problems.push(`event ${id} was ${outcome}, and is stored ${copies} times`);
+      if (isLost || copies > (outcome === 'aborted' ? 0 : 1))
+        problems.push(`event ${id} was ${outcome}, and is stored ${copies} times`);
     }
     return { problems, hasExpired };
   }
 
-  async #record(kind: Write['kind'], commit: () => Promise<{ readonly ok: boolean; readonly versionstamp?: string }>): Promise<void> {
+  async #record(
+    kind: Write['kind'],
+    commit: () => Promise<{ readonly ok: boolean; readonly versionstamp?: string }>,
+  ): Promise<void> {
     const write: Write = { kind, outcome: 'unknown', versionstamp: undefined, after: this.#acknowledged };
     this.#writes.push(write);
     try {

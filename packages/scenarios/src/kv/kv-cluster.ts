@@ -51,7 +51,9 @@ export class KvCluster {
 
   /** The nodes that lead a range or the directory, once for each. */
   get leaders(): readonly string[] {
-    return [...this.running].flatMap(([name, node]) => node.ranges.replicas().flatMap(({ isLeader }) => (isLeader ? [name] : [])));
+    return [...this.running].flatMap(([name, node]) =>
+      node.ranges.replicas().flatMap(({ isLeader }) => (isLeader ? [name] : [])),
+    );
   }
 
   /** Connects a client that starts with the node of this index. It tries until a node responds. */

@@ -19,6 +19,8 @@ const POLL_MS = 200;
 const CLOCK_OFFSET_MS = 15;
 /** Errors that may end a process: failures of its disk, the network or the cluster. Any other error is a bug. */
 const EXPECTED_ERRORS = ['StorageError', 'DiskError', 'NetError', 'CoreError', 'ProcessEnded'];
+/** The world also marks every log message, which would drown these. */
+const MARKS = new Set(['split', 'merge', 'drain', 'snapshot received']);
 
 /** Options of {@link KvRun}. */
 export interface KvSeedOptions {
@@ -93,7 +95,12 @@ export class KvRun {
       world.node(name).clock.setDriftPpm(this.#profile.driftPpm[i]!);
       world.node(name).clock.jump(offsets.between(-CLOCK_OFFSET_MS, CLOCK_OFFSET_MS));
     }
-    this.#cluster = new KvCluster(world, { ...shape, nodes, timestamps, onFatal: (name, reason) => this.#ended(name, reason) });
+    this.#cluster = new KvCluster(world, {
+      ...shape,
+      nodes,
+      timestamps,
+      onFatal: (name, reason) => this.#ended(name, reason),
+    });
     this.#workload = new KvWorkload(world, this.#cluster, shape, this.#violations);
   }
 
@@ -109,11 +116,26 @@ export class KvRun {
     workload.end();
     nemesis.heal();
     await world.run({ until: () => workload.isIdle || violations.any, forMs: RECOVERY_MS });
-    if (!violations.any && !workload.isIdle) violations.report('liveness', 'a call has not returned, although the faults have ended');
-    if (!violations.any) await world.settle(auditor.call((env) => this.#audit(env)), 4 * RECOVERY_MS);
+    if (!violations.any && !workload.isIdle)
+      violations.report('liveness', 'a call has not returned, although the faults have ended');
+    if (!violations.any)
+      await world.settle(
+        auditor.call((env) => this.#audit(env)),
+        4 * RECOVERY_MS,
+      );
     workload.checkHistories();
-    const { seed, digest, nowMs: simulatedMs, events, marks } = world;
-    return { seed, digest, simulatedMs, events, marks, injected: nemesis.injected, transactions: workload.outcomes, violations: violations.found };
+    const { seed, digest, nowMs: simulatedMs, events } = world;
+    const marks = new Map([...world.marks].filter(([name]) => MARKS.has(name)));
+    return {
+      seed,
+      digest,
+      simulatedMs,
+      events,
+      marks,
+      injected: nemesis.injected,
+      transactions: workload.outcomes,
+      violations: violations.found,
+    };
   }
 
   /** One node may lose data, once, and only while every replica could vote: a group survives the loss of a minority. */
@@ -142,7 +164,8 @@ export class KvRun {
     for (;;) {
       const unfinished = (await this.#unfinishedWork(client)) ?? (await this.#workload.readFinally(client.kv()));
       if (unfinished === undefined || this.#violations.any) return;
-      if (this.#world.nowMs > until) return this.#violations.report('liveness', `long after the faults have ended, ${unfinished}`);
+      if (this.#world.nowMs > until)
+        return this.#violations.report('liveness', `long after the faults have ended, ${unfinished}`);
       await sleep(env, POLL_MS);
     }
   }
@@ -157,7 +180,8 @@ export class KvRun {
       if (activity !== 'idle') return `range ${id} is still ${activity}`;
       const own = replicas.filter(({ range }) => range === id);
       if (own.some(({ locks, decisions }) => locks + decisions > 0)) return `range ${id} has an unfinished transaction`;
-      if (own.some((replica) => replica.keys !== keys)) return `the replicas of range ${id} have different numbers of keys`;
+      if (own.some((replica) => replica.keys !== keys))
+        return `the replicas of range ${id} have different numbers of keys`;
     }
     return undefined;
   }
@@ -165,8 +189,8 @@ export class KvRun {
   #ended(name: string, error: unknown): void {
     let reason = error instanceof Error ? error : new Error(String(error));
     while (reason.cause instanceof Error) reason = reason.cause;
-    this.#world.mark(`process ended: ${reason.name}`);
     const isNode = this.#profile.nodes.includes(name);
-    if (!isNode || !EXPECTED_ERRORS.includes(reason.name)) this.#violations.report('no-crash', `${name} crashed with ${reason.stack}`);
+    if (!isNode || !EXPECTED_ERRORS.includes(reason.name))
+      this.#violations.report('no-crash', `${name} crashed with ${reason.stack}`);
   }
 }

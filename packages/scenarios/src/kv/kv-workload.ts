@@ -62,7 +62,8 @@ export class KvWorkload {
 
   get outcomes(): KvOutcomes {
     const counts = { committed: 0, aborted: 0, unknown: 0 };
-    for (const { history } of [this.#lists, this.#bank, this.#blind]) for (const { outcome } of history) counts[outcome] += 1;
+    for (const { history } of [this.#lists, this.#bank, this.#blind])
+      for (const { outcome } of history) counts[outcome] += 1;
     return counts;
   }
 
@@ -102,7 +103,13 @@ export class KvWorkload {
     if (bank !== '') this.#violations.report('bank', bank);
   }
 
-  #startClient(name: string, index: number, callers: number, meanPauseMs: number, step: (client: Client, caller: string) => Promise<unknown>): void {
+  #startClient(
+    name: string,
+    index: number,
+    callers: number,
+    meanPauseMs: number,
+    step: (client: Client, caller: string) => Promise<unknown>,
+  ): void {
     this.#active += callers;
     this.#world.node(name).start(async (env) => {
       const client = await this.#cluster.connect(env, index);
@@ -145,7 +152,10 @@ export class KvWorkload {
     if (action === 'split') await ranges.split(this.#boundary(), options);
     else if (action === 'merge' && status.ranges.length > 1) {
       const { start } = this.#random.pick(status.ranges.slice(1));
-      await ranges.merge(Uint8Array.from(start.match(/../g)!, (byte) => Number.parseInt(byte, 16)), options);
+      await ranges.merge(
+        Uint8Array.from(start.match(/../g)!, (byte) => Number.parseInt(byte, 16)),
+        options,
+      );
     } else if (action === 'drain' && status.nodes.length > 3) {
       // Only one node is ever drained, so that three remain for the replicas.
       const { id, isDraining } = status.nodes[0]!;

@@ -92,7 +92,8 @@ function ofWrite(body: Uint8Array): Asked | undefined {
 }
 
 function ofKv(request: ClientRequest): Asked {
-  if (request.kind === 'administer') return { command: `ranges-${request.request.kind}`, isChange: request.request.kind !== 'status' };
+  if (request.kind === 'administer')
+    return { command: `ranges-${request.request.kind}`, isChange: request.request.kind !== 'status' };
   if (request.kind !== 'commit') return { command: `kv-${request.kind}`, isChange: false };
   const keys = request.transaction.mutations.map(({ start }) => auditedKey(bytesFromBinary(start), undefined));
   return { command: 'kv-commit', isChange: true, keys };

@@ -28,7 +28,12 @@ export class NativeServer {
   #stopped = false;
 
   /** `audit` receives an entry for each change that a client requests, and for each authorisation failure. */
-  constructor(env: Pick<Env, 'tasks' | 'log' | 'clock' | 'timers'>, backend: CoreBackend, audit?: Audit, serveKv?: ServeKv) {
+  constructor(
+    env: Pick<Env, 'tasks' | 'log' | 'clock' | 'timers'>,
+    backend: CoreBackend,
+    audit?: Audit,
+    serveKv?: ServeKv,
+  ) {
     this.#serveKv = serveKv;
     this.#env = env;
     this.#audit = audit;

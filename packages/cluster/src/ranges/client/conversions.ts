@@ -3,7 +3,13 @@ import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
 import type { KvCheck, KvMutation, KvScan, KvSpan, KvStoredEntry, KvWrite } from '../../kv/store.ts';
 import type { Entry, Scan } from '../protocol/messages.ts';
 import type { Span } from '../protocol/spans.ts';
-import { type Check, type Mutation, TIMESTAMP_DIGITS, type Transaction, versionstampOf } from '../protocol/transactions.ts';
+import {
+  type Check,
+  type Mutation,
+  TIMESTAMP_DIGITS,
+  type Transaction,
+  versionstampOf,
+} from '../protocol/transactions.ts';
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -23,7 +29,13 @@ export function scanOf(scan: KvScan): Scan | undefined {
 
 export function entryOf(entry: Entry): KvStoredEntry {
   const { key, encoding, data } = entry;
-  return { key: bytesFromBinary(key), versionstamp: versionstampOf(entry), encoding, data, expireAtMs: entry.expireAtMs || undefined };
+  return {
+    key: bytesFromBinary(key),
+    versionstamp: versionstampOf(entry),
+    encoding,
+    data,
+    expireAtMs: entry.expireAtMs || undefined,
+  };
 }
 
 export function checkOf({ key, versionstamp }: KvCheck, index: number): Check {
@@ -32,7 +44,12 @@ export function checkOf({ key, versionstamp }: KvCheck, index: number): Check {
   const position = Number.parseInt(versionstamp.slice(TIMESTAMP_DIGITS), 16);
   // A versionstamp that this store cannot have issued becomes one that matches nothing.
   const isPossible = Number.isSafeInteger(timestamp) && timestamp > 0;
-  return { index, key: binaryFromBytes(key), timestamp: isPossible ? timestamp : 1, position: isPossible ? position : 0 };
+  return {
+    index,
+    key: binaryFromBytes(key),
+    timestamp: isPossible ? timestamp : 1,
+    position: isPossible ? position : 0,
+  };
 }
 
 export function transactionOf(readAt: number, spans: readonly KvSpan[], write: KvWrite): Transaction {

@@ -55,7 +55,10 @@ export class RangeAdministration {
     return this.#change({ kind: 'drain', node: memberId, isDraining: false }, options);
   }
 
-  async #change(request: Administration, { signal, timeoutMs = CHANGE_TIMEOUT_MS }: RangeCallOptions = {}): Promise<void> {
+  async #change(
+    request: Administration,
+    { signal, timeoutMs = CHANGE_TIMEOUT_MS }: RangeCallOptions = {},
+  ): Promise<void> {
     await this.#caller.call({ kind: 'administer', request }, this.#caller.deadline(signal, timeoutMs));
   }
 }

@@ -77,7 +77,9 @@ export class RangeCaller {
     if (signal?.aborted === true) return Promise.reject(aborted(signal));
     if (until >= deadline.at) {
       const why = last.kind === 'retry' ? last.reason : 'no response arrived';
-      return Promise.reject(new KvError('timed-out', `the key-value store did not serve the request in time: ${why}`, { retryable: true }));
+      return Promise.reject(
+        new KvError('timed-out', `the key-value store did not serve the request in time: ${why}`, { retryable: true }),
+      );
     }
     return new Promise((resolve, reject) => {
       const abort = {
@@ -107,7 +109,8 @@ function replyOfError(error: unknown): Reply {
   if (!(error instanceof CoreError)) throw error;
   const code = CODES[error.code];
   if (code === undefined && error.retryable) return error.outcome === 'not-applied' ? retry(error.message) : UNKNOWN;
-  const message = code === 'unsupported' ? `the node runs a release without the key-value store: ${error.message}` : error.message;
+  const message =
+    code === 'unsupported' ? `the node runs a release without the key-value store: ${error.message}` : error.message;
   throw new KvError(code ?? 'unavailable', message, {
     outcome: error.outcome === 'not-applied' ? 'not-applied' : 'unknown',
     cause: error,

@@ -80,7 +80,8 @@ export class RangeStore implements KvStore {
       read: (scans, options) => this.#inSnapshot(moment, () => this.#read(moment, scans, options)),
       count: (span, options) => this.#inSnapshot(moment, () => this.#count(moment, span, options)),
       // A snapshot that has served no read has nothing to validate.
-      commit: (reads, write, options) => this.#commit(transactionOf(moment.at, moment.at === 0 ? [] : reads, write), options),
+      commit: (reads, write, options) =>
+        this.#commit(transactionOf(moment.at, moment.at === 0 ? [] : reads, write), options),
       close: () => {
         this.#open.delete(moment);
         if (this.#open.size === 0) this.#stopPinning();
@@ -115,13 +116,20 @@ export class RangeStore implements KvStore {
       if (scan !== undefined) pending.push({ scan, entries: results[i]! });
     }
     while (pending.length > 0) {
-      const pages = await this.#pages(moment, pending.map(({ scan }) => scan), this.#caller.deadline(options?.signal));
+      const pages = await this.#pages(
+        moment,
+        pending.map(({ scan }) => scan),
+        this.#caller.deadline(options?.signal),
+      );
       const unfinished: typeof pending = [];
       for (let i = 0; i < pending.length; i++) {
         const [{ scan, entries }, { entries: found, rest }] = [pending[i]!, pages[i]!];
         for (const entry of found) entries.push(entryOf(entry));
         if (rest === undefined) continue;
-        unfinished.push({ scan: { ...scan, start: rest.start, end: rest.end, limit: scan.limit - found.length }, entries });
+        unfinished.push({
+          scan: { ...scan, start: rest.start, end: rest.end, limit: scan.limit - found.length },
+          entries,
+        });
       }
       pending = unfinished;
     }
@@ -182,7 +190,8 @@ export class RangeStore implements KvStore {
         if (reply.kind === 'unknown') reply = await this.#settle(id, anchorOf(transaction), options?.signal);
       } finally {
         this.#unsettled.delete(id.sequence);
-        while (this.#settledBelow < this.#nextSequence && !this.#unsettled.has(this.#settledBelow)) this.#settledBelow += 1;
+        while (this.#settledBelow < this.#nextSequence && !this.#unsettled.has(this.#settledBelow))
+          this.#settledBelow += 1;
       }
       switch (reply.kind) {
         case 'committed':
@@ -196,6 +205,9 @@ export class RangeStore implements KvStore {
         case 'wrong-birth':
           this.#saw(reply.now);
           birth = reply.now;
+          break;
+        default:
+        // The attempt was certainly not applied, so make another.
       }
       await caller.backOff(deadline, reply);
     }

@@ -21,7 +21,8 @@ export function objectionToRequest(request: ClientRequest): Reply | undefined {
 }
 
 function isValid(request: ClientRequest): boolean {
-  if ('id' in request && (request.id.client.length > CLIENT_ID_BYTES_MAX || request.id.birth > TIMESTAMP_MAX)) return false;
+  if ('id' in request && (request.id.client.length > CLIENT_ID_BYTES_MAX || request.id.birth > TIMESTAMP_MAX))
+    return false;
   switch (request.kind) {
     case 'read':
       return request.scans.length <= KV_LIMITS.scans && request.scans.every((scan) => isSpan(scan) && scan.limit > 0);
@@ -30,7 +31,9 @@ function isValid(request: ClientRequest): boolean {
     case 'settle':
       return isKey(request.anchor, 1);
     case 'wait':
-      return request.checks.length > 0 && request.checks.length <= KV_LIMITS.watchedKeys && request.checks.every(isCheck);
+      return (
+        request.checks.length > 0 && request.checks.length <= KV_LIMITS.watchedKeys && request.checks.every(isCheck)
+      );
     case 'pin':
       return true;
     case 'administer':
@@ -40,7 +43,12 @@ function isValid(request: ClientRequest): boolean {
 
 function isTransaction({ reads, checks, mutations }: Transaction): boolean {
   if (reads.length > KV_LIMITS.readSpans || checks.length > KV_LIMITS.checks) return false;
-  return mutations.length <= KV_LIMITS.mutations && reads.every(isSpan) && checks.every(isCheck) && mutations.every(isMutation);
+  return (
+    mutations.length <= KV_LIMITS.mutations &&
+    reads.every(isSpan) &&
+    checks.every(isCheck) &&
+    mutations.every(isMutation)
+  );
 }
 
 function isMutation({ kind, start, end, encoding, data }: Mutation): boolean {

@@ -2,8 +2,9 @@
  * Serves a client's requests on whichever node receives them, by dividing them among the ranges. It makes one attempt
  * and keeps no state: the client retries, and the ranges finish or abort whatever a failed coordinator leaves.
  */
-import { WATCH_MS } from '../leader/range-leader.ts';
+
 import { NO_TIMESTAMP } from '../leader/batcher.ts';
+import { WATCH_MS } from '../leader/range-leader.ts';
 import { DIRECTORY_GROUP } from '../protocol/directory.ts';
 import { type ClientRequest, MOVED, type Page, type Reply, retry, type Scan } from '../protocol/messages.ts';
 import { clip, containsSpan, type Span } from '../protocol/spans.ts';
@@ -60,7 +61,10 @@ export class Coordinator {
     const at = snapshot || (await this.#timestamps.forSnapshot());
     if (at === undefined) return NO_TIMESTAMP;
     const router = this.#router;
-    const groups = groupBy(scans, (scan) => (scan.reverse ? router.ownersOf(scan).at(-1)! : router.ownerOf(scan.start)).id);
+    const groups = groupBy(
+      scans,
+      (scan) => (scan.reverse ? router.ownersOf(scan).at(-1)! : router.ownerOf(scan.start)).id,
+    );
     const calls = Array.from(groups, ([group, own]) => router.call(group, { kind: 'read', at, scans: own }));
     if (calls.length === 1) return calls[0]!;
     const replies = await Promise.all(calls);
@@ -92,7 +96,10 @@ export class Coordinator {
     const participants = Array.from(parts.values(), anchorOf);
 
     let reply = parts.size === 0 ? undefined : await this.#prepare(id, anchor, parts);
-    reply ??= await router.call(home, { kind: 'propose', command: { kind: 'commit', id, settledBelow, anchor, part, participants } });
+    reply ??= await router.call(home, {
+      kind: 'propose',
+      command: { kind: 'commit', id, settledBelow, anchor, part, participants },
+    });
     // After a commit, home tells the participants. After an unknown outcome, they ask home.
     if (reply.kind !== 'committed' && reply.kind !== 'unknown') {
       for (const key of participants) void router.propose(key, { kind: 'resolve', id, key, stamp: undefined });
@@ -103,12 +110,18 @@ export class Coordinator {
   /** Returns why the transaction cannot commit, or undefined if every part is prepared. */
   async #prepare(id: AttemptId, anchor: string, parts: ReadonlyMap<number, Transaction>): Promise<Reply | undefined> {
     const replies = await Promise.all(
-      Array.from(parts, ([group, part]) => this.#router.call(group, { kind: 'propose', command: { kind: 'prepare', id, anchor, part } })),
+      Array.from(parts, ([group, part]) =>
+        this.#router.call(group, { kind: 'propose', command: { kind: 'prepare', id, anchor, part } }),
+      ),
     );
     const refusals = replies.filter(({ kind }) => kind !== 'ok');
     if (refusals.length === 0) return undefined;
     // The commit is never sent, so even an unknown outcome of a `prepare` is a definite abort.
-    return refusals.find(({ kind }) => kind !== 'retry' && kind !== 'unknown') ?? refusals.find(({ kind }) => kind === 'retry') ?? NO_ANSWER;
+    return (
+      refusals.find(({ kind }) => kind !== 'retry' && kind !== 'unknown') ??
+      refusals.find(({ kind }) => kind === 'retry') ??
+      NO_ANSWER
+    );
   }
 
   /** Widens each versionstamped key to all keys that it can become: from now until the attempt can no longer commit. */
@@ -145,7 +158,9 @@ export class Coordinator {
   #wait(checks: readonly Check[]): Promise<Reply> {
     const groups = groupBy(checks, ({ key }) => this.#router.ownerOf(key).id);
     return Promise.race(
-      Array.from(groups, ([group, own]) => this.#router.call(group, { kind: 'wait', checks: own }, WATCH_MS + CALL_TIMEOUT_MS / 2)),
+      Array.from(groups, ([group, own]) =>
+        this.#router.call(group, { kind: 'wait', checks: own }, WATCH_MS + CALL_TIMEOUT_MS / 2),
+      ),
     );
   }
 }

@@ -44,7 +44,12 @@ function drain(directory: Directory, view: ClusterView, node: number, isDraining
   return !isDraining || left === 0 ? OK : retry(`${left} of its replicas have yet to move`);
 }
 
-export function statusOf(directory: Directory, view: ClusterView, self: number, nameOf: (node: number) => string): RangesStatus {
+export function statusOf(
+  directory: Directory,
+  view: ClusterView,
+  self: number,
+  nameOf: (node: number) => string,
+): RangesStatus {
   const ranges = rangesOf(directory).map((range): RangeStatus => {
     const report = view.reports.get(range.id);
     const { sizeBytes = 0, keys = 0, locks = 0, operationsPerSecond = 0 } = report ?? {};

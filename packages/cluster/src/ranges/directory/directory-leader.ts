@@ -6,7 +6,14 @@
 import type { Env } from '@quorate/env';
 import type { Instant } from '@quorate/patterns/base';
 import type { Directory, Transfer } from '../protocol/directory.ts';
-import { type Administration, type DirectoryRequest, type Founding, OK, type Reply, retry } from '../protocol/messages.ts';
+import {
+  type Administration,
+  type DirectoryRequest,
+  type Founding,
+  OK,
+  type Reply,
+  retry,
+} from '../protocol/messages.ts';
 import { NO_LEADER, type Peers } from '../routing/peers.ts';
 import type { Router } from '../routing/router.ts';
 import type { Settings } from '../settings.ts';
@@ -104,7 +111,8 @@ export class DirectoryLeader {
     if (directory === undefined) return this.#jobs.start('plan', () => this.#found());
     this.#jobs.start('mark', () => membership.markFounded());
     const view = this.#view(directory);
-    const isChanging = directory.transfers.length > 0 || directory.groups.some((g) => g.isFounding || isCopying(g, view));
+    const isChanging =
+      directory.transfers.length > 0 || directory.groups.some((g) => g.isFounding || isCopying(g, view));
     if (isChanging || env.clock.monotonic() - this.#syncedAt >= IDLE_SYNC_MS) this.#sync(directory, view);
     this.#plan(directory, view);
   }
@@ -118,7 +126,13 @@ export class DirectoryLeader {
     const { env, timestamps, spawn } = this.#parts;
     this.#syncedAt = env.clock.monotonic();
     const nodes = new Set([...view.members, ...directory.groups.flatMap(({ hosts }) => hosts)]);
-    const sync = { kind: 'sync', version: directory.version, directory, horizon: this.#horizon.value, live: view.live } as const;
+    const sync = {
+      kind: 'sync',
+      version: directory.version,
+      directory,
+      horizon: this.#horizon.value,
+      live: view.live,
+    } as const;
     for (const reply of this.#nodes.send(nodes, sync)) spawn(reply);
     // An idle store takes no timestamps, so that it writes nothing.
     if (![...view.reports.values()].some(({ wantsHorizon }) => wantsHorizon)) return;
@@ -159,7 +173,8 @@ export class DirectoryLeader {
     if (!(await machine.propose(leadership, { directory: next })) || leadership.isOver) return false;
     const directory = machine.directory!;
     env.log.debug('the directory of ranges has changed', { version: next.version, groups: next.groups.length });
-    for (const id of this.#finished.keys()) if (!directory.transfers.some((each) => each.id === id)) this.#finished.delete(id);
+    for (const id of this.#finished.keys())
+      if (!directory.transfers.some((each) => each.id === id)) this.#finished.delete(id);
     this.#sync(directory, this.#view(directory));
     return true;
   }

@@ -29,7 +29,9 @@ export class NodeReports {
 
   get live(): readonly number[] {
     const since = this.#clock.monotonic() - LIVE_MS;
-    return [...this.#nodes].filter(([, { report, heardAt }]) => report !== undefined && heardAt > since).map(([id]) => id);
+    return [...this.#nodes]
+      .filter(([, { report, heardAt }]) => report !== undefined && heardAt > since)
+      .map(([id]) => id);
   }
 
   silentFor(ms: number): readonly number[] {
@@ -43,7 +45,8 @@ export class NodeReports {
     for (const leader of this.live) {
       const { version, groups } = this.#nodes.get(leader)!.report!;
       for (const report of groups) {
-        if (report.term > (reports.get(report.group)?.term ?? 0)) reports.set(report.group, { ...report, leader, version });
+        if (report.term > (reports.get(report.group)?.term ?? 0))
+          reports.set(report.group, { ...report, leader, version });
       }
     }
     return reports;

@@ -12,21 +12,34 @@ const TRANSFERS_MAX = 4;
 const HOT_RANGES_PER_NODE = 2;
 
 export function firstDirectory({ founders, timestamps }: Founding): Directory {
-  const placed = { replicas: founders, hosts: founders, changedAt: 1, isPinned: false };
+  const placed = { replicas: founders, hosts: founders, changedAt: 1, isFounding: true, isPinned: false };
   const groups = [
-    { id: DIRECTORY_GROUP, ...NO_KEYS, ...placed, isFounding: false },
-    { id: FIRST_RANGE, ...ALL_KEYS, ...placed, isFounding: true },
+    { id: DIRECTORY_GROUP, ...NO_KEYS, ...placed },
+    { id: FIRST_RANGE, ...ALL_KEYS, ...placed },
   ];
   return { version: 1, timestamps, nextGroup: FIRST_RANGE + 1, groups, transfers: [], draining: [] };
 }
 
 /** Begins a split: the keys from `key` on go to a new range. Undefined if too few nodes are available. */
-export function split(directory: Directory, view: ClusterView, range: Group, key: string, isPinned: boolean): Directory | undefined {
+export function split(
+  directory: Directory,
+  view: ClusterView,
+  range: Group,
+  key: string,
+  isPinned: boolean,
+): Directory | undefined {
   const replicas = leastLoaded(directory, view).slice(0, view.settings.replicas);
   if (replicas.length < Math.min(range.replicas.length, view.settings.replicas)) return undefined;
   const id = directory.nextGroup;
   const group = { id, ...NO_KEYS, replicas, hosts: replicas, changedAt: 0, isFounding: true, isPinned };
-  const transfer = { id: directory.version + 1, from: range.id, to: id, start: key, end: range.end, phase: 'copying' } as const;
+  const transfer = {
+    id: directory.version + 1,
+    from: range.id,
+    to: id,
+    start: key,
+    end: range.end,
+    phase: 'copying',
+  } as const;
   return revise(directory, [group], { nextGroup: id + 1, transfers: [...directory.transfers, transfer] });
 }
 
@@ -41,9 +54,10 @@ export function merge(directory: Directory, view: ClusterView, left: Group, righ
 
 /** Marks a new group as founded once its reachable replicas have caught up, so that it survives the loss of one. */
 export function finishFounding(directory: Directory, view: ClusterView): Directory | undefined {
-  const founded = directory.groups.find(
-    (group) => group.isFounding && reportOf(view, group)?.lagging.every((node) => !view.live.includes(node)),
-  );
+  const founded = directory.groups.find((group) => {
+    const report = group.isFounding ? reportOf(view, group) : undefined;
+    return report !== undefined && report.voters.length > 0 && !report.lagging.some((node) => view.live.includes(node));
+  });
   return founded && revise(directory, [{ ...founded, isFounding: false }]);
 }
 
@@ -85,12 +99,18 @@ export function resize(directory: Directory, view: ClusterView): Directory | und
     const range = byId.get(id)!;
     return range.isFounding || isTransferring(directory, range) ? undefined : reportOf(view, range);
   };
-  const busy = ranges.filter((range) => (view.reports.get(range.id)?.operationsPerSecond ?? 0) > rangeOperationsMax / 4);
+  const busy = ranges.filter(
+    (range) => (view.reports.get(range.id)?.operationsPerSecond ?? 0) > rangeOperationsMax / 4,
+  );
   const maySplitByLoad = busy.length < HOT_RANGES_PER_NODE * usableNodes(directory, view).length;
-  for (const advice of adviseRanges(table, loadOf, { sizeMaxBytes: rangeBytesMax, operationsPerSecondMax: rangeOperationsMax })) {
+  for (const advice of adviseRanges(table, loadOf, {
+    sizeMaxBytes: rangeBytesMax,
+    operationsPerSecondMax: rangeOperationsMax,
+  })) {
     const range = byId.get(advice.range.id)!;
     if (advice.kind === 'split' && advice.at < range.end) {
-      if (maySplitByLoad || loadOf(range)!.sizeBytes > rangeBytesMax) return split(directory, view, range, advice.at, false);
+      if (maySplitByLoad || loadOf(range)!.sizeBytes > rangeBytesMax)
+        return split(directory, view, range, advice.at, false);
     } else if (advice.kind === 'merge') {
       const right = byId.get(advice.with.id)!;
       const isQuiet = (group: Group): boolean => view.unchanged.has(group.id) && isSettled(group, directory, view);

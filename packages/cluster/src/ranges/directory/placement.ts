@@ -9,7 +9,8 @@ const MOVES_MAX = 4;
 /** Lets former replicas be deleted, once the group's committed configuration no longer has them. */
 export function finishMove(directory: Directory, view: ClusterView): Directory | undefined {
   const moved = directory.groups.find(
-    (group) => group.hosts.length > group.replicas.length && haveSameNodes(reportOf(view, group)?.voters ?? [], group.replicas),
+    (group) =>
+      group.hosts.length > group.replicas.length && haveSameNodes(reportOf(view, group)?.voters ?? [], group.replicas),
   );
   return moved && revise(directory, [{ ...moved, hosts: moved.replicas }]);
 }
@@ -42,7 +43,8 @@ export function balanceReplicas(directory: Directory, view: ClusterView): Direct
   if (directory.groups.filter((group) => isCopying(group, view)).length >= MOVES_MAX / 2) return undefined;
   const nodes = leastLoaded(directory, view);
   const [to, from] = [nodes[0], nodes.at(-1)];
-  if (to === undefined || from === undefined || replicasOn(directory, from) - replicasOn(directory, to) < 2) return undefined;
+  if (to === undefined || from === undefined || replicasOn(directory, from) - replicasOn(directory, to) < 2)
+    return undefined;
   const group = directory.groups.find(
     (each) => isSettled(each, directory, view) && each.replicas.includes(from) && !each.replicas.includes(to),
   );

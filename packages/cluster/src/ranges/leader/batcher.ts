@@ -7,12 +7,12 @@
  */
 import type { Tasks } from '@quorate/env';
 import { ByteWriter } from '@quorate/patterns/base';
+import type { ProposalRefusal } from '../../raft/index.ts';
 import { type BatchProposal, batchEntry, needsTimestamp } from '../machine/range-machine.ts';
 import type { Result } from '../machine/validation.ts';
 import { type Command, commandCodec } from '../protocol/commands.ts';
 import { type Reply, retry, UNKNOWN } from '../protocol/messages.ts';
 import type { Span } from '../protocol/spans.ts';
-import type { ProposalRefusal } from '../../raft/index.ts';
 import { NO_LEADER } from '../routing/peers.ts';
 import type { Leadership } from '../support/leadership.ts';
 import type { Timestamps } from '../time/timestamps.ts';

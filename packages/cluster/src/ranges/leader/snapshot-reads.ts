@@ -76,5 +76,9 @@ function pageOf(state: RangeState, scan: Scan, at: number, budget: Budget): Page
     return ++count < limit;
   });
   if (!isCut || count === limit) return { entries, count, rest: undefined };
-  return { entries, count, rest: reverse && end !== '' ? { start, end: reached } : { start: end === '' ? start : reached, end } };
+  return {
+    entries,
+    count,
+    rest: reverse && end !== '' ? { start, end: reached } : { start: end === '' ? start : reached, end },
+  };
 }

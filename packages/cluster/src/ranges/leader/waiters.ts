@@ -1,5 +1,5 @@
-import { Instant } from '@quorate/patterns/base';
 import type { Clock } from '@quorate/env';
+import { Instant } from '@quorate/patterns/base';
 
 interface Waiter<K> {
   readonly keys: readonly K[];

@@ -32,7 +32,8 @@ class SpanIndex {
   }
 
   find(span: Span, matches: (lock: Lock) => boolean): Lock | undefined {
-    if (this.#wide.size > 0) for (const [held, lock] of this.#wide) if (overlaps(held, span) && matches(lock)) return lock;
+    if (this.#wide.size > 0)
+      for (const [held, lock] of this.#wide) if (overlaps(held, span) && matches(lock)) return lock;
     if (span.end === '') return this.#byKey.get(span.start)?.find(matches);
     for (const [key, holders] of this.#byKey) {
       const found = span.start <= key && key < span.end ? holders.find(matches) : undefined;

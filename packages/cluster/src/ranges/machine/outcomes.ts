@@ -41,7 +41,8 @@ export class Outcomes {
     const session = this.#session(id.client, settledBelow, id.birth);
     session.outcomes.set(id.sequence, stamp);
     if (session.outcomes.size < session.pruneAt) return;
-    for (const sequence of session.outcomes.keys()) if (sequence < session.settledBelow) session.outcomes.delete(sequence);
+    for (const sequence of session.outcomes.keys())
+      if (sequence < session.settledBelow) session.outcomes.delete(sequence);
     session.pruneAt = Math.max(PRUNE_AT_MIN, 2 * session.outcomes.size);
   }
 
@@ -57,7 +58,9 @@ export class Outcomes {
       client,
       settledBelow,
       latestBirth,
-      outcomes: [...outcomes].filter(([sequence]) => sequence >= settledBelow).map(([sequence, stamp]) => ({ sequence, stamp })),
+      outcomes: [...outcomes]
+        .filter(([sequence]) => sequence >= settledBelow)
+        .map(([sequence, stamp]) => ({ sequence, stamp })),
     }));
     return { forgottenBefore: this.forgottenBefore, sessions, decisions: [...this.decisions.values()] };
   }

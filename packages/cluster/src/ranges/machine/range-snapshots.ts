@@ -110,7 +110,8 @@ async function load(
   if (metadata.appliedIndex <= present.appliedIndex) return;
   const old = present.versions.space;
   if (!hasKeys) {
-    const advice = 'restore it, or delete the directory "ranges" on this node, which then copies its ranges from the others';
+    const advice =
+      'restore it, or delete the directory "ranges" on this node, which then copies its ranges from the others';
     throw new StorageError('damaged', `the storage engine of the key-value store lacks data that it had: ${advice}`);
   }
   await old?.clearOtherGenerations();

@@ -99,7 +99,8 @@ function committed({ timestamp, position }: Stamp): Reply {
 function write(state: RangeState, writes: readonly Mutation[], stamp: Stamp): void {
   const { timestamp, position } = stamp;
   for (const { kind, start, encoding, data, expireAtMs } of writes) {
-    const key = kind === 'set-versionstamped' ? `${start.slice(0, -TIMESTAMP_DIGITS)}${versionstampOf(stamp)}\0` : start;
+    const key =
+      kind === 'set-versionstamped' ? `${start.slice(0, -TIMESTAMP_DIGITS)}${versionstampOf(stamp)}\0` : start;
     state.write(key, { timestamp, position, encoding: kind === 'delete' ? DELETED : encoding, data, expireAtMs });
   }
 }

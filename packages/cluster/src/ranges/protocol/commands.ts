@@ -1,7 +1,14 @@
 /** The commands in a range's log. An entry is a format byte, a timestamp, and a batch of commands. */
 import { binary, bytes, type Codec, list, optional, struct, uint, union } from './codec.ts';
 import { boundsCodec, type Span } from './spans.ts';
-import { type AttemptId, attemptCodec, type Stamp, stampCodec, type Transaction, transactionCodec } from './transactions.ts';
+import {
+  type AttemptId,
+  attemptCodec,
+  type Stamp,
+  stampCodec,
+  type Transaction,
+  transactionCodec,
+} from './transactions.ts';
 
 /** The version of the ranges' log entries, snapshots and files. */
 export const RANGES_FORMAT = 1;

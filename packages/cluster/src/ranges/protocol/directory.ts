@@ -20,7 +20,7 @@ export interface Group extends Span {
   readonly hosts: readonly number[];
   /** The directory version that last changed it. Reports from before that version are outdated. */
   readonly changedAt: number;
-  /** True until the group has elected its first leader. Its replicas are then the initial Raft configuration. */
+  /** True until the group has a leader and has logged its configuration. Until then, `replicas` are its founders. */
   readonly isFounding: boolean;
   /** Whether an operator chose `start`, so that the range is not merged with its predecessor automatically. */
   readonly isPinned: boolean;

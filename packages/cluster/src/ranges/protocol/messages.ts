@@ -91,7 +91,11 @@ export interface Sync {
   readonly live: readonly number[];
 }
 
-export type PeerRequest = RangeRequest | DirectoryRequest | Sync | { readonly kind: 'found'; readonly founding: Founding };
+export type PeerRequest =
+  | RangeRequest
+  | DirectoryRequest
+  | Sync
+  | { readonly kind: 'found'; readonly founding: Founding };
 
 /** A leader's view of its group. */
 export interface GroupReport {
@@ -174,7 +178,10 @@ const administer = {
   }),
 };
 
-export const foundingCodec: Codec<Founding> = struct<Founding>({ founders: list(uint), timestamps: timestampModeCodec });
+export const foundingCodec: Codec<Founding> = struct<Founding>({
+  founders: list(uint),
+  timestamps: timestampModeCodec,
+});
 
 export const clientRequestCodec: Codec<ClientRequest> = union<ClientRequest>({
   read,
@@ -198,7 +205,14 @@ export const peerRequestCodec: Codec<PeerRequest> = union<PeerRequest>({
   found: { founding: foundingCodec },
 });
 
-const entry = struct<Entry>({ key: binary, timestamp: uint, position: uint, encoding: uint, data: bytes, expireAtMs: uint });
+const entry = struct<Entry>({
+  key: binary,
+  timestamp: uint,
+  position: uint,
+  encoding: uint,
+  data: bytes,
+  expireAtMs: uint,
+});
 
 export const replyCodec: Codec<Reply> = union<Reply>({
   ok: {},

@@ -39,10 +39,8 @@ export function overlaps(a: Span, b: Span): boolean {
 /** The part of `span` that lies within `outer`. They must overlap. */
 export function clip(span: Span, outer: Span): Span {
   if (containsSpan(outer, span)) return span;
-  return {
-    start: span.start > outer.start ? span.start : outer.start,
-    end: span.end < outer.end ? span.end : outer.end,
-  };
+  const [startsBefore, endsAfter] = [span.start < outer.start, span.end > outer.end];
+  return { start: startsBefore ? outer.start : span.start, end: endsAfter ? outer.end : span.end };
 }
 
 /** Adds an adjacent span. */

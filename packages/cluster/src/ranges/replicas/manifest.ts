@@ -34,7 +34,10 @@ export async function loadManifest(disk: Disk, path: string): Promise<Manifest |
   if (text === undefined) return undefined;
   const { check, format, ...manifest } = fieldsOf(text);
   if (check !== checksumOf({ format, ...manifest })) {
-    throw new StorageError('damaged', `${path}/${FILE} is damaged: delete ${path}, and this node copies its ranges from the others`);
+    throw new StorageError(
+      'damaged',
+      `${path}/${FILE} is damaged: delete ${path}, and this node copies its ranges from the others`,
+    );
   }
   expectFormat(format, `${path}/${FILE}`);
   return manifest as unknown as Manifest;

@@ -3,9 +3,17 @@ import type { NodeId } from '@quorate/patterns/consensus/raft';
 import type { GroupStatus, RaftGroup } from '../../raft/index.ts';
 import { DirectoryLeader } from '../directory/directory-leader.ts';
 import { type RangeFigures, RangeLeader } from '../leader/range-leader.ts';
-import { healthyMembers, nextReconfiguration } from '../leader/reconfiguration.ts';
+import { healthyMembers, nextReconfiguration, type Reconfiguration } from '../leader/reconfiguration.ts';
 import type { Group } from '../protocol/directory.ts';
-import { type DirectoryRequest, failed, type GroupReport, type RangeRequest, type Reply, retry, type Sync } from '../protocol/messages.ts';
+import {
+  type DirectoryRequest,
+  failed,
+  type GroupReport,
+  type RangeRequest,
+  type Reply,
+  retry,
+  type Sync,
+} from '../protocol/messages.ts';
 import { Jobs, type Spawn } from '../support/jobs.ts';
 import { Leadership } from '../support/leadership.ts';
 
@@ -27,7 +35,14 @@ interface ReplicaParts {
 }
 
 const CONFIRM_AGAIN_MS = 50;
-const NO_FIGURES: RangeFigures = { sizeBytes: 0, keys: 0, locks: 0, operationsPerSecond: 0, sampleKeys: [], wantsHorizon: false };
+const NO_FIGURES: RangeFigures = {
+  sizeBytes: 0,
+  keys: 0,
+  locks: 0,
+  operationsPerSecond: 0,
+  sampleKeys: [],
+  wantsHorizon: false,
+};
 
 /** This node's member of one Raft group. While it leads, it serves requests and changes the group's membership. */
 export class Replica {
@@ -35,6 +50,7 @@ export class Replica {
   readonly #jobs: Jobs<'reconfigure'>;
   readonly #subscription: Disposable;
   #role: Role = { kind: 'follower' };
+  #hasLoggedConfiguration = false;
   #live: readonly number[] = [];
 
   constructor(parts: ReplicaParts) {
@@ -71,13 +87,13 @@ export class Replica {
     const { group, id } = this.#parts;
     const { status } = group;
     if (status.role !== 'leader') return undefined;
-    const step = nextReconfiguration(status, entry.replicas as NodeId[], live);
-    if (step !== undefined) {
-      // A step that fails is tried again at the next sync.
-      this.#jobs.start('reconfigure', () =>
-        (step.kind === 'configure' ? group.configure(step.voters, step.learners) : group.transferLeadership(step.to)).catch(() => {}),
-      );
-    }
+    // The initial configuration is not in the log, so a replica that starts empty could not learn it. Write it there.
+    const step: Reconfiguration | undefined =
+      entry.isFounding && !this.#hasLoggedConfiguration
+        ? { kind: 'configure', voters: status.configuration.voters, learners: [] }
+        : nextReconfiguration(status, entry.replicas as NodeId[], live);
+    // A step that fails is tried again at the next sync.
+    if (step !== undefined) this.#jobs.start('reconfigure', () => this.#reconfigure(step).catch(() => {}));
     const { voters, outgoing, learners } = status.configuration;
     const isStable = outgoing.length + learners.length === 0 && !this.#jobs.isRunning('reconfigure');
     const healthy = healthyMembers(status, live);
@@ -103,6 +119,13 @@ export class Replica {
   stop(): void {
     this.#subscription[Symbol.dispose]();
     this.#stepDown();
+  }
+
+  async #reconfigure(step: Reconfiguration): Promise<void> {
+    const { group } = this.#parts;
+    if (step.kind === 'transfer-leadership') return group.transferLeadership(step.to);
+    await group.configure(step.voters, step.learners);
+    this.#hasLoggedConfiguration = true;
   }
 
   #changed({ role, term, leader }: GroupStatus): void {

@@ -3,10 +3,10 @@ import { DirectoryLeader, type DirectoryLeaderParts } from '../directory/directo
 import { DirectoryMachine } from '../directory/directory-machine.ts';
 import { RangeLeader } from '../leader/range-leader.ts';
 import { RangeMachine } from '../machine/range-machine.ts';
-import type { ReplicaSummary } from '../protocol/status.ts';
 import { DIRECTORY_GROUP, type Directory, FIRST_RANGE } from '../protocol/directory.ts';
 import type { GroupReport, Sync } from '../protocol/messages.ts';
 import { ALL_KEYS, NO_KEYS } from '../protocol/spans.ts';
+import type { ReplicaSummary } from '../protocol/status.ts';
 import type { Leadership } from '../support/leadership.ts';
 import { loadManifest, type ReplicaRecord } from './manifest.ts';
 import { Replica } from './replica.ts';
@@ -84,7 +84,10 @@ export class Replicas {
   follow({ version, groups }: Directory): void {
     const { self } = this.#parts.peers;
     const own = groups.filter(({ hosts }) => hosts.includes(self));
-    this.#assign({ version, groups: new Map(own.map(({ id, isFounding, replicas }) => [id, isFounding ? replicas : []])) });
+    this.#assign({
+      version,
+      groups: new Map(own.map(({ id, isFounding, replicas }) => [id, isFounding ? replicas : []])),
+    });
   }
 
   sync(sync: Sync): readonly GroupReport[] {
@@ -138,7 +141,12 @@ export class Replicas {
       .filter(([group]) => !this.#running.has(group))
       .map(([group, founders], i) => ({ group, slot: manifest.nextSlot + i, founders }));
     if (added.length + removed.length === 0) return;
-    await storage.save({ ...manifest, version, nextSlot: manifest.nextSlot + added.length, replicas: [...kept, ...added] });
+    await storage.save({
+      ...manifest,
+      version,
+      nextSlot: manifest.nextSlot + added.length,
+      replicas: [...kept, ...added],
+    });
     for (const record of added) await this.#start(storage, record);
     for (const { group, slot } of removed) {
       this.#running.get(group)!.stop();

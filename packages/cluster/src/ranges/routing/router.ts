@@ -65,7 +65,11 @@ export class Router {
   }
 
   /** Sends a request to a group's leader. It is never sent again once it may have been applied. */
-  async call(id: number, request: RangeRequest | DirectoryRequest, timeoutMs: number = CALL_TIMEOUT_MS): Promise<Reply> {
+  async call(
+    id: number,
+    request: RangeRequest | DirectoryRequest,
+    timeoutMs: number = CALL_TIMEOUT_MS,
+  ): Promise<Reply> {
     const group = this.#groups.get(id);
     for (let tried = 0; group !== undefined && tried < NODES_TRIED_MAX; tried++) {
       const node = this.#leaders.get(id) ?? group.replicas[0]!;
