@@ -21,7 +21,7 @@ export interface Payload {
 }
 
 export interface SurvivalOptions {
-  readonly queue: Queue<Payload, unknown, unknown>;
+  readonly queue: Pick<Queue<Payload>, 'name' | 'addMany' | 'get' | 'counts'>;
   /** Source code that defines the workers' coordinator, `shared`. */
   readonly connect: string;
   readonly restartDatabase: () => Promise<void>;
