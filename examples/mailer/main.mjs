@@ -6,13 +6,16 @@
 //   curl localhost:3000/emails/ID
 //
 // E-mails are printed, unless MAIL_URL names an HTTP endpoint that accepts them as JSON.
+// With ADMIN_PASSWORD set, /admin shows the dashboard to the user `admin`.
 
+import { createHash, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import express from 'express';
 import pg from 'pg';
+import { dashboard } from 'quorate/dashboard';
 import { postgres } from 'quorate/engines/postgres';
 
-const { DATABASE_URL, MAIL_URL, PORT = '3000' } = process.env;
+const { ADMIN_PASSWORD, DATABASE_URL, MAIL_URL, PORT = '3000' } = process.env;
 
 const pool = new pg.Pool({ connectionString: DATABASE_URL });
 pool.on('error', (error) => console.error(`an idle database connection failed: ${error.message}`));
@@ -67,6 +70,16 @@ app.get('/emails/:id', async ({ params }, response) => {
   if (job === undefined) return response.status(404).json({ error: 'there is no such e-mail' });
   return response.json({ state: job.state, attempts: job.attempts, error: job.error });
 });
+
+if (ADMIN_PASSWORD) {
+  // A real application would check its own session here.
+  const digest = (text) => createHash('sha256').update(text).digest();
+  const expected = digest(`Basic ${Buffer.from(`admin:${ADMIN_PASSWORD}`).toString('base64')}`);
+  const isAdmin = ({ headers }) => timingSafeEqual(digest(headers.authorization ?? ''), expected);
+  const askForPassword = (request, response, next) =>
+    isAdmin(request) ? next() : response.set('www-authenticate', 'Basic realm="admin"').sendStatus(401);
+  app.use('/admin', askForPassword, dashboard(shared, { authorize: isAdmin }));
+}
 
 const server = app.listen(Number(PORT), '127.0.0.1');
 await once(server, 'listening');

@@ -29,6 +29,7 @@ describe.skipIf(programs === undefined)('the mailer example', () => {
       DATABASE_URL: `postgres://postgres@${database.host}:${database.port}/postgres`,
       MAIL_URL: `http://127.0.0.1:${(provider.address() as AddressInfo).port}`,
       PORT: '0',
+      ADMIN_PASSWORD: 'secret',
     };
     const app = spawn(process.execPath, [MAIN], { env, stdio: ['ignore', 'pipe', 'inherit'] });
     onTestFinished(() => void app.kill('SIGKILL'));
@@ -50,6 +51,10 @@ describe.skipIf(programs === undefined)('the mailer example', () => {
     await expect.poll(ann, WAIT).toMatchObject({ state: 'completed', attempts: 2 });
     await expect.poll(nobody, WAIT).toMatchObject({ state: 'dead', attempts: 1 });
     expect(keysForAnn).toEqual([expect.any(String), keysForAnn[0]]);
+    const admin = (login: string): Promise<Response> =>
+      fetch(`${url}/admin/`, { headers: { authorization: `Basic ${btoa(login)}` } });
+    expect((await admin('admin:guess')).status).toBe(401);
+    expect(await (await admin('admin:secret')).text()).toContain('Quorate dashboard');
     app.kill('SIGTERM');
     expect(await exited).toEqual([0, null]);
   });
