@@ -24,7 +24,7 @@ const CHUNK_PER_FOLDER = ['patterns', 'env', 'sim', 'cluster'];
  * Packages that Rolldown splits by entry point, because only some of their modules need Node.js, an optional peer
  * dependency or files on disk. Every other package becomes one chunk.
  */
-const CHUNK_PER_ENTRY = ['engines', 'services', 'adapters', 'gateways', 'lab', 'quorate'];
+const CHUNK_PER_ENTRY = ['engines', 'services', 'actors', 'adapters', 'gateways', 'lab', 'quorate'];
 
 /** Whether an import names a third-party package or a built-in module. @param {string} id */
 const isForeign = (id) => !isAbsolute(id) && !/^(\.|@quorate\/)/.test(id);

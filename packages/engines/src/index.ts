@@ -100,6 +100,14 @@ export {
   type RateLimitMiddleware,
 } from './integrations/http/rate-limit/limit-requests.ts';
 export type {
+  ActorCommit,
+  ActorRowKey,
+  ActorShardFence,
+  ActorStore,
+  ActorWrite,
+  DueActorRow,
+} from './ports/actor-store.ts';
+export type {
   AcquireRequest,
   AcquireResult,
   Backend,

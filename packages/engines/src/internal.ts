@@ -1,18 +1,24 @@
 /** The runtime of a coordinator, for the workspace packages that build on it. Not a subpath of `quorate`. */
 export { timeOfList } from './features/inspection/options.ts';
 export { listRegistered, pingRegistry, type RegistryEntry } from './features/registry/listing.ts';
+export { PendingSet } from './runtime/async/pending-set.ts';
+export { backoff, backoffSeconds, retry } from './runtime/async/retry.ts';
 export { sleep, sleepUnlessAborted, withTimeout } from './runtime/async/time.ts';
 export type { Context } from './runtime/context.ts';
+export { isOutage, isTransient } from './runtime/errors/classify.ts';
 export { invalid, messageOf, shown } from './runtime/errors/engine-error.ts';
+export { fingerprintOf } from './runtime/fingerprint.ts';
 export { withTimeouts } from './runtime/intercept.ts';
 export { processEnv } from './runtime/process/process-env.ts';
 export { randomId } from './runtime/random-id.ts';
+export { Operation } from './runtime/tracing/operation.ts';
 export {
   checkAbove,
   checkFrom,
   checkFunction,
   checkKnown,
   checkName,
+  clampDuration,
   type Names,
 } from './runtime/validation/arguments.ts';
 export { Warnings } from './runtime/warnings.ts';

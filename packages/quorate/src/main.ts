@@ -81,6 +81,11 @@ export const GROUPS: readonly Group[] = [
   },
   {
     heading: 'Locks, jobs and workflows in your database:',
+    names: ['actors'],
+    load: async () => [(await import('./commands/engines/actors.ts')).actorsCommand()],
+  },
+  {
+    heading: 'Locks, jobs and workflows in your database:',
     names: ['dashboard'],
     load: async () => [(await import('./commands/dashboard/dashboard-command.ts')).dashboardCommand()],
   },

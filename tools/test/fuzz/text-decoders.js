@@ -14,6 +14,7 @@ const { DEFAULT_LINK: DEFAULT_DATA_LINK, formatDataLink, readDataLink } = await 
 const { formatRoute, parseRoute } = await built('lab/dist/live/route.js');
 const { parseTypedKey } = await built('lab/dist/live/calls/key.js');
 const discovery = await built('patterns/dist/discovery/index.js');
+const actorFrames = await built('actors/dist/calls/frames.js');
 const addresses = await built('cluster/dist/protocol/addresses.js');
 const { MembersFile } = await built('cluster/dist/node/members-file.js');
 const { replaceText } = await built('cluster/dist/storage/text-file.js');
@@ -45,6 +46,13 @@ export const TEXTS = {
     errors: ['HistoryFormatError'],
     samples: [sample('kv-ok.edn')],
     decode: (input) => readHistory(input.toString(), kvVocabulary),
+  },
+  'actor frames': {
+    errors: ['WireError'],
+    samples: [
+      '{"version":1,"requests":[[1,500,{"kind":"call","actor":"cart/ann","method":"add","args":"[1]","id":{"caller":"a","sequence":1,"floor":1,"expiresAt":9}}]],"responses":[[2,{"kind":"done","outcome":"=1"}]]}',
+    ],
+    decode: (input) => actorFrames.decodeFrame(input),
   },
   'service instances': {
     errors: [],

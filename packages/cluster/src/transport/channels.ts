@@ -26,4 +26,6 @@ export const Channels = {
   rangeRaft: 21,
   /** Requests that transfer snapshots of that store's groups. */
   rangeSnapshot: 22,
+  /** Calls between processes that host durable actors. They have a transport of their own. */
+  actors: 30,
 } as const;

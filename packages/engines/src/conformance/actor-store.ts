@@ -132,7 +132,13 @@ export const actorStoreCases: readonly EngineCase[] = [
     await group.commit(1, 1, write('a', '1', a), write('b', '1', b), write('c', '1', c), write('d', '1'));
     expectEqual(await group.due(20, 10), ['0 b 20', '0 c 10'], 'up to a time');
     expectEqual(await group.due(30, 1), ['0 c 10'], 'up to a limit');
-    await group.commit(1, 2, write('a', '2', FIRST + 5, a), write('b', '2', undefined, b), write('c', undefined, undefined, c));
+    await group.commit(
+      1,
+      2,
+      write('a', '2', FIRST + 5, a),
+      write('b', '2', undefined, b),
+      write('c', undefined, undefined, c),
+    );
     await group.commit(1, 3, write('a', '3', FIRST + 5, FIRST + 5));
     expectEqual(await group.due(100, 10), ['0 a 5'], 'after the changes');
   }),

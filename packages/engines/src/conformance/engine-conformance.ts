@@ -1,3 +1,4 @@
+import { actorStoreCases } from './actor-store.ts';
 import { failureCases } from './failures.ts';
 import { jobCases } from './jobs.ts';
 import { limitCases } from './limits.ts';
@@ -34,4 +35,5 @@ export const engineConformance: readonly EngineCase[] = [
   ...queueStoreCases,
   ...queueFailureCases,
   ...queueCases,
+  ...actorStoreCases,
 ];

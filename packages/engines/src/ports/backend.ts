@@ -1,5 +1,6 @@
 /** The interfaces that a backend implements: leases, records, logs and rate limit counters. See {@link Backend}. */
 import type { Kv, KvEnv } from '@quorate/cluster/kv';
+import type { ActorStore } from './actor-store.ts';
 import type { QueueStore } from './queue-store.ts';
 
 /** What a backend guarantees. Read it from `Coordinator.guarantees`. */
@@ -340,6 +341,8 @@ export interface Backend<Tx = never> {
   readonly queues?: QueueStore<Tx>;
   /** Opens the transactional key-value API, which `signal` closes. Without this method, `kv()` is not supported. */
   kv?(context: { readonly env: KvEnv; readonly signal: AbortSignal }): Kv;
+  /** The storage of durable actors. Without it, `startActors()` is not supported. */
+  readonly actors?: ActorStore;
   /** Operations inside the application's transactions, if the database has transactions. */
   readonly joined?: TransactionalStore<Tx>;
   /**

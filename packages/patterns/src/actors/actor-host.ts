@@ -129,6 +129,9 @@ export class ActorHost<M> {
       case 'message':
         this.#message(input, now, out);
         break;
+      case 'evict':
+        this.#evictOldest(out);
+        break;
       case 'tick': {
         const renewal = this.#lease.tick(now);
         if (renewal !== undefined) out.push(renewal);
@@ -224,7 +227,12 @@ export class ActorHost<M> {
 
   #add(id: string, owned: Owned): Actor<M> {
     const actor: Actor<M> = {
-      ...{ id, owned, state: 'queued', activation: 0, inFlight: 0, isLost: false },
+      id,
+      owned,
+      state: 'queued',
+      activation: 0,
+      inFlight: 0,
+      isLost: false,
       buffer: new Deque(),
     };
     this.#actors.set(id, actor);
@@ -246,11 +254,14 @@ export class ActorHost<M> {
       // Skip actors that were removed while queued.
       if (actor.state === 'queued' && this.#actors.get(actor.id) === actor) this.#activate(actor, out);
     }
-    while (this.#queued > this.#deactivating) {
-      const oldest = this.#passivation.takeOldest();
-      if (oldest === undefined) return;
-      this.#deactivate(this.#actors.get(oldest)!, 'evicted', out);
-    }
+    while (this.#queued > this.#deactivating) if (!this.#evictOldest(out)) return;
+  }
+
+  /** Returns false if no actor is idle. */
+  #evictOldest(out: HostEffect<M>[]): boolean {
+    const oldest = this.#passivation.takeOldest();
+    if (oldest !== undefined) this.#deactivate(this.#actors.get(oldest)!, 'evicted', out);
+    return oldest !== undefined;
   }
 
   #activate(actor: Actor<M>, out: HostEffect<M>[]): void {

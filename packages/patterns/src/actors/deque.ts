@@ -1,13 +1,15 @@
 import { assert } from '../base/index.ts';
 
 const SLOTS_MIN = 8;
+/** Most queues of an actor are never used, so a buffer is allocated only by the first push. */
+const NO_SLOTS: never[] = [];
 
 /**
  * An unbounded double-ended queue in a ring buffer. The buffer doubles when full and shrinks when emptied. All
  * operations are amortised O(1).
  */
 export class Deque<T> {
-  #slots: (T | undefined)[] = new Array<T | undefined>(SLOTS_MIN);
+  #slots: (T | undefined)[] = NO_SLOTS;
   #first = 0;
   #size = 0;
 
@@ -56,7 +58,7 @@ export class Deque<T> {
 
   #grow(): void {
     const { length } = this.#slots;
-    const slots = new Array<T | undefined>(length * 2);
+    const slots = new Array<T | undefined>(Math.max(SLOTS_MIN, length * 2));
     for (let i = 0; i < length; i++) slots[i] = this.#slots[(this.#first + i) & (length - 1)];
     this.#slots = slots;
     this.#first = 0;

@@ -43,6 +43,8 @@ export type HostInput<M> =
   | { readonly kind: 'handled'; readonly actor: string; readonly activation: number }
   /** The activation has ended. May be sent unprompted if the store reports a newer owner. */
   | { readonly kind: 'deactivated'; readonly actor: string; readonly activation: number }
+  /** Deactivates the actor that has been idle longest, if any. For limits that the driver enforces, such as memory. */
+  | { readonly kind: 'evict' }
   | { readonly kind: 'tick' };
 
 /**

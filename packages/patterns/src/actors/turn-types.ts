@@ -40,8 +40,8 @@ export type TurnInput<M, S = never> =
       readonly actor: string;
       readonly message: M;
       readonly priority?: number;
-      readonly chain?: CallChain;
-      readonly deadline?: Instant;
+      readonly chain?: CallChain | undefined;
+      readonly deadline?: Instant | undefined;
     }
   /**
    * A system message. It precedes ordinary messages and is delivered even to a suspended actor, but never during a

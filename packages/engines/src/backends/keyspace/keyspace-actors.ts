@@ -92,7 +92,9 @@ export class KeyspaceActors implements ActorStore {
     ];
     for (const { key, value, dueAt, previousDueAt } of writes) {
       const row = `${base}row/${key}`;
-      steps.push(value === undefined ? { kind: 'delete', key: row } : { kind: 'put', key: row, value: encoder.encode(value) });
+      steps.push(
+        value === undefined ? { kind: 'delete', key: row } : { kind: 'put', key: row, value: encoder.encode(value) },
+      );
       if (dueAt === previousDueAt) continue;
       if (previousDueAt !== undefined) steps.push({ kind: 'delete', key: dueKey(base, previousDueAt, key) });
       if (dueAt !== undefined) steps.push({ kind: 'put', key: dueKey(base, dueAt, key), value: NOTHING });

@@ -1,3 +1,4 @@
+import type { ActorStore } from '../../ports/actor-store.ts';
 import type { Backend, Guarantees, LogStore, RateLimitStore, RecordStore } from '../../ports/backend.ts';
 import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import { invalid } from '../../runtime/errors/engine-error.ts';
@@ -5,6 +6,7 @@ import type { BackendOptions } from '../../runtime/options.ts';
 import { checkName } from '../../runtime/validation/arguments.ts';
 import { ExpiryLeases } from './expiry-leases.ts';
 import type { Keyspace } from './keyspace.ts';
+import { KeyspaceActors } from './keyspace-actors.ts';
 import { KeyspaceLeases } from './keyspace-leases.ts';
 import { KeyspaceMeters } from './keyspace-meters.ts';
 import { KeyspaceLogs, KeyspaceRecords } from './keyspace-store.ts';
@@ -26,6 +28,7 @@ export class KeyspaceEngine implements Backend {
   readonly records: RecordStore;
   readonly logs: LogStore;
   readonly meters: RateLimitStore;
+  readonly actors: ActorStore;
 
   constructor(
     name: string,
@@ -41,6 +44,7 @@ export class KeyspaceEngine implements Backend {
     const parts = { keyspace, leases: this.leases, expiries: new ExpiryLeases(keyspace, env), prefix };
     this.records = new KeyspaceRecords(parts, () => sleep(env, WATCH_RETRY_MS));
     this.logs = new KeyspaceLogs(parts);
+    this.actors = new KeyspaceActors(keyspace, prefix);
     this.meters = new KeyspaceMeters(keyspace, parts.expiries, prefix, env);
   }
 }

@@ -1,8 +1,10 @@
 import { Kv, type KvEnv, MemoryKvStore } from '@quorate/cluster/kv';
 import type { Clock } from '@quorate/env';
+import type { ActorStore } from '../../ports/actor-store.ts';
 import type { Fence, Guarantees, LogStore, RateLimitStore, RecordStore } from '../../ports/backend.ts';
 import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
+import { MemoryActors } from './memory-actors.ts';
 import { MemoryLeases } from './memory-leases.ts';
 import { MemoryMeters } from './memory-meters.ts';
 import { MemoryOutboxes } from './memory-outboxes.ts';
@@ -52,6 +54,7 @@ export class MemoryBackend implements OutboxEngine<never> {
   readonly records: RecordStore;
   readonly logs: LogStore;
   readonly meters: RateLimitStore;
+  readonly actors: ActorStore;
   readonly outboxes: OutboxStore<never>;
   readonly queues: QueueStore;
 
@@ -63,6 +66,7 @@ export class MemoryBackend implements OutboxEngine<never> {
     this.leases = new MemoryLeases(env.clock);
     this.records = new MemoryRecords(env.clock, this.leases);
     this.logs = new MemoryLogs(this.leases);
+    this.actors = new MemoryActors();
     this.meters = new MemoryMeters(env.clock);
     this.queues = new MemoryQueues(env.clock);
     this.outboxes = new MemoryOutboxes(this.leases);

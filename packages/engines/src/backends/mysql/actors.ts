@@ -98,7 +98,10 @@ where name = ? and shard = ? and due_at <= ? order by due_at limit ?)`;
       [bytes(group), fences.map(({ shard }) => shard)],
     );
     return new Map(
-      rows.map(({ shard, generation, seq }) => [Number(shard), { generation: Number(generation), sequence: Number(seq) }]),
+      rows.map(({ shard, generation, seq }) => [
+        Number(shard),
+        { generation: Number(generation), sequence: Number(seq) },
+      ]),
     );
   }
 
@@ -109,6 +112,9 @@ where name = ? and shard = ? and due_at <= ? order by due_at limit ?)`;
     );
     if (deleted.length === 0) return;
     const [condition, parameters] = byKeys(group, deleted);
-    await this.#query(withoutSafeUpdates(`delete from ${this.#table} where ${condition} and value is null`), parameters);
+    await this.#query(
+      withoutSafeUpdates(`delete from ${this.#table} where ${condition} and value is null`),
+      parameters,
+    );
   }
 }

@@ -1,5 +1,6 @@
 import type { TypedCoordinator } from '../../api/typed-coordinator.ts';
 import { Coordinator } from '../../coordinator.ts';
+import type { ActorStore } from '../../ports/actor-store.ts';
 import type {
   Guarantees,
   LeaseStore,
@@ -20,6 +21,7 @@ import { has, metered } from '../sql/pool.ts';
 import type { Lane } from '../sql/reserved-connection.ts';
 import { routeWarnings } from '../support/client-warnings.ts';
 import { listenForErrors } from '../support/error-listener.ts';
+import { MysqlActors } from './actors.ts';
 import { type MysqlClient, type MysqlPool, type MysqlPromiseClient, type Query, queryOf, unwrapped } from './client.ts';
 import { queryWithin, writeWithin } from './driver/in-transaction.ts';
 import { watchOpenTransactions } from './driver/open-transactions.ts';
@@ -62,6 +64,7 @@ export class MysqlBackend implements TransactionalEngine<MysqlClient>, OutboxEng
   readonly records: RecordStore;
   readonly logs: LogStore;
   readonly meters: RateLimitStore;
+  readonly actors: ActorStore;
   readonly joined: TransactionalStore<MysqlClient>;
   readonly transactions: Transactions<MysqlClient>;
   readonly outboxes: OutboxStore<MysqlClient>;
@@ -94,6 +97,7 @@ export class MysqlBackend implements TransactionalEngine<MysqlClient>, OutboxEng
     this.leases = new MysqlLeases(client, connection, queryIn, tables);
     this.records = new MysqlRecords(query, tables, expiry);
     this.logs = new MysqlLogs(query, tables);
+    this.actors = new MysqlActors(poolQuery, tables);
     // Rate limits stay off the reserved connection. They bound their own requests by the state of the pool.
     const limits = metered(client, poolQuery);
     this.meters = new MysqlMeters(limits.query, tables, limits.pool);

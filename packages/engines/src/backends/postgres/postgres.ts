@@ -1,6 +1,7 @@
 import { Kv, type KvEnv } from '@quorate/cluster/kv';
 import type { TypedCoordinator } from '../../api/typed-coordinator.ts';
 import { Coordinator } from '../../coordinator.ts';
+import type { ActorStore } from '../../ports/actor-store.ts';
 import type { Guarantees, LogStore, RateLimitStore, RecordStore, TransactionalStore } from '../../ports/backend.ts';
 import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
@@ -13,6 +14,7 @@ import { LeaseConnection } from '../sql/lease-connection.ts';
 import { has, hasOnlyOne, metered } from '../sql/pool.ts';
 import { routeWarnings } from '../support/client-warnings.ts';
 import { listenForErrors } from '../support/error-listener.ts';
+import { PostgresActors } from './actors.ts';
 import {
   isPool,
   type PgClient,
@@ -82,6 +84,7 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
   readonly records: RecordStore;
   readonly logs: LogStore;
   readonly meters: RateLimitStore;
+  readonly actors: ActorStore;
   readonly joined: TransactionalStore<PostgresClient>;
   readonly transactions: Transactions<PostgresClient>;
   readonly outboxes: OutboxStore<PostgresClient>;
@@ -123,6 +126,7 @@ export class PostgresBackend implements TransactionalEngine<PostgresClient>, Out
     this.leases = new PostgresLeases({ env, warnings, client, connection, tables, prepares, subscriber });
     this.records = records;
     this.logs = new PostgresLogs(query, tables);
+    this.actors = new PostgresActors(queryOf(client, 'client', { warnings }), tables);
     // Rate limits stay off the reserved connection. They bound their own requests by the state of the pool.
     const limits = metered(client, queryOf(client, 'client', { warnings, ...preparing(client, prepares) }), prepares);
     this.meters = new PostgresMeters(

@@ -27,6 +27,9 @@ export interface Tables {
   readonly kvHistory: string;
   readonly kvClock: string;
   readonly kvPin: string;
+  /** The rows of durable actors, and the generation of each of their shards. */
+  readonly actor: string;
+  readonly actorShard: string;
   /** One row for each migration that has been applied. */
   readonly migration: string;
   /** An expression for statements that need not wait for the disk: `ASYNC_COMMIT` or `DURABLE`. */
@@ -65,6 +68,8 @@ export function tablesIn(schema: string | undefined, isAutocommit: boolean = fal
     kvHistory: named('kv_history'),
     kvClock: named('kv_clock'),
     kvPin: named('kv_pin'),
+    actor: named('actor'),
+    actorShard: named('actor_shard'),
     migration: named('migration'),
     asyncCommit: isAutocommit ? ASYNC_COMMIT : DURABLE,
     lockTimeout: isAutocommit ? LOCK_TIMEOUT : NO_LOCK_TIMEOUT,

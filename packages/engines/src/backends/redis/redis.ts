@@ -1,5 +1,6 @@
 import type { Json } from '@quorate/patterns/crdt';
 import { type CloseOptions, Coordinator } from '../../coordinator.ts';
+import type { ActorStore } from '../../ports/actor-store.ts';
 import type { Backend, Guarantees, LeaseStore, LogStore, RateLimitStore, RecordStore } from '../../ports/backend.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
 import type { SharedChannel, SharedPresence, SharedSession, SharedTypes, Sharing } from '../../ports/sharing.ts';
@@ -17,6 +18,7 @@ import { checkEviction, type OnEviction } from './eviction.ts';
 import { type Keys, keysIn } from './keys.ts';
 import { checkOneServer } from './one-server.ts';
 import { RedisQueues } from './queues/queues.ts';
+import { RedisActors } from './redis-actors.ts';
 import { RedisLeases } from './redis-leases.ts';
 import { RedisMeters } from './redis-meters.ts';
 import { RedisLogs, RedisRecords, withSweepWhenFull } from './redis-store.ts';
@@ -65,6 +67,7 @@ export class RedisBackend implements Backend {
   readonly logs: LogStore;
   readonly meters: RateLimitStore;
   readonly queues: QueueStore;
+  readonly actors: ActorStore;
   readonly #check: () => Promise<void>;
   readonly #asksInfo: boolean;
   readonly #run: Run;
@@ -95,6 +98,7 @@ export class RedisBackend implements Backend {
     this.leases = new RedisLeases(write, keys, subscriber && turnsOn(subscriber, keys.turns));
     this.records = new RedisRecords(write, keys, draw);
     this.logs = new RedisLogs(write, keys, draw);
+    this.actors = new RedisActors(run, prefix);
     this.meters = new RedisMeters(write, keys);
     this.queues = new RedisQueues(env, run, prefix, subscriber);
     this.sharing = new RedisSharing(env, run, prefix, subscriber, epochOf(client), warnings);

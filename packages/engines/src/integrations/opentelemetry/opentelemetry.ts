@@ -51,15 +51,26 @@ const BACKGROUND_LOCKS = /^(?:job|outbox|saga)\//;
 const isBackground = (kind: OperationKind, name: string): boolean =>
   SCHEDULED.includes(kind) || (kind.startsWith('lock.') && BACKGROUND_LOCKS.test(name));
 
-/** A queued job continues the trace of the call that added it, never that of the call that started its worker. */
+/**
+ * A queued job continues the trace of the call that added it, never that of the call that started its worker. Likewise,
+ * an actor's handlers and commits run in batches, whose active context belongs to an unrelated call.
+ */
+const DETACHED: readonly OperationKind[] = ['queue.run', 'actor.run', 'actor.commit'];
 const parentOf = (kind: OperationKind, call: OperationCall): Context =>
-  kind === 'queue.run'
-    ? propagation.extract(ROOT_CONTEXT, (call as OperationCall<'queue.run'>).traceContext ?? {})
-    : context.active();
+  DETACHED.includes(kind) ? propagation.extract(ROOT_CONTEXT, fieldOf(call, 'traceContext') ?? {}) : context.active();
+
+/** The field into which each kind of operation receives the context that travels with it. */
+const CARRIERS: Partial<Record<OperationKind, string>> = {
+  'queue.add': 'traceContext',
+  'actor.call': 'traceContext',
+  'actor.run': 'sendContext',
+};
 
 const SPAN_KINDS: Partial<Record<OperationKind, SpanKind>> = {
   'queue.add': SpanKind.PRODUCER,
   'queue.run': SpanKind.CONSUMER,
+  'actor.call': SpanKind.CLIENT,
+  'actor.run': SpanKind.SERVER,
 };
 
 /** These operations run application code, whose spans become their children. */
@@ -70,6 +81,7 @@ const ENCLOSING: readonly OperationKind[] = [
   'queue.run',
   'saga.step',
   'cache.fill',
+  'actor.run',
 ];
 
 /**
@@ -99,7 +111,8 @@ export function traceOperations(options: TraceOptions = {}): Disposable {
       parent,
     );
     const within = trace.setSpan(parent, span);
-    if (kind === 'queue.add') propagation.inject(within, (call as OperationCall<'queue.add'>).traceContext);
+    const carrier = CARRIERS[kind];
+    if (carrier !== undefined) propagation.inject(within, fieldOf(call, carrier));
     if (ENCLOSING.includes(kind)) {
       const outer = call.within;
       call.within = (work) => context.with(within, () => (outer === undefined ? work() : outer(work)));

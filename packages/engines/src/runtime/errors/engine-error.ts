@@ -48,6 +48,10 @@ export type EngineErrorCode =
  * - `job-cancelled`: the queue's job has been cancelled.
  * - `no-instances`: the service has no healthy instance.
  * - `circuit-open`: all instances of the service are failing, so requests are refused for a while.
+ * - `call-cycle`: an actor call would wait for itself, or its chain of calls is too long.
+ * - `unknown-method`: the process that owns the actor has no such method.
+ * - `newer-state`: the actor's state was stored by code with a higher `version`.
+ * - `unreachable`: the other processes of the actors cannot connect to this one.
  * - `no-response`: the server did not respond in time.
  * - `connection-closed`: the connection was closed or reset.
  * - `schema-mismatch`: a payload does not match the schema of its queue. The `cause` lists the issues.
@@ -70,6 +74,10 @@ export type EngineErrorReason =
   | 'no-instances'
   | 'circuit-open'
   | 'schema-mismatch'
+  | 'call-cycle'
+  | 'unknown-method'
+  | 'newer-state'
+  | 'unreachable'
   | 'no-response'
   | 'overloaded'
   | 'connection-closed';

@@ -52,6 +52,20 @@ export interface OperationDetails {
   'limit.take': { readonly amount: number; readonly waits: boolean };
   /** Loading a value into a cache. */
   'cache.fill': { readonly key: string };
+  /** A call of an actor, including its retries. What a `start` subscriber writes into `traceContext` travels with it. */
+  'actor.call': { readonly id: string; readonly method: string; readonly traceContext: Record<string, string> };
+  /**
+   * One run of an actor's handler, with the `traceContext` of its call or message. What a `start` subscriber writes
+   * into `sendContext` travels with the messages that the handler sends.
+   */
+  'actor.run': {
+    readonly id: string;
+    readonly method: string;
+    readonly traceContext?: Readonly<Record<string, string>> | undefined;
+    readonly sendContext: Record<string, string>;
+  };
+  /** One request that stores the changes of this many actors. Its name is that of the group. */
+  'actor.commit': { readonly actors: number };
 }
 
 /** The kinds of operation that are traced. */
@@ -80,6 +94,9 @@ export const OPERATION_KINDS: readonly OperationKind[] = [
   'saga.step',
   'limit.take',
   'cache.fill',
+  'actor.call',
+  'actor.run',
+  'actor.commit',
   'job.stall',
   'saga.stall',
   'name.duplicate',

@@ -1,5 +1,7 @@
 /** The versions of the MySQL schema. {@link Migration} has the rules for adding one. */
+
 import { firstColumn, type Migration, type MigrationStep, unqualified } from '../../sql/migrations.ts';
+import { ACTOR_COLUMNS } from '../actors.ts';
 import type { Tables } from '../schema.ts';
 
 /** The first of `columns` must belong to the primary key. */
@@ -83,4 +85,5 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
       ),
     ],
   },
+  { version: 5, steps: [table(tables.actor, ACTOR_COLUMNS)] },
 ];

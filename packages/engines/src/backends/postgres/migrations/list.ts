@@ -1,5 +1,7 @@
 /** The versions of the PostgreSQL schema. {@link Migration} has the rules for adding one. */
+
 import type { Migration } from '../../sql/migrations.ts';
+import { actorSchema } from '../actors.ts';
 import { kvSchema } from '../kv/tables.ts';
 import { queueSchema } from '../queues/tables.ts';
 import { quoteLiteral, type Tables } from '../schema.ts';
@@ -106,4 +108,5 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
   },
   { version: 4, steps: queueSchema(tables) },
   { version: 5, steps: kvSchema(tables) },
+  { version: 6, steps: actorSchema(tables) },
 ];

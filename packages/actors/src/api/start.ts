@@ -1,0 +1,82 @@
+import type { Coordinator } from '@quorate/engines';
+import { checkFrom, checkKnown, invalid, shown } from '@quorate/engines/internal';
+import { ActorSystem } from '../actor-system.ts';
+import { type ActorCallOptions, type ActorStub, type ActorType, type AnyActor, checkType } from './definition.ts';
+import { type ActorsOptions, networkSettingsOf, settingsOf } from './options.ts';
+
+/** The life cycle of the result of {@link startActors}. */
+export interface ActorsHandle extends AsyncDisposable {
+  /**
+   * Hands this process's actors over to the other processes, and waits for its pending calls. New calls reject with
+   * `closed`. After `timeoutMs` (default 10,000), handlers that are still running are abandoned, and their callers
+   * retry on another process. Closing the coordinator does the same.
+   */
+  close(options?: { readonly timeoutMs?: number | undefined }): Promise<void>;
+}
+
+/** The result of {@link startActors}: for each type of actor, a function that returns the stub of one actor. */
+export type Actors<Types extends Readonly<Record<string, AnyActor>>> = ActorsHandle & {
+  readonly [Name in keyof Types]: (id: string, options?: ActorCallOptions) => ActorStub<Types[Name]>;
+};
+
+const CLOSE_MS = 10_000;
+
+/**
+ * Starts hosting and calling durable actors. Call it with the same types in every process. Each actor runs in one of
+ * them, and a call that returns has changed its state exactly once, durably.
+ *
+ * Rejects if the backend has no tables for actors yet (`not-prepared`), if the options disagree with those of the
+ * running processes (`mismatch`), or if those cannot connect to this one (`refused`).
+ *
+ * @example
+ * const actors = await startActors(shared, { cart });
+ * await actors.cart('ann').add('tea');
+ * await actors.close();
+ */
+export async function startActors<Types extends Readonly<Record<string, AnyActor>>, Tx>(
+  shared: Coordinator<Tx>,
+  types: Types,
+  options: ActorsOptions = {},
+): Promise<Actors<Types>> {
+  const context = (shared as Coordinator<unknown> | undefined)?.context;
+  if (context === undefined)
+    throw invalid(`startActors needs a coordinator, such as postgres(pool), not ${shown(shared)}`);
+  const entries = entriesOf(types);
+  const [settings, network] = [settingsOf(options), networkSettingsOf(options)];
+  context.shutdown.closing.throwIfAborted();
+  const system = await ActorSystem.start(
+    context,
+    new Map(entries.map(([, type]) => [type.name, type])),
+    settings,
+    network,
+  );
+  const close: ActorsHandle['close'] = async (closeOptions = {}) => {
+    checkKnown('close', closeOptions, { timeoutMs: true });
+    await system.close(checkFrom('timeoutMs', closeOptions.timeoutMs ?? CLOSE_MS, 0));
+    hook[Symbol.dispose]();
+  };
+  const hook = context.shutdown.beforeStop(() => close());
+  const stubs = entries.map(([name, type]) => [
+    name,
+    (id: string, call?: ActorCallOptions) => system.stubs.create(type, id, call),
+  ]);
+  return { ...Object.fromEntries(stubs), close, [Symbol.asyncDispose]: () => close() };
+}
+
+function entriesOf(types: unknown): [name: string, type: ActorType][] {
+  if (
+    typeof types !== 'object' ||
+    types === null ||
+    Object.keys(types).length === 0 ||
+    typeof Object(types).state === 'function'
+  )
+    throw invalid(`startActors needs an object of actor types, such as { cart }, not ${shown(types)}`);
+  const entries = Object.entries(types).map(([name, type]): [string, ActorType] => [name, checkType(name, type)]);
+  for (const [name, type] of entries) {
+    if (name === 'close' || name === 'then')
+      throw invalid(`an actor type cannot be passed as ${name}: use another property name`);
+    if (entries.some(([, other]) => other.name === type.name && other !== type))
+      throw invalid(`two actor types are named ${type.name}`);
+  }
+  return entries;
+}

@@ -1,0 +1,176 @@
+/**
+ * Keeps this process's copy of the directory current, and writes its changes. One level-triggered loop does both: it
+ * reads the directory, ends expired leases, and stores whatever differs from the desired state.
+ */
+import { type ActorShardFence, EngineError } from '@quorate/engines';
+import { isOutage, randomId, sleepUnlessAborted } from '@quorate/engines/internal';
+import { makeSharedKey } from '@quorate/env/node';
+import { reasonOf } from '@quorate/patterns/base';
+import type { Scope } from '../runtime/scope.ts';
+import {
+  applyChange,
+  type Directory,
+  decodeDirectory,
+  emptyDirectory,
+  encodeDirectory,
+  type Member,
+} from './directory.ts';
+import { LeaseObserver } from './process-lease.ts';
+import { directoryKey, groupPrefix, leaseKey } from './record-keys.ts';
+
+export interface MembershipOwner {
+  /** The entry that this process should have, or undefined while it has no lease. */
+  self(): Member | undefined;
+  /** The shards that this process has stopped serving. */
+  released(): readonly ActorShardFence[];
+  /** Called after each successful read or write. `isOwnChange` is true after a write. */
+  observed(directory: Directory, isOwnChange: boolean): void;
+}
+
+const POLL_MAX_MS = 500;
+/** Requests for a refresh can arrive with every call. */
+const GAP_MIN_MS = 10;
+
+/** Only a simulation, which has no encryption, takes it from its seed. */
+const newSecret = ({ env }: Scope): string => ('secured' in env ? makeSharedKey() : randomId(env));
+
+export class Membership {
+  readonly #scope: Scope;
+  readonly #observer: LeaseObserver;
+  #directory: Directory;
+  #revision = 0n;
+  /** Aborted to end the pause between two rounds. */
+  #refresh = new AbortController();
+  /** The error of the last round, if it failed. */
+  lastError: unknown;
+
+  constructor(scope: Scope) {
+    this.#scope = scope;
+    this.#observer = new LeaseObserver(scope.settings.leaseMs);
+    this.#directory = emptyDirectory(scope.settings.shards, newSecret(scope));
+  }
+
+  get directory(): Directory {
+    return this.#directory;
+  }
+
+  /** The number of times that a member has been seen to renew its lease. */
+  renewalsOf(member: string): number {
+    return this.#observer.leases.get(member)?.renewals ?? 0;
+  }
+
+  /** Reads the directory, and creates it if this is the group's first start. */
+  async open(): Promise<void> {
+    do await this.#read();
+    while (this.#revision === 0n && !(await this.#write(this.#directory)));
+  }
+
+  /** Starts the next round early. */
+  refresh(): void {
+    this.#refresh.abort(null);
+  }
+
+  /** Runs until the scope is stopped. */
+  async run(owner: MembershipOwner): Promise<void> {
+    const { env, settings, stopped, warn } = this.#scope;
+    const pollMs = Math.min(POLL_MAX_MS, settings.leaseMs / 8);
+    while (!stopped.aborted) {
+      if (this.#refresh.signal.aborted) this.#refresh = new AbortController();
+      try {
+        await this.#round(owner);
+        this.lastError = undefined;
+      } catch (error) {
+        this.lastError = error;
+        // The coordinator reports outages itself.
+        if (!isOutage(error))
+          warn('QUORATE_ACTORS', 'directory', `cannot update the directory of the actors: ${reasonOf(error)}`);
+      }
+      await sleepUnlessAborted(env, this.lastError === undefined ? GAP_MIN_MS : pollMs / 2, stopped);
+      await sleepUnlessAborted(env, pollMs, stopped, this.#refresh.signal);
+    }
+  }
+
+  /** Removes a member that has stopped serving. Call it after `run` has ended. */
+  async leave(member: string): Promise<void> {
+    for (;;) {
+      const next = applyChange(
+        this.#directory,
+        { self: undefined, removed: [member], released: [] },
+        this.#scope.now(),
+      );
+      if (await this.#write(next)) return;
+      await this.#read();
+    }
+  }
+
+  async #round(owner: MembershipOwner): Promise<void> {
+    const { env, records, settings, request, stopped } = this.#scope;
+    const listed = await request('listing the processes of the actors', () =>
+      records.list(groupPrefix(settings.group)),
+    );
+    const prefix = leaseKey(settings.group, '');
+    const leases = listed.filter(({ key }) => key.startsWith(prefix));
+    this.#observer.observe(
+      new Map(leases.map(({ key, revision }) => [key.slice(prefix.length), revision])),
+      env.clock.monotonic(),
+    );
+    const revision = listed.find(({ key }) => key === directoryKey(settings.group))?.revision;
+    if (revision !== this.#revision) await this.#read();
+    const removed = await this.#endExpiredLeases();
+    while (!stopped.aborted) {
+      owner.observed(this.#directory, false);
+      const change = { self: owner.self(), removed, released: owner.released() };
+      if (removed.includes(change.self?.id ?? '')) change.self = undefined;
+      const next = applyChange(this.#directory, change, this.#scope.now());
+      if (next === this.#directory) return;
+      if (await this.#write(next)) return stopped.aborted ? undefined : owner.observed(next, true);
+      await this.#read();
+    }
+  }
+
+  /** Returns the members whose leases have ended. */
+  async #endExpiredLeases(): Promise<string[]> {
+    const { env, records, settings, request } = this.#scope;
+    const { members } = this.#directory;
+    const { leases } = this.#observer;
+    const ended: string[] = [];
+    for (const [id, { revision, since }] of leases) {
+      const { leaseMs } = members.find((member) => member.id === id) ?? settings;
+      if (env.clock.monotonic() - since < leaseMs) continue;
+      const end = (): Promise<{ revision: bigint }> => records.put(leaseKey(settings.group, id), undefined, revision);
+      if ((await request('ending an expired lease', end)).revision === 0n) ended.push(id);
+    }
+    // The listing may be older than the directory, so a member that it lacks may have just joined.
+    for (const { id } of members.filter(({ id }) => !leases.has(id)))
+      if ((await request('reading a lease', () => records.get(leaseKey(settings.group, id)))) === undefined)
+        ended.push(id);
+    return ended;
+  }
+
+  async #read(): Promise<void> {
+    const { records, settings, request } = this.#scope;
+    const stored = await request('reading the directory of the actors', () =>
+      records.get(directoryKey(settings.group)),
+    );
+    // If the backend has lost the record, it is recreated with the secret that the connections already use.
+    const directory = stored ? decodeDirectory(stored.value) : emptyDirectory(settings.shards, this.#directory.secret);
+    if (directory.shards.length !== settings.shards) {
+      const message = `the actor group ${settings.group} has ${directory.shards.length} shards, but this process is configured for ${settings.shards}: the number cannot be changed`;
+      throw new EngineError('mismatch', message);
+    }
+    this.#directory = directory;
+    this.#revision = stored?.revision ?? 0n;
+  }
+
+  /** Returns false if another process has changed the directory first. */
+  async #write(directory: Directory): Promise<boolean> {
+    const { records, settings, request } = this.#scope;
+    const put = (): Promise<{ stored: boolean; revision: bigint }> =>
+      records.put(directoryKey(settings.group), encodeDirectory(directory), this.#revision);
+    const { stored, revision } = await request('updating the directory of the actors', put);
+    if (!stored) return false;
+    this.#directory = directory;
+    this.#revision = revision;
+    return true;
+  }
+}

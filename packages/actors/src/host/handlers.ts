@@ -1,0 +1,141 @@
+/** Runs the application's handlers: with a deadline, with tracing, and so that their calls can be attributed to them. */
+import { AsyncLocalStorage } from 'node:async_hooks';
+import { EngineError, type OperationCall } from '@quorate/engines';
+import { Operation } from '@quorate/engines/internal';
+import type { ActorType } from '../api/definition.ts';
+import { idOf } from '../runtime/keys.ts';
+import { failure, type MethodCall, type Outcome, success } from '../runtime/messages.ts';
+import { deserialiseArguments, serialise } from '../runtime/values.ts';
+import { type Effects, Invocation, type InvocationOptions } from './invocation.ts';
+
+export interface Run {
+  readonly outcome: Outcome;
+  /** Undefined if the handler has failed, or is a read. */
+  readonly effects: Effects | undefined;
+}
+
+export interface RunOptions extends InvocationOptions {
+  readonly kind: 'calls' | 'reads' | 'alarms';
+  readonly call: MethodCall;
+  /** False if nobody receives the result, which may then be any value. */
+  readonly hasCaller: boolean;
+  /** Called with a function that abandons the run, if the handler does not end synchronously. */
+  readonly onWait?: (abandon: (reason: unknown) => void) => void;
+}
+
+const RUN = new Operation('actor.run');
+
+const failed = (error: unknown): Run => ({ outcome: failure(error), effects: undefined });
+
+const isThenable = (value: unknown): value is PromiseLike<unknown> =>
+  typeof (value as PromiseLike<unknown> | undefined)?.then === 'function';
+
+export class Handlers {
+  /** Before Node.js 24, it slows down every promise of the process. It is therefore used only with async handlers. */
+  readonly #storage: AsyncLocalStorage<Invocation> | undefined;
+  #synchronous: Invocation | undefined;
+
+  constructor(types: Iterable<ActorType>) {
+    const handlers = [...types].flatMap(({ calls, reads, alarms }) => [calls, reads, alarms].flatMap(Object.values));
+    this.#storage = handlers.some((handler) => handler.constructor.name === 'AsyncFunction')
+      ? new AsyncLocalStorage()
+      : undefined;
+  }
+
+  /** The running handler that the current code belongs to, if any. */
+  get current(): Invocation | undefined {
+    const invocation = this.#synchronous ?? this.#storage?.getStore();
+    return invocation?.isRunning ? invocation : undefined;
+  }
+
+  /** Returns a promise only if the handler does. Never throws or rejects. */
+  run(options: RunOptions, before: Effects): Run | Promise<Run> {
+    let invocation: Invocation | undefined;
+    try {
+      invocation = new Invocation(options, before);
+      if (RUN.isObserved) return this.#traced(options, invocation).catch(failed);
+      const run = this.#start(options, invocation);
+      return run instanceof Promise ? run.catch(failed) : run;
+    } catch (error) {
+      return failed(error);
+    }
+  }
+
+  stop(): void {
+    this.#storage?.disable();
+  }
+
+  #traced(options: RunOptions, invocation: Invocation): Promise<Run> {
+    const { scope, activation, type, call } = options;
+    const operation: OperationCall<'actor.run'> = {
+      engine: scope.engine,
+      name: type.name,
+      id: idOf(activation.key),
+      method: call.method,
+      traceContext: call.trace,
+      sendContext: {},
+    };
+    let run: Run;
+    const traced = RUN.trace(operation, async () => {
+      invocation.trace = operation.sendContext;
+      run = await this.#start(options, invocation);
+    });
+    return traced.then(() => run);
+  }
+
+  #start(options: RunOptions, invocation: Invocation): Run | Promise<Run> {
+    let result: unknown;
+    try {
+      result = this.#callHandler(options, invocation);
+    } catch (error) {
+      invocation.end();
+      throw error;
+    }
+    if (!isThenable(result)) return finish(options, invocation, result);
+    return awaitHandler(options, invocation, result).then((value) => finish(options, invocation, value));
+  }
+
+  #callHandler({ type, kind, call }: RunOptions, invocation: Invocation): unknown {
+    const handler = type[kind][call.method];
+    if (handler === undefined) {
+      const message = `${type.name} has no ${call.method} in its ${kind}: the process that owns it may run other code than the caller`;
+      throw new EngineError('unsupported', message, { reason: 'unknown-method' });
+    }
+    const args = deserialiseArguments(call.args);
+    if (this.#storage !== undefined) return this.#storage.run(invocation, handler, invocation.self, ...args);
+    this.#synchronous = invocation;
+    try {
+      return handler(invocation.self, ...args);
+    } finally {
+      this.#synchronous = undefined;
+    }
+  }
+}
+
+/** A handler that is abandoned keeps running, but on a copy of the state that is never used. */
+function awaitHandler(options: RunOptions, invocation: Invocation, result: PromiseLike<unknown>): Promise<unknown> {
+  const { scope, activation, call, deadline, onWait } = options;
+  return new Promise((resolve, reject) => {
+    const end = (settle: (value: unknown) => void, value: unknown, isAbandoned: boolean): void => {
+      if (!invocation.isRunning) return;
+      timer[Symbol.dispose]();
+      invocation.end(isAbandoned ? value : undefined);
+      settle(value);
+    };
+    const timer = scope.env.timers.at(deadline, () => {
+      const message = `the handler of ${call.method} in ${activation.key} did not finish in time`;
+      end(reject, new EngineError('timed-out', message, { outcome: 'not-applied' }), true);
+    });
+    onWait?.((reason) => end(reject, reason, true));
+    result.then(
+      (value) => end(resolve, value, false),
+      (error: unknown) => end(reject, error, false),
+    );
+  });
+}
+
+function finish({ scope, kind, call, hasCaller }: RunOptions, invocation: Invocation, result: unknown): Run {
+  invocation.end();
+  const json = hasCaller ? serialise(result, scope.settings.valueBytesMax, () => `the result of ${call.method}()`) : '';
+  return { outcome: success(json), effects: kind === 'reads' ? undefined : invocation.effects() };
+}

@@ -1,0 +1,82 @@
+/** The stored form of an actor: one row with its state, alarms, outgoing messages and receipts. */
+import { EngineError } from '@quorate/engines';
+import type { SentMessage } from '../runtime/messages.ts';
+import { toAscii } from '../runtime/values.ts';
+import type { CallerReceipts } from './receipts.ts';
+
+export interface StoredState {
+  readonly version: number;
+  readonly json: string;
+}
+
+export interface Alarm {
+  readonly name: string;
+  /** Unique for each time that the alarm is set. */
+  readonly position: string;
+  readonly dueAt: number;
+  readonly failures: number;
+}
+
+export interface OutboxMessage extends SentMessage {
+  readonly to: string;
+  /** When the delivery is repeated if it has not been acknowledged. Only the first message to a receiver counts. */
+  dueAt: number;
+  attempts: number;
+  /** Whether it is to be delivered after the next commit. Not stored. */
+  isReady?: boolean | undefined;
+}
+
+/** The lists of alarms and messages are replaced instead of changed, so that a snapshot can share them. */
+export interface ActorRecord {
+  /** Undefined while the actor has its initial state. */
+  state: StoredState | undefined;
+  alarms: readonly Alarm[];
+  outbox: readonly OutboxMessage[];
+  receipts: readonly CallerReceipts[];
+}
+
+/** A row that belongs to an actor, is read only on demand, and is deleted some time after `until`. */
+export interface SideRow {
+  readonly until: number;
+  readonly value: string;
+  readonly fingerprint?: string;
+}
+
+const FORMAT = 1;
+export const NONE: readonly never[] = [];
+
+/** Returns undefined if there is nothing to store. */
+export function encodeRecord({ state, alarms, outbox, receipts }: ActorRecord): string | undefined {
+  let fields = state === undefined ? '' : `,"version":${state.version},"state":${state.json}`;
+  if (alarms.length > 0) fields += `,"alarms":${toAscii(JSON.stringify(alarms))}`;
+  if (outbox.length > 0)
+    fields += `,"outbox":${toAscii(JSON.stringify(outbox.map((each) => ({ ...each, isReady: undefined }))))}`;
+  if (receipts.length > 0) fields += `,"receipts":${JSON.stringify(receipts)}`;
+  return fields === '' ? undefined : `{"format":${FORMAT}${fields}}`;
+}
+
+export function decodeRecord(actor: string, row: string | undefined): ActorRecord {
+  if (row === undefined) return { state: undefined, alarms: NONE, outbox: NONE, receipts: NONE };
+  const { format, version, state, alarms = NONE, outbox = NONE, receipts = NONE } = JSON.parse(row);
+  if (format !== FORMAT)
+    throw new EngineError('unsupported', `${actor} is stored in format ${format}: upgrade Quorate`);
+  return { state: version && { version, json: toAscii(JSON.stringify(state)) }, alarms, outbox, receipts };
+}
+
+/** The first message to each receiver. */
+export function firstMessages(outbox: readonly OutboxMessage[]): Iterable<OutboxMessage> {
+  if (outbox.length === 0) return NONE;
+  const first = new Map<string, OutboxMessage>();
+  for (const message of outbox) if (!first.has(message.to)) first.set(message.to, message);
+  return first.values();
+}
+
+/** When the actor must be woken: for an alarm, to repeat a delivery, or to delete a row that has only receipts left. */
+export function dueTimeOf({ state, alarms, outbox, receipts }: ActorRecord): number | undefined {
+  let dueAt = Number.POSITIVE_INFINITY;
+  for (const alarm of alarms) dueAt = Math.min(dueAt, alarm.dueAt);
+  for (const message of firstMessages(outbox)) dueAt = Math.min(dueAt, message.dueAt);
+  if (state === undefined && receipts.length > 0)
+    dueAt = Math.min(dueAt, Math.max(...receipts.map(({ until }) => until)));
+  return dueAt === Number.POSITIVE_INFINITY ? undefined : dueAt;
+}

@@ -1,0 +1,121 @@
+/** The requests that an actor's owner handles, and its responses. They cross the network as JSON. */
+import { EngineError, type EngineErrorCode, type EngineErrorReason } from '@quorate/engines';
+import type { CallChain } from '@quorate/patterns/actors';
+import { fieldOf, reasonOf } from '@quorate/patterns/base';
+import { deserialise, toAscii } from './values.ts';
+
+export type TraceContext = Readonly<Record<string, string>>;
+
+export interface MethodCall {
+  readonly method: string;
+  /** See `serialiseArguments`. */
+  readonly args: string;
+  /** The context of the span that made the call. */
+  readonly trace?: TraceContext | undefined;
+}
+
+/** Identifies a call across its retries. See `host/receipts.ts`. */
+export interface CallId {
+  readonly caller: string;
+  readonly sequence: number;
+  /** The lowest sequence number for which the caller still awaits a response from this actor. */
+  readonly floor: number;
+  /** The caller's deadline on the server's clock. */
+  readonly expiresAt: number;
+  /** Whether an earlier attempt may have arrived, or may still arrive. */
+  readonly isRetry: boolean;
+}
+
+export interface CallRequest extends MethodCall {
+  readonly kind: 'call';
+  readonly actor: string;
+  readonly id: CallId;
+  /** The application's idempotency key. */
+  readonly key: string | undefined;
+  readonly chain: CallChain | undefined;
+}
+
+export interface ReadRequest extends MethodCall {
+  readonly kind: 'read';
+  readonly actor: string;
+}
+
+/** A message from `self.send`. Positions of one sender increase in string order. */
+export interface SentMessage extends MethodCall {
+  readonly position: string;
+}
+
+/** Its result is the position of the last message that the actor has handled. */
+export interface DeliverRequest {
+  readonly kind: 'deliver';
+  readonly actor: string;
+  readonly sender: string;
+  readonly messages: readonly SentMessage[];
+}
+
+export type Request =
+  | CallRequest
+  | ReadRequest
+  | DeliverRequest
+  /** A row of the actor is due. Sent only within a process. */
+  | { readonly kind: 'wake'; readonly actor: string; readonly row: string }
+  /** The actor's messages to `to` have been handled up to `position`. Sent only within a process. */
+  | { readonly kind: 'ack'; readonly actor: string; readonly to: string; readonly position: string };
+
+/** How a handler ended: `=` and the JSON of its result, or `!` and the JSON of its error. */
+export type Outcome = string;
+
+export type Response =
+  /** The outcome is final, whatever has become of earlier attempts. */
+  | { readonly kind: 'done'; readonly outcome: Outcome }
+  /** This attempt has had no effect, and the caller must not retry. */
+  | { readonly kind: 'refused'; readonly outcome: Outcome }
+  /** The caller should look up the owner and try again. */
+  | { readonly kind: 'retry'; readonly why: string; readonly mayHaveRun: boolean };
+
+export type Respond = (response: Response) => void;
+
+interface ErrorFields {
+  readonly name: string;
+  readonly message: string;
+  readonly [field: string]: unknown;
+}
+
+const TEXT_MAX = 2000;
+const FIELDS_MAX = 20;
+
+export const success = (json: string): Outcome => `=${json}`;
+
+export const isSuccess = (outcome: Outcome): boolean => outcome.startsWith('=');
+
+/** Keeps the error's name and message, and its own fields that are strings, numbers or booleans. */
+export function failure(error: unknown): Outcome {
+  const fields: Record<string, unknown> = {};
+  const own = error instanceof Error ? Object.keys(error).slice(0, FIELDS_MAX) : [];
+  for (const name of ['name', 'message', ...own]) {
+    const value = fieldOf(error, name);
+    if (typeof value === 'string') fields[name] = value.slice(0, TEXT_MAX);
+    else if (typeof value === 'number' || typeof value === 'boolean') fields[name] = value;
+  }
+  fields['message'] ??= reasonOf(error).slice(0, TEXT_MAX);
+  return `!${toAscii(JSON.stringify(fields))}`;
+}
+
+export const done = (outcome: Outcome): Response => ({ kind: 'done', outcome });
+
+export const refused = (error: unknown): Response => ({ kind: 'refused', outcome: failure(error) });
+
+export const retryLater = (why: string, mayHaveRun: boolean = false): Response => ({ kind: 'retry', why, mayHaveRun });
+
+export const resultOf = (outcome: Outcome): unknown => deserialise(outcome.slice(1));
+
+/** Rebuilds the error of a failure for the caller. `applied` describes the caller's call, not one that it made. */
+export function errorOf(outcome: Outcome, applied: 'not-applied' | 'unknown'): Error {
+  const { name, message, ...fields } = resultOf(outcome) as ErrorFields;
+  if (name !== 'EngineError') return Object.assign(new Error(message), name && { name }, fields, { outcome: applied });
+  return new EngineError(fields['code'] as EngineErrorCode, message, {
+    reason: fields['reason'] as EngineErrorReason | undefined,
+    retryable: fields['retryable'] === true,
+    outcome: applied,
+  });
+}

@@ -1,0 +1,73 @@
+import { type ActorStore, EngineError, type RecordStore, type WarningCode } from '@quorate/engines';
+import { type Context, invalid, withTimeout } from '@quorate/engines/internal';
+import type { Env } from '@quorate/env';
+
+/** The options of `startActors`, with their defaults. */
+export interface Settings {
+  readonly group: string;
+  readonly shards: number;
+  readonly leaseMs: number;
+  readonly timeoutMs: number;
+  readonly idleMs: number;
+  readonly handOverMs: number;
+  readonly activeMax: number;
+  readonly memoryBytesMax: number;
+  readonly mailboxMax: number;
+  readonly valueBytesMax: number;
+  readonly clientOnly: boolean;
+}
+
+/** What all parts of one `startActors` call share. */
+export interface Scope {
+  readonly env: Env;
+  readonly settings: Settings;
+  /** The name of the backend. */
+  readonly engine: string;
+  readonly store: ActorStore;
+  readonly records: RecordStore;
+  /** Aborts when the hand-over has ended, and all background work must stop. */
+  readonly stopped: AbortSignal;
+  /** The server's time, in whole milliseconds since the Unix epoch. */
+  now(): number;
+  /** Keeps the estimate of the server's time current. Call it regularly. */
+  refreshClock(): void;
+  /** Sends one request to the backend, with a timeout that grows with `attempt`. */
+  request<T>(what: string, send: () => Promise<T>, attempt?: number): Promise<T>;
+  /** Emits a warning, at most once a minute for each `topic`. */
+  warn(code: WarningCode, topic: string, message: string): void;
+}
+
+const WARNING_INTERVAL_MS = 60_000;
+const TOPICS_MAX = 1000;
+
+export function createScope(context: Context<unknown>, settings: Settings, stopped: AbortSignal): Scope {
+  const { backend, serverClock, warnings } = context;
+  if (backend.actors === undefined)
+    throw new EngineError(
+      'unsupported',
+      `${backend.name} cannot store actors: use PostgreSQL, MySQL, Redis, etcd or Quorate`,
+    );
+  if (!('net' in context.env && 'tasks' in context.env))
+    throw invalid('startActors needs a coordinator whose env is complete, with net and tasks');
+  const env = context.env as Env;
+  const requestMs = Math.min(Math.max(settings.leaseMs / 2, 1000), 5000);
+  const warnedAt = new Map<string, number>();
+  return {
+    env,
+    settings,
+    engine: backend.name,
+    store: backend.actors,
+    records: backend.records,
+    stopped,
+    now: () => Math.floor(serverClock.now()),
+    refreshClock: () => void serverClock.refresh(),
+    request: (what, send, attempt = 1) => withTimeout(env, requestMs * Math.min(attempt, 4), what, send),
+    warn: (code, topic, message) => {
+      const now = env.clock.monotonic();
+      if (stopped.aborted || now - (warnedAt.get(topic) ?? Number.NEGATIVE_INFINITY) < WARNING_INTERVAL_MS) return;
+      if (warnedAt.size >= TOPICS_MAX) warnedAt.clear();
+      warnedAt.set(topic, now);
+      warnings.emit(code, message);
+    },
+  };
+}
