@@ -1,6 +1,7 @@
 import type { Agent } from 'node:http';
 import type { Coordinator } from '@quorate/engines';
 import { checkFunction, checkKnown, invalid, shown } from '@quorate/engines/internal';
+import { onAbort } from '@quorate/patterns/base';
 import type { Route } from './balancer/balancer.ts';
 import { formatMetrics } from './balancer/metrics.ts';
 import { ServiceDirectory } from './balancer/service-directory.ts';
@@ -42,7 +43,7 @@ export class Mesh implements AsyncDisposable {
   readonly #settings: MeshSettings;
   readonly #directory: ServiceDirectory;
   readonly #registrations = new Set<ServiceRegistration>();
-  /** Watches, agents and proxies, as the functions that close them. */
+  /** Watches and proxies, as the functions that close them. */
   readonly #resources = new Set<() => unknown>();
   #closing: Promise<void> | undefined;
 
@@ -51,8 +52,7 @@ export class Mesh implements AsyncDisposable {
     this.#shared = shared;
     this.#settings = settings;
     this.#directory = new ServiceDirectory(shared, settings);
-    const { closed } = shared.context.shutdown;
-    closed.addEventListener('abort', () => void this.#closeClients(), { once: true });
+    onAbort(shared.context.shutdown.closed, { handleEvent: () => void this.#closeClients() });
   }
 
   /**

@@ -51,6 +51,7 @@ export class InstancePool {
   readonly #endpoints = new Endpoints({ endpointsMax: INSTANCES_MAX });
   readonly #latency = new PeakEwma(this.#endpoints, { decayMs: LATENCY_DECAY_MS });
   readonly #outliers: OutlierDetector;
+  readonly #slowStart: SlowStart | undefined;
   readonly #forRequests: Picker;
   readonly #forConnections: Picker;
   readonly #zonePickers: ZoneAware[] = [];
@@ -78,6 +79,7 @@ export class InstancePool {
       intervalMs: Math.min(10_000, settings.ejectionMs),
       maxEjectionPercent: EJECTED_MAX_PERCENT,
     });
+    this.#slowStart = settings.slowStartMs > 0 ? new SlowStart({ windowMs: settings.slowStartMs }) : undefined;
     this.#forRequests = this.#picker(2);
     this.#forConnections = this.#picker(1);
   }
@@ -127,7 +129,7 @@ export class InstancePool {
     }
     if (options.tenant !== undefined) return this.#leastLoaded(this.#shardOf(options.tenant), tried, now);
     const picker = options.isConnection === true ? this.#forConnections : this.#forRequests;
-    const slot = options.affinity === undefined ? picker.pick(now) : this.#ownerOf(options.affinity);
+    const slot = options.affinity === undefined ? this.#rampedUp(picker.pick(now), now) : this.#ownerOf(options.affinity);
     const target = this.#targets.get(slot);
     if (target !== undefined && !tried.includes(target.authority)) return target;
     return this.#leastLoaded([...this.#targets.values()], tried, now);
@@ -152,15 +154,34 @@ export class InstancePool {
   }
 
   #picker(choices: number): Picker {
-    const { zone, slowStartMs } = this.#settings;
-    const slowStart = slowStartMs > 0 && { slowStart: new SlowStart({ windowMs: slowStartMs }) };
+    const { zone } = this.#settings;
     const endpoints = this.#endpoints;
     const pickerOf = (candidates: Candidates): Picker =>
-      new TwoChoices(this.#random, { endpoints, candidates, choices, metric: this.#latency, ...slowStart });
+      new TwoChoices(this.#random, { endpoints, candidates, choices, metric: this.#latency });
     if (zone === '') return pickerOf(endpoints.candidates);
     const picker = new ZoneAware(this.#random, { endpoints, zone, pickerOf, endpointsMin: 1 });
     this.#zonePickers.push(picker);
     return picker;
+  }
+
+  /**
+   * Passes part of a new instance's traffic to an older one in its zone. This follows the pick, because among few
+   * instances every sample includes the new one, which then wins for being idle.
+   */
+  #rampedUp(slot: number, now: Instant): number {
+    const [endpoints, slowStart] = [this.#endpoints, this.#slowStart];
+    const since = endpoints.warmSince(slot);
+    if (slowStart === undefined || now - since >= slowStart.windowMs) return slot;
+    const costMaxMs = FAILURE_LATENCY_MS + 2 * this.#latency.costMs(slot, now);
+    const isAlternative = (other: number): boolean =>
+      endpoints.warmSince(other) < since &&
+      endpoints.zoneOf(other) === endpoints.zoneOf(slot) &&
+      !this.#failing.has(other) &&
+      this.#latency.costMs(other, now) < costMaxMs;
+    const older = this.#leastLoaded([...this.#targets.values()].filter((each) => isAlternative(each.slot)), [], now);
+    if (older === undefined) return slot;
+    const share = slowStart.factor(now - since) / slowStart.factor(now - endpoints.warmSince(older.slot));
+    return this.#random() < share ? slot : older.slot;
   }
 
   #ownerOf(key: string): number {

@@ -76,12 +76,16 @@ export async function fetchService(
   const route = routing instanceof Promise ? await routing : routing;
   const isReplayable = !isStream(init.body);
   for (;;) {
-    const dispatcher = new InstanceDispatcher(url, route.authority, (init as { dispatcher?: Dispatcher }).dispatcher);
+    const next = (init as { dispatcher?: Dispatcher }).dispatcher;
+    const dispatcher = DISPATCHER_V1 in globalThis ? new InstanceDispatcher(url, route.authority, next) : undefined;
     let response: Response;
     try {
-      response = await fetch(request?.body ? request.clone() : input, { ...init, dispatcher } as RequestInit);
+      const own = request?.body ? request.clone() : input;
+      response = await (dispatcher === undefined
+        ? fetch(redirected(own, url, route.authority), init)
+        : fetch(own, withDispatcher(init, dispatcher)));
     } catch (error) {
-      route.settle(outcomeOfError(error, dispatcher.requests, signal));
+      route.settle(outcomeOfError(error, dispatcher, signal));
       if (isReplayable && !signal?.aborted && route.retry(idempotent)) continue;
       throw error;
     }
@@ -89,6 +93,18 @@ export async function fetchService(
     if (!isReplayable || !route.retry(idempotent)) return response;
     response.body?.cancel().catch(() => {});
   }
+}
+
+/** For runtimes without undici, such as Deno, which would ignore a dispatcher and resolve the service's name in DNS. */
+function redirected(input: string | URL | Request, url: URL, authority: string): string | Request {
+  const target = `${url.protocol}//${authority}${url.pathname}${url.search}`;
+  return input instanceof Request ? new Request(target, input) : target;
+}
+
+function withDispatcher(init: RequestInit, dispatcher: Dispatcher): RequestInit {
+  if (Object.getPrototypeOf(init) === Object.prototype) return { ...init, dispatcher } as RequestInit;
+  // A copy would lose the getters of a `Request` or an `AbortController` that is passed as the options.
+  return new Proxy({}, { get: (_, name) => (name === 'dispatcher' ? dispatcher : Reflect.get(init, name)) });
 }
 
 function serviceUrl(given: string | URL): URL {
@@ -106,9 +122,10 @@ function isStream(body: unknown): boolean {
   return typeof body === 'object' && body !== null && (Symbol.asyncIterator in body || body instanceof ReadableStream);
 }
 
-function outcomeOfError(error: unknown, requests: number, signal: AbortSignal | null | undefined): AttemptOutcome {
+function outcomeOfError(error: unknown, dispatcher: InstanceDispatcher | undefined, signal: AbortSignal | null | undefined): AttemptOutcome {
   if (signal?.aborted) return fieldOf(signal.reason, 'name') === 'TimeoutError' ? 'no-response' : 'cancelled';
-  const cause = fieldOf(error, 'cause');
+  if (dispatcher === undefined) return 'no-response';
+  const [cause, { requests }] = [fieldOf(error, 'cause'), dispatcher];
   if (requests === 1 && isConnectError(cause)) return 'not-connected';
   // Invalid options and forbidden redirects have no code of the network, and say nothing about the instance.
   return requests > 0 && isNetworkError(cause) ? 'no-response' : 'cancelled';

@@ -1,0 +1,124 @@
+import { once } from 'node:events';
+import { type Agent, createServer, type IncomingMessage, type RequestListener, request } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { describe, expect, test } from 'vitest';
+import { reservedPort, serve, serveNothing, testMesh } from './servers.fixture.ts';
+
+const echo: RequestListener = async (incoming, response) => {
+  response.end(`${incoming.method} ${incoming.headers.host}${incoming.url} ${await text(incoming)}`);
+};
+
+describe('mesh.fetch', () => {
+  test('the URL, the Host header and relative redirects keep the name of the service', async () => {
+    const mesh = testMesh();
+    await serve(mesh, (incoming, response) =>
+      incoming.url === '/old' ? response.writeHead(307, { location: '/new' }).end() : echo(incoming, response),
+    );
+    const response = await mesh.fetch('http://orders/old', { method: 'POST', body: 'x' });
+    expect([response.url, await response.text()]).toEqual(['http://orders/new', 'POST orders/new x']);
+    expect((await mesh.fetch(new URL('http://ORDERS.service.consul'))).status).toBe(200);
+    await expect(mesh.fetch('http://billing/')).rejects.toMatchObject({ reason: 'no-instances' });
+  });
+
+  test.each(['init', 'Request'])('a POST given as %s skips instances that refuse connections', async (form) => {
+    const mesh = testMesh();
+    await Promise.all([serveNothing(mesh), serveNothing(mesh), serve(mesh, echo)]);
+    const [url, init] = ['http://orders/', { method: 'POST', body: 'x' }];
+    const post = () => (form === 'init' ? mesh.fetch(url, init) : mesh.fetch(new Request(url, init)));
+    const responses = await Promise.all(Array.from({ length: 8 }, post));
+    for (const response of responses) expect(await response.text()).toBe('POST orders/ x');
+    expect(mesh.metrics()).toMatch(/outcome="not-connected"} [1-9]/);
+  });
+
+  test.each([
+    [{ method: 'POST' }, 1],
+    [{ method: 'POST', idempotent: true }, 2],
+    [{ method: 'PUT', body: 'x' }, 2],
+    [{ method: 'PUT', body: new Blob(['x']).stream(), duplex: 'half' }, 1],
+    [{ idempotent: false }, 1],
+  ])('after a broken connection, %j has reached %i instances', async (init, count) => {
+    const mesh = testMesh();
+    let received = 0;
+    const breaks: RequestListener = ({ socket }) => {
+ received++;
+ socket.destroy();
+};
+    await Promise.all([serve(mesh, breaks), serve(mesh, breaks)]);
+    await expect(mesh.fetch('http://orders/', init)).rejects.toThrow(TypeError);
+    expect(received).toBe(count);
+  });
+
+  test('a GET is retried after 503, and the last response is returned', async () => {
+    const mesh = testMesh();
+    let received = 0;
+    const busy: RequestListener = (_, response) => response.writeHead(503).end(String(++received));
+    await Promise.all([serve(mesh, busy), serve(mesh, busy)]);
+    expect(await (await mesh.fetch('http://orders/')).text()).toBe('2');
+  });
+
+  test('a POST is not repeated when the target of its redirect refuses the connection', async () => {
+    const mesh = testMesh();
+    const location = `http://127.0.0.1:${(await reservedPort()).port}/`;
+    let received = 0;
+    const redirects: RequestListener = (_, response) => response.writeHead(303, { location }).end(String(++received));
+    await Promise.all([serve(mesh, redirects), serve(mesh, redirects)]);
+    await expect(mesh.fetch('http://orders/', { method: 'POST' })).rejects.toThrow(TypeError);
+    expect(received).toBe(1);
+  });
+
+  test('an abort and an invalid request are not retried, and do not count against an instance', async () => {
+    const mesh = testMesh();
+    const controller = new AbortController();
+    await Promise.all([serve(mesh, () => controller.abort()), serve(mesh, () => controller.abort())]);
+    await expect(mesh.fetch('http://orders/', controller)).rejects.toMatchObject({ name: 'AbortError' });
+    await expect(mesh.fetch('http://orders/', { body: 'a GET has none' })).rejects.toThrow(TypeError);
+    expect(mesh.metrics()).toContain('outcome="cancelled"} 2\n');
+  });
+});
+
+describe('mesh.agent', () => {
+  async function post(agent: Agent, url = 'http://orders/a'): Promise<string> {
+    const [response] = await once(request(url, { agent, method: 'POST' }).end('x'), 'response');
+    return text(response as IncomingMessage);
+  }
+
+  test('it balances each request, reuses connections and skips a dead instance', async () => {
+    const mesh = testMesh();
+    const [ports, sockets] = [new Set<unknown>(), new Set<unknown>()];
+    const listener: RequestListener = (incoming, response) => {
+      ports.add(incoming.socket.localPort);
+      sockets.add(incoming.socket);
+      echo(incoming, response);
+    };
+    await Promise.all([serveNothing(mesh), serve(mesh, listener), serve(mesh, listener)]);
+    const agent = mesh.agent();
+    for (let count = 0; count < 30; count++) expect(await post(agent)).toBe('POST orders/a x');
+    expect(ports.size).toBe(2);
+    expect(sockets.size).toBeLessThan(10);
+    await expect(post(agent, 'http://billing/')).rejects.toMatchObject({ reason: 'no-instances' });
+    agent.destroy();
+  });
+
+  test('the timeout of a request fires', async () => {
+    const mesh = testMesh();
+    await serve(mesh, () => {});
+    const pending = request('http://orders/', { agent: mesh.agent(), timeout: 20 }).end();
+    await once(pending, 'timeout');
+    await expect(once(pending.destroy(), 'close')).rejects.toMatchObject({ code: 'ECONNRESET' });
+  });
+});
+
+test('a draining server finishes its requests before it is deregistered', async () => {
+  const mesh = testMesh();
+  const server = createServer();
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const registration = await mesh.register('orders', { server, drainMs: 0, closeTimeoutMs: 60_000 });
+  const responded = mesh.fetch('http://orders/');
+  const [, response] = await once(server, 'request');
+  const deregistered = registration.deregister();
+  await expect.poll(() => mesh.list()).toMatchObject([{ instances: [{ status: 'draining' }] }]);
+  response.end('done');
+  expect(await (await responded).text()).toBe('done');
+  await deregistered;
+  expect([server.listening, await mesh.list()]).toEqual([false, []]);
+});
