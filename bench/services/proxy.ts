@@ -56,7 +56,7 @@ export async function measureProxy({ runs, short }: GroupOptions, print: Print):
   for (const contender of contenders) {
     await started(contender.server, contender.port);
     // Warm up the JIT compiler.
-    for (const path of ['/', '/large']) await perCore(contender, path, seconds);
+    for (const path of ['/', '/large']) await perCore(contender, path, short ? 1 : 4);
   }
   const measure = async (contender: Contender): Promise<number[]> => [
     await perCore(contender, '/', seconds),

@@ -16,3 +16,9 @@ function digestsOn(node: string): string[] {
 test.skipIf(node24 === undefined)('a simulated cluster produces the same digests on Node.js 24', () => {
   expect(digestsOn(node24!)).toEqual(digestsOn(process.execPath));
 });
+
+// mesh.fetch relies on conventions of the undici that is bundled with Node.js.
+test.skipIf(node24 === undefined)('mesh.fetch reaches a service and retries a refused connection on Node.js 24', () => {
+  const program = fileURLToPath(new URL('../peers/services/fetch.mjs', import.meta.url));
+  expect(execFileSync(node24!, [program], { encoding: 'utf8' })).toBe('orders/a,orders/b\n');
+});

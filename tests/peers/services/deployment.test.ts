@@ -48,7 +48,10 @@ interface Load {
 async function underLoad(work: (load: Load) => Promise<void>): Promise<{ id: string; why: string }[]> {
   const failed: { id: string; why: string }[] = [];
   const init = { method: 'POST', body: 'order' };
-  const paths = [(id: string) => mesh.fetch(`http://orders/${id}`, init), (id: string) => fetch(`${proxyUrl}/${id}`, init)];
+  const paths = [
+    (id: string) => mesh.fetch(`http://orders/${id}`, init),
+    (id: string) => fetch(`${proxyUrl}/${id}`, init),
+  ];
   const served = [0, 0];
   let isRunning = true;
   const call = async (path: number): Promise<void> => {

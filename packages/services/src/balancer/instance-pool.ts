@@ -129,7 +129,8 @@ export class InstancePool {
     }
     if (options.tenant !== undefined) return this.#leastLoaded(this.#shardOf(options.tenant), tried, now);
     const picker = options.isConnection === true ? this.#forConnections : this.#forRequests;
-    const slot = options.affinity === undefined ? this.#rampedUp(picker.pick(now), now) : this.#ownerOf(options.affinity);
+    const slot =
+      options.affinity === undefined ? this.#rampedUp(picker.pick(now), now) : this.#ownerOf(options.affinity);
     const target = this.#targets.get(slot);
     if (target !== undefined && !tried.includes(target.authority)) return target;
     return this.#leastLoaded([...this.#targets.values()], tried, now);
@@ -178,7 +179,11 @@ export class InstancePool {
       endpoints.zoneOf(other) === endpoints.zoneOf(slot) &&
       !this.#failing.has(other) &&
       this.#latency.costMs(other, now) < costMaxMs;
-    const older = this.#leastLoaded([...this.#targets.values()].filter((each) => isAlternative(each.slot)), [], now);
+    const older = this.#leastLoaded(
+      [...this.#targets.values()].filter((each) => isAlternative(each.slot)),
+      [],
+      now,
+    );
     if (older === undefined) return slot;
     const share = slowStart.factor(now - since) / slowStart.factor(now - endpoints.warmSince(older.slot));
     return this.#random() < share ? slot : older.slot;

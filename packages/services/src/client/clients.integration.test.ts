@@ -40,9 +40,9 @@ describe('mesh.fetch', () => {
     const mesh = testMesh();
     let received = 0;
     const breaks: RequestListener = ({ socket }) => {
- received++;
- socket.destroy();
-};
+      received++;
+      socket.destroy();
+    };
     await Promise.all([serve(mesh, breaks), serve(mesh, breaks)]);
     await expect(mesh.fetch('http://orders/', init)).rejects.toThrow(TypeError);
     expect(received).toBe(count);

@@ -122,7 +122,11 @@ function isStream(body: unknown): boolean {
   return typeof body === 'object' && body !== null && (Symbol.asyncIterator in body || body instanceof ReadableStream);
 }
 
-function outcomeOfError(error: unknown, dispatcher: InstanceDispatcher | undefined, signal: AbortSignal | null | undefined): AttemptOutcome {
+function outcomeOfError(
+  error: unknown,
+  dispatcher: InstanceDispatcher | undefined,
+  signal: AbortSignal | null | undefined,
+): AttemptOutcome {
   if (signal?.aborted) return fieldOf(signal.reason, 'name') === 'TimeoutError' ? 'no-response' : 'cancelled';
   if (dispatcher === undefined) return 'no-response';
   const [cause, { requests }] = [fieldOf(error, 'cause'), dispatcher];

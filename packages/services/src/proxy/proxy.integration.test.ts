@@ -123,17 +123,18 @@ test('a silent instance causes 504', async () => {
   expect((await fetch((await proxyOf(mesh, { service: 'orders', timeoutMs: 30 })).url)).status).toBe(504);
 });
 
-test.each(['nonsense\r\n\r\n', 'HTTP/1.1 099 Low\r\n\r\n', 'HTTP/1.1 101 X\r\nConnection: upgrade\r\nUpgrade: x\r\n\r\n'])(
-  'the invalid response %j causes 502',
-  async (reply) => {
-    const mesh = testMesh();
-    await serve(
-      mesh,
-      createTcpServer((socket) => socket.once('data', () => socket.end(reply))),
-    );
-    expect((await fetch((await proxyOf(mesh)).url)).status).toBe(502);
-  },
-);
+test.each([
+  'nonsense\r\n\r\n',
+  'HTTP/1.1 099 Low\r\n\r\n',
+  'HTTP/1.1 101 X\r\nConnection: upgrade\r\nUpgrade: x\r\n\r\n',
+])('the invalid response %j causes 502', async (reply) => {
+  const mesh = testMesh();
+  await serve(
+    mesh,
+    createTcpServer((socket) => socket.once('data', () => socket.end(reply))),
+  );
+  expect((await fetch((await proxyOf(mesh)).url)).status).toBe(502);
+});
 
 test('an abort on either side reaches the other', async () => {
   const mesh = testMesh();
@@ -162,14 +163,18 @@ const HANDSHAKE = 'GET /chat HTTP/1.1\r\nHost: orders\r\nConnection: Upgrade\r\n
 test('a WebSocket is tunnelled, with the bytes that follow each handshake', async () => {
   const mesh = testMesh();
   const server = createServer().on('upgrade', (_: IncomingMessage, socket: Socket, head: Buffer) => {
-    socket.write('HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Accept: a\r\n\r\nhello ');
+    socket.write(
+      'HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Accept: a\r\n\r\nhello ',
+    );
     socket.write(head);
     socket.pipe(socket);
   });
   await Promise.all([serveNothing(mesh), serve(mesh, server)]);
   const socket = (await proxyOf(mesh)).open(`${HANDSHAKE}early `);
   await once(socket, 'readable');
-  expect(await text(socket.end('late'))).toMatch(/^HTTP\/1.1 101 .*Sec-WebSocket-Accept: a.*\r\n\r\nhello early late$/s);
+  expect(await text(socket.end('late'))).toMatch(
+    /^HTTP\/1.1 101 .*Sec-WebSocket-Accept: a.*\r\n\r\nhello early late$/s,
+  );
 });
 
 test('a refused handshake is relayed, and another upgrade is served as an ordinary request', async () => {
@@ -179,7 +184,8 @@ test('a refused handshake is relayed, and another upgrade is served as an ordina
   );
   const { raw } = await proxyOf(mesh);
   expect(await raw(HANDSHAKE)).toMatch(/^HTTP\/1.1 403 .*no/s);
-  const offer = 'POST / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade, close\r\nUpgrade: h2c\r\nContent-Length: 2\r\n\r\nhi';
+  const offer =
+    'POST / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade, close\r\nUpgrade: h2c\r\nContent-Length: 2\r\n\r\nhi';
   expect(requestIn(await raw(offer))).toMatchObject({ method: 'POST', body: 'hi' });
 });
 
