@@ -18,6 +18,10 @@ const IDLE_MS = 4000;
 const IDLE_MARGIN_MS = 1000;
 const IDLE_PER_ADDRESS_MAX = 256;
 
+/** Twice the size of one read. With less, every full read would pause its socket, which costs two system calls. */
+export const BUFFER_BYTES = 131_072;
+const SOCKET_OPTIONS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000, highWaterMark: BUFFER_BYTES };
+
 interface Idle {
   readonly socket: Socket;
   readonly until: number;
@@ -30,7 +34,7 @@ function destroySocket(this: Socket): void {
 /** Rejects if the connection fails or takes longer than `timeoutMs`. Later errors only close the socket. */
 export function connectTo({ address, port }: Address, timeoutMs: number): Promise<Socket> {
   return new Promise((resolve, reject) => {
-    const socket = connect({ host: address, port, noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 });
+    const socket = connect({ ...SOCKET_OPTIONS, host: address, port });
     const expire = (): void => {
       const message = `no connection to ${authorityOf({ address, port })} within ${timeoutMs} ms`;
       socket.destroy(Object.assign(new Error(message), { code: 'ETIMEDOUT' }));

@@ -212,18 +212,23 @@ export class Exchange {
     // Node's parser lets a status below 100 through, and a 101 that upgrades nothing.
     if (upstream.statusCode! < 200) return this.relay({ kind: 'no-response', isTimeout: false });
     response.writeHead(upstream.statusCode!, responseHeaders(upstream));
-    if (upstream.complete) {
-      // Most responses have arrived whole. They go out with their headers in one write.
-      const { readableLength } = upstream;
-      response.end(readableLength > 0 ? upstream.read(readableLength) : undefined);
+    // The rest of a response is usually one read away. Waiting for it saves two writes.
+    if (upstream.complete) this.#relayBody(upstream);
+    else setImmediate(() => this.#relayBody(upstream));
+  }
+
+  #relayBody(upstream: IncomingMessage): void {
+    const response = this.#response;
+    if (upstream.complete && !upstream.destroyed) {
+      // A flowing stream returns its chunks without joining them. They go out with the headers in one write.
       upstream.resume();
-      return;
+      while (upstream.readableLength > 0) response.write(upstream.read());
+      return void response.end();
     }
     // A truncated response must not look complete to the client.
-    const onClose = (): void => void (upstream.complete || response.destroy());
-    if (upstream.destroyed) return onClose();
+    if (upstream.destroyed) return void response.destroy();
     if (upstream.readableLength === 0) response.flushHeaders();
-    upstream.on('close', onClose).pipe(response);
+    upstream.on('close', () => upstream.readableEnded || response.destroy()).pipe(response);
   }
 
   #relayUpgrade(upstream: IncomingMessage, socket: Socket): void {

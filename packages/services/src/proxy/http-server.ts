@@ -1,6 +1,7 @@
 import { createServer, type IncomingMessage, type Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { EngineError } from '@quorate/engines';
+import { BUFFER_BYTES } from '../client/connections.ts';
 import { Exchange, type Forwarding, hasBody } from './exchange.ts';
 import { formatHead, isLooping, withoutHeaders } from './headers.ts';
 
@@ -21,7 +22,7 @@ export function forwardingServer(forwarding: Forwarding, handle: ExchangeHandler
     else if (isLooping(request)) exchange.fail(508, 'loop', 'the request is being forwarded in a loop');
     else handle(exchange).catch((error: unknown) => refuse(exchange, error));
   };
-  const server = createServer({ keepAliveTimeout: KEEP_ALIVE_MS }, (request, response) =>
+  const server = createServer({ keepAliveTimeout: KEEP_ALIVE_MS, highWaterMark: BUFFER_BYTES }, (request, response) =>
     serve(new Exchange(forwarding, request, response, false)),
   );
   return server.on('upgrade', (request: IncomingMessage, socket: Socket, head: Buffer) => {
