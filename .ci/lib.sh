@@ -6,9 +6,10 @@
 # a separate process, so one failure does not hide another.
 
 APT_PACKAGES=(curl chromium etcd-server etcd-client postgresql pgbouncer redis-server zookeeper mariadb-server-core
-  mariadb-client-core kcat patroni python3-etcd3 iproute2 procps bind9-dnsutils haproxy prometheus)
-# Debian has no Consul, MySQL, Traefik or Valkey, only one PostgreSQL version, and a librdkafka whose mock broker is Kafka 2.
-CONDA_PACKAGES=(consul librdkafka mysql-server=9 postgresql=18 traefik valkey-server)
+  mariadb-client-core kcat patroni python3-etcd3 iproute2 procps bind9-dnsutils haproxy)
+# Debian has no Consul, MySQL, Traefik or Valkey, only one PostgreSQL version, a librdkafka whose mock broker is
+# Kafka 2, and a Prometheus without Consul discovery.
+CONDA_PACKAGES=(consul librdkafka mysql-server=9 postgresql=18 prometheus traefik valkey-server)
 # Compatibility checks and regression cases, which are kept beside the repository.
 SHARED=../shared
 # When one of these steps fails, the later stages cannot work and are not run.
@@ -66,7 +67,7 @@ servers() {
   export DEBIAN_FRONTEND=noninteractive
   as_root apt-get update
   as_root apt-get install --yes --no-install-recommends "${APT_PACKAGES[@]}"
-  if [ -d /run/systemd/system ]; then as_root systemctl disable --now etcd haproxy prometheus || true; fi
+  if [ -d /run/systemd/system ]; then as_root systemctl disable --now etcd haproxy || true; fi
   if command -v micromamba >/dev/null; then
     micromamba create --yes --quiet --prefix "$WORK/conda" --channel conda-forge "${CONDA_PACKAGES[@]}" ||
       echo "Could not install ${CONDA_PACKAGES[*]} from conda-forge. Their tests will be skipped."

@@ -7,10 +7,11 @@ import { parseArgs } from 'node:util';
 
 /**
  * Suites that may be skipped: their data is kept outside the repository, they need privileges, or Debian does not
- * package their server (Consul, Traefik, MySQL, Kubernetes, Compose, a recent librdkafka).
+ * package their server (Consul, Traefik, MySQL, Kubernetes, Compose, a recent librdkafka,
+ * Prometheus with Consul discovery).
  */
 const MAY_BE_SKIPPED =
-  /^(?:the histories with known verdicts|network namespaces:|the tests of the npm package etcd3|Consul|Traefik|MySQL|Kubernetes’ API server|Docker Compose|Kafka with @platformatic\/kafka:|the manual with PostgreSQL and Kafka) /;
+  /^(?:the histories with known verdicts|network namespaces:|the tests of the npm package etcd3|Consul|Traefik|Prometheus|MySQL|Kubernetes’ API server|Docker Compose|Kafka with @platformatic\/kafka:|the manual with PostgreSQL and Kafka) /;
 
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { none: { type: 'boolean' } } });
 const [file] = positionals;

@@ -15,9 +15,11 @@ import {
   startDiscoveryNode,
 } from './node.fixture.ts';
 
-const [prometheus, traefik, haproxy] = ['prometheus', 'traefik', 'haproxy'].map((name) =>
-  program(name, [...foldersOnPath(), '/usr/sbin']),
-);
+const [traefik, haproxy] = ['traefik', 'haproxy'].map((name) => program(name, [...foldersOnPath(), '/usr/sbin']));
+/** Debian builds Prometheus without Consul discovery, so look for a build that has it, such as conda-forge's. */
+const prometheus = foldersOnPath()
+  .flatMap((folder) => program('prometheus', [folder]) ?? [])
+  .find((path) => readFileSync(path).includes('discovery/consul'));
 
 const deployed = (path: string): string => readFileSync(new URL(`../../../deploy/${path}`, import.meta.url), 'utf8');
 
@@ -80,20 +82,22 @@ describe.skipIf(traefik === undefined)('Traefik', () => {
   });
 });
 
-test.skipIf(prometheus === undefined)('Prometheus finds its targets with consul_sd_configs', async () => {
-  const [cluster, [port]] = [await startDiscoveryNode(), await freePorts(1)];
-  await addInstance(cluster, 'a');
-  const discovery = { server: cluster.node.addresses.consul, refresh_interval: '1s' };
-  const configuration = JSON.stringify({ scrape_configs: [{ job_name: 'all', consul_sd_configs: [discovery] }] });
-  const flags = ['--storage.tsdb.path=data', `--web.listen-address=${HOST}:${port}`];
-  launch(prometheus!, configuration, (file) => [`--config.file=${file}`, ...flags]);
-  const targets = async (): Promise<string[]> => {
-    const { data } = JSON.parse(await (await fetch(`http://${HOST}:${port}/api/v1/targets`)).text());
-    const labels: Record<string, string>[] = data.activeTargets.map((target: never) => target['discoveredLabels']);
-    return labels.map((each) => `${each['__meta_consul_service_id']} ${each['__meta_consul_health']}`).sort();
-  };
-  await eventually(async () => expect(await targets()).toEqual(['a passing']));
-  await addInstance(cluster, 'b');
-  await cluster.api.send('PUT agent/service/deregister/a');
-  await eventually(async () => expect(await targets()).toEqual(['b passing']));
+describe.skipIf(prometheus === undefined)('Prometheus', () => {
+  test('finds its targets with consul_sd_configs', async () => {
+    const [cluster, [port]] = [await startDiscoveryNode(), await freePorts(1)];
+    await addInstance(cluster, 'a');
+    const discovery = { server: cluster.node.addresses.consul, refresh_interval: '1s' };
+    const configuration = JSON.stringify({ scrape_configs: [{ job_name: 'all', consul_sd_configs: [discovery] }] });
+    const flags = ['--storage.tsdb.path=data', `--web.listen-address=${HOST}:${port}`];
+    launch(prometheus!, configuration, (file) => [`--config.file=${file}`, ...flags]);
+    const targets = async (): Promise<string[]> => {
+      const { data } = JSON.parse(await (await fetch(`http://${HOST}:${port}/api/v1/targets`)).text());
+      const labels: Record<string, string>[] = data.activeTargets.map((target: never) => target['discoveredLabels']);
+      return labels.map((each) => `${each['__meta_consul_service_id']} ${each['__meta_consul_health']}`).sort();
+    };
+    await eventually(async () => expect(await targets()).toEqual(['a passing']));
+    await addInstance(cluster, 'b');
+    await cluster.api.send('PUT agent/service/deregister/a');
+    await eventually(async () => expect(await targets()).toEqual(['b passing']));
+  });
 });

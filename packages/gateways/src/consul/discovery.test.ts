@@ -244,6 +244,7 @@ describe('health checks', () => {
     for (const host of [...never, '224.0.0.1', '127.0.0.2', '::1']) expect(await allows(host, 80), host).toBe(false);
     for (const port of [7420, 7426, 7416, 2379]) expect(await allows('10.0.0.2', port), `${port}`).toBe(false);
     expect([await allows('10.0.0.1', 7416), await allows('10.0.0.3', 7416)]).toEqual([false, true]);
+    expect(await allows('10.0.0.3::', 80, { resolve: async () => [] })).toBe(false);
     expect(await allows('10.0.0.3', 80, { networks: [] })).toBe(false);
     expect(await allows('10.1.0.3', 80, { networks: ['10.0.0.0/16'] })).toBe(false);
     const local = { host: '127.0.0.1', networks: [] };

@@ -51,7 +51,8 @@ function parseIpv4(text: string): IpAddress | undefined {
 
 function parseIpv6(text: string): IpAddress | undefined {
   const halves = text.split('::');
-  if (halves.length > 2) return undefined;
+  // A dotted IPv4 address can only be the last part.
+  if (halves.length > 2 || (halves.length === 2 && halves[0]!.includes('.'))) return undefined;
   const [head, tail] = halves.map(groupsOf);
   if (head === undefined || (halves.length === 2 && tail === undefined)) return undefined;
   const missing = 8 - head.length - (tail?.length ?? 0);

@@ -67,7 +67,8 @@ export function definitionFault(definition: CheckDefinition): string | undefined
   if (definition.kind === 'ttl')
     return isBetween(definition.ttlMs, 1, DURATION_MS_MAX) ? undefined : 'TTL must be between 1ms and one year';
   const { port, intervalMs, timeoutMs, rise, fall } = definition;
-  if (!Number.isInteger(port) || !isBetween(port, 1, 65_535)) return `the port must be 1 to 65535, not ${port}`;
+  if (!Number.isInteger(port) || !isBetween(port, 1, 65_535))
+    return `the port must be 1 to 65535, not ${JSON.stringify(port)}`;
   if (!isBetween(intervalMs, INTERVAL_MS_MIN, DURATION_MS_MAX)) return 'Interval must be between 1s and one year';
   if (!isBetween(timeoutMs, 1, TIMEOUT_MS_MAX)) return 'Timeout must be between 1ms and 1m';
   if (!isBetween(rise, 1, 1000) || !isBetween(fall, 1, 1000))
