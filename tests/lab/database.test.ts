@@ -5,8 +5,11 @@ import type { AddressInfo } from 'node:net';
 import axe from 'axe-core';
 import express from 'express';
 import { type Browser, chromium, type Locator, type Page } from 'playwright-core';
+import { defineActor, startActors } from 'quorate/actors';
 import { dashboard } from 'quorate/dashboard';
 import type { Coordinator } from 'quorate/engines';
+import { services } from 'quorate/services';
+import { cellControl, memoryCellStore } from 'quorate/services/cells';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { sampleShop } from '../../tools/lab/sample-shop.js';
 import { path } from './browser.fixture.ts';
@@ -137,6 +140,38 @@ describe.skipIf(path === undefined)('the database dashboard, in a browser', { ti
 
     await open('locks');
     await row(page, 'invoices').waitFor();
+  });
+
+  test('shows service instances, cells and pinned tenants', async () => {
+    const mesh = services(shared);
+    await mesh.register('orders', { address: '10.0.0.7', port: 3000, zone: 'eu-1a', tags: ['v2'], drainMs: 0 });
+    await mesh.register('orders', { address: '10.0.1.4', port: 3000, zone: 'eu-1b', drainMs: 0 });
+    const control = cellControl(shared, {
+      stores: { blue: memoryCellStore(), green: memoryCellStore() },
+      hooks: { copy() {}, verify: () => true, delete() {} },
+    });
+    await control.init({ blue: { addresses: ['10.0.2.1:8080'] }, green: { service: 'orders' } });
+    for (const cell of ['blue', 'green']) await control.move('acme', cell);
+    await open('services');
+    await page.getByRole('link', { name: 'orders' }).click();
+    expect(await row(page, '10.0.0.7:3000').textContent()).toMatch(/Passing.*eu-1a.*v2/);
+    await open('cells');
+    expect(await row(page, 'blue').textContent()).toMatch(/10\.0\.2\.1:8080.*50%/);
+    expect(await row(page, 'acme').textContent()).toBe('acmegreen');
+  });
+
+  test('shows the shards of actors, and the hot ones', async () => {
+    await open('actors');
+    await page.getByText('No actors yet').waitFor();
+    const cart = defineActor('cart', { state: () => ({ items: 0 }), calls: { add: (self) => ++self.state.items } });
+    const actors = await startActors(shared, { cart }, { shards: 4, leaseMs: 3000 });
+    onTestFinished(() => actors.close());
+    const hot = page.getByRole('region', { name: 'Hot actors' }).getByRole('row', { name: /^cart ann / });
+    while ((await hot.count()) === 0) await Promise.all([actors.cart('ann').add(), page.waitForTimeout(100)]);
+    await page
+      .getByRole('region', { name: 'Shards' })
+      .getByRole('row', { name: /^3 127\.0\.0\.1:\d+ / })
+      .waitFor();
   });
 
   test('renders names, keys and payloads as text', async () => {

@@ -1,4 +1,5 @@
 /** Browser tests of the dashboard against a cluster of three processes, some of which are killed. */
+import { encodeInstanceRecord, InstanceKeys, instanceRecordName, serviceInstance } from '@quorate/patterns/discovery';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ProcessCluster, type ProcessNode } from '../chaos/process-cluster.ts';
@@ -238,6 +239,31 @@ describe.skipIf(path === undefined)('the dashboard', () => {
     await page.close();
   });
 
+  test('lists service instances, and shows one without its lease as critical', async () => {
+    const node = await cluster.untilLeader(3);
+    const page = await open(node);
+    await page.getByRole('link', { name: 'Services' }).click();
+    await page.getByText('No services are registered.').waitFor();
+    const keys = new InstanceKeys();
+    for (const [id, ttlMs] of [
+      ['permanent', undefined],
+      ['leased', 10_000],
+      ['crashed', 10_000],
+    ] as const) {
+      const instance = serviceInstance({ service: 'orders', id, address: '10.0.0.7', port: 3000 });
+      const value = btoa(encodeInstanceRecord({ instance, ttlMs }));
+      await post(node, 'kv/put', { key: btoa(keys.record(instanceRecordName(instance))), value });
+    }
+    await post(node, 'kv/put', { key: btoa(`${keys.leases}${encodeURIComponent('orders/value/leased')}/1`) });
+    await page.getByRole('row', { name: 'orders leased 10.0.0.7:3000 passing' }).waitFor();
+    expect(await page.locator('tbody td:last-child').allTextContents()).toEqual([
+      'critical (Its lease has expired)',
+      'passing',
+      'passing',
+    ]);
+    await page.close();
+  });
+
   test('keeps the teaching pages apart from the operator’s pages in the navigation', async () => {
     const page = await open(cluster.nodes[0]!);
     const links = (name: string) => page.getByRole('navigation', { name }).getByRole('link');
@@ -247,6 +273,7 @@ describe.skipIf(path === undefined)('the dashboard', () => {
       'Keys',
       'Locks',
       'Leases',
+      'Services',
       'Events',
       'Replicated stores',
       'Backup',

@@ -14,23 +14,27 @@ const TEMPLATES = ['receipt', 'welcome', 'shipped'];
 const BOUNCES = ['550 mailbox unavailable', '421 too many connections', 'connect ETIMEDOUT smtp:587'];
 
 /**
- * Returns a memory backend with something in every section of the dashboard.
+ * Returns a memory backend with queues, cron jobs, an outbox, a saga and a lock.
  *
  * @param {() => number} wall The current time. The history of the queue `emails` is played before it.
  * @returns {Promise<Coordinator>}
  */
 export async function sampleShop(wall = Date.now) {
+  const startedAtMs = wall();
   let playedMs = 0;
   const node = createNodeEnv();
   const clock = {
     wall: () => WallTime.of(wall() - HISTORY_SECONDS * 1000 + playedMs),
-    monotonic: () => Instant.of(node.clock.monotonic() + playedMs),
+    monotonic: () => Instant.of(wall() - startedAtMs + playedMs),
   };
   /** @type {Timers} */
-  const timers = { at: (when, run) => node.timers.at(Instant.of(when - playedMs), run) };
+  const timers = {
+    at: (when, run) => node.timers.at(Instant.of(node.clock.monotonic() + when - clock.monotonic()), run),
+  };
   const stream = new SeededStream(parseSeed(1n), 'shop');
   const random = { stream: () => stream };
-  const shared = memory({ env: { clock, timers, random }, onWarning: () => {} });
+  const env = { ...node, clock, timers, random };
+  const shared = memory({ env, onWarning: () => {} });
   await playEmails(shared, (ms) => {
     playedMs += ms;
   });

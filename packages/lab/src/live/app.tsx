@@ -13,6 +13,7 @@ import { LeasesView } from './leases/leases-view.tsx';
 import { LocksView } from './locks/locks-view.tsx';
 import { MembersView } from './members/members-view.tsx';
 import { formatRoute, type Route, type View } from './route.ts';
+import { ServicesView } from './services/services-view.tsx';
 import { WatchView } from './watches/watch-view.tsx';
 
 const TITLES: Readonly<Record<View, string>> = {
@@ -20,19 +21,21 @@ const TITLES: Readonly<Record<View, string>> = {
   keys: 'Keys',
   locks: 'Locks',
   leases: 'Leases',
+  services: 'Services',
   watch: 'Events',
   data: 'Replicated stores',
   copy: 'Backup',
 };
 
 /** Views that can be stale while the cluster has no leader. */
-const NEED_A_LEADER: readonly View[] = ['keys', 'locks', 'leases', 'watch'];
+const NEED_A_LEADER: readonly View[] = ['keys', 'locks', 'leases', 'services', 'watch'];
 
 const TERMS: Readonly<Record<View, readonly Term[]>> = {
   members: ['leader', 'follower', 'learner', 'quorum', 'term', 'log entry', 'lag', 'request rate', 'write latency'],
   keys: ['revision', 'compaction', 'lease'],
   locks: ['fencing token', 'lease'],
   leases: ['lease'],
+  services: ['lease'],
   watch: ['revision', 'compaction'],
   data: ['replica', 'partition', 'hinted handoff', 'anti-entropy', 'siblings'],
   copy: [],
@@ -112,6 +115,8 @@ function Open({ cluster, status, route, mayWrite }: OpenProps): JSX.Element {
       return <LocksView />;
     case 'leases':
       return <LeasesView mayWrite={mayWrite} />;
+    case 'services':
+      return <ServicesView />;
     case 'watch':
       return <WatchView key={route.under} route={route} />;
     case 'data':

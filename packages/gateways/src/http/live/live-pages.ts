@@ -15,6 +15,7 @@ import { locksPage } from './locks-page.ts';
 import { LoginNeeded, Logins } from './logins.ts';
 import { changeMembers } from './member-changes.ts';
 import { MemberConnections } from './members.ts';
+import { servicesPage } from './services-page.ts';
 import { WritePolicy } from './write-policy.ts';
 
 /** A static file of the dashboard, with its response headers. */
@@ -98,6 +99,7 @@ export class LivePages implements AsyncDisposable {
       ['/data', json((request) => this.#readData(request, data))],
       ['/leases', json(async (request) => leasesPage(await coreFor(request)))],
       ['/locks', json(async (request) => locksPage(await coreFor(request)))],
+      ['/services', json(async (request) => servicesPage(await coreFor(request)))],
       ['/copy', (request, response) => this.#copy(request, response)],
     ]);
     this.#posts = new Map([

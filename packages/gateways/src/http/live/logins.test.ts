@@ -60,6 +60,7 @@ test("the dashboard requires a login, and applies the user's permissions", async
     ['/keys'],
     ['/leases'],
     ['/locks'],
+    ['/services'],
     ['/copy'],
     ['/members', { change: 'lead', id: 1 }],
     ['/v3/kv/range', put],

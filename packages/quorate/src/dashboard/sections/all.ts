@@ -1,4 +1,5 @@
 import type { Section } from '../section.ts';
+import { actorsSection } from './actors.ts';
 import { cellsSection } from './cells.ts';
 import { cronSection } from './cron.ts';
 import { locksSection } from './locks.ts';
@@ -16,4 +17,5 @@ export const allSections = (): readonly Section[] => [
   locksSection,
   servicesSection,
   cellsSection,
+  actorsSection,
 ];
