@@ -21,6 +21,8 @@ const OPTIONAL: Record<string, readonly string[]> = {
   SuppressedError: ['@quorate/cluster', '@quorate/scenarios'],
   process: ['@quorate/sim/world', '@quorate/scenarios'],
   // Every browser has these.
+  AbortSignal: ['@quorate/cluster/kv/testing'],
+  ReadableStream: ['@quorate/cluster', '@quorate/scenarios'],
   clearTimeout: ['@quorate/ready'],
   crypto: ['@quorate/ready'],
   performance: ['@quorate/ready'],

@@ -80,5 +80,6 @@ function withReturn(code) {
     );
     body = `${body.slice(0, statement.start)}return { ${members.join(', ')} };${body.slice(statement.end)}`;
   }
-  return body;
+  // A module that exports only types has no export statement.
+  return `${body}\nreturn {};`;
 }
