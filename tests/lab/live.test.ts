@@ -275,6 +275,7 @@ describe.skipIf(path === undefined)('the dashboard', () => {
       'Leases',
       'Services',
       'Events',
+      'Ranges',
       'Replicated stores',
       'Backup',
     ]);

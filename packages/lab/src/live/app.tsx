@@ -12,6 +12,7 @@ import { KeysView } from './keys/keys-view.tsx';
 import { LeasesView } from './leases/leases-view.tsx';
 import { LocksView } from './locks/locks-view.tsx';
 import { MembersView } from './members/members-view.tsx';
+import { RangesView } from './ranges/ranges-view.tsx';
 import { formatRoute, type Route, type View } from './route.ts';
 import { ServicesView } from './services/services-view.tsx';
 import { WatchView } from './watches/watch-view.tsx';
@@ -23,6 +24,7 @@ const TITLES: Readonly<Record<View, string>> = {
   leases: 'Leases',
   services: 'Services',
   watch: 'Events',
+  ranges: 'Ranges',
   data: 'Replicated stores',
   copy: 'Backup',
 };
@@ -37,6 +39,7 @@ const TERMS: Readonly<Record<View, readonly Term[]>> = {
   leases: ['lease'],
   services: ['lease'],
   watch: ['revision', 'compaction'],
+  ranges: ['range', 'directory', 'timestamp oracle', 'lagging replica', 'rate', 'locks'],
   data: ['replica', 'partition', 'hinted handoff', 'anti-entropy', 'siblings'],
   copy: [],
 };
@@ -119,6 +122,8 @@ function Open({ cluster, status, route, mayWrite }: OpenProps): JSX.Element {
       return <ServicesView />;
     case 'watch':
       return <WatchView key={route.under} route={route} />;
+    case 'ranges':
+      return <RangesView />;
     case 'data':
       return <DataView />;
     case 'copy':

@@ -2,7 +2,7 @@
 import { type Signal, signal } from '@preact/signals';
 import { bytesOf, type Key } from './calls/key.ts';
 
-export const VIEWS = ['members', 'keys', 'locks', 'leases', 'services', 'watch', 'data', 'copy'] as const;
+export const VIEWS = ['members', 'keys', 'locks', 'leases', 'services', 'watch', 'ranges', 'data', 'copy'] as const;
 export type View = (typeof VIEWS)[number];
 
 export interface Route {

@@ -26,6 +26,12 @@ const DEFINITIONS = {
   lease: 'A time to live (TTL) that a client keeps renewing. When it expires, the keys attached to it are deleted.',
   'fencing token':
     'A number that increases with each new holder of a lock. A resource rejects lower tokens, and so stops a former holder from writing.',
+  range: 'A span of the transactional store’s keys, replicated by its own Raft group. It excludes its “up to” key.',
+  directory: 'The Raft group that records which ranges exist and where their replicas are.',
+  'timestamp oracle': 'The service that issues the increasing timestamps by which transactions are ordered.',
+  'lagging replica': 'A replica that is unreachable, or is catching up with its leader.',
+  rate: 'The reads and commits per second that a range has recently served.',
+  locks: 'The number of transactions that have prepared in a range, and wait for the outcome of their two-phase commit.',
   replica: 'One of the processes that store a copy of a key.',
   partition: 'A slice of the key space that is assigned to replicas as a unit.',
   CRDT: 'A conflict-free replicated data type. Replicas accept writes independently, and merge to the same result.',

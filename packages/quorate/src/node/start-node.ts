@@ -205,7 +205,7 @@ export async function startWith(given: StartNodeSettings, listeners: Listeners |
       const own = ownOf(httpListener.isSecure);
       // Do not serve the dashboard on a dedicated metrics listener, which may be open to people who must not see the
       // keys.
-      const live = listeners === undefined ? livePages(env, () => sharing) : undefined;
+      const live = listeners === undefined ? livePages(env, () => sharing, node.ranges) : undefined;
       const metrics = () => [
         ...(sharing === undefined ? [] : dataMetrics(sharing.node.figures)),
         ...(discovery?.metrics ?? []),

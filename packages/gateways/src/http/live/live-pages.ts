@@ -2,6 +2,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { ClientEnv } from '@quorate/cluster/client';
 import { type Audit, type AuditEntry, type Core, CoreError } from '@quorate/cluster/core';
+import { KvError } from '@quorate/cluster/kv';
+import type { NodeRanges } from '@quorate/cluster/node';
 import type { Log } from '@quorate/env';
 import { queryOf } from '../target.ts';
 import { Backups, type ToFile } from './backups.ts';
@@ -16,6 +18,7 @@ import { LoginNeeded, Logins } from './logins.ts';
 import { changeMembers } from './member-changes.ts';
 import { MemberConnections } from './members.ts';
 import { servicesPage } from './services-page.ts';
+import { rangesPage } from './ranges-page.ts';
 import { WritePolicy } from './write-policy.ts';
 
 /** A static file of the dashboard, with its response headers. */
@@ -35,6 +38,8 @@ export interface LiveOptions {
    * port.
    */
   readonly data?: () => LiveData | undefined;
+  /** The node's part of the transactional key-value store, for the view of ranges. */
+  readonly ranges?: Pick<NodeRanges, 'administration'> | undefined;
   /** Converts the snapshot stream to a backup file. Default: the stream is sent unchanged. */
   readonly copyToFile?: ToFile;
 }
@@ -67,7 +72,7 @@ export class LivePages implements AsyncDisposable {
 
   constructor(
     core: Core,
-    { env, file, data = () => undefined, copyToFile = (chunks) => chunks }: LiveOptions,
+    { env, file, ranges, data = () => undefined, copyToFile = (chunks) => chunks }: LiveOptions,
     port: PortOptions,
   ) {
     this.#audit = port.audit;
@@ -97,6 +102,7 @@ export class LivePages implements AsyncDisposable {
         json(async (request) => keysPage(await coreFor(request), Object.fromEntries(queryOf(request.url ?? '')))),
       ],
       ['/data', json((request) => this.#readData(request, data))],
+      ['/ranges', json((request) => this.#readRanges(request, ranges))],
       ['/leases', json(async (request) => leasesPage(await coreFor(request)))],
       ['/locks', json(async (request) => locksPage(await coreFor(request)))],
       ['/services', json(async (request) => servicesPage(await coreFor(request)))],
@@ -155,6 +161,11 @@ export class LivePages implements AsyncDisposable {
     const { users } = await this.#logins.coreFor(request);
     const mayReadKeys = users?.enabled !== true || users.objectionToReading(ALL_KEYS) === undefined;
     return this.#dataView.read(mayReadKeys && users?.isBehind !== true && users?.isUnknown !== true);
+  }
+
+  async #readRanges(request: IncomingMessage, ranges: LiveOptions['ranges']): Promise<unknown> {
+    if (ranges === undefined) throw new TypeError('this gateway was started without the option live.ranges');
+    return rangesPage(ranges.administration(await this.#logins.principalOf(request)));
   }
 
   async #copy(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -228,7 +239,7 @@ const BASIC_CHALLENGE = 'Basic realm="Quorate", charset="UTF-8"';
 const JSON_TYPE = { 'content-type': 'application/json', 'cache-control': 'no-store' };
 const TEXT_TYPE = { 'content-type': 'text/plain; charset=utf-8' };
 
-/** Sends an error as JSON. `code` is that of a `CoreError`, so that clients need not parse the message. */
+/** Sends an error as JSON. `code` is that of a `CoreError` or `KvError`, so that clients need not parse the message. */
 function refuse(
   request: IncomingMessage,
   response: ServerResponse,
@@ -244,16 +255,10 @@ function refuseFor(request: IncomingMessage, response: ServerResponse, error: Er
     response.setHeader('www-authenticate', BASIC_CHALLENGE);
     return refuse(request, response, 401, error.message);
   }
+  const coded = error instanceof CoreError || error instanceof KvError ? error : undefined;
   // The dashboard treats a status below 500 as proof that the request had no effect.
-  const isClientError =
-    error instanceof TypeError || (error instanceof CoreError && !error.retryable && error.outcome !== 'unknown');
-  refuse(
-    request,
-    response,
-    isClientError ? 400 : 503,
-    error.message,
-    error instanceof CoreError ? error.code : undefined,
-  );
+  const isClientError = error instanceof TypeError || (coded?.retryable === false && coded.outcome !== 'unknown');
+  refuse(request, response, isClientError ? 400 : 503, error.message, coded?.code);
 }
 
 /** Wraps `work` in a handler that sends its result, or its error message, as JSON. */

@@ -29,7 +29,7 @@ beforeAll(async () => {
     ...listen,
     log,
     hasSecurePeers: true,
-    live: { env, file: async () => undefined },
+    live: { env, ranges: node.ranges, file: async () => undefined },
   });
   url = `http://127.0.0.1:${gateway.address.port}`;
   const users = node.core.users!;
@@ -61,6 +61,7 @@ test("the dashboard requires a login, and applies the user's permissions", async
     ['/leases'],
     ['/locks'],
     ['/services'],
+    ['/ranges'],
     ['/copy'],
     ['/members', { change: 'lead', id: 1 }],
     ['/v3/kv/range', put],
@@ -77,6 +78,9 @@ test("the dashboard requires a login, and applies the user's permissions", async
   expect(await status('/keys', 'ann:a')).toBe(400);
   const denied = await fetch(`${url}/keys`, { headers: { authorization: `Basic ${btoa('ann:a')}` } });
   expect(await denied.json()).toMatchObject({ code: 'permission-denied' });
+  expect(await status('/ranges', 'root:r')).toBe(200);
+  const ranges = await fetch(`${url}/ranges`, { headers: { authorization: `Basic ${btoa('ann:a')}` } });
+  expect([ranges.status, await ranges.json()]).toMatchObject([400, { code: 'permission-denied' }]);
   expect(await status('/copy', 'ann:a')).toBe(403);
   for (const open of ['/health', '/ready', '/status', '/metrics', '/cluster']) expect(await status(open)).toBe(200);
 });

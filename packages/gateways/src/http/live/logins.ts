@@ -31,11 +31,16 @@ export class Logins {
     return (await this.enter(request)).core;
   }
 
+  /** Returns the requesting user, or undefined if authentication is disabled. Rejects with `LoginNeeded`. */
+  async principalOf(request: IncomingMessage): Promise<Principal> {
+    return this.areNeeded || this.#core.users?.isBehind === true ? this.#authenticate(request) : undefined;
+  }
+
   /** Like `coreFor`, but also returns the user's name if authentication is enabled. */
   async enter(request: IncomingMessage): Promise<{ readonly core: Core; readonly user: string | undefined }> {
     const { users } = this.#core;
     if (users === undefined) return { core: this.#core, user: undefined };
-    const who = users.enabled || users.isBehind === true ? await this.#authenticate(request) : undefined;
+    const who = await this.principalOf(request);
     return { core: users.as(who), user: typeof who === 'string' ? who : who?.name };
   }
 
