@@ -109,6 +109,24 @@ describe.skipIf(path === undefined)('the experiments, in a browser', { timeout: 
     await page.close();
   });
 
+  test('two-phase commit: the transfer is applied once, whichever node is killed', async () => {
+    const viewport = { width: 360, height: 740 };
+    const page = await lab.open('learn.html', { viewport });
+    const log = () => page.getByRole('list', { name: 'What happened' }).textContent();
+    await page.getByRole('link', { name: 'Two-phase commit' }).click();
+    await page.getByRole('button', { name: 'It is applied exactly once' }).click();
+    await page.getByText('You were right.').waitFor();
+    expect(await said(page)).toMatch(/^The first attempt is aborted, .* told “committed” .* applied once\.$/);
+    expect(await log()).toMatch(/locks his account.*the coordinator, is killed.*“aborted”.*has retried.*“committed”/);
+    await page.getByRole('radio', { name: 'After the commit' }).check();
+    await page.getByRole('radio', { name: 'Bob’s leader' }).check();
+    expect(await said(page)).toMatch(/^The first attempt commits\. .* applied once\.$/);
+    expect(await log()).toMatch(/leader of Bob’s range, is killed.*has the lock in its log.*releases the lock/);
+    expect(await page.locator('.figures dd').first().textContent()).toBe('90 + 110');
+    expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(viewport.width);
+    await page.close();
+  });
+
   test('the links to the neighbouring experiments fit on a small phone', async () => {
     const viewport = { width: 320, height: 640 };
     const page = await lab.open('learn.html#7', { viewport });

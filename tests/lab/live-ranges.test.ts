@@ -97,7 +97,11 @@ describe.skipIf(path === undefined)('the dashboard’s view of ranges', { timeou
     }
     const all = { key: bytes('kv/'), rangeEnd: bytes('kv0'), access: 'read' } as const;
     await cluster.changeUsers({ action: 'permit', role: 'operator', permission: all });
-    await cluster.changeUsers({ action: 'permit', role: 'shop', permission: { key: bytes('kv/carts'), access: 'read' } });
+    await cluster.changeUsers({
+      action: 'permit',
+      role: 'shop',
+      permission: { key: bytes('kv/carts'), access: 'read' },
+    });
     await cluster.changeUsers({ action: 'enable' });
 
     const shop = await open({ httpCredentials: { username: 'shop', password: 'secret' } });

@@ -141,7 +141,7 @@ export const IN_ONE_FILE = {
   'packages/quorate/src/certificates/make.ts':
     'is bundled with its library into the command, by tools/build/rolldown.config.js',
   'packages/lab/src/page/': 'bundled into index.js by tools/lab/main.js',
-  'packages/lab/src/learn/': 'bundled into learn.js by tools/lab/main.js',
+  'packages/lab/src/learn/': 'bundled into learn.js and transfer-worker.js by tools/lab/main.js',
   'packages/lab/src/parts/': "bundled into the pages' shared chunk by tools/lab/main.js",
 };
 

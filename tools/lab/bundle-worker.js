@@ -20,7 +20,7 @@ export const BROWSER = { bundle: true, minify: true, platform: 'browser', target
 const OWN_PROMISES = { 'async-await': false, 'async-generator': false, 'for-await': false };
 
 /**
- * Bundles the two simulation workers, with shared chunks for their common code.
+ * Bundles the simulation workers, with shared chunks for their common code.
  *
  * @param {string} outdir
  */
@@ -37,6 +37,7 @@ export async function bundleWorkers(outdir) {
     entryPoints: {
       worker: fileURLToPath(new URL('worker/main.js', BUILT)),
       'data-worker': fileURLToPath(new URL('data/simulation.js', BUILT)),
+      'transfer-worker': fileURLToPath(new URL('learn/transfer/simulation.js', BUILT)),
     },
     outdir,
     format: 'esm',

@@ -73,6 +73,10 @@ async function contentOf(step: Step): Promise<() => JSX.Element> {
       const { DataView } = await import('./data/data-view.tsx');
       return () => <DataView experiment={experiment} />;
     }
+    case 'transfer': {
+      const { TransferView } = await import('./transfer/transfer-view.tsx');
+      return () => <TransferView experiment={experiment} />;
+    }
     case 'rules': {
       const { RulesView } = await import('./rules/rules-view.tsx');
       return () => <RulesView experiment={experiment} />;

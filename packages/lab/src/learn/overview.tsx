@@ -23,6 +23,11 @@ const PARTS: readonly { readonly part: Step['part']; readonly title: string; rea
     title: 'Failure isolation',
     about: 'Cells and shuffle sharding limit how many tenants one failure can harm.',
   },
+  {
+    part: 'transactions',
+    title: 'Distributed transactions',
+    about: 'One transaction changes keys on different nodes: all of them, or none.',
+  },
 ];
 
 export function Overview(): JSX.Element {

@@ -6,6 +6,7 @@ import { measuredData } from './data/measured.fixture.ts';
 import type { Result } from './experiment.ts';
 import type { RulesExperiment } from './rules/rules-experiment.ts';
 import { type Experiment, STEPS, stepIn } from './steps.ts';
+import { runTransfer } from './transfer/transfer-run.ts';
 
 const REPOSITORY = new URL('../../../../', import.meta.url);
 
@@ -33,6 +34,8 @@ function resultOf(
       return measured(experiment, values[0]!);
     case 'data':
       return measuredData(experiment, values[0]!);
+    case 'transfer':
+      return runTransfer(experiment.faultOf(...values)).then(experiment.read);
   }
 }
 

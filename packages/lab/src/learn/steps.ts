@@ -4,14 +4,15 @@ import type { ClusterExperiment } from './cluster/cluster-experiment.ts';
 import type { DataExperiment } from './data/data-experiment.ts';
 import type { InstantExperiment } from './experiment.ts';
 import type { RulesExperiment } from './rules/rules-experiment.ts';
+import type { TransferExperiment } from './transfer/transfer-experiment.ts';
 
-export type Experiment = InstantExperiment | ClusterExperiment | DataExperiment | RulesExperiment;
+export type Experiment = InstantExperiment | ClusterExperiment | DataExperiment | RulesExperiment | TransferExperiment;
 
 export interface Step {
   /** The URL fragment: a number for an experiment, or a word for a trade-off. */
   readonly id: string;
   readonly title: string;
-  readonly part: 'experiments' | 'fallacies' | 'data' | 'isolation';
+  readonly part: 'experiments' | 'fallacies' | 'data' | 'isolation' | 'transactions';
   load(): Promise<{ readonly experiment: Experiment }>;
 }
 
@@ -60,6 +61,11 @@ export const STEPS: readonly Step[] = [
     id: '25',
     title: 'Blast radius: who else goes down?',
     load: () => import('./steps/blast-radius.ts'),
+  }),
+  ...part('transactions', {
+    id: '26',
+    title: 'Two-phase commit: a node dies halfway',
+    load: () => import('./steps/two-phase-commit.ts'),
   }),
 ];
 

@@ -31,7 +31,8 @@ const DEFINITIONS = {
   'timestamp oracle': 'The service that issues the increasing timestamps by which transactions are ordered.',
   'lagging replica': 'A replica that is unreachable, or is catching up with its leader.',
   rate: 'The reads and commits per second that a range has recently served.',
-  locks: 'The number of transactions that have prepared in a range, and wait for the outcome of their two-phase commit.',
+  locks:
+    'The number of transactions that have prepared in a range, and wait for the outcome of their two-phase commit.',
   replica: 'One of the processes that store a copy of a key.',
   partition: 'A slice of the key space that is assigned to replicas as a unit.',
   CRDT: 'A conflict-free replicated data type. Replicas accept writes independently, and merge to the same result.',

@@ -19,7 +19,11 @@ export function pagesFrom(site: () => Promise<Site>): void {
 /**
  * Returns the gateway options for the dashboard. Its files are read on first request, so a node can run without them.
  */
-export function livePages(env: NodeEnv, data: NonNullable<LiveOptions['data']>, ranges: LiveOptions['ranges']): LiveOptions {
+export function livePages(
+  env: NodeEnv,
+  data: NonNullable<LiveOptions['data']>,
+  ranges: LiveOptions['ranges'],
+): LiveOptions {
   return {
     env,
     data,

@@ -22,6 +22,8 @@ export class Outcomes {
   /** Attempts born before this timestamp are forgotten. */
   forgottenBefore = 0;
   readonly decisions: Map<string, Decision> = new Map();
+  /** The number of attempts that this replica has aborted. It is a statistic, and is not saved. */
+  aborts = 0;
   readonly #sessions = new Map<string, Session>();
 
   get isEmpty(): boolean {
@@ -39,6 +41,7 @@ export class Outcomes {
 
   record(id: AttemptId, stamp: Stamp | undefined, settledBelow: number): void {
     const session = this.#session(id.client, settledBelow, id.birth);
+    if (stamp === undefined && !session.outcomes.has(id.sequence)) this.aborts += 1;
     session.outcomes.set(id.sequence, stamp);
     if (session.outcomes.size < session.pruneAt) return;
     for (const sequence of session.outcomes.keys())

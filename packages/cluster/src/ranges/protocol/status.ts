@@ -72,4 +72,6 @@ export interface ReplicaSummary {
   readonly locks: number;
   /** The number of commits that other ranges have yet to confirm. */
   readonly decisions: number;
+  /** The number of abandoned attempts that it has aborted since it started or last received a snapshot. */
+  readonly aborts: number;
 }

@@ -56,6 +56,7 @@ export class Replicas {
         keys: state?.versions.usage.keys ?? 0,
         locks: state?.locks.size ?? 0,
         decisions: state?.outcomes.decisions.size ?? 0,
+        aborts: state?.outcomes.aborts ?? 0,
       };
     });
   }

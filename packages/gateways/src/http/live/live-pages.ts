@@ -17,8 +17,8 @@ import { locksPage } from './locks-page.ts';
 import { LoginNeeded, Logins } from './logins.ts';
 import { changeMembers } from './member-changes.ts';
 import { MemberConnections } from './members.ts';
-import { servicesPage } from './services-page.ts';
 import { rangesPage } from './ranges-page.ts';
+import { servicesPage } from './services-page.ts';
 import { WritePolicy } from './write-policy.ts';
 
 /** A static file of the dashboard, with its response headers. */

@@ -68,8 +68,8 @@ function Ranges({ page: { ranges, timestamps, directoryLeader } }: { readonly pa
     <section class="card" aria-label="Ranges">
       <h2>Ranges</h2>
       <p class="hint">
-        {countOf(ranges.length, 'range', 'ranges')}, {formatCount(total('keys'))} {total('keys') === 1 ? 'key' : 'keys'},{' '}
-        {formatBytes(total('sizeBytes'))}. {directoryLeader} leads the directory
+        {countOf(ranges.length, 'range', 'ranges')}, {formatCount(total('keys'))} {total('keys') === 1 ? 'key' : 'keys'}
+        , {formatBytes(total('sizeBytes'))}. {directoryLeader} leads the directory
         {timestamps === 'oracle' ? ' and runs the timestamp oracle.' : '. Timestamps use commit wait.'}
       </p>
       <div class="scrolls">
@@ -119,7 +119,13 @@ function Range({ range }: { readonly range: RangeRow }): JSX.Element {
   );
 }
 
-function Boundary({ tuple, otherwise }: { readonly tuple: string | undefined; readonly otherwise: string }): JSX.Element {
+function Boundary({
+  tuple,
+  otherwise,
+}: {
+  readonly tuple: string | undefined;
+  readonly otherwise: string;
+}): JSX.Element {
   return tuple === undefined ? <td class="advice">{otherwise}</td> : <td class="name">{tuple}</td>;
 }
 
@@ -133,17 +139,20 @@ function Nodes({ page: { nodes, ranges } }: { readonly page: RangesPage }): JSX.
         <table class="list ranges">
           <TableHead columns={['Node', 'State', 'Replicas', 'Size', 'Ranges led']} />
           <tbody>
-            {nodes.toSorted((a, b) => compareNames(a.name, b.name)).map((node) => (
-              <tr key={node.id} data-node={node.name}>
-                <th scope="row">{node.name}</th>
-                <td class={node.isLive ? undefined : 'trouble'}>{stateOf(node)}</td>
-                <td>{formatCount(node.replicas)}</td>
-                <td>{formatBytes(sizeOn(node.name))}</td>
-                <td>
-                  {node.leaders} of {ranges.length} <progress max={ranges.length} value={node.leaders} aria-hidden="true" />
-                </td>
-              </tr>
-            ))}
+            {nodes
+              .toSorted((a, b) => compareNames(a.name, b.name))
+              .map((node) => (
+                <tr key={node.id} data-node={node.name}>
+                  <th scope="row">{node.name}</th>
+                  <td class={node.isLive ? undefined : 'trouble'}>{stateOf(node)}</td>
+                  <td>{formatCount(node.replicas)}</td>
+                  <td>{formatBytes(sizeOn(node.name))}</td>
+                  <td>
+                    {node.leaders} of {ranges.length}{' '}
+                    <progress max={ranges.length} value={node.leaders} aria-hidden="true" />
+                  </td>
+                </tr>
+              ))}
           </tbody>
         </table>
       </div>
