@@ -17,6 +17,7 @@ import { Notifier } from '../../../runtime/async/notifier.ts';
 import { type EngineEnv, sleepUnlessAborted } from '../../../runtime/async/time.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
+import { AddBatcher } from '../../support/add-batcher.ts';
 import type { Lane } from '../../sql/reserved-connection.ts';
 import type { MysqlClient, Query } from '../client.ts';
 import { queryWithin, writeWithin } from '../driver/in-transaction.ts';
@@ -46,12 +47,14 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
   readonly #options: MysqlQueueOptions;
   readonly #workerQuery: Query;
   readonly #renewalQuery: Query;
+  readonly #batcher: AddBatcher;
   /** MySQL has no notifications, so this wakes only the workers of this coordinator. */
   readonly #local = new Notifier();
 
   constructor(options: MysqlQueueOptions) {
     this.#options = options;
     this.#workerQuery = options.queryIn('other');
+    this.#batcher = new AddBatcher(options.env, (queue, jobs) => this.#add(queue, jobs));
     this.#renewalQuery = options.queryIn('renewal');
   }
 
@@ -59,7 +62,11 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     return new JobTable(query, this.#options.tables, queue);
   }
 
-  async add(queue: string, jobs: readonly NewQueueJob[], tx?: MysqlClient): Promise<readonly string[]> {
+  add(queue: string, jobs: readonly NewQueueJob[], tx?: MysqlClient): Promise<readonly string[]> {
+    return tx === undefined ? this.#batcher.add(queue, jobs) : this.#add(queue, jobs, tx);
+  }
+
+  async #add(queue: string, jobs: readonly NewQueueJob[], tx?: MysqlClient): Promise<readonly string[]> {
     if (jobs.length === 0) return [];
     const table = this.#table(queue, tx === undefined ? undefined : queryWithin(tx));
     const [sql, values] = insertion(table, jobs, tx !== undefined);

@@ -17,6 +17,7 @@ import type {
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
+import { AddBatcher } from '../../support/add-batcher.ts';
 import { CLAIM_MAX, invalidCursor } from '../../support/queue-limits.ts';
 import { isFinished } from '../../support/queue-stages.ts';
 import { type PostgresClient, type Query, queryOf } from '../client.ts';
@@ -106,6 +107,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   /** For workers. These can use the reserved connection. */
   readonly #workerQuery: Query;
   readonly #renewalQuery: Query;
+  readonly #batcher: AddBatcher;
   readonly #wakeups: Wakeups;
 
   constructor({ env, warnings, client, connection, tables, wakeups }: PostgresQueueOptions) {
@@ -114,11 +116,16 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     this.#query = queryOf(client, 'client', { warnings });
     this.#workerQuery = queryOf(client, 'client', { warnings, route: connection.route('other') });
     this.#floors = new ScanFloors(env, this.#workerQuery, this.#sql.probe());
+    this.#batcher = new AddBatcher(env, (queue, jobs) => this.#add(queue, jobs));
     this.#renewalQuery = queryOf(client, 'client', { warnings, route: connection.route('renewal') });
     this.#wakeups = wakeups;
   }
 
-  async add(queue: string, jobs: readonly NewQueueJob[], tx?: PostgresClient): Promise<readonly string[]> {
+  add(queue: string, jobs: readonly NewQueueJob[], tx?: PostgresClient): Promise<readonly string[]> {
+    return tx === undefined ? this.#batcher.add(queue, jobs) : this.#add(queue, jobs, tx);
+  }
+
+  async #add(queue: string, jobs: readonly NewQueueJob[], tx?: PostgresClient): Promise<readonly string[]> {
     const query = tx === undefined ? this.#query : queryWithin(tx, this.#warnings);
     const [row] = await query(...this.#insertion(queue, jobs));
     if (tx === undefined) this.#wakeups.notify(queue);

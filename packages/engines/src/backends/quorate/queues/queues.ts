@@ -20,6 +20,7 @@ import type {
   StoredQueueJob,
 } from '../../../ports/queue-store.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
+import { AddBatcher } from '../../support/add-batcher.ts';
 import { CLAIM_MAX, CLAIM_MAX_BYTES } from '../../support/queue-limits.ts';
 import type { Operation, QuorateClient } from '../client.ts';
 import { addJobs } from './adding.ts';
@@ -45,12 +46,14 @@ export class QuorateQueues implements QueueStore {
   readonly #client: QuorateClient;
   readonly #root: string;
   readonly #backlogMax: number;
+  readonly #batcher: AddBatcher;
 
   constructor(env: EngineEnv, client: QuorateClient, prefix: string, backlogMax: number) {
     this.#env = env;
     this.#client = client;
     this.#root = `${prefix}/queue/${FORMAT}/`;
     this.#backlogMax = backlogMax;
+    this.#batcher = new AddBatcher(env, (queue, jobs) => addJobs(this.#table(queue), jobs, backlogMax));
   }
 
   #table(queue: string): JobTable {
@@ -58,7 +61,7 @@ export class QuorateQueues implements QueueStore {
   }
 
   async add(queue: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
-    return jobs.length === 0 ? [] : addJobs(this.#table(queue), jobs, this.#backlogMax);
+    return jobs.length === 0 ? [] : this.#batcher.add(queue, jobs);
   }
 
   async exchange(

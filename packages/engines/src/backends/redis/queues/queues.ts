@@ -15,6 +15,7 @@ import type {
 } from '../../../ports/queue-store.ts';
 import { Notifier } from '../../../runtime/async/notifier.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
+import { AddBatcher } from '../../support/add-batcher.ts';
 import { CLAIM_MAX, invalidCursor } from '../../support/queue-limits.ts';
 import { isFinished, type JobStage, publicState, WAITING_STAGES } from '../../support/queue-stages.ts';
 import type { ReleaseSubscription } from '../../support/release-subscription.ts';
@@ -81,6 +82,7 @@ export class RedisQueues implements QueueStore {
   readonly #prefix: string;
   readonly #channel: string;
   readonly #directory: QueueDirectory;
+  readonly #batcher: AddBatcher;
   readonly #subscriber: RedisSubscriber | undefined;
   #subscription: ReleaseSubscription | undefined;
   /** Without a subscriber, this wakes at least the workers of this coordinator. */
@@ -91,6 +93,7 @@ export class RedisQueues implements QueueStore {
     this.#prefix = prefix;
     this.#channel = `{${prefix}}:queues`;
     this.#directory = new QueueDirectory(env, run, prefix);
+    this.#batcher = new AddBatcher(env, (queue, jobs) => this.#add(queue, jobs));
     this.#subscriber = subscriber;
   }
 
@@ -106,7 +109,11 @@ export class RedisQueues implements QueueStore {
     return reply;
   }
 
-  async add(queue: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
+  add(queue: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
+    return this.#batcher.add(queue, jobs);
+  }
+
+  async #add(queue: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
     type Reply = { readonly isNew: boolean; readonly twins?: Readonly<Record<string, string>> };
     const { isNew, twins } = await this.#change<Reply>(scripts.ADD, queue, jobs.map(inputOfJob));
     await this.#directory.register(queue, isNew);
