@@ -34,6 +34,8 @@ export interface QueueClient {
   work(handle: (data: Payload) => void): Promise<unknown>;
   /** Whether the server still has a claimed job that has not been acknowledged. */
   hasRunning(): Promise<boolean>;
+  /** Reads what a dashboard shows. Only Quorate has it. */
+  inspect?(): Promise<unknown>;
   close(): Promise<unknown>;
 }
 
@@ -68,6 +70,7 @@ function quorateClient<Tx>(shared: Coordinator<Tx>, disconnect: () => unknown): 
     addMany: (jobs) => queue.addMany(jobs),
     work: async (handle) => queue.work(async ({ data }) => handle(data)),
     hasRunning: async () => (await queue.list('running', { limit: 1 })).jobs.length > 0,
+    inspect: () => Promise.all([queue.counts({ limit: 100_000 }), queue.list('waiting'), queue.list('delayed')]),
     close: () => shared.close().then(disconnect),
   };
 }

@@ -118,6 +118,9 @@ export const measureLatency = ({ site }: Rig, contender: Contender, forMs: numbe
 export const reportBacklog = (rig: Rig, contender: Contender, jobs: number): Promise<void> =>
   rig.site.withEmptyQueue(contender, async (client) => {
     await fill(client, jobs);
+    const startedAt = performance.now();
+    await client.inspect?.();
+    rig.print(`  counting up to 100,000 and listing: ${Math.round(performance.now() - startedAt)} ms`);
     let last: { readonly handled: number; readonly at: number } | undefined;
     let parts = 1;
     const rate = await drain(rig, contender, client, jobs, async (handled) => {

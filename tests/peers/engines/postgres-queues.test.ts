@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { quorate } from '../../chaos/quorate-command.ts';
 import { surviveOnPostgres } from './postgres-queue-survival.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
-import { testQueueStore } from './queue-store.fixture.ts';
+import { HOUR_MS, idOf, testQueueStore } from './queue-store.fixture.ts';
 
 const programs = postgresPrograms();
 if (programs === undefined) console.log('skipped: PostgreSQL is not installed (Debian: postgresql)');
@@ -49,6 +49,31 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
     const shared = postgres(pool, { onWarning() {} });
     onTestFinished(() => shared.close({ timeoutMs: 0 }));
     return shared;
+  });
+
+  test('while dead rows make scans slow, claims skip them and still find every job', async () => {
+    let usesFloors = false;
+    /** Reports every probe as slow. */
+    const query = async (request: string | pg.QueryConfig, values?: unknown[]) => {
+      usesFloors ||= /due_at >= to_timestamp/.test(typeof request === 'string' ? request : request.text);
+      const result = await pool.query(request, values);
+      if (result.rows[0]?.ms !== undefined) result.rows[0].ms = '10';
+      return result;
+    };
+    const shared = postgres({ query } as unknown as pg.Client);
+    const [queue, store] = [shared.queue<number>('bloated'), shared.backend.queues!];
+    const request = { claimId: idOf(1), isRepeat: false, limit: 1000, ttlMs: HOUR_MS, acceptsSuspect: true };
+    const claim = async () => (await store.exchange('bloated', [], request)).jobs.map(({ data }) => Number(data));
+    const [old] = await queue.addMany(Array.from({ length: 1000 }, (_, data) => ({ data })));
+    await expect.poll(() => claim().then(() => usesFloors), WAIT).toBe(true);
+    await queue.addMany([-1, 0, 1].map((priority) => ({ data: priority, priority })));
+    expect(await claim()).toEqual([1, 0, -1]);
+    // A released job goes back to the time at which it was added, which is before the floor.
+    await store.exchange('bloated', [{ id: old!, claimId: request.claimId, kind: 'release', delayMs: 0 }]);
+    await expect.poll(claim, WAIT).toEqual([0]);
+    await queue.add(7, { key: 'k' });
+    await store.maintain('bloated', { keepMs: 0, keepDeadMs: 0 });
+    expect(await claim()).toEqual([7]);
   });
 
   test('a sample of stored jobs runs in order', async () => {

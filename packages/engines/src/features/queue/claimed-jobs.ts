@@ -51,6 +51,10 @@ export class ClaimedJobs<Tx> {
     return this.#prefetched.size + this.#running.size + this.ended.size === 0;
   }
 
+  get hasPrefetched(): boolean {
+    return this.#prefetched.size > 0;
+  }
+
   /** How many more jobs to claim. */
   get room(): number {
     const { concurrentMax, sizeMax } = this.#config.settings;

@@ -1,6 +1,7 @@
 /** Jobs are claimed ahead only if they are expected to start within this time. */
 const HORIZON_MS = 50;
-const JOBS_MAX = 500;
+/** With the running jobs, these usually fit into one request. */
+const JOBS_MAX = 900;
 /** The approximate limit of their payloads, in characters. */
 const LENGTH_MAX = 8 * 2 ** 20;
 /** The weight of the latest job in the moving averages. */

@@ -36,6 +36,8 @@ export class Workers {
 const CLEANUP_MS = 10_000;
 /** The pause if maintenance has achieved nothing, because the due jobs are locked by a transaction. */
 const CONTENDED_MS = 25;
+/** While prefetched jobs are left, settlements wait this long for them. */
+const GATHER_MS = 10;
 /** The limits of the settlements in one request. */
 const SETTLEMENTS_MAX = 1000;
 const RESULTS_MAX_LENGTH = 4 * 2 ** 20;
@@ -122,6 +124,9 @@ export class Worker<Tx> implements QueueWorker {
     // No handler may run before `work()` has returned.
     await undefined;
     while (!closed.aborted && (this.#phase === 'working' || !this.#jobs.isEmpty)) {
+      // Otherwise every other request would carry only the few jobs that ended first.
+      if (this.#jobs.ended.size > 0 && this.#jobs.hasPrefetched)
+        await this.#pauseUntil(this.#now + GATHER_MS, () => !this.#jobs.hasPrefetched);
       // Settlements go before maintenance, which would take a finished job with an expired claim for a crash.
       if (this.#jobs.ended.size > 0 || (this.#wantsJobs && this.#now >= this.#claimAt)) await this.#exchange();
       if (this.#now >= this.#nextMaintenance) await this.#maintain();
@@ -134,12 +139,13 @@ export class Worker<Tx> implements QueueWorker {
     return this.#phase === 'working' ? Math.min(this.#maintainAt, this.#cleanUpAt) : Number.POSITIVE_INFINITY;
   }
 
-  async #pauseUntil(at: number): Promise<void> {
+  /** @param isOver Whether a wake-up ends the pause. */
+  async #pauseUntil(at: number, isOver: () => boolean = () => true): Promise<void> {
     const now = this.#now;
     if (at <= now) return;
     let timer: Disposable | undefined;
     await new Promise<void>((resolve) => {
-      this.#wake = resolve;
+      this.#wake = () => isOver() && resolve();
       if (Number.isFinite(at)) timer = this.#config.context.env.timers.at(Instant.add(now, at - now), resolve);
     });
     this.#wake = undefined;
