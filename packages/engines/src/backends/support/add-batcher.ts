@@ -71,7 +71,8 @@ export class AddBatcher {
       for (const { job, resolve } of waiters) resolve([job.id]);
     } catch (error) {
       // A job that the server refuses must not fail the others.
-      if (jobs.length > 1 && !isTransient(error)) for (const { job, resolve } of waiters) resolve(this.#send(queue, [job]));
+      if (jobs.length > 1 && !isTransient(error))
+        for (const { job, resolve } of waiters) resolve(this.#send(queue, [job]));
       else for (const { reject } of waiters) reject(error);
     }
     lane.inFlight -= 1;

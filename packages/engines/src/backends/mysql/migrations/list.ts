@@ -80,7 +80,7 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
         attempt int not null, crashes int not null default 0, claim_id varbinary(24), settled_by varbinary(24),
         cancelling tinyint not null default 0, added_at bigint not null, started_at bigint,
         size int not null, data longblob not null, options longblob, progress longblob, result longblob, error longblob,
-        unique index by_id (id), unique index by_dedupe (queue, dedupe_key, dedupe_open),
+        unique index by_id (id), unique index by_dedupe (dedupe_key, queue, dedupe_open),
         index by_stage (queue, stage, place, due_at), index by_key (queue, job_key, turn), index by_hint (queue, hint)`,
       ),
     ],

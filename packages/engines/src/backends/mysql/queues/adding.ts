@@ -18,6 +18,9 @@ const ON_DUPLICATE = Object.entries({
   .concat('duplicates = duplicates + 1')
   .join(',\n');
 
+/** It sorts after all UTF-8. Null would sort into the gap that a duplicate locks before its twin, and wait there. */
+const NO_DEDUPE_KEY = Buffer.of(0xff);
+
 const optionalBytes = (text: string | undefined): Buffer | null => (text === undefined ? null : bytes(text));
 
 /** The values from `due_at` to `turn`. A value can refer to the columns before it. */
@@ -41,7 +44,8 @@ export function insertion(table: JobTable, jobs: readonly NewQueueJob[], isWithi
   const values = jobs.map((job) => {
     const data = bytes(job.data);
     const key = [optionalBytes(job.key), job.keyConcurrentMax];
-    const dedupe = [optionalBytes(job.dedupeKey), job.dedupeKey === undefined ? null : 1, Number(job.replaces)];
+    const dedupe =
+      job.dedupeKey === undefined ? [NO_DEDUPE_KEY, null, 0] : [bytes(job.dedupeKey), 1, Number(job.replaces)];
     return [bytes(job.id), table.queue, job.priority, ...key, ...dedupe, data.length, data, optionalBytes(job.options)];
   });
   const onDuplicate = jobs.some(({ dedupeKey }) => dedupeKey !== undefined) ? ON_DUPLICATE : 'id = id';
