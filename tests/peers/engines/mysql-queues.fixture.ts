@@ -54,9 +54,10 @@ export function testQueues(port: () => number): void {
       // The twin is newer than the transaction's snapshot.
       await tx.query('select count(*) from queues.quorate_queue_job');
       const id = await queue.add(1, { dedupeKey: 'd' });
+      const other = await queue.add(3, { key: 'b' });
       expect(await queue.add(2, { tx, dedupeKey: 'd', debounce: true })).toBe(id);
       queue.work(({ data }) => data, { pollMs: 50 });
-      expect(await queue.result(await queue.add(3, { key: 'b' }))).toBe(3);
+      expect(await queue.result(other)).toBe(3);
       await tx.commit();
       expect(await queue.result(id)).toBe(2);
     });
