@@ -1,5 +1,6 @@
 /** Entry point of `npm run bench`. Most benchmarks compare Quorate with a peer measured in the same run. */
 import { parseArgs } from 'node:util';
+import { benchActors } from './actors/main.ts';
 import { benchCore } from './core/main.ts';
 import { benchEmbedded } from './embedded/main.ts';
 import { benchEngines } from './engines/main.ts';
@@ -20,6 +21,7 @@ const print = (text: string): void => {
 
 const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys N]
 
+  actors             durable actors compared with PostgreSQL transactions, workerd and Effect Cluster
   core               a three-node Raft cluster compared with etcd (default)
   embedded           the in-process store compared with ioredis and a local Redis
   engines            locks, rate limits, the outbox and cron jobs compared with npm packages; needs Redis or PostgreSQL
@@ -39,6 +41,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
   --only a,b   run only these groups (patterns and ready; for store: writes, reads, restart, growth;
                for queue: redis, postgres, drain, add, latency, keys, and on request backlog, long-transaction;
                for services: proxy, fetch, dns, health;
+               for actors: calls, peers, pauses, memory;
                for engines: locks, limits, outbox, jobs)
   --keys N     number of keys (store; default: 1,000,000)`;
 
@@ -87,6 +90,8 @@ function countIn(option: string, text: string | undefined): number | undefined {
 async function bench({ name, short, runs: asked, only, keys }: Options): Promise<number> {
   const runs = asked ?? (short ? 1 : 5);
   switch (name) {
+    case 'actors':
+      return benchActors({ runs, short }, only, print);
     case 'core': {
       const size = short
         ? { seconds: 1, gapRounds: 1, watchers: 100, fillKeys: 10_000, pageKeys: [10_000], checkPerf: false }

@@ -73,8 +73,8 @@ export class Fleet {
   /** Replaces the store of the backend. */
   store: ActorStore | undefined;
 
-  constructor(seed: bigint = 1n) {
-    this.world = new World({ seed });
+  constructor(seed: bigint = 1n, options: { readonly guard?: boolean } = {}) {
+    this.world = new World({ seed, ...options });
     this.#server = this.world.node('database');
     this.#server.start(() => {});
     this.#backend = this.#server.call((env) => new MemoryBackend(env));

@@ -1,0 +1,20 @@
+import { memory } from '@quorate/engines/memory';
+import { expect, test } from 'vitest';
+import { inspectActors, startActors } from './index.ts';
+import { counter, times } from './simulation/counter.fixture.ts';
+
+test('processes call each other over encrypted connections, and refuse one without the key', async () => {
+  const shared = memory({ onWarning: () => {} });
+  const options = { leaseMs: 2000, shards: 4 };
+  const a = await startActors(shared, { counter }, options);
+  const b = await startActors(shared, { counter }, { ...options, clientOnly: true });
+  expect(await Promise.all(times(8, (id) => b.counter(`${id}`).add(id)))).toEqual(times(8, (id) => id));
+
+  const { address } = (await inspectActors(shared))[0]!.processes[0]!;
+  const port = Number(address.split(':')[1]);
+  await expect(startActors(shared, { counter }, { ...options, port })).rejects.toThrow(`cannot listen on ${address}`);
+  await expect(startActors(shared, { counter }, { ...options, tls: false })).rejects.toMatchObject({ reason: 'unreachable' });
+
+  expect(await a.counter('7').count()).toBe(7);
+  await shared.close();
+}, 60_000);
