@@ -119,8 +119,10 @@ export class Membership {
     const removed = await this.#endExpiredLeases();
     while (!stopped.aborted) {
       owner.observed(this.#directory, false);
-      const change = { self: owner.self(), removed, released: owner.released() };
-      if (removed.includes(change.self?.id ?? '')) change.self = undefined;
+      const self = owner.self();
+      // This process learns only at its next renewal that its lease has ended, and must not rejoin with it meanwhile.
+      const hasLease = self !== undefined && this.#observer.leases.has(self.id) && !removed.includes(self.id);
+      const change = { self: hasLease ? self : undefined, removed, released: owner.released() };
       const next = applyChange(this.#directory, change, this.#scope.now());
       if (next === this.#directory) return;
       if (await this.#write(next)) return stopped.aborted ? undefined : owner.observed(next, true);

@@ -58,10 +58,13 @@ on duplicate key update seq = if(generation < values(generation), 0, seq), gener
         return [shard, generation, sequence, bytes(key), value === undefined ? null : bytes(value), dueAt ?? null];
       }),
     ]);
+    // The first branch gives the columns their types. MariaDB would otherwise truncate a long value silently.
+    const given = `select shard s, generation g, seq n, id i, value v, due_at d from ${table} where false
+union all ${repeated(rows, 'select ?, ?, ?, ?, ?, ?', ' union all ')}`;
     // A repeated commit writes the same rows again, which is harmless because no later one has been applied.
     await this.#query(
       `${INSERT} into ${table} (name, shard, id, value, due_at, generation, seq)
-select f.name, w.s, w.i, w.v, w.d, w.g, w.n from (${repeated(rows, 'select ? s, ? g, ? n, ? i, ? v, ? d', ' union all ')}) w
+select f.name, w.s, w.i, w.v, w.d, w.g, w.n from (${given}) w
 straight_join ${table} f ${BY_KEY} on f.name = ? and f.shard = w.s and f.id = x''
 where f.generation = w.g and f.seq between w.n - 1 and w.n for update
 on duplicate key update ${['value', 'due_at', 'generation', 'seq'].map((column) => `${table}.${column} = values(${column})`)}`,
