@@ -17,11 +17,17 @@ type Size = typeof FULL;
 
 const GROUPS = ['calls', 'peers', 'pauses', 'memory'];
 
-export async function benchActors({ runs, short }: { runs: number; short: boolean }, only: readonly string[], print: Print): Promise<number> {
+export async function benchActors(
+  { runs, short }: { runs: number; short: boolean },
+  only: readonly string[],
+  print: Print,
+): Promise<number> {
   const unknown = only.find((group) => !GROUPS.includes(group));
   const server = unknown === undefined ? await startPostgres() : undefined;
   if (server === undefined) {
-    print(unknown === undefined ? 'bench: install postgresql' : `bench: --only takes ${GROUPS.join(', ')}, not ${unknown}`);
+    print(
+      unknown === undefined ? 'bench: install postgresql' : `bench: --only takes ${GROUPS.join(', ')}, not ${unknown}`,
+    );
     return 2;
   }
   const [{ port }, size] = [server, short ? SHORT : FULL];
@@ -31,7 +37,10 @@ export async function benchActors({ runs, short }: { runs: number; short: boolea
   await pool.end();
   const reports: string[] = [];
   if (has('calls') || has('peers')) reports.push(table(await throughput(port, size, runs, has('peers'), print)));
-  const rows = [...(has('pauses') ? await pauses(port, size, runs, print) : []), ...(has('memory') ? [await memory(port, size)] : [])];
+  const rows = [
+    ...(has('pauses') ? await pauses(port, size, runs, print) : []),
+    ...(has('memory') ? [await memory(port, size)] : []),
+  ];
   if (rows.length > 0) reports.push(['| Measure | Median | Limit |', '|---|---|---|', ...rows].join('\n'));
   await server.stop();
   print(`\n${reports.join('\n')}`);
@@ -46,7 +55,10 @@ function expectTotal(name: string, total: number, calls: number): void {
 async function callsPerSecond({ name, open }: Contender, size: Size, runs: number, print: Print): Promise<number[][]> {
   const session = await open();
   const results: number[][] = [];
-  for (const [prefix, wanted] of [['hot', 1], ['many', size.many]] as const) {
+  for (const [prefix, wanted] of [
+    ['hot', 1],
+    ['many', size.many],
+  ] as const) {
     // Creating actors is not measured. A contender that cannot create them all in time continues with fewer.
     let calls = await session.run({ prefix, actors: wanted, forMs: size.warmUpMaxMs, callsMax: wanted });
     const load: Load = { prefix, actors: calls, forMs: size.forMs, callsMax: Number.MAX_SAFE_INTEGER };
@@ -106,7 +118,9 @@ async function pauses(port: number, { leaseMs }: Size, runs: number, print: Prin
       }
     };
     const callers = Array.from({ length: 32 }, caller);
-    await pause(300).then(work).then(() => pause(300));
+    await pause(300)
+      .then(work)
+      .then(() => pause(300));
     isOver = true;
     await Promise.all(callers);
     return longestMs;
@@ -120,7 +134,9 @@ async function pauses(port: number, { leaseMs }: Size, runs: number, print: Prin
     deployments!.push(await longestDuring(deploy));
     kills!.push(await longestDuring(() => stopHost(hosts.shift()!, 'SIGKILL')));
     await addHost();
-    print(`Longest call: ${Math.round(deployments![run]!)} ms in a deployment, ${Math.round(kills![run]!)} ms after kill -9`);
+    print(
+      `Longest call: ${Math.round(deployments![run]!)} ms in a deployment, ${Math.round(kills![run]!)} ms after kill -9`,
+    );
   }
   expectTotal('Quorate', await storedTotal(pool, options.group, ''), calls);
   await actors.close();
@@ -132,7 +148,11 @@ async function pauses(port: number, { leaseMs }: Size, runs: number, print: Prin
 }
 
 async function memory(port: number, { resident }: Size): Promise<string> {
-  const [host, bytes] = await startHost(port, { group: 'memory', activeMax: resident + 1, idleMs: 3_600_000 }, resident);
+  const [host, bytes] = await startHost(
+    port,
+    { group: 'memory', activeMax: resident + 1, idleMs: 3_600_000 },
+    resident,
+  );
   await stopHost(host, 'SIGKILL');
   return row(`Memory per active actor, at ${resident.toLocaleString('en-US')} actors`, [bytes], 4000, 'bytes');
 }

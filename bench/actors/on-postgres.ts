@@ -10,12 +10,15 @@ import { CALLERS, type Contender, counter, drive, type Load } from './load.ts';
 
 export const POOL_SIZE = 20;
 
-export const poolOn = (port: number): pg.Pool => new pg.Pool({ host: '127.0.0.1', port, user: 'postgres', max: POOL_SIZE });
+export const poolOn = (port: number): pg.Pool =>
+  new pg.Pool({ host: '127.0.0.1', port, user: 'postgres', max: POOL_SIZE });
 
 /** Starts `host.ts`, and resolves with its first message. */
 export async function startHost(port: number, options: ActorsOptions, count?: number): Promise<[ChildProcess, number]> {
   const args = [String(port), JSON.stringify(options), ...(count === undefined ? [] : [String(count)])];
-  const host = killOnExit(fork(fileURLToPath(new URL('host.js', import.meta.url)), args, { execArgv: ['--expose-gc'] }));
+  const host = killOnExit(
+    fork(fileURLToPath(new URL('host.js', import.meta.url)), args, { execArgv: ['--expose-gc'] }),
+  );
   const message = await new Promise<number>((resolve, reject) => {
     host.once('message', resolve).once('exit', (code) => reject(new Error(`a host exited with code ${code}`)));
   });
@@ -63,8 +66,16 @@ export const selectForUpdate = (port: number): Contender => ({
     const add = async (id: string): Promise<void> => {
       const client = await pool.connect();
       await client.query('begin');
-      const { rows } = await client.query({ name: 'lock', text: 'select count from locked where id = $1 for update', values: [id] });
-      await client.query({ name: 'store', text: 'update locked set count = $2 where id = $1', values: [id, rows[0].count + 1] });
+      const { rows } = await client.query({
+        name: 'lock',
+        text: 'select count from locked where id = $1 for update',
+        values: [id],
+      });
+      await client.query({
+        name: 'store',
+        text: 'update locked set count = $2 where id = $1',
+        values: [id, rows[0].count + 1],
+      });
       await client.query('commit');
       client.release();
     };

@@ -70,10 +70,15 @@ export const durableObjects = (peers: string): Contender => ({
     server.start();
     const post = async (path: string, load: Load): Promise<number> => {
       const response = await fetch(`http://127.0.0.1:${port}/${path}`, { method: 'POST', body: JSON.stringify(load) });
-      if (!response.ok) throw new Error(`workerd responded with ${response.status}: it needs three file descriptors per object`);
+      if (!response.ok)
+        throw new Error(`workerd responded with ${response.status}: it needs three file descriptors per object`);
       return (await response.json()) as number;
     };
-    const isReady = (): Promise<boolean> => post('run', { prefix: '', actors: 1, forMs: 0, callsMax: 0 }).then(() => true, () => false);
+    const isReady = (): Promise<boolean> =>
+      post('run', { prefix: '', actors: 1, forMs: 0, callsMax: 0 }).then(
+        () => true,
+        () => false,
+      );
     for (let attempts = 1; !(await isReady()); attempts++) {
       if (attempts === 100) throw new Error('workerd did not start');
       await pause(100);

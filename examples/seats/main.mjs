@@ -36,7 +36,8 @@ const concert = defineActor('concert', {
     },
   },
   reads: {
-    taken: (self) => Object.fromEntries(Object.entries(self.state.seats).map(([seat, { customer }]) => [seat, customer])),
+    taken: (self) =>
+      Object.fromEntries(Object.entries(self.state.seats).map(([seat, { customer }]) => [seat, customer])),
   },
   alarms: {
     release(self) {
@@ -80,7 +81,9 @@ async function main() {
   const node = await startNode({ name: 'db', dataDir, port, initialCluster: { db: database }, logLevel: 'error' });
   const servers = await Promise.all([1, 2, 3].map(() => startServer(database)));
 
-  const holds = await Promise.all(Array.from({ length: 30 }, (_, n) => servers[n % 3].call('hold', 1, `customer ${n}`)));
+  const holds = await Promise.all(
+    Array.from({ length: 30 }, (_, n) => servers[n % 3].call('hold', 1, `customer ${n}`)),
+  );
   console.log(`30 customers try to hold seat 1 at three servers: ${holds.filter(Boolean).length} succeeds`);
 
   await servers[0].call('hold', 2, 'ann');

@@ -13,7 +13,9 @@ test('processes call each other over encrypted connections, and refuse one witho
   const { address } = (await inspectActors(shared))[0]!.processes[0]!;
   const port = Number(address.split(':')[1]);
   await expect(startActors(shared, { counter }, { ...options, port })).rejects.toThrow(`cannot listen on ${address}`);
-  await expect(startActors(shared, { counter }, { ...options, tls: false })).rejects.toMatchObject({ reason: 'unreachable' });
+  await expect(startActors(shared, { counter }, { ...options, tls: false })).rejects.toMatchObject({
+    reason: 'unreachable',
+  });
 
   expect(await a.counter('7').count()).toBe(7);
   await shared.close();

@@ -63,7 +63,9 @@ async function startHost({ connect }: Database): Promise<ChildProcess> {
   const args = ['--input-type=module', '--eval', program(connect)];
   const host = spawn(process.execPath, args, { cwd, stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
   onTestFinished(() => void host.kill('SIGKILL'));
-  await new Promise((resolve, reject) => host.once('message', resolve).once('exit', () => reject(new Error('a host has exited'))));
+  await new Promise((resolve, reject) =>
+    host.once('message', resolve).once('exit', () => reject(new Error('a host has exited'))),
+  );
   return host;
 }
 
@@ -111,7 +113,9 @@ async function countsExactly(database: Database): Promise<void> {
   await load;
 
   const { stdout } = await promisify(execFile)(process.execPath, [CLI, 'actors', '--engine', url, '--timeout', '60']);
-  expect(stdout).toMatch(/^GROUP +PROCESS +ADDRESS +STATUS +SHARDS[\s\S]*^default +\w+ +127\.0\.0\.1:\d+ +\w+ +\d+ .*counter@1$/m);
+  expect(stdout).toMatch(
+    /^GROUP +PROCESS +ADDRESS +STATUS +SHARDS[\s\S]*^default +\w+ +127\.0\.0\.1:\d+ +\w+ +\d+ .*counter@1$/m,
+  );
 }
 
 describe('actors fail no call and count exactly through a rolling deployment, a long SIGSTOP and kill -9', () => {
