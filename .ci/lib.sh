@@ -9,7 +9,7 @@ APT_PACKAGES=(curl chromium etcd-server etcd-client postgresql pgbouncer redis-s
   mariadb-client-core kcat patroni python3-etcd3 iproute2 procps bind9-dnsutils haproxy)
 # Debian has no Consul, MySQL, Traefik or Valkey, only one PostgreSQL version, a librdkafka whose mock broker is
 # Kafka 2, and a Prometheus without Consul discovery.
-CONDA_PACKAGES=(consul librdkafka mysql-server=9 postgresql=18 prometheus traefik valkey-server)
+CONDA_PACKAGES=(consul deno librdkafka mysql-server=9 postgresql=18 prometheus traefik valkey-server)
 # Compatibility checks and regression cases, which are kept beside the repository.
 SHARED=../shared
 # When one of these steps fails, the later stages cannot work and are not run.

@@ -111,6 +111,7 @@ export const PRODUCTION_FOLDERS = {
   'packages/gateways/src/consul/': 'Consul port',
   'packages/gateways/src/dns/': 'DNS port',
   'packages/gateways/src/discovery/': 'health checks',
+  'packages/gateways/src/kv-connect/': 'KV Connect port',
   'packages/gateways/src/http/': 'HTTP port',
   'packages/engines/src/': 'engines',
   'packages/services/src/': 'services',

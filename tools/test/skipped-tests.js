@@ -11,7 +11,7 @@ import { parseArgs } from 'node:util';
  * Prometheus with Consul discovery).
  */
 const MAY_BE_SKIPPED =
-  /^(?:the histories with known verdicts|network namespaces:|the tests of the npm package etcd3|Consul|Traefik|Prometheus|MySQL|Kubernetes’ API server|Docker Compose|Kafka with @platformatic\/kafka:|the manual with PostgreSQL and Kafka) /;
+  /^(?:the histories with known verdicts|network namespaces:|the tests of the npm package etcd3|Consul|Deno|Traefik|Prometheus|MySQL|Kubernetes’ API server|Docker Compose|Kafka with @platformatic\/kafka:|the manual with PostgreSQL and Kafka) /;
 
 const { values, positionals } = parseArgs({ allowPositionals: true, options: { none: { type: 'boolean' } } });
 const [file] = positionals;

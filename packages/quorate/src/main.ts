@@ -60,6 +60,11 @@ export const GROUPS: readonly Group[] = [
     load: async () => [(await import('./commands/kv/leases.ts')).leaseCommand()],
   },
   {
+    heading: 'Transactional key-value store:',
+    names: ['kv'],
+    load: async () => [(await import('./commands/transactional-kv/kv-command.ts')).kvCommand()],
+  },
+  {
     heading: 'Shared data (leaderless):',
     names: ['members', 'ring', 'join', 'leave', 'drain'],
     load: async () => (await import('./commands/data/members.ts')).dataMemberCommands(),

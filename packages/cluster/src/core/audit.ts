@@ -8,7 +8,7 @@ export type AuditedKey = string | { readonly from: string; readonly to?: string 
 /** One change, or one request that was refused for lack of permission. */
 export interface AuditEntry {
   /** The API that the request used. `page` is the dashboard. */
-  readonly protocol: 'native' | 'etcd' | 'json' | 'page' | 'redis' | 'consul';
+  readonly protocol: 'native' | 'etcd' | 'json' | 'page' | 'redis' | 'consul' | 'kv-connect';
   readonly address: string;
   /** The authenticated user, if authentication is enabled. For a login, the name that was tried. */
   readonly user?: string | undefined;

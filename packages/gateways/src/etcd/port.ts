@@ -10,6 +10,8 @@ import { PREFACE } from './h2/protocol.ts';
 type TakeConnection = (socket: Socket, head: Buffer) => void;
 
 interface PortOptions {
+  /** Names the port in log messages. Default: `etcd`. */
+  readonly name?: string;
   readonly host: string;
   readonly port: number;
   readonly log: Log;
@@ -62,6 +64,7 @@ function describeForeign(head: Buffer): string {
 }
 
 export async function listen(options: PortOptions): Promise<Port> {
+  const { name = 'etcd' } = options;
   const undecided = new Set<Socket>();
   const limiter = new ConnectionLimiter(options.connectionsMax);
   const warn = rateLimitedWarning(options.log);
@@ -79,7 +82,7 @@ export async function listen(options: PortOptions): Promise<Port> {
     }
     socket.on('error', () => {});
     socket.destroy();
-    warn(`etcd port: refusing connections, ${objection}`);
+    warn(`${name} port: refusing connections, ${objection}`);
   });
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject);
@@ -88,7 +91,7 @@ export async function listen(options: PortOptions): Promise<Port> {
       resolve();
     });
   });
-  server.on('error', (error) => options.log.error('etcd port failed', { error: String(error) }));
+  server.on('error', (error) => options.log.error(`${name} port failed`, { error: String(error) }));
   const address = server.address() as { address: string; port: number };
   return {
     address: { host: address.address, port: address.port },
@@ -111,7 +114,7 @@ function sniff(socket: Socket, undecided: Set<Socket>, options: PortOptions): vo
       return;
     }
     settle();
-    if (verdict === 'foreign') refuse(socket, head, options.log);
+    if (verdict === 'foreign') refuse(socket, head, options);
     else options[verdict](socket, head);
   };
   const drop = (): void => {
@@ -130,8 +133,8 @@ function sniff(socket: Socket, undecided: Set<Socket>, options: PortOptions): vo
   socket.on('data', onData).on('error', drop).on('close', drop);
 }
 
-function refuse(socket: Socket, head: Buffer, log: Log): void {
-  log.warn('etcd port: closed a connection that uses an unsupported protocol', {
+function refuse(socket: Socket, head: Buffer, { log, name = 'etcd' }: PortOptions): void {
+  log.warn(`${name} port: closed a connection that uses an unsupported protocol`, {
     peer: `${socket.remoteAddress}:${socket.remotePort}`,
     received: describeForeign(head),
   });

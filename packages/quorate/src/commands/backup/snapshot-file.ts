@@ -6,9 +6,19 @@ import { createHash } from 'node:crypto';
 import { type FileHandle, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
-const MAGIC = Buffer.from('QSNAPv01', 'latin1');
+/** A kind of file that has this footer. */
+export interface FileFormat {
+  /** Eight ASCII characters, which include the version. */
+  readonly magic: string;
+  readonly name: string;
+  /** The command that writes such a file. */
+  readonly command: string;
+}
+
+const CORE_SNAPSHOT: FileFormat = { magic: 'QSNAPv01', name: 'snapshot', command: 'quorate snapshot save' };
+const MAGIC_BYTES = 8;
 const DIGEST_BYTES = 32;
-const FOOTER_BYTES = MAGIC.length + 8 + DIGEST_BYTES;
+const FOOTER_BYTES = MAGIC_BYTES + 8 + DIGEST_BYTES;
 const READ_BYTES = 256 * 1024;
 /** A snapshot contains every key, value and password hash. */
 const OWNER_ONLY = 0o600;
@@ -29,14 +39,14 @@ export interface SnapshotFile {
  * Saves a snapshot that only its owner can read, and resolves with the file's size in bytes. It is written under a
  * temporary name and renamed after an fsync, so `file` is never incomplete.
  */
-export async function saveSnapshotFile(file: string, chunks: AsyncIterable<Uint8Array>): Promise<number> {
+export async function saveSnapshotFile(file: string, chunks: AsyncIterable<Uint8Array>, format: FileFormat = CORE_SNAPSHOT): Promise<number> {
   const part = `${file}.part`;
   // The mode applies only to a new file, so do not reuse one that an interrupted run left behind.
   await rm(part, { force: true });
   const handle = await open(part, 'wx', OWNER_ONLY);
   let sizeBytes = 0;
   try {
-    for await (const chunk of withFooter(chunks)) {
+    for await (const chunk of withFooter(chunks, format)) {
       await handle.writeFile(chunk);
       sizeBytes += chunk.length;
     }
@@ -58,7 +68,7 @@ export async function saveSnapshotFile(file: string, chunks: AsyncIterable<Uint8
 }
 
 /** Yields the content of a snapshot file: the chunks, then the footer. */
-export async function* withFooter(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void> {
+export async function* withFooter(chunks: AsyncIterable<Uint8Array>, format: FileFormat = CORE_SNAPSHOT): AsyncGenerator<Uint8Array, void> {
   const hash = createHash('sha256');
   let sizeBytes = 0;
   for await (const chunk of chunks) {
@@ -66,15 +76,15 @@ export async function* withFooter(chunks: AsyncIterable<Uint8Array>): AsyncGener
     sizeBytes += chunk.length;
     yield chunk;
   }
-  yield footer(sizeBytes, hash.digest());
+  yield footer(format, sizeBytes, hash.digest());
 }
 
 /** Reads the whole file to verify its checksum. Rejects with `SnapshotFileError` if it is damaged or incomplete. */
-export async function verifySnapshotFile(file: string): Promise<SnapshotFile> {
+export async function verifySnapshotFile(file: string, format: FileFormat = CORE_SNAPSHOT): Promise<SnapshotFile> {
   const handle = await open(file, 'r');
   try {
     const { size } = await handle.stat();
-    const expected = await readFooter(handle, size, file);
+    const expected = await readFooter(handle, size, file, format);
     const hash = createHash('sha256');
     for await (const chunk of read(handle, size - FOOTER_BYTES)) hash.update(chunk);
     const digest = hash.digest();
@@ -87,20 +97,20 @@ export async function verifySnapshotFile(file: string): Promise<SnapshotFile> {
   }
 }
 
-function footer(contentBytes: number, digest: Buffer): Buffer {
+function footer({ magic }: FileFormat, contentBytes: number, digest: Buffer): Buffer {
   const length = Buffer.alloc(8);
   length.writeBigUInt64LE(BigInt(contentBytes));
-  return Buffer.concat([MAGIC, length, digest]);
+  return Buffer.concat([Buffer.from(magic, 'latin1'), length, digest]);
 }
 
 /** Validates the footer and returns the digest stored in it. */
-async function readFooter(handle: FileHandle, fileBytes: number, file: string): Promise<Buffer> {
+async function readFooter(handle: FileHandle, fileBytes: number, file: string, format: FileFormat): Promise<Buffer> {
   const bytes = Buffer.alloc(FOOTER_BYTES);
   if (fileBytes >= FOOTER_BYTES) await handle.read(bytes, 0, FOOTER_BYTES, fileBytes - FOOTER_BYTES);
   const digest = bytes.subarray(FOOTER_BYTES - DIGEST_BYTES);
-  if (!footer(fileBytes - Math.min(fileBytes, FOOTER_BYTES), digest).equals(bytes)) {
+  if (!footer(format, fileBytes - Math.min(fileBytes, FOOTER_BYTES), digest).equals(bytes)) {
     throw new SnapshotFileError(
-      `${file} is not a complete snapshot: it is truncated, or was not written by "quorate snapshot save"`,
+      `${file} is not a complete ${format.name}: it is truncated, or was not written by "${format.command}"`,
     );
   }
   return digest;

@@ -1,0 +1,1 @@
+export { type KvConnectGateway, type KvConnectGatewayOptions, startKvConnectGateway } from './gateway.ts';

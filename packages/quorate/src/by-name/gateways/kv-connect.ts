@@ -1,0 +1,1 @@
+export * from '@quorate/gateways/kv-connect';

@@ -1,0 +1,81 @@
+/**
+ * Keys and values on the command line. Both are JSON, with objects such as `{"$bigint": "1"}` for the types that JSON
+ * lacks. A key whose parts are all plain strings can also be written as a path: `accounts/ann`.
+ */
+import { inspect } from 'node:util';
+import { type KvKey, KvU64 } from '@quorate/cluster/kv';
+import { InvalidArgumentError } from 'commander';
+
+interface Tag {
+  matches(value: unknown): boolean;
+  format(value: never): unknown;
+  parse(content: never): unknown;
+}
+
+const TAGS: Readonly<Record<string, Tag>> = {
+  $bigint: { matches: (value) => typeof value === 'bigint', format: String, parse: BigInt },
+  $number: {
+    matches: (value) => typeof value === 'number' && (!Number.isFinite(value) || Object.is(value, -0)),
+    format: inspect,
+    parse: Number,
+  },
+  $u64: { matches: (value) => value instanceof KvU64, format: String, parse: (text: string) => new KvU64(BigInt(text)) },
+  $bytes: {
+    matches: (value) => value instanceof Uint8Array,
+    format: (bytes: Uint8Array) => Buffer.from(bytes).toString('base64'),
+    parse: (text: string) => new Uint8Array(Buffer.from(text, 'base64')),
+  },
+  $date: { matches: (value) => value instanceof Date, format: (date: Date) => date.toJSON(), parse: (text: string) => new Date(text) },
+  $map: { matches: (value) => value instanceof Map, format: (map: Map<unknown, unknown>) => [...map], parse: (pairs: []) => new Map(pairs) },
+  $set: { matches: (value) => value instanceof Set, format: (set: Set<unknown>) => [...set], parse: (items: []) => new Set(items) },
+};
+
+const PATH_PART = /^[^\s/[\p{C}][^/\p{C}]*$/u;
+
+/** Formats a value as one line of JSON. What cannot be read back, such as an error or a cycle, becomes a description. */
+export function formatValue(value: unknown): string {
+  function replace(this: Record<string, unknown>, name: string): unknown {
+    const each = this[name];
+    for (const [tag, { matches, format }] of Object.entries(TAGS)) if (matches(each)) return { [tag]: format(each as never) };
+    const isJson = typeof each !== 'object' ? each !== undefined : each === null || Array.isArray(each) || Object.getPrototypeOf(each) === Object.prototype;
+    return isJson ? each : { $other: inspect(each) };
+  }
+  try {
+    return JSON.stringify(value, replace);
+  } catch {
+    return JSON.stringify({ $other: inspect(value, { breakLength: Infinity }) });
+  }
+}
+
+export const formatKey = (key: KvKey): string =>
+  key.every((part) => typeof part === 'string' && PATH_PART.test(part)) ? key.join('/') : formatValue(key);
+
+function parseJson(text: string): unknown {
+  return JSON.parse(text, (_, value: unknown) => {
+    const [only, ...others] = typeof value === 'object' && value !== null ? Object.entries(value) : [];
+    return only !== undefined && others.length === 0 && Object.hasOwn(TAGS, only[0]) ? TAGS[only[0]]!.parse(only[1] as never) : value;
+  });
+}
+
+export function parseKey(text: string): KvKey {
+  if (!text.startsWith('[')) {
+    const parts = text.replace(/\/$/, '').split('/');
+    if (!parts.includes('')) return parts;
+    throw new InvalidArgumentError('a key must be a path such as accounts/ann, or a JSON array such as ["users",1]');
+  }
+  try {
+    return parseJson(text) as KvKey;
+  } catch (error) {
+    throw new InvalidArgumentError(`the key is not a valid JSON array: ${(error as Error).message}`);
+  }
+}
+
+/** Text that does not look like JSON is a string. */
+export function parseValue(text: string): unknown {
+  try {
+    return parseJson(text);
+  } catch (error) {
+    if (!/^\s*["[{]/.test(text)) return text;
+    throw new InvalidArgumentError(`the value is not valid JSON (${(error as Error).message}); to store it as text, pass --string`);
+  }
+}
