@@ -5,6 +5,7 @@ import { benchCore } from './core/main.ts';
 import { benchEmbedded } from './embedded/main.ts';
 import { benchEngines } from './engines/main.ts';
 import { benchGroups } from './groups/main.ts';
+import { benchKv } from './kv/main.ts';
 import { benchMembers } from './members/main.ts';
 import { benchPartitioning } from './partitioning/main.ts';
 import { READY_GROUPS } from './patterns/groups.ts';
@@ -26,6 +27,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
   embedded           the in-process store compared with ioredis and a local Redis
   engines            locks, rate limits, the outbox and cron jobs compared with npm packages; needs Redis or PostgreSQL
   groups             a hundred Raft groups on three nodes compared with one group
+  kv                 key-value transactions compared with etcd and replicated PostgreSQL
   members            failure detection time and false positives among up to 1,000 simulated members
   partitioning       balance, key movement and lookup cost of the key placement methods
   patterns           each pattern compared with its npm peers
@@ -42,6 +44,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
                for queue: redis, postgres, drain, add, latency, keys, and on request backlog, long-transaction;
                for services: proxy, fetch, dns, health;
                for actors: calls, peers, pauses, memory;
+               for kv: bank, hot, ycsb, latency;
                for engines: locks, limits, outbox, jobs)
   --keys N     number of keys (store; default: 1,000,000)`;
 
@@ -119,6 +122,8 @@ async function bench({ name, short, runs: asked, only, keys }: Options): Promise
       );
     case 'groups':
       return benchGroups({ runs, seconds: short ? 2 : 5 }, print);
+    case 'kv':
+      return benchKv({ runs, short, only }, print);
     case 'members':
       return benchMembers(
         short ? { sizes: [100], busy: 50, deaths: 3 } : { sizes: [10, 100, 1000], busy: 100, deaths: 5 },

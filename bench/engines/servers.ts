@@ -39,6 +39,25 @@ export async function startPostgres(): Promise<Server | undefined> {
   return started(port!, directory, join(programs, 'postgres'), args, 'SIGQUIT', owner);
 }
 
+/** Starts a streaming replica of a server from `startPostgres`. */
+export async function startStandby(primary: Server): Promise<Server> {
+  const [programs, owner] = [postgresPrograms()!, postgresOwner()];
+  const directory = temporaryDirectory('quorate-bench-standby-');
+  if (owner !== undefined) chownSync(directory, owner.uid, owner.gid);
+  const data = join(directory, 'data');
+  const source = ['--host=127.0.0.1', `--port=${primary.port}`, '--username=postgres'];
+  const flags = ['-D', data, ...source, '--write-recovery-conf', '--checkpoint=fast', '--no-sync'];
+  execFileSync(join(programs, 'pg_basebackup'), flags, {
+    ...owner,
+    cwd: directory,
+    stdio: ['ignore', 'ignore', 'inherit'],
+  });
+  const [port] = await freePorts(1);
+  const settings = ['listen_addresses=127.0.0.1', `unix_socket_directories=${directory}`, 'max_connections=200'];
+  const args = ['-D', data, '-p', `${port}`, ...settings.flatMap((setting) => ['-c', setting])];
+  return started(port!, directory, join(programs, 'postgres'), args, 'SIGQUIT', owner);
+}
+
 async function started(
   port: number,
   directory: string,
@@ -54,7 +73,7 @@ async function started(
     for (const stream of [child.stdout, child.stderr]) {
       stream?.on('data', (chunk: Buffer) => {
         output = (output + String(chunk)).slice(-2000);
-        if (/ready to accept connections/i.test(output)) resolve();
+        if (/ready to accept (?:read.only )?connections/i.test(output)) resolve();
       });
     }
     child.once('error', reject);

@@ -72,10 +72,12 @@ export async function startKvConnectGateway(
     const refusal = caller?.objection ?? sites.refusal(site as IncomingMessage);
     if (refusal !== undefined) sendText(response, 403, refusal);
     else if (closing !== undefined) sendText(response, 503, 'the node is stopping');
-    else void service.handle(request, response, { address: socket.remoteAddress ?? '', certificate: caller?.commonName });
+    else
+      void service.handle(request, response, { address: socket.remoteAddress ?? '', certificate: caller?.commonName });
   };
-  const http1 = createServer({ headersTimeout: HEADERS_TIMEOUT_MS, keepAliveTimeout: IDLE_TIMEOUT_MS }, (request, response) =>
-    serve(request, response, request.socket),
+  const http1 = createServer(
+    { headersTimeout: HEADERS_TIMEOUT_MS, keepAliveTimeout: IDLE_TIMEOUT_MS },
+    (request, response) => serve(request, response, request.socket),
   );
   const http2 = createHttp2Server(
     { settings: { maxConcurrentStreams: CONCURRENT_STREAMS_MAX }, maxSessionMemory: SESSION_MEMORY_MEGABYTES },

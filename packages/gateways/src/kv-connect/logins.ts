@@ -44,7 +44,8 @@ export class Logins {
   async #principalOf(token: string, { address, certificate }: Peer): Promise<Principal> {
     const user = userIn(token);
     if (user === undefined && certificate !== undefined) return certificate;
-    if (user === undefined) throw new KvError('unauthenticated', 'authentication is enabled: set the access token to <user>:<password>');
+    if (user === undefined)
+      throw new KvError('unauthenticated', 'authentication is enabled: set the access token to <user>:<password>');
     try {
       return await this.#users.authenticate(user, token.slice(user.length + 1), address);
     } catch (cause) {

@@ -13,7 +13,10 @@ export interface ReadRange {
   readonly reverse: boolean;
 }
 export const SnapshotRead: MessageType<{ readonly ranges: readonly ReadRange[] }> = message('SnapshotRead', {
-  ranges: repeated(1, message<ReadRange>('ReadRange', { start: bytes(1), end: bytes(2), limit: int64(3), reverse: bool(4) })),
+  ranges: repeated(
+    1,
+    message<ReadRange>('ReadRange', { start: bytes(1), end: bytes(2), limit: int64(3), reverse: bool(4) }),
+  ),
 });
 
 export interface Entry {
@@ -105,5 +108,8 @@ export interface WatchOutput {
 }
 export const WatchOutput: MessageType<WatchOutput> = message('WatchOutput', {
   status: int64(1),
-  keys: repeated(2, message<WatchKeyOutput>('WatchKeyOutput', { changed: bool(1), entryIfChanged: embedded(2, Entry) })),
+  keys: repeated(
+    2,
+    message<WatchKeyOutput>('WatchKeyOutput', { changed: bool(1), entryIfChanged: embedded(2, Entry) }),
+  ),
 });

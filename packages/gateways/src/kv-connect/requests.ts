@@ -1,5 +1,15 @@
 /** Decodes and validates the bodies of requests. Every function throws `KvError`. Values stay opaque. */
-import { checkCommitLimits, decodeKey, KV_ENCODINGS, KV_LIMITS, type KvCheck, KvError, type KvMutation, type KvScan, type KvWrite } from '@quorate/cluster/kv';
+import {
+  checkCommitLimits,
+  decodeKey,
+  KV_ENCODINGS,
+  KV_LIMITS,
+  type KvCheck,
+  KvError,
+  type KvMutation,
+  type KvScan,
+  type KvWrite,
+} from '@quorate/cluster/kv';
 import type { MessageType } from '../etcd/protobuf/message.ts';
 import { ProtobufError, Reader } from '../etcd/protobuf/reader.ts';
 import { AtomicWrite, type Check, type Mutation, SnapshotRead, Watch } from './messages.ts';
@@ -49,7 +59,11 @@ export function decodeMetadataRequest(body: Uint8Array): number {
 
 export function decodeSnapshotRead(body: Uint8Array): KvScan[] {
   const { ranges } = decode(SnapshotRead, body);
-  checkLimit('the number of entries to read', ranges.reduce((sum, { limit }) => sum + limit, 0), KV_LIMITS.readEntries);
+  checkLimit(
+    'the number of entries to read',
+    ranges.reduce((sum, { limit }) => sum + limit, 0),
+    KV_LIMITS.readEntries,
+  );
   return ranges.map(({ start, end, limit, reverse }) => {
     if (limit < 1) throw invalid(`the limit of a range must be at least 1, not ${limit}`);
     // Deno reads the bound after a key of the largest size, and appends another byte to read a single key.
@@ -78,7 +92,8 @@ export function decodeWatch(body: Uint8Array): Uint8Array[] {
 
 function checkOf({ key, versionstamp }: Check): KvCheck {
   if (versionstamp.length === 0) return { key, versionstamp: undefined };
-  if (versionstamp.length !== VERSIONSTAMP_BYTES) throw invalid(`a versionstamp has 10 bytes, not ${versionstamp.length}`);
+  if (versionstamp.length !== VERSIONSTAMP_BYTES)
+    throw invalid(`a versionstamp has 10 bytes, not ${versionstamp.length}`);
   return { key, versionstamp: Buffer.from(versionstamp).toString('hex') };
 }
 

@@ -1,7 +1,14 @@
 import type { KvCommitResult, KvErrorCode, KvStoredEntry } from '@quorate/cluster/kv';
 import type { MessageType } from '../etcd/protobuf/message.ts';
 import { Writer } from '../etcd/protobuf/writer.ts';
-import { AtomicWriteOutput, type Entry, READ_SUCCEEDED, SnapshotReadOutput, WatchOutput, WriteStatus } from './messages.ts';
+import {
+  AtomicWriteOutput,
+  type Entry,
+  READ_SUCCEEDED,
+  SnapshotReadOutput,
+  WatchOutput,
+  WriteStatus,
+} from './messages.ts';
 
 /** Clients repeat a request after any 5xx status, without end. Only transient errors that changed nothing get one. */
 export const STATUS_OF: Readonly<Partial<Record<KvErrorCode, number>>> = {
@@ -38,9 +45,17 @@ export class ResponseEncoder {
   write(result: KvCommitResult | undefined): Buffer {
     const output = { status: WriteStatus.unspecified as number, versionstamp: NO_BYTES, failedChecks: [] };
     if (result?.kind === 'committed')
-      return this.#encode(AtomicWriteOutput, { ...output, status: WriteStatus.success, versionstamp: Buffer.from(result.versionstamp, 'hex') });
+      return this.#encode(AtomicWriteOutput, {
+        ...output,
+        status: WriteStatus.success,
+        versionstamp: Buffer.from(result.versionstamp, 'hex'),
+      });
     if (result?.kind === 'check-failed')
-      return this.#encode(AtomicWriteOutput, { ...output, status: WriteStatus.checkFailed, failedChecks: result.failedChecks });
+      return this.#encode(AtomicWriteOutput, {
+        ...output,
+        status: WriteStatus.checkFailed,
+        failedChecks: result.failedChecks,
+      });
     return this.#encode(AtomicWriteOutput, output);
   }
 

@@ -46,8 +46,15 @@ export class KvConnectService {
   async handle(request: Request, response: Response, peer: Peer): Promise<void> {
     const command = ROUTES.get(pathOf(request.url ?? '/'));
     if (command === undefined || request.method !== 'POST')
-      return sendText(response, command === undefined ? 404 : 405, 'this port serves KV Connect: pass its URL, without a path, to Deno.openKv()');
-    const token = Buffer.from(/^bearer +(.*)$/i.exec(request.headers.authorization ?? '')?.[1] ?? '', 'latin1').toString();
+      return sendText(
+        response,
+        command === undefined ? 404 : 405,
+        'this port serves KV Connect: pass its URL, without a path, to Deno.openKv()',
+      );
+    const token = Buffer.from(
+      /^bearer +(.*)$/i.exec(request.headers.authorization ?? '')?.[1] ?? '',
+      'latin1',
+    ).toString();
     let login: Login | undefined;
     try {
       login = await this.#options.logins.authenticate(token, peer);
@@ -76,7 +83,9 @@ export class KvConnectService {
     const { env, databaseId } = this.#options;
     const endpoints = [{ url: DATA_PATH, consistency: 'strong' }];
     const expiresAt = new Date(env.clock.wall() + METADATA_LIFETIME_MS).toISOString();
-    return Buffer.from(JSON.stringify({ version: decodeMetadataRequest(body), databaseId, endpoints, token, expiresAt }));
+    return Buffer.from(
+      JSON.stringify({ version: decodeMetadataRequest(body), databaseId, endpoints, token, expiresAt }),
+    );
   }
 
   async #read(body: Buffer, store: KvStore): Promise<Buffer> {
@@ -109,7 +118,8 @@ export class KvConnectService {
   /** Rejects only before the first frame, while the status can still be set. */
   async #watch(body: Buffer, store: KvStore, response: Response): Promise<void> {
     const keys = decodeWatch(body);
-    if (this.#watches.size >= WATCHES_MAX) throw new KvError('unavailable', `this node already has ${WATCHES_MAX} watches`);
+    if (this.#watches.size >= WATCHES_MAX)
+      throw new KvError('unavailable', `this node already has ${WATCHES_MAX} watches`);
     const stop = new AbortController();
     const { signal } = stop;
     this.#watches.add(stop);

@@ -63,6 +63,8 @@ export interface NodeSettings extends TlsSettings {
    * Must be the same on all nodes. Default: `['consistent:']`.
    */
   readonly redisConsistent: readonly string[];
+  /** Port of KV Connect, the protocol of Deno KV, for the transactional key-value store. Default: none. */
+  readonly kvPort?: number | undefined;
   /** Port of Consul's HTTP API. Nodes that have one also run the health checks. Default: none. */
   readonly consulPort?: number | undefined;
   /** UDP and TCP port that serves the registry over DNS. It is never encrypted. Default: none. */
@@ -189,6 +191,12 @@ export const settingTable: { readonly [K in keyof NodeSettings]-?: Setting } = {
     kind: 'names',
     help: 'prefixes of Redis keys that are strongly consistent, as locks need: prefix,…',
     fallback: CONSISTENT_PREFIXES,
+  },
+  kvPort: {
+    kind: 'port',
+    help: 'port of KV Connect, the protocol of Deno KV',
+    fallback: undefined,
+    optional: true,
   },
   consulPort: {
     kind: 'port',

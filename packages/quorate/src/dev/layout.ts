@@ -29,6 +29,7 @@ export interface DevNode {
   readonly etcdPort: number;
   readonly redisPort: number;
   readonly consulPort: number;
+  readonly kvPort: number;
   /** Absent with TLS, because DNS cannot be encrypted. */
   readonly dnsPort?: number;
   readonly configFile: string;
@@ -144,6 +145,7 @@ function writeNode(
     dataSeeds: Object.keys(initialCluster).map((_, i) => `${HOST}:${portOf(basePort, i + 1, 4)}`),
     redisPort: portOf(basePort, ordinal, 3),
     consulPort: portOf(basePort, ordinal, 6),
+    kvPort: portOf(basePort, ordinal, 7),
     ...(tls === true ? { tls: join(directory, 'tls', name) } : { dnsPort: portOf(basePort, ordinal, 5) }),
     ...(etcdVersion === undefined ? {} : { etcdVersion }),
   } satisfies Partial<NodeSettings>;

@@ -29,6 +29,7 @@ export function summary(nodes: readonly DevNode[], { directory, tls, verbose }: 
     `  Redis ports   ${ports('redisPort')}`,
     ...(first.dnsPort === undefined ? [] : [`  DNS ports     ${ports('dnsPort')}`]),
     `  Consul ports  ${ports('consulPort')}`,
+    `  Deno KV ports ${ports('kvPort')}`,
     `  Data          ${directory}`,
     ...(verbose === true ? [] : [`  Logs          ${join(directory, '*.log')} (--verbose prints them here)`]),
     '',

@@ -8,6 +8,7 @@ import { type Env, NetError } from '@quorate/env';
 import { Credentials, createNodeEnv } from '@quorate/env/node';
 import { startEtcdGateway } from '@quorate/gateways/etcd';
 import { isSite, startHttpGateway } from '@quorate/gateways/http';
+import { startKvConnectGateway } from '@quorate/gateways/kv-connect';
 import { startRedisGateway } from '@quorate/gateways/redis';
 import { passwords } from '../auth/passwords.ts';
 import { loginFrom } from '../client/login.ts';
@@ -51,6 +52,7 @@ interface Addresses {
   http: string | undefined;
   etcd: string | undefined;
   redis: string | undefined;
+  kv?: string;
   consul?: string;
   dns?: string;
 }
@@ -96,7 +98,7 @@ export interface RunningNode extends AsyncDisposable, Sharing {
   shared(options?: NodeSharedOptions): Promise<Coordinator>;
   /** The current state of this node, including its Raft role, revision and alarms. */
   readonly status: CoreStatus;
-  /** The `host:port` of the HTTP, etcd, Redis, Consul and DNS listeners. Each is undefined if it is disabled. */
+  /** The `host:port` of the HTTP, etcd, Redis, KV Connect, Consul and DNS listeners. Each is undefined if it is disabled. */
   readonly addresses: Readonly<Addresses>;
   /**
    * Resolves with the error if the disk fails. The node can no longer make writes durable, so the process should exit.
@@ -253,6 +255,22 @@ export async function startWith(given: StartNodeSettings, listeners: Listeners |
       });
       started.push(redis);
       addresses.redis = formatAddress(redis.address);
+    }
+    if (settings.kvPort !== undefined) {
+      const { core, ranges } = node;
+      const kv = await startKvConnectGateway(env, {
+        ...{
+          ...gateway,
+          host,
+          port: settings.kvPort,
+          credentials,
+          users: core.users!,
+          clusterId: core.status.clusterId,
+        },
+        storeFor: (who) => ranges.store(who),
+      });
+      started.push(kv);
+      addresses.kv = formatAddress(kv.address);
     }
     // This starts last, because health checks must know all other ports of the node.
     const ports = [

@@ -39,7 +39,11 @@ export interface SnapshotFile {
  * Saves a snapshot that only its owner can read, and resolves with the file's size in bytes. It is written under a
  * temporary name and renamed after an fsync, so `file` is never incomplete.
  */
-export async function saveSnapshotFile(file: string, chunks: AsyncIterable<Uint8Array>, format: FileFormat = CORE_SNAPSHOT): Promise<number> {
+export async function saveSnapshotFile(
+  file: string,
+  chunks: AsyncIterable<Uint8Array>,
+  format: FileFormat = CORE_SNAPSHOT,
+): Promise<number> {
   const part = `${file}.part`;
   // The mode applies only to a new file, so do not reuse one that an interrupted run left behind.
   await rm(part, { force: true });
@@ -68,7 +72,10 @@ export async function saveSnapshotFile(file: string, chunks: AsyncIterable<Uint8
 }
 
 /** Yields the content of a snapshot file: the chunks, then the footer. */
-export async function* withFooter(chunks: AsyncIterable<Uint8Array>, format: FileFormat = CORE_SNAPSHOT): AsyncGenerator<Uint8Array, void> {
+export async function* withFooter(
+  chunks: AsyncIterable<Uint8Array>,
+  format: FileFormat = CORE_SNAPSHOT,
+): AsyncGenerator<Uint8Array, void> {
   const hash = createHash('sha256');
   let sizeBytes = 0;
   for await (const chunk of chunks) {

@@ -6,10 +6,15 @@ import { print } from '../support/with-client.ts';
 import { backUp, restore, type TransferOptions } from './backup.ts';
 import { storeCommand, withStore } from './store-command.ts';
 
-async function showingProgress<T>(verb: string, work: (onProgress: TransferOptions['onProgress']) => Promise<T>): Promise<T> {
+async function showingProgress<T>(
+  verb: string,
+  work: (onProgress: TransferOptions['onProgress']) => Promise<T>,
+): Promise<T> {
   using progress = new Progress();
   return await work((keys, fraction) =>
-    progress.show(() => `${verb}: ${pluralize(keys, 'key')}${fraction === undefined ? '' : `, ${Math.floor(100 * fraction)}%`}`),
+    progress.show(
+      () => `${verb}: ${pluralize(keys, 'key')}${fraction === undefined ? '' : `, ${Math.floor(100 * fraction)}%`}`,
+    ),
   );
 }
 
@@ -20,7 +25,9 @@ export const backupCommands = (): Command[] => [
     .argument('<file>', 'file to write; only its owner can read it')
     .action((file: string, _: unknown, command: Command) =>
       withStore(command, async ({ store }, signal) => {
-        const { keys, bytes } = await showingProgress('saved', (onProgress) => backUp(store, file, { signal, onProgress }));
+        const { keys, bytes } = await showingProgress('saved', (onProgress) =>
+          backUp(store, file, { signal, onProgress }),
+        );
         print(`saved ${pluralize(keys, 'key')} (${formatBytes(bytes)}) in ${file}`);
         return 0;
       }),
@@ -33,7 +40,9 @@ export const backupCommands = (): Command[] => [
     .option('--overwrite', 'allow a store that has keys; those that are not in the backup stay', false)
     .action((file: string, { overwrite }: { overwrite: boolean }, command: Command) =>
       withStore(command, async ({ store }, signal) => {
-        const keys = await showingProgress('restored', (onProgress) => restore(store, file, { signal, onProgress, overwrite }));
+        const keys = await showingProgress('restored', (onProgress) =>
+          restore(store, file, { signal, onProgress, overwrite }),
+        );
         print(`restored ${pluralize(keys, 'key')} from ${file}`);
         return 0;
       }),

@@ -23,7 +23,11 @@ export interface TransferOptions {
 }
 
 /** Writes a backup that only its owner can read. The file appears only when it is complete. */
-export async function backUp(store: KvStore, file: string, { signal, onProgress }: TransferOptions): Promise<{ keys: number; bytes: number }> {
+export async function backUp(
+  store: KvStore,
+  file: string,
+  { signal, onProgress }: TransferOptions,
+): Promise<{ keys: number; bytes: number }> {
   const snapshot = store.snapshot();
   let keys = 0;
   async function* blocks(): AsyncGenerator<Uint8Array> {
@@ -60,11 +64,17 @@ export interface RestoreOptions extends TransferOptions {
 }
 
 /** Verifies a backup, and then writes its entries in many commits. Resolves with the number of keys. */
-export async function restore(store: KvStore, file: string, { signal, onProgress, overwrite }: RestoreOptions): Promise<number> {
+export async function restore(
+  store: KvStore,
+  file: string,
+  { signal, onProgress, overwrite }: RestoreOptions,
+): Promise<number> {
   const backup = await verifySnapshotFile(file, FORMAT);
   const [existing] = await store.read([{ ...ALL_KEYS, limit: 1, reverse: false, keysOnly: true }], { signal });
   if (!overwrite && existing!.length > 0)
-    throw new Error('the store is not empty: pass --overwrite to replace the keys that are in the backup and keep the others');
+    throw new Error(
+      'the store is not empty: pass --overwrite to replace the keys that are in the backup and keep the others',
+    );
   let [keys, bytes] = [0, 0];
   const commits = commitsOf(blocksOf(backup.chunks(), (length) => (bytes += length)));
   // When one writer fails, it closes the generator, which ends the others.
@@ -78,11 +88,16 @@ export async function restore(store: KvStore, file: string, { signal, onProgress
   const results = await Promise.allSettled(Array.from({ length: COMMITS_IN_FLIGHT }, write));
   const cause = results.find((result) => result.status === 'rejected')?.reason as Error | undefined;
   if (cause !== undefined)
-    throw new Error(`${cause.message}; the restore is incomplete after ${keys} keys: run it again with --overwrite`, { cause });
+    throw new Error(`${cause.message}; the restore is incomplete after ${keys} keys: run it again with --overwrite`, {
+      cause,
+    });
   return keys;
 }
 
-async function* blocksOf(chunks: AsyncIterable<Uint8Array>, onRead: (bytes: number) => void): AsyncGenerator<Uint8Array> {
+async function* blocksOf(
+  chunks: AsyncIterable<Uint8Array>,
+  onRead: (bytes: number) => void,
+): AsyncGenerator<Uint8Array> {
   let parts: Uint8Array[] = [];
   let [buffered, needed] = [0, 4];
   for await (const chunk of chunks) {

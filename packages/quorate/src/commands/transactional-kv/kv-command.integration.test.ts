@@ -29,7 +29,8 @@ describe('the notation', () => {
 
   test('takes plain text as a string, but refuses broken JSON and empty path segments', () => {
     expect([parseValue('hello'), parseValue('7')]).toEqual(['hello', 7]);
-    for (const parse of [() => parseValue('{a:1}'), () => parseKey('a//b'), () => parseKey('[1')]) expect(parse).toThrow();
+    for (const parse of [() => parseValue('{a:1}'), () => parseKey('a//b'), () => parseKey('[1')])
+      expect(parse).toThrow();
   });
 });
 
@@ -38,7 +39,11 @@ describe('a backup', () => {
   afterAll(() => rmSync(directory, { recursive: true }));
   const options = { signal: new AbortController().signal, onProgress() {}, overwrite: false };
   const expiryOf = async (kv: Kv, key: KvKey) =>
-    (await kv.store.read([{ start: encodeKey(key), end: Uint8Array.of(0xff), limit: 1, reverse: false, keysOnly: false }]))[0]![0]!.expireAtMs;
+    (
+      await kv.store.read([
+        { start: encodeKey(key), end: Uint8Array.of(0xff), limit: 1, reverse: false, keysOnly: false },
+      ])
+    )[0]![0]!.expireAtMs;
 
   test('holds one snapshot with its expiry times, and only its owner can read it', async () => {
     const [source, target, file] = [memory().kv(), memory().kv(), join(directory, 'whole')];
@@ -55,7 +60,9 @@ describe('a backup', () => {
 
   test('that is interrupted leaves no file', async () => {
     const empty = mkdtempSync(join(directory, 'empty'));
-    await expect(backUp(memory().kv().store, join(empty, 'file'), { ...options, signal: AbortSignal.abort() })).rejects.toThrow();
+    await expect(
+      backUp(memory().kv().store, join(empty, 'file'), { ...options, signal: AbortSignal.abort() }),
+    ).rejects.toThrow();
     expect(readdirSync(empty)).toEqual([]);
   });
 

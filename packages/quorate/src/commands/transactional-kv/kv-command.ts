@@ -17,7 +17,8 @@ const JSON_FLAG = ['--json', 'print one JSON object per key, with its versionsta
 
 function lineOf(entry: KvEntryMaybe, asJson: boolean): string {
   const { key, value, versionstamp } = entry;
-  if (asJson) return `{"key":${formatValue(key)},"value":${formatValue(value)},"versionstamp":${JSON.stringify(versionstamp)}}`;
+  if (asJson)
+    return `{"key":${formatValue(key)},"value":${formatValue(value)},"versionstamp":${JSON.stringify(versionstamp)}}`;
   return `${formatKey(key)}\t${versionstamp === null ? '(absent)' : formatValue(value)}`;
 }
 
@@ -27,7 +28,9 @@ async function printPaced(line: string, signal: AbortSignal): Promise<void> {
 }
 
 const getCommand = (): Command =>
-  storeCommand('get', 'print the value of a key as JSON; exits with 1 if it does not exist', ['quorate kv get accounts/ann'])
+  storeCommand('get', 'print the value of a key as JSON; exits with 1 if it does not exist', [
+    'quorate kv get accounts/ann',
+  ])
     .argument('<key>', KEY, parseKey)
     .option(...JSON_FLAG)
     .action((key: KvKey, flags: { json: boolean }, command: Command) =>
@@ -52,7 +55,10 @@ const setCommand = (): Command =>
       const input = given === '-' ? await text(process.stdin) : given;
       const value = flags.string ? input : parseArgument(input);
       const expireIn = flags.ttl === undefined ? undefined : flags.ttl * 1000;
-      await withStore(command, async (kv, signal) => void print((await kv.set(key, value, { expireIn, signal })).versionstamp));
+      await withStore(
+        command,
+        async (kv, signal) => void print((await kv.set(key, value, { expireIn, signal })).versionstamp),
+      );
     });
 
 function parseArgument(input: string): unknown {
@@ -70,7 +76,9 @@ const deleteCommand = (): Command =>
     .action((key: KvKey, flags: { under: boolean }, command: Command) =>
       withStore(command, async (kv, signal) => {
         if (!flags.under) return void (await kv.delete(key, { signal }));
-        return void print(`${await withSeconds('deleting', () => kv.deleteRange({ prefix: key }, { signal }))} deleted`);
+        return void print(
+          `${await withSeconds('deleting', () => kv.deleteRange({ prefix: key }, { signal }))} deleted`,
+        );
       }),
     );
 
@@ -92,8 +100,11 @@ const listCommand = (): Command =>
       withStore(command, (kv, signal) =>
         kv.snapshot(async (snapshot): Promise<undefined> => {
           const [selector, options] = [{ prefix: prefix ?? [] }, { limit, reverse, signal }];
-          if (!keysOnly) for await (const entry of snapshot.list(selector, options)) await printPaced(lineOf(entry, json), signal);
-          else for await (const key of snapshot.keys(selector, options)) await printPaced(json ? formatValue({ key }) : formatKey(key), signal);
+          if (!keysOnly)
+            for await (const entry of snapshot.list(selector, options)) await printPaced(lineOf(entry, json), signal);
+          else
+            for await (const key of snapshot.keys(selector, options))
+              await printPaced(json ? formatValue({ key }) : formatKey(key), signal);
         }),
       ),
     );
@@ -109,7 +120,9 @@ const countCommand = (): Command =>
     );
 
 const watchCommand = (): Command =>
-  storeCommand('watch', 'print the values of up to 10 keys, and then their changes', ['quorate kv watch flags/checkout'])
+  storeCommand('watch', 'print the values of up to 10 keys, and then their changes', [
+    'quorate kv watch flags/checkout',
+  ])
     .argument('<key...>', KEY, (each: string, keys: readonly KvKey[] = []) => [...keys, parseKey(each)])
     .option(...JSON_FLAG)
     .action((keys: KvKey[], flags: { json: boolean }, command: Command) =>

@@ -19,15 +19,31 @@ const TAGS: Readonly<Record<string, Tag>> = {
     format: inspect,
     parse: Number,
   },
-  $u64: { matches: (value) => value instanceof KvU64, format: String, parse: (text: string) => new KvU64(BigInt(text)) },
+  $u64: {
+    matches: (value) => value instanceof KvU64,
+    format: String,
+    parse: (text: string) => new KvU64(BigInt(text)),
+  },
   $bytes: {
     matches: (value) => value instanceof Uint8Array,
     format: (bytes: Uint8Array) => Buffer.from(bytes).toString('base64'),
     parse: (text: string) => new Uint8Array(Buffer.from(text, 'base64')),
   },
-  $date: { matches: (value) => value instanceof Date, format: (date: Date) => date.toJSON(), parse: (text: string) => new Date(text) },
-  $map: { matches: (value) => value instanceof Map, format: (map: Map<unknown, unknown>) => [...map], parse: (pairs: []) => new Map(pairs) },
-  $set: { matches: (value) => value instanceof Set, format: (set: Set<unknown>) => [...set], parse: (items: []) => new Set(items) },
+  $date: {
+    matches: (value) => value instanceof Date,
+    format: (date: Date) => date.toJSON(),
+    parse: (text: string) => new Date(text),
+  },
+  $map: {
+    matches: (value) => value instanceof Map,
+    format: (map: Map<unknown, unknown>) => [...map],
+    parse: (pairs: []) => new Map(pairs),
+  },
+  $set: {
+    matches: (value) => value instanceof Set,
+    format: (set: Set<unknown>) => [...set],
+    parse: (items: []) => new Set(items),
+  },
 };
 
 const PATH_PART = /^[^\s/[\p{C}][^/\p{C}]*$/u;
@@ -36,8 +52,12 @@ const PATH_PART = /^[^\s/[\p{C}][^/\p{C}]*$/u;
 export function formatValue(value: unknown): string {
   function replace(this: Record<string, unknown>, name: string): unknown {
     const each = this[name];
-    for (const [tag, { matches, format }] of Object.entries(TAGS)) if (matches(each)) return { [tag]: format(each as never) };
-    const isJson = typeof each !== 'object' ? each !== undefined : each === null || Array.isArray(each) || Object.getPrototypeOf(each) === Object.prototype;
+    for (const [tag, { matches, format }] of Object.entries(TAGS))
+      if (matches(each)) return { [tag]: format(each as never) };
+    const isJson =
+      typeof each !== 'object'
+        ? each !== undefined
+        : each === null || Array.isArray(each) || Object.getPrototypeOf(each) === Object.prototype;
     return isJson ? each : { $other: inspect(each) };
   }
   try {
@@ -53,7 +73,9 @@ export const formatKey = (key: KvKey): string =>
 function parseJson(text: string): unknown {
   return JSON.parse(text, (_, value: unknown) => {
     const [only, ...others] = typeof value === 'object' && value !== null ? Object.entries(value) : [];
-    return only !== undefined && others.length === 0 && Object.hasOwn(TAGS, only[0]) ? TAGS[only[0]]!.parse(only[1] as never) : value;
+    return only !== undefined && others.length === 0 && Object.hasOwn(TAGS, only[0])
+      ? TAGS[only[0]]!.parse(only[1] as never)
+      : value;
   });
 }
 
@@ -76,6 +98,8 @@ export function parseValue(text: string): unknown {
     return parseJson(text);
   } catch (error) {
     if (!/^\s*["[{]/.test(text)) return text;
-    throw new InvalidArgumentError(`the value is not valid JSON (${(error as Error).message}); to store it as text, pass --string`);
+    throw new InvalidArgumentError(
+      `the value is not valid JSON (${(error as Error).message}); to store it as text, pass --string`,
+    );
   }
 }

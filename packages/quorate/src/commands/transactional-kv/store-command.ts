@@ -19,7 +19,9 @@ const CLOSING_MS = 1000;
 export function storeCommand(name: string, description: string, examples: readonly string[] = []): Command {
   const command = withExamples(new Command(name), examples)
     .description(description)
-    .addOption(new Option('--engine <url>', 'URL of a PostgreSQL database to use instead of the cluster').env('QUORATE_ENGINE'))
+    .addOption(
+      new Option('--engine <url>', 'URL of a PostgreSQL database to use instead of the cluster').env('QUORATE_ENGINE'),
+    )
     .option('--schema <name>', 'the PostgreSQL schema that the application uses, if it sets one')
     .addOption(timeoutOption());
   return withTlsOptions(withClusterOptions(command));
@@ -37,7 +39,13 @@ export async function withStore(
   let engine: Awaited<ReturnType<typeof openEngine>> | undefined;
   try {
     const isLongRunning = command.name() === 'watch';
-    engine = await openEngine({ url, prefix: flags.schema, timeoutMs: flags.timeout * 1000, tlsFlags: flags, isLongRunning });
+    engine = await openEngine({
+      url,
+      prefix: flags.schema,
+      timeoutMs: flags.timeout * 1000,
+      tlsFlags: flags,
+      isLongRunning,
+    });
     process.once('SIGINT', interrupt).on('SIGTERM', interrupt);
     process.exitCode = (await work(engine.shared.kv(), interrupted.signal)) ?? 0;
   } catch (error) {
