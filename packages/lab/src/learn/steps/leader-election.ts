@@ -13,7 +13,8 @@ export const experiment: ClusterExperiment = {
       'No node, until an operator steps in',
     ],
   },
-  seed: '2',
+  // With this seed the winner is not also the next node in order, which would make two answers look right.
+  seed: '1',
   nodes: 5,
   beginsMs: 2000,
   endsMs: 4500,
