@@ -97,7 +97,7 @@ export class ActorSystem {
     this.#membership = membership;
     this.#connectedAt = env.clock.monotonic();
     this.#lease = new ProcessLease(scope);
-    this.#handlers = new Handlers(types.values());
+    this.#handlers = new Handlers(scope, types.values());
     this.#caller = new Caller(scope, peers, {
       ownerOf: (shard) => this.#owners[shard],
       refresh: () => membership.refresh(),
@@ -248,7 +248,6 @@ export class ActorSystem {
     this.#stop.abort(reason);
     this.#host.stop();
     this.#caller.stop();
-    this.#handlers.stop();
     await withTimeout(env, LEAVE_MS, 'leaving', () => this.#leave()).catch(() => {});
     await this.#network[Symbol.asyncDispose]();
   }

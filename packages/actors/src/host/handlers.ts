@@ -5,6 +5,7 @@ import { Operation } from '@quorate/engines/internal';
 import type { ActorType } from '../api/definition.ts';
 import { idOf } from '../runtime/keys.ts';
 import { failure, type MethodCall, type Outcome, success } from '../runtime/messages.ts';
+import type { Scope } from '../runtime/scope.ts';
 import { deserialiseArguments, serialise } from '../runtime/values.ts';
 import { type Effects, Invocation, type InvocationOptions } from './invocation.ts';
 
@@ -25,27 +26,30 @@ export interface RunOptions extends InvocationOptions {
 
 const RUN = new Operation('actor.run');
 
+/** One for the whole process, because before Node.js 24 each instance in use slows down every promise. */
+const CURRENT = new AsyncLocalStorage<Invocation>();
+
 const failed = (error: unknown): Run => ({ outcome: failure(error), effects: undefined });
 
 const isThenable = (value: unknown): value is PromiseLike<unknown> =>
   typeof (value as PromiseLike<unknown> | undefined)?.then === 'function';
 
 export class Handlers {
-  /** Before Node.js 24, it slows down every promise of the process. It is therefore used only with async handlers. */
+  /** Undefined unless a handler is async, which spares other applications its cost. */
   readonly #storage: AsyncLocalStorage<Invocation> | undefined;
+  readonly #scope: Scope;
   #synchronous: Invocation | undefined;
 
-  constructor(types: Iterable<ActorType>) {
+  constructor(scope: Scope, types: Iterable<ActorType>) {
+    this.#scope = scope;
     const handlers = [...types].flatMap(({ calls, reads, alarms }) => [calls, reads, alarms].flatMap(Object.values));
-    this.#storage = handlers.some((handler) => handler.constructor.name === 'AsyncFunction')
-      ? new AsyncLocalStorage()
-      : undefined;
+    this.#storage = handlers.some((handler) => handler.constructor.name === 'AsyncFunction') ? CURRENT : undefined;
   }
 
   /** The running handler that the current code belongs to, if any. */
   get current(): Invocation | undefined {
     const invocation = this.#synchronous ?? this.#storage?.getStore();
-    return invocation?.isRunning ? invocation : undefined;
+    return invocation?.isRunning && invocation.options.scope === this.#scope ? invocation : undefined;
   }
 
   /** Returns a promise only if the handler does. Never throws or rejects. */
@@ -59,10 +63,6 @@ export class Handlers {
     } catch (error) {
       return failed(error);
     }
-  }
-
-  stop(): void {
-    this.#storage?.disable();
   }
 
   #traced(options: RunOptions, invocation: Invocation): Promise<Run> {

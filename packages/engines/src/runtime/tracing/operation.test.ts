@@ -23,7 +23,7 @@ describe('a subscriber to the tracing channels', () => {
     const told = (kind: OperationKind): unknown[] =>
       seen.filter(([each]) => each === kind).map(([, outcome, { name }]) => [name, outcome]);
     expect(new Set(seen.map(([kind]) => kind))).toEqual(
-      new Set(OPERATION_KINDS.filter((kind) => !/stall|duplicate/.test(kind))),
+      new Set(OPERATION_KINDS.filter((kind) => !/stall|duplicate|actor/.test(kind))),
     );
     expect(new Set(seen.map(([, , { engine }]) => engine))).toEqual(new Set(['memory']));
     expect(told('lock.take')).toEqual(
