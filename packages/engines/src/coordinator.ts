@@ -27,6 +27,7 @@ import { RequestKeys } from './features/once/request-keys.ts';
 import { retentionFor } from './features/once/retention.ts';
 import { Outbox } from './features/outbox/outbox.ts';
 import type { QueueOptions } from './features/queue/options.ts';
+import { PendingAdds } from './features/queue/pending-adds.ts';
 import { Queue } from './features/queue/queue.ts';
 import { Workers } from './features/queue/worker.ts';
 import type { RateLimiterOptions } from './features/rate-limit/options.ts';
@@ -429,13 +430,14 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     const { grace } = this;
     if (grace !== undefined) await grace;
     shutdown.stop();
-    const open = [holdings, transactions, runs];
+    const [open, adds] = [[holdings, transactions, runs], this.#context.state(PendingAdds)];
     const isBusy = (): boolean => open.some(({ size }) => size > 0);
     const ended = async (): Promise<void> => {
       // A `once` may begin meanwhile.
       while (isBusy()) await Promise.all(open.map((each) => each.emptied()));
+      await adds.ended();
     };
-    if (isBusy()) await withTimeout(env, timeoutMs, 'closing', ended).catch(() => {});
+    if (isBusy() || adds.size > 0) await withTimeout(env, timeoutMs, 'closing', ended).catch(() => {});
     // The process may exit right after this, and an abandoned queue position would block later waiters for a TTL.
     const cleanedUp = withTimeout(env, CLEANUP_MS, 'leaving', () => shutdown.cleanedUp());
     const release = async (): Promise<void> => {

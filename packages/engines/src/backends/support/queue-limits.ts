@@ -9,4 +9,4 @@ export const CLAIM_MAX_BYTES: number = 16 * 2 ** 20;
 export const MAINTAIN_MAX = 1000;
 
 export const invalidCursor = (cursor: string | undefined): EngineError =>
-  invalid(`cursor must be the next of an earlier page, not ${shown(cursor)}`);
+  invalid(`cursor must be the "next" value that list() returned, not ${shown(cursor)}`);

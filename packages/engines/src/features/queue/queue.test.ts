@@ -361,3 +361,67 @@ describe('a worker', () => {
       expect(await queue.result(await queue.add(1), { waitMaxMs: 1200 })).toBe('done');
     }));
 });
+
+describe('calls of add() that overlap', () => {
+  test('keep their order within a key, and the last debounce wins, even if the first is retried', () =>
+    simulated(async (open, env) => {
+      const { queue, link } = open();
+      link.set('cut');
+      const first = [queue.add(1, { key: 'k' }), queue.add('old', { dedupeKey: 'd', debounce: true })];
+      await sleep(env, 10);
+      link.set('pass');
+      const second = [
+        queue.addMany([{ data: 2, key: 'k' }]),
+        queue.add(3, { key: 'k' }),
+        queue.add('new', { dedupeKey: 'd', debounce: true }),
+      ];
+      await queue.add(0, { key: 'other' });
+      expect((await queue.counts()).waiting).toBe(1);
+      await Promise.all([...first, ...second]);
+      const seen: unknown[] = [];
+      queue.work((job) => void (job.key !== 'other' && seen.push(job.data)));
+      await sleep(env, 1000);
+      expect(seen.toSorted()).toEqual([1, 2, 3, 'new']);
+      expect(seen.filter((data) => data !== 'new')).toEqual([1, 2, 3]);
+    }));
+
+  test('keep their order through an asynchronous schema, and only the invalid one fails', () =>
+    simulated(async (open, env) => {
+      const validate = async (value: unknown) => {
+        await sleep(env, Number(value));
+        return value === 20 ? { issues: [{ message: 'no' }] } : { value };
+      };
+      const queue = open().shared.queue('q', { schema: { '~standard': { version: 1, validate } } });
+      const calls = await Promise.allSettled([30, 20, 10].map((data) => queue.add(data, { key: 'k' })));
+      expect(calls.map(({ status }) => status)).toEqual(['fulfilled', 'rejected', 'fulfilled']);
+      const seen: unknown[] = [];
+      queue.work((job) => void seen.push(job.data));
+      await sleep(env, 1000);
+      expect(seen).toEqual([30, 10]);
+    }));
+
+  test('fail together in an outage, instead of timing out one after another', () =>
+    simulated(async (open, env) => {
+      const { queue, link } = open();
+      link.set('hold');
+      const startedAt = env.clock.monotonic();
+      const errors = await Promise.all(entries(20).map(({ data }) => queue.add(data, { key: 'k' }).catch((e) => e)));
+      expect(env.clock.monotonic() - startedAt).toBeLessThan(20_000);
+      expect(errors[0]).toMatchObject({ outcome: 'unknown' });
+      expect(errors[19]).toMatchObject({ code: 'unavailable', outcome: 'not-applied', cause: errors[0] });
+      link.set('pass');
+      await queue.add('later', { key: 'k' });
+      expect((await queue.list('waiting')).jobs.map(({ data }) => data).toSorted()).toEqual([0, 'later']);
+    }));
+
+  test('end before close() resolves', () =>
+    simulated(async (open, env) => {
+      const { queue, shared, link } = open();
+      link.set('hold');
+      void queue.add(1, { key: 'k' });
+      void queue.add(2, { key: 'k' });
+      void sleep(env, 3000).then(() => link.set('pass'));
+      await shared.close();
+      expect((await open().queue.counts()).waiting).toBe(2);
+    }));
+});

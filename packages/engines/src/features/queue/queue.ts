@@ -36,6 +36,7 @@ import {
   type WorkSettings,
   workSettings,
 } from './options.ts';
+import { PendingAdds, sequencesOf } from './pending-adds.ts';
 import { Results } from './results.ts';
 import { checkSchema, type QueueSchema, validated } from './schema.ts';
 import { noTransactions, queueStoreOf } from './store.ts';
@@ -84,8 +85,11 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   async add(data: In, options: QueueAddOptions<Tx> = {}): Promise<string> {
     checkKnown('queue.add', options, ADD_OPTIONS);
     const job = newJob(this.#context.env, 'data', data, options);
-    if (this.#schema !== undefined) await validated(this.#schema, job.data, 'data');
-    const [id] = await this.#add([job], options.tx);
+    const { tx } = options;
+    const [id] = await this.#inTurn([job], tx, async () => {
+      if (this.#schema !== undefined) await validated(this.#schema, job.data, 'data');
+      return this.#add([job], tx);
+    });
     return id!;
   }
 
@@ -104,10 +108,18 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
       return newJob(this.#context.env, `entries[${index}].data`, entry.data, entry);
     });
     const { distinct, positions } = toBatch(jobs);
-    if (this.#schema !== undefined)
-      for (const [index, { data }] of jobs.entries()) await validated(this.#schema, data, `entries[${index}].data`);
-    const ids = distinct.length === 0 ? [] : await this.#add(distinct, options.tx);
+    const { tx } = options;
+    const ids = await this.#inTurn(distinct, tx, async () => {
+      if (this.#schema !== undefined)
+        for (const [index, { data }] of jobs.entries()) await validated(this.#schema, data, `entries[${index}].data`);
+      return distinct.length === 0 ? [] : this.#add(distinct, tx);
+    });
     return positions.map((position) => ids[position]!);
+  }
+
+  /** A call in a transaction waits for no other, which might need the transaction's connection or its locks. */
+  #inTurn<T>(jobs: readonly NewQueueJob[], tx: Tx | undefined, add: () => Promise<T>): Promise<T> {
+    return this.#context.state(PendingAdds).run(tx === undefined ? sequencesOf(this.name, jobs) : [], add);
   }
 
   #add(jobs: readonly NewQueueJob[], tx: Tx | undefined): Promise<readonly string[]> {

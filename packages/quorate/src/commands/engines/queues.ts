@@ -41,6 +41,8 @@ async function listJobs(queue: Queue, flags: ListingFlags): ReturnType<Listing['
     if (cursor !== undefined)
       process.stderr.write(`quorate: there are more than ${limit} ${state} jobs: raise --limit\n`);
   }
+  if (jobs.length === 0 && flags.state === undefined)
+    process.stderr.write(`quorate: queue ${queue.name} has no jobs; quorate queues lists the queues\n`);
   return listed(['ID', 'STATE', 'KEY', 'PRIORITY', 'ATTEMPTS', 'ADDED', 'ERROR'], jobs, (job) => {
     const { id, state, key, priority, attempts, addedAt, error } = job;
     const isLong = error !== undefined && error.length > ERROR_MAX_LENGTH;

@@ -1,0 +1,68 @@
+/** The calls of `add()` and `addMany()` that one coordinator has in flight. */
+import { reasonOf } from '@quorate/patterns/base';
+import type { NewQueueJob } from '../../ports/queue-store.ts';
+import { isTransient } from '../../runtime/errors/classify.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+
+/** Resolves when a call has ended: with its error if that was transient, and otherwise with undefined. */
+type Ending = Promise<unknown>;
+
+/** Names the sequences in which the order of `jobs` matters: ordered keys, and debounces, of which the last wins. */
+export function sequencesOf(queue: string, jobs: readonly NewQueueJob[]): string[] {
+  const sequences = new Set<string>();
+  for (const { key, keyConcurrentMax, dedupeKey, replaces } of jobs) {
+    if (key !== undefined && keyConcurrentMax === 1) sequences.add(`key\0${queue}\0${key}`);
+    if (replaces) sequences.add(`debounce\0${queue}\0${dedupeKey}`);
+  }
+  return [...sequences];
+}
+
+/**
+ * Concurrent requests overtake each other on a pool's connections and when they are retried, so calls that share a
+ * sequence run one after another.
+ */
+export class PendingAdds {
+  readonly #all = new Set<Ending>();
+  readonly #lastBySequence = new Map<string, Ending>();
+
+  get size(): number {
+    return this.#all.size;
+  }
+
+  /** Resolves when the calls that have been made so far have ended. */
+  ended(): Promise<unknown> {
+    return Promise.all(this.#all);
+  }
+
+  /** Calls `add` after all earlier calls that share one of the `sequences`. */
+  run<T>(sequences: readonly string[], add: () => Promise<T>): Promise<T> {
+    const earlier = sequences.flatMap((sequence) => this.#lastBySequence.get(sequence) ?? []);
+    let outage: unknown;
+    const result =
+      earlier.length === 0
+        ? add()
+        : Promise.all(earlier).then((errors) => {
+            // Otherwise each waiting call would use up its own retries in turn, and the line would grow without bound.
+            outage = errors.find((error) => error !== undefined);
+            return outage === undefined ? add() : Promise.reject(notSent(outage));
+          });
+    const end = (error: unknown): unknown => {
+      this.#all.delete(ending);
+      for (const sequence of sequences)
+        if (this.#lastBySequence.get(sequence) === ending) this.#lastBySequence.delete(sequence);
+      return error;
+    };
+    const ending: Ending = result.then(
+      () => end(undefined),
+      (error: unknown) => end(outage ?? (error instanceof EngineError && isTransient(error) ? error : undefined)),
+    );
+    this.#all.add(ending);
+    for (const sequence of sequences) this.#lastBySequence.set(sequence, ending);
+    return result;
+  }
+}
+
+function notSent(cause: unknown): EngineError {
+  const message = `nothing was added, because an earlier call with the same key has failed: ${reasonOf(cause)}`;
+  return new EngineError('unavailable', message, { outcome: 'not-applied', cause });
+}
