@@ -106,8 +106,9 @@ describe('@deno/kv', () => {
 
   test('watches keys', async () => {
     const { url, native } = await start();
+    await native.set(['a'], 0);
     const reader = (await open(url)).watch([['a']]).getReader();
-    expect((await reader.read()).value).toMatchObject([{ value: null }]);
+    expect((await reader.read()).value).toMatchObject([{ value: 0 }]);
     await native.set(['a'], 1);
     expect((await reader.read()).value).toMatchObject([{ value: 1 }]);
   });

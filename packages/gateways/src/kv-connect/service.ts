@@ -1,7 +1,7 @@
 /** The four endpoints of KV Connect. */
 import { once } from 'node:events';
 import { type Audit, auditedKey } from '@quorate/cluster/core';
-import { type KvCommitResult, type KvEnv, KvError, type KvStore, watchStore } from '@quorate/cluster/kv';
+import { type KvCommitResult, type KvEnv, KvError, type KvScan, type KvStore, watchStore } from '@quorate/cluster/kv';
 import type { Log } from '@quorate/env';
 import { reasonOf } from '@quorate/patterns/base';
 import { pathOf } from '../http/target.ts';
@@ -91,7 +91,7 @@ export class KvConnectService {
   async #read(body: Buffer, store: KvStore): Promise<Buffer> {
     const scans = decodeSnapshotRead(body);
     const nonEmpty = scans.filter(({ start, end }) => Buffer.compare(start, end) < 0);
-    const pages = nonEmpty.length === 0 ? [] : await store.read(nonEmpty);
+    const pages = nonEmpty.length === 0 ? [] : await readPermitted(store, nonEmpty);
     let next = 0;
     return this.#encoder.read(scans.map((scan) => (scan === nonEmpty[next] ? pages[next++]! : [])));
   }
@@ -142,5 +142,21 @@ export class KvConnectService {
       this.#watches.delete(stop);
     }
     response.end();
+  }
+}
+
+/**
+ * The npm client gets a key by asking for the first entry from that key to the end of the key space. A user who may not
+ * read all of that gets just the key.
+ */
+async function readPermitted(store: KvStore, scans: readonly KvScan[]): ReturnType<KvStore['read']> {
+  try {
+    return await store.read(scans);
+  } catch (error) {
+    const areGets = scans.every(
+      ({ end, limit, reverse }) => limit === 1 && !reverse && end.length === 1 && end[0] === 0xff,
+    );
+    if (!(areGets && error instanceof KvError && error.code === 'permission-denied')) throw error;
+    return store.read(scans.map((scan) => ({ ...scan, end: Uint8Array.of(...scan.start, 0) })));
   }
 }
