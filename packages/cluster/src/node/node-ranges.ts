@@ -3,11 +3,10 @@ import type { CoreUsers } from '../core/core.ts';
 import type { ServeKv } from '../core/server/served-client.ts';
 import type { KvStore } from '../kv/store.ts';
 import type { Principal } from '../protocol/users.ts';
-import type { RaftCounters } from '../raft/index.ts';
 import type { RangeAdministration } from '../ranges/client/range-administration.ts';
 import { clientRequestCodec, replyCodec } from '../ranges/protocol/messages.ts';
 import type { ReplicaSummary } from '../ranges/protocol/status.ts';
-import type { RangeService } from '../ranges/range-service.ts';
+import type { RangeCounters, RangeService } from '../ranges/range-service.ts';
 
 /** A node's part of the transactional key-value store. */
 export interface NodeRanges {
@@ -17,8 +16,8 @@ export interface NodeRanges {
   administration(who: Principal): RangeAdministration;
   /** Describes the ranges that have a replica on this node. */
   replicas(): readonly ReplicaSummary[];
-  /** The work of the ranges' Raft groups on this node. Undefined if it has never had a replica. */
-  counters(): RaftCounters | undefined;
+  /** The work of the store on this node. Undefined if it has never had a replica. */
+  counters(): RangeCounters | undefined;
 }
 
 export function nodeRanges(service: RangeService, { users }: { readonly users: Pick<CoreUsers, 'as'> }): NodeRanges {

@@ -2,3 +2,4 @@ export type { RangeAdministration, RangeCallOptions } from './client/range-admin
 export type { EngineChange, EngineEntry, RangeEngine } from './machine/engine.ts';
 export type { RangeNodeStatus, RangeStatus, RangesStatus, ReplicaSummary } from './protocol/status.ts';
 export type { RangesConfig } from './settings.ts';
+export type { RangeCounters } from './range-service.ts';

@@ -52,6 +52,14 @@ const DRAIN_WAIT_MS = 2500;
 
 const NEVER_USED: RangesStatus = { ranges: [], nodes: [] };
 
+/** The work of the key-value store on one node. */
+export interface RangeCounters extends RaftCounters {
+  /** The number of requests to other nodes, apart from Raft's. */
+  readonly requestsSent: number;
+  /** The number of requests for timestamps that this node has received. */
+  readonly oracleRequests: number;
+}
+
 export interface RangeServiceParts extends ReplicaStorageParts, CoreAccess {
   readonly transport: PeerTransport & { isReachable(peer: NodeId): boolean };
 }
@@ -70,6 +78,7 @@ export class RangeService {
   readonly #foundings: Rounds<Reply>;
   readonly #localCalls: LocalCalls;
   readonly #closed: AbortController = new AbortController();
+  #oracleRequests = 0;
   #ticker: Disposable | undefined;
   #phase: 'opening' | 'serving' | 'leaving' | 'stopped' = 'opening';
 
@@ -102,9 +111,10 @@ export class RangeService {
     });
   }
 
-  /** The work of the ranges' Raft host, or undefined if this node has never had a replica. */
-  get counters(): RaftCounters | undefined {
-    return this.#replicas.counters;
+  /** Undefined if this node has never had a replica. */
+  get counters(): RangeCounters | undefined {
+    const raft = this.#replicas.counters;
+    return raft && { ...raft, requestsSent: this.#peers.sent, oracleRequests: this.#oracleRequests };
   }
 
   summaries(): readonly ReplicaSummary[] {
@@ -184,6 +194,7 @@ export class RangeService {
         this.#wake();
         return OK;
       }
+      if (request.kind === 'timestamps') this.#oracleRequests += 1;
       const reply = this.#replicas.get(group)?.serve(request) ?? NO_LEADER;
       return reply instanceof Promise ? reply.catch(this.#fail) : reply;
     } catch (error) {

@@ -116,6 +116,22 @@ export interface NodeSettings extends TlsSettings {
   readonly snapshotEntries: number;
   /** Storage quota for keys, values and their metadata, in bytes. Writes are rejected above it. Default: 2 GiB. */
   readonly quotaBytes: number;
+  /**
+   * Where the transactional key-value store keeps its keys: in `memory`, or on disk in `lmdb`, which must then be
+   * installed. Both are durable. Default: `memory`.
+   */
+  readonly kvStorage: 'memory' | 'lmdb';
+  /** Number of replicas of each range of that store. Default: 3. */
+  readonly kvReplicas: number;
+  /** Size at which a range is split, in bytes. Default: 64 MiB. */
+  readonly kvRangeBytes: number;
+  /** Size of this node's ranges above which it refuses values, in bytes. Default: 1 GiB in memory, none on `lmdb`. */
+  readonly kvQuotaBytes: number | undefined;
+  /**
+   * The shared-memory file of a ClockBound daemon. If it is set when the store is first used, the cluster uses commit
+   * wait instead of the timestamp oracle, and every node needs it from then on.
+   */
+  readonly kvClockBound: string | undefined;
   /** Maximum number of client connections per port. Default: 10,000. */
   readonly connectionsMax: number;
   /** Whether history is compacted by age (`periodic`) or by number of revisions (`revision`). Default: `periodic`. */
@@ -290,6 +306,25 @@ export const settingTable: { readonly [K in keyof NodeSettings]-?: Setting } = {
   },
   snapshotEntries: { kind: 'count', help: 'number of log entries between snapshots', fallback: 50_000 },
   quotaBytes: { kind: 'bytes', help: 'storage quota, above which writes are rejected', fallback: 2 * 1024 ** 3 },
+  kvStorage: {
+    kind: ['memory', 'lmdb'],
+    help: 'where the transactional key-value store keeps its keys; lmdb must be installed',
+    fallback: 'memory',
+  },
+  kvReplicas: { kind: 'count', help: 'number of replicas of each range of that store', fallback: 3 },
+  kvRangeBytes: { kind: 'bytes', help: 'size at which a range is split', fallback: 64 * 1024 ** 2 },
+  kvQuotaBytes: {
+    kind: 'bytes',
+    help: "size of this node's ranges above which it refuses values (default 1GiB in memory, none on lmdb)",
+    fallback: undefined,
+    optional: true,
+  },
+  kvClockBound: {
+    kind: 'path',
+    help: 'file of a ClockBound daemon, to use commit wait instead of the timestamp oracle',
+    fallback: undefined,
+    optional: true,
+  },
   connectionsMax: { kind: 'count', help: 'maximum number of client connections per port', fallback: 10_000 },
   autoCompactionMode: {
     kind: COMPACTION_MODES,

@@ -23,6 +23,8 @@ import { version } from '../version.ts';
 import { AuditFile } from './audit-file.ts';
 import { livePages } from './dashboard.ts';
 import { dataMetrics } from './data-metrics.ts';
+import { rangeMetrics } from './range-metrics.ts';
+import { rangesConfigOf } from './range-settings.ts';
 import { NodeCoordinator, type NodeSharedOptions } from './node-coordinator.ts';
 import { type Sharing, sharingOf } from './shared-data.ts';
 import { type Discovery, startDiscovery } from './start-discovery.ts';
@@ -182,6 +184,7 @@ export async function startWith(given: StartNodeSettings, listeners: Listeners |
       clusterToken: settings.clusterToken,
       signal,
       quotaBytes: settings.quotaBytes,
+      ranges: rangesConfigOf(settings),
       connectionsMax: settings.connectionsMax,
       audit,
       ...(history === undefined ? {} : { history }),
@@ -211,6 +214,7 @@ export async function startWith(given: StartNodeSettings, listeners: Listeners |
       const metrics = () => [
         ...(sharing === undefined ? [] : dataMetrics(sharing.node.figures)),
         ...(discovery?.metrics ?? []),
+        ...rangeMetrics(node!.ranges),
       ];
       const http = await startHttpGateway(node.core, {
         ...gateway,

@@ -13,6 +13,8 @@ export type PeerHandler = (from: number, group: number, request: PeerRequest) =>
 /** Requests between nodes. A request to this node skips the encoding. */
 export class Peers {
   readonly self: number;
+  /** The number of requests to other nodes. */
+  sent = 0;
   readonly #transport: PeerTransport;
   readonly #handle: PeerHandler;
   readonly #writer = new ByteWriter();
@@ -29,6 +31,7 @@ export class Peers {
   /** Sends a request once. Resolves with `not-leader` if it was not delivered, and `unknown` if it may have been. */
   async send(node: number, group: number, request: PeerRequest, timeoutMs: number): Promise<Reply> {
     if (node === this.self) return this.#handle(node, group, request);
+    this.sent += 1;
     this.#writer.uint(group);
     const payload = encode(peerRequestCodec, request, this.#writer);
     return new Promise((resolve) => {

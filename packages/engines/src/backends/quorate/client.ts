@@ -1,6 +1,7 @@
 /**
  * Adapts the native client of a Quorate cluster. It is described by its shape, so that none of its code is imported.
  */
+import type { KvStore } from '@quorate/cluster/kv';
 import { certificateValidityReason } from '@quorate/env';
 import { EngineError, type EngineErrorReason, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import {
@@ -98,6 +99,7 @@ export interface QuorateClient {
     readonly revision: number;
     readonly events: readonly { readonly type: 'put' | 'delete'; readonly kv: StoredKey }[];
   }>;
+  kv?(): { readonly store: KvStore };
   readonly cluster: {
     keepLeaseAlive(id: number, options: { readonly timeoutMs: number }): Promise<number>;
     revokeLease(id: number): Promise<void>;

@@ -1,3 +1,5 @@
+import { Kv, type KvEnv } from '@quorate/cluster/kv';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { Coordinator } from '../../coordinator.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
 import { BACKEND_OPTIONS } from '../../runtime/options.ts';
@@ -25,6 +27,8 @@ const TTL_MIN_MS = 1000;
 /** The backend behind {@link quorate}. */
 export class QuorateBackend extends KeyspaceEngine {
   readonly queues: QueueStore;
+  readonly #client: QuorateClient;
+  readonly #hasPrefix: boolean;
 
   constructor(client: QuorateClient, options: QuorateOptions = {}) {
     checkKnown('quorate', options, OPTIONS);
@@ -32,6 +36,20 @@ export class QuorateBackend extends KeyspaceEngine {
     const { prefix = 'quorate', queueBacklogMax = 100_000, env = processEnv() } = options;
     super('quorate', new ClientKeyspace(client), { prefix, env }, TTL_MIN_MS);
     this.queues = new QuorateQueues(env, client, prefix, checkFrom('queueBacklogMax', queueBacklogMax, 1));
+    this.#client = client;
+    this.#hasPrefix = options.prefix !== undefined;
+  }
+
+  /** Opens the cluster's transactional key-value store, which is the same as that of `client.kv()`. */
+  kv({ env, signal }: { readonly env: KvEnv; readonly signal: AbortSignal }): Kv {
+    const store = this.#client.kv?.().store;
+    if (store === undefined) throw new EngineError('unsupported', 'kv() needs the result of connect() or node.client()');
+    // Ignoring the prefix would let applications that rely on it overwrite each other's keys.
+    if (this.#hasPrefix) {
+      const advice = "use client.kv(), and start each key with the application's name";
+      throw new EngineError('unsupported', `the option prefix does not apply to kv(): ${advice}`);
+    }
+    return new Kv(store, env, { signal });
   }
 }
 

@@ -2,11 +2,12 @@ import { randomBytes } from 'node:crypto';
 import { availableParallelism } from 'node:os';
 import { MEASURED_FAULTS, STORE_FAULTS } from '@quorate/scenarios/store';
 import { FAULT_FAMILIES, type FaultFamily } from '@quorate/sim/nemesis';
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { wholeNumber } from '../support/arguments.ts';
 import { type MeasureTyped, readMeasure, refuseParts, withMeasureOptions } from './measure-options.ts';
 import { measureStore } from './measure-store.ts';
 import { readSeed, simulate } from './simulate.ts';
+import { measureKv, simulateKv } from './simulate-kv.ts';
 import { readStoreFaults, simulateStore } from './simulate-store.ts';
 
 interface Typed {
@@ -26,6 +27,7 @@ interface Typed {
 }
 
 const NODES_MAX = 9;
+const MEASURED_NODES_MAX = 64;
 const USERS_MAX = 100;
 const JOBS_MAX = 256;
 
@@ -97,10 +99,40 @@ export function simCommand(): Command {
     )
     .option('--json', 'print one line of JSON per run, with its digest', false)
     .action(runStore);
+  const kv = new Command('kv')
+    .description('simulate the transactional key-value store under faults and check it; exits with 1 on a violation')
+    .option('--seeds <count>', 'number of runs, each with its own seed', wholeNumber(1, 1_000_000), 20)
+    .option('--seed <seed>', 'first seed: a number, 0x…, or a full commit hash (default: random)', seed)
+    .option('--nodes <count>', 'number of nodes; replicas move if there are four or more', wholeNumber(1, NODES_MAX), 4)
+    .option('--faults <list>', `faults to inject: all, none, or some of ${FAULT_FAMILIES.join(',')}`, families, 'all')
+    .option('--seconds <count>', 'simulated duration of the fault phase', wholeNumber(1, 3600), 6)
+    .addOption(
+      new Option('--timestamps <mode>', 'where timestamps come from; clocks jump only with the oracle')
+        .choices(['oracle', 'commit-wait'])
+        .default('oracle'),
+    )
+    .option('--measure <sizes>', 'instead, count the messages and disk syncs per transaction with these numbers of nodes: 3,9,27', (text) =>
+      text.split(',').map((size) => wholeNumber(1, MEASURED_NODES_MAX)(size)),
+    )
+    .option('--json', 'print one line of JSON per run, with its digest', false)
+    .action(runKv);
   return new Command('sim')
     .description('run deterministic simulations with fault injection')
     .addCommand(core)
-    .addCommand(withMeasureOptions(store));
+    .addCommand(withMeasureOptions(store))
+    .addCommand(kv);
+}
+
+async function runKv(
+  typed: Pick<Typed, 'seeds' | 'seed' | 'nodes' | 'faults' | 'seconds' | 'json'> & {
+    readonly timestamps: 'oracle' | 'commit-wait';
+    readonly measure?: readonly number[];
+  },
+): Promise<void> {
+  const asked = { ...typed, seed: firstSeed(typed), families: familiesOf(typed.faults) };
+  await untilInterrupted(typed.json, (output, signal) =>
+    typed.measure === undefined ? simulateKv(asked, output, signal) : measureKv(typed.measure, asked, output, signal),
+  );
 }
 
 async function runStore(
