@@ -61,6 +61,11 @@ export class Network implements Disposable {
     return ['ip', 'netns', 'exec', this.#hosts.get(name)!];
   }
 
+  /** Moves a machine to a room. */
+  move(name: string, room: Room): void {
+    this.#inSwitchNamespace(`link set to-${name} master ${room}`);
+  }
+
   /** Partitions the network between the rooms. Packets are dropped silently until `heal()`. */
   cut(): void {
     this.#inSwitchNamespace('link set cable down');

@@ -22,6 +22,18 @@ const mutations = [1, 2, 3, 9].map((mutationType) => ({
   ...{ sumMin: none, sumMax: none, sumClamp: false },
 }));
 
+const { decode, encode } = await built('cluster/dist/ranges/protocol/codec.js');
+const { clientRequestCodec, peerRequestCodec, replyCodec } = await built('cluster/dist/ranges/protocol/messages.js');
+const { objectionToRequest } = await built('cluster/dist/ranges/coordinator/admission.js');
+
+const id = { client: 'client', sequence: 3, birth: 2 ** 50 };
+const data = new Uint8Array(8);
+const checks = [{ index: 0, key: 'k', timestamp: 5, position: 1 }];
+const mutations = [{ kind: 'sum', start: 'k', end: '', encoding: 0, data, expireAtMs: 0 }];
+const transaction = { readAt: 7, reads: [{ start: 'a', end: 'b' }], checks, mutations };
+const read = { kind: 'read', at: 7, scans: [{ start: 'a', end: 'b', limit: 3, reverse: true, returns: 'keys' }] };
+const entries = [{ key: 'k', timestamp: 5, position: 1, encoding: 2, data, expireAtMs: 9 }];
+
 const shared = { text: 'é☃', pattern: /a/g };
 const values = [
   [1, 1.5, -5n, null, undefined, true, shared, shared],
@@ -55,6 +67,26 @@ export const KV = {
     errors: ['KvError'],
     samples: [encoded(Watch, { keys: [{ key }] })],
     decode: requests.decodeWatch,
+  'requests to the ranges': {
+    errors: ['BytesError'],
+    samples: [read, { kind: 'commit', id, settledBelow: 1, transaction }, { kind: 'wait', checks }].map((request) =>
+      encode(clientRequestCodec, request),
+    ),
+    decode: (input) => objectionToRequest(decode(clientRequestCodec, input)),
+  },
+  'requests between ranges': {
+    errors: ['BytesError'],
+    samples: [read, { kind: 'propose', command: { kind: 'prepare', id, anchor: 'k', part: transaction } }].map((request) =>
+      encode(peerRequestCodec, request),
+    ),
+    decode: (input) => decode(peerRequestCodec, input),
+  },
+  'replies of the ranges': {
+    errors: ['BytesError'],
+    samples: [{ kind: 'pages', at: 7, pages: [{ entries, count: 1, rest: { start: 'l', end: 'm' } }] }].map((reply) =>
+      encode(replyCodec, reply),
+    ),
+    decode: (input) => decode(replyCodec, input),
   },
   'V8 values': {
     errors: ['KvError'],

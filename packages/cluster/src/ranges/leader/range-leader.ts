@@ -14,7 +14,7 @@ import { Exporter } from './exporter.ts';
 import type { LeaderContext } from './leader-context.ts';
 import { LoadMeter } from './load-meter.ts';
 import { Resolver } from './resolver.ts';
-import { LOCKED, readAt } from './snapshot-reads.ts';
+import { LOCKED, serveRead } from './snapshot-reads.ts';
 import { Sweeper } from './sweeper.ts';
 import { Waiters } from './waiters.ts';
 
@@ -60,7 +60,7 @@ export class RangeLeader implements RangeObserver {
     switch (request.kind) {
       case 'read':
         for (const { start } of request.scans) this.#load.count(start);
-        return readAt(this.#context, this.#lockWaiters, request.at, request.scans);
+        return serveRead(this.#context, this.#lockWaiters, request.at, request.scans);
       case 'propose':
         return this.#propose(request.command);
       case 'wait':

@@ -14,7 +14,7 @@ export function healthyMembers({ leader, progress, commitIndex }: GroupStatus, l
   const followers = progress.filter(
     ({ id, state, damaged, matchIndex }) =>
       live.includes(id) &&
-      state === 'replicate' &&
+      state !== 'snapshot' &&
       !damaged &&
       matchIndex >= Math.max(1, commitIndex - LAG_ENTRIES_MAX),
   );

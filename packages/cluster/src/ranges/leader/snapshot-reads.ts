@@ -20,7 +20,7 @@ interface Budget {
   bytes: number;
 }
 
-export async function readAt(
+export async function serveRead(
   { state, leadership, batcher }: LeaderContext,
   lockWaiters: Waiters<Lock>,
   at: number,

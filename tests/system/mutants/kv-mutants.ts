@@ -1,0 +1,198 @@
+/**
+ * Deliberate bugs in the transactional key-value store, and the runs that must detect them. Most have occurred in other
+ * systems. Each is a text replacement in built code.
+ */
+import type { KvSeedOptions, KvShape } from '@quorate/scenarios/kv';
+import { changeOf, runChanged } from './mutant-runner.ts';
+
+export interface KvMutant {
+  readonly name: string;
+  /** Relative to the built `ranges` folder. */
+  readonly file: string;
+  readonly find: string;
+  readonly replace: string;
+  readonly run: Omit<KvSeedOptions, 'seed'>;
+  /** The first seed to try, for bugs that few seeds detect. Default 1. */
+  readonly from?: number;
+}
+
+export interface Found {
+  readonly seed: string;
+  readonly check: string;
+  readonly what: string;
+}
+
+const SEEDS = 30;
+const PROGRAM = `
+const { KvRun } = await import('@quorate/scenarios/kv');
+let found = [];
+for (const seed of input.seeds) {
+  const { violations } = await new KvRun({ ...input.run, seed }).run();
+  found = violations.filter(({ check }) => input.checks.includes(check)).map(({ check, what }) => ({ seed, check, what }));
+  if (found.length > 0) break;
+}
+console.log(JSON.stringify(found));
+`;
+/** A bug counts as found only by its wrong results, not by a crash or a stall. */
+const CHECKS = ['strict-serializability', 'bank', 'exactly-once'];
+
+/** Returns the violations of the first seed that finds any. */
+export async function findViolations(mutant: KvMutant, seeds: number = SEEDS): Promise<readonly Found[]> {
+  const { from = 1, run, file } = mutant;
+  const change = changeOf({ ...mutant, file: `cluster/dist/ranges/${file}` });
+  const numbers = Array.from({ length: seeds }, (_, i) => String(from + i));
+  return (await runChanged(change, PROGRAM, { run, seeds: numbers, checks: CHECKS })) as Found[];
+}
+
+const BUSY: Partial<KvShape> = { clients: 4, callers: 2, meanPauseMs: 10, keys: 6, initialSplits: 4 };
+
+function aimed(families: KvSeedOptions['families'], shape: Partial<KvShape> = {}, seconds = 4): KvMutant['run'] {
+  return { nodes: 3, seconds, timestamps: 'oracle', families, shape: { ...BUSY, ...shape } };
+}
+
+const lists = aimed([], { workloads: ['lists'] }, 2);
+const resizing = aimed([], { workloads: ['lists', 'bank', 'counters'], meanOperationMs: 20 });
+const sums: Partial<KvShape> = { workloads: ['counters', 'events'], keys: 12 };
+
+export const kvMutants: readonly KvMutant[] = [
+  {
+    name: 'a retry applies its writes without reading again',
+    file: 'client/range-store.js',
+    find: "case 'conflict':",
+    replace: "case 'conflict': transaction = { ...transaction, reads: [] }; break; case 'never':",
+    run: lists,
+  },
+  {
+    name: 'a commit with an unknown outcome is repeated',
+    file: 'client/range-store.js',
+    find: "if (reply.kind === 'unknown')",
+    replace: 'if (false)',
+    run: aimed(['kill', 'reset'], sums),
+  },
+  {
+    name: 'a commit with an unknown outcome is reported as failed',
+    file: 'client/range-store.js',
+    find: "if (reply.kind === 'unknown')",
+    replace: "if (reply.kind === 'unknown') throw new KvError('unavailable', 'failed'); else if (false)",
+    run: aimed(['kill', 'reset'], sums),
+  },
+  {
+    name: 'the oracle forgets its bound in an election',
+    file: 'directory/directory-leader.js',
+    find: 'boundMs: machine.boundMs',
+    replace: 'boundMs: 0',
+    run: aimed(['kill', 'clock'], {}, 6),
+  },
+  {
+    name: 'a deposed oracle issues timestamps',
+    file: 'time/oracle.js',
+    find: 'await this.#parts.leadership.confirm()',
+    replace: 'true',
+    run: aimed(['pause', 'suspend'], { workloads: ['lists'], keys: 3 }, 6),
+  },
+  {
+    name: 'timestamps collide',
+    file: 'time/oracle.js',
+    find: 'tick.wallMs * TICKS_PER_MS + tick.logical',
+    replace: '(tick.wallMs - (tick.wallMs % 20)) * TICKS_PER_MS',
+    run: aimed([], { workloads: ['lists', 'counters'] }, 2),
+  },
+  {
+    name: 'commit wait is skipped, so that unsynchronised clocks order the transactions',
+    file: 'time/commit-wait.js',
+    find: 'timestampMs: this.#last / TICKS_PER_MS',
+    replace: 'timestampMs: 0',
+    run: { ...aimed([], { workloads: ['lists', 'counters'] }, 2), timestamps: 'commit-wait' },
+  },
+  {
+    name: 'a read ignores locks, so that a commit slips below it',
+    file: 'leader/snapshot-reads.js',
+    find: 'lock.lockedAt < at',
+    replace: 'false',
+    run: lists,
+  },
+  {
+    name: 'a read ignores closed batches',
+    file: 'leader/snapshot-reads.js',
+    find: 'batcher.closedWriters(scans)',
+    replace: '[]',
+    run: aimed([], { workloads: ['lists', 'bank'] }, 2),
+  },
+  {
+    name: 'a deposed leader serves reads',
+    file: 'leader/snapshot-reads.js',
+    find: 'await leadership.confirm()',
+    replace: 'true',
+    run: aimed(['pause', 'partition'], { workloads: ['lists'], keys: 3, meanOperationMs: 100 }, 6),
+  },
+  {
+    name: 'an abort leaves no record',
+    file: 'machine/two-phase-commit.js',
+    find: 'state.outcomes.record(id, undefined, 0);',
+    replace: '',
+    run: aimed(['pause', 'reset'], sums, 6),
+  },
+  {
+    name: 'a coordinator rolls back a transaction that has committed',
+    file: 'coordinator/coordinator.js',
+    find: " && reply.kind !== 'unknown') {",
+    replace: ') {',
+    run: aimed(['kill', 'reset'], { ...sums, workloads: ['counters'] }, 6),
+  },
+  {
+    name: 'a decision is forgotten before the other ranges have applied it',
+    file: 'leader/resolver.js',
+    find: "all.every(({ kind }) => kind === 'ok')",
+    replace: 'true',
+    run: aimed(['kill', 'partition'], { ...sums, workloads: ['counters'] }, 6),
+  },
+  {
+    name: 'read spans are not locked',
+    file: 'machine/lock-table.js',
+    find: ' ?? this.#readers.find(span, ANY)',
+    replace: '',
+    run: lists,
+  },
+  {
+    name: 'a scan validates only the keys that existed',
+    file: 'machine/validation.js',
+    find: 'chain[chain.length - 1].timestamp > readAt',
+    replace: "chain[chain.length - 1].timestamp > readAt && (read.end === '' || chain[0].timestamp <= readAt)",
+    run: lists,
+  },
+  {
+    name: 'a transfer loses the writes made while it copies',
+    file: 'leader/exporter.js',
+    find: 'this.#changes.push({ key, version })',
+    replace: 'void 0',
+    run: resizing,
+  },
+  {
+    name: 'a split drops locks',
+    file: 'machine/transfers.js',
+    find: 'state.locks.holderOf(exporting.span) !== undefined',
+    replace: 'false',
+    run: resizing,
+  },
+  {
+    name: 'the source of a transfer goes on serving its keys',
+    file: 'machine/transfers.js',
+    find: 'state.span = cutSpan(state.span, exporting.span);',
+    replace: '',
+    run: resizing,
+  },
+  {
+    name: 'garbage collection removes the last live version',
+    file: 'machine/version-store.js',
+    find: '? old : old - 1',
+    replace: '? old : old',
+    run: aimed([], { workloads: ['lists', 'bank', 'events'], meanPauseMs: 100, ranges: { retentionMs: 200 } }),
+  },
+  {
+    name: 'the applied index is saved apart from the data',
+    file: 'machine/range-snapshots.js',
+    find: 'return versions.flush([space.checkpointChange(',
+    replace: 'return ((changes) => versions.flush([]).then(() => space.engine.write(changes)))([space.checkpointChange(',
+    run: aimed(['kill'], { workloads: ['counters'], hasEngine: true, ranges: { raft: { snapshotEntries: 3 } } }, 6),
+  },
+];
