@@ -11,7 +11,7 @@ export function byName(members: readonly MemberStatus[]): readonly MemberStatus[
 }
 
 /** Finds a member by name, by decimal ID, or by the hexadecimal ID that etcdctl prints. */
-async function findMember(client: Client, who: string, signal: AbortSignal): Promise<MemberStatus> {
+export async function findMember(client: Client, who: string, signal: AbortSignal): Promise<MemberStatus> {
   const members = await client.cluster.members({ signal });
   const found = members.find(({ id, name }) => {
     const hex = id.toString(16);
