@@ -34,7 +34,7 @@ for (const seed of input.seeds) {
 console.log(JSON.stringify(found));
 `;
 /** A bug counts as found only by its wrong results, not by a crash or a stall. */
-const CHECKS = ['strict-serializability', 'bank', 'exactly-once'];
+const CHECKS = ['strict-serializability', 'bank', 'exactly-once', 'replicas-agree'];
 
 /** Returns the violations of the first seed that finds any. */
 export async function findViolations(mutant: KvMutant, seeds: number = SEEDS): Promise<readonly Found[]> {
@@ -44,7 +44,7 @@ export async function findViolations(mutant: KvMutant, seeds: number = SEEDS): P
   return (await runChanged(change, PROGRAM, { run, seeds: numbers, checks: CHECKS })) as Found[];
 }
 
-const BUSY: Partial<KvShape> = { clients: 4, callers: 2, meanPauseMs: 10, keys: 6, initialSplits: 4 };
+const BUSY: Partial<KvShape> = { clients: 4, callers: 2, localCallers: 0, meanPauseMs: 10, keys: 6, initialSplits: 4 };
 
 function aimed(families: KvSeedOptions['families'], shape: Partial<KvShape> = {}, seconds = 4): KvMutant['run'] {
   return { nodes: 3, seconds, timestamps: 'oracle', families, shape: { ...BUSY, ...shape } };
@@ -52,6 +52,8 @@ function aimed(families: KvSeedOptions['families'], shape: Partial<KvShape> = {}
 
 const lists = aimed([], { workloads: ['lists'] }, 2);
 const resizing = aimed([], { workloads: ['lists', 'bank', 'counters'], meanOperationMs: 20 });
+/** Many slow callers on every node, so that some call arrives just after a leader has been cut off and replaced. */
+const cutOff: Partial<KvShape> = { clients: 0, localCallers: 16, meanPauseMs: 400, keys: 3, initialSplits: 0, ranges: { raft: { electionTimeoutMs: 200 } } };
 const sums: Partial<KvShape> = { workloads: ['counters', 'events'], keys: 12 };
 
 export const kvMutants: readonly KvMutant[] = [
@@ -88,7 +90,7 @@ export const kvMutants: readonly KvMutant[] = [
     file: 'time/oracle.js',
     find: 'await this.#parts.leadership.confirm()',
     replace: 'true',
-    run: aimed(['pause', 'suspend'], { workloads: ['lists'], keys: 3 }, 6),
+    run: { ...aimed(['partition', 'clog'], { ...cutOff, workloads: ['lists'] }, 6), nodes: 4 },
   },
   {
     name: 'timestamps collide',
@@ -123,7 +125,7 @@ export const kvMutants: readonly KvMutant[] = [
     file: 'leader/snapshot-reads.js',
     find: 'await leadership.confirm()',
     replace: 'true',
-    run: aimed(['pause', 'partition'], { workloads: ['lists'], keys: 3, meanOperationMs: 100 }, 6),
+    run: { ...aimed(['partition'], { ...cutOff, workloads: ['lists'] }, 6), timestamps: 'commit-wait' },
   },
   {
     name: 'an abort leaves no record',
@@ -137,7 +139,7 @@ export const kvMutants: readonly KvMutant[] = [
     file: 'coordinator/coordinator.js',
     find: " && reply.kind !== 'unknown') {",
     replace: ') {',
-    run: aimed(['kill', 'reset'], { ...sums, workloads: ['counters'] }, 6),
+    run: aimed(['kill', 'partition'], { ...sums, workloads: ['counters'], localCallers: 4, clients: 0 }, 6),
   },
   {
     name: 'a decision is forgotten before the other ranges have applied it',
@@ -193,6 +195,6 @@ export const kvMutants: readonly KvMutant[] = [
     file: 'machine/range-snapshots.js',
     find: 'return versions.flush([space.checkpointChange(',
     replace: 'return ((changes) => versions.flush([]).then(() => space.engine.write(changes)))([space.checkpointChange(',
-    run: aimed(['kill'], { workloads: ['counters'], hasEngine: true, ranges: { raft: { snapshotEntries: 3 } } }, 6),
+    run: aimed(['kill'], { workloads: ['lists', 'counters'], hasEngine: true, ranges: { raft: { snapshotEntries: 3 } } }, 6),
   },
 ];

@@ -26,6 +26,8 @@ export interface KvClusterOptions {
 export class KvCluster {
   readonly names: readonly string[];
   readonly running: Map<string, CoreNode> = new Map();
+  /** Called when a node has started. */
+  onStarted: ((name: string, node: CoreNode) => void) | undefined;
   readonly #options: KvClusterOptions;
   readonly #engines = new SimulatedEngines();
 
@@ -90,6 +92,7 @@ export class KvCluster {
     });
     if (machine.incarnation !== incarnation || !machine.isRunning) return node;
     this.running.set(name, node);
+    this.onStarted?.(name, node);
     void node.fatal.then((reason) => {
       onFatal(name, reason);
       machine.exit(reason.message);

@@ -3,6 +3,7 @@
  * splits, merges and moves ranges, under faults. The healed cluster must then serve reads and finish all that it began.
  */
 import type { Client } from '@quorate/cluster/client';
+import type { ReplicaSummary } from '@quorate/cluster/ranges';
 import type { Env } from '@quorate/env';
 import { drawProfile, type FaultFamily, Nemesis, type Profile, planFaults, worldOptions } from '@quorate/sim/nemesis';
 import { World } from '@quorate/sim/world';
@@ -121,7 +122,7 @@ export class KvRun {
     if (!violations.any)
       await world.settle(
         auditor.call((env) => this.#audit(env)),
-        4 * RECOVERY_MS,
+        5 * RECOVERY_MS,
       );
     workload.checkHistories();
     const { seed, digest, nowMs: simulatedMs, events } = world;
@@ -160,30 +161,42 @@ export class KvRun {
 
   async #audit(env: Env): Promise<void> {
     await using client = await this.#cluster.connect(env, 0);
-    const until = this.#world.nowMs + RECOVERY_MS;
-    for (;;) {
-      const unfinished = (await this.#unfinishedWork(client)) ?? (await this.#workload.readFinally(client.kv()));
-      if (unfinished === undefined || this.#violations.any) return;
-      if (this.#world.nowMs > until)
-        return this.#violations.report('liveness', `long after the faults have ended, ${unfinished}`);
-      await sleep(env, POLL_MS);
+    await this.#eventually(env, 'liveness', () => this.#unfinishedWork(client));
+    await this.#eventually(env, 'liveness', () => this.#workload.readFinally(client.kv()));
+    await this.#eventually(env, 'replicas-agree', async () => this.#disagreement());
+  }
+
+  /** Reports a violation unless `problem` resolves with undefined in time. */
+  async #eventually(env: Env, check: string, problem: () => Promise<string | undefined>): Promise<void> {
+    for (const until = this.#world.nowMs + RECOVERY_MS; !this.#violations.any; await sleep(env, POLL_MS)) {
+      const found = await problem();
+      if (found === undefined) return;
+      if (this.#world.nowMs > until) this.#violations.report(check, `long after the faults have ended, ${found}`);
     }
+  }
+
+  get #replicas(): readonly ReplicaSummary[] {
+    return [...this.#cluster.running.values()].flatMap((node) => node.ranges.replicas());
   }
 
   async #unfinishedWork(client: Client): Promise<string | undefined> {
     const status = await attempt(client.ranges.status());
     if (status === undefined) return 'the directory does not respond';
-    const replicas = [...this.#cluster.running.values()].flatMap((node) => node.ranges.replicas());
-    for (const { id, leader, lagging, activity, keys } of status.ranges) {
+    for (const { id, leader, lagging, activity } of status.ranges) {
       if (leader === undefined) return `range ${id} has no leader`;
       if (lagging.length > 0) return `range ${id} lags on ${lagging.join(', ')}`;
       if (activity !== 'idle') return `range ${id} is still ${activity}`;
-      const own = replicas.filter(({ range }) => range === id);
-      if (own.some(({ locks, decisions }) => locks + decisions > 0)) return `range ${id} has an unfinished transaction`;
-      if (own.some((replica) => replica.keys !== keys))
-        return `the replicas of range ${id} have different numbers of keys`;
     }
-    return undefined;
+    const busy = this.#replicas.find(({ locks, decisions }) => locks + decisions > 0);
+    return busy && `range ${busy.range} has an unfinished transaction`;
+  }
+
+  #disagreement(): string | undefined {
+    const replicas = this.#replicas;
+    const odd = replicas.find(({ range, keys, sizeBytes }) =>
+      replicas.some((other) => other.range === range && (other.keys !== keys || other.sizeBytes !== sizeBytes)),
+    );
+    return odd && `the replicas of range ${odd.range} differ in their keys or size`;
   }
 
   #ended(name: string, error: unknown): void {

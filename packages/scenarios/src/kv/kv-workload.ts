@@ -1,7 +1,8 @@
 /** The clients and the operator of a run, and the checks of what they observed. */
 import type { Client } from '@quorate/cluster/client';
-import { type Kv, KvError, type KvKey } from '@quorate/cluster/kv';
+import { Kv, KvError, type KvKey } from '@quorate/cluster/kv';
 import { BankWorkload, ListAppendWorkload } from '@quorate/cluster/kv/testing';
+import type { CoreNode } from '@quorate/cluster/node';
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import { checkBank, checkListAppend, explainAnomalies } from '@quorate/sim/check';
@@ -39,8 +40,8 @@ export class KvWorkload {
   readonly #lists: ListAppendWorkload;
   readonly #bank: BankWorkload;
   readonly #blind: BlindWrites;
-  /** The number of callers that have not finished. */
-  #active = 0;
+  /** The machines whose callers have not finished. */
+  readonly #busy = new Set<string>();
   #isBankOpen = false;
   #isEnding = false;
 
@@ -57,7 +58,7 @@ export class KvWorkload {
   }
 
   get isIdle(): boolean {
-    return this.#active === 0;
+    return this.#busy.size === 0;
   }
 
   get outcomes(): KvOutcomes {
@@ -73,11 +74,13 @@ export class KvWorkload {
   }
 
   start(): void {
-    const { clients, callers, meanPauseMs, meanOperationMs } = this.#shape;
+    const { clients, callers, meanOperationMs } = this.#shape;
     for (let i = 0; i < clients; i++) {
-      this.#startClient(`c${i + 1}`, i, callers, meanPauseMs, (client, caller) => this.#step(client.kv(), caller));
+      this.#startClient(`c${i + 1}`, i, (env, client) => this.#runCallers(env, client.kv(), `c${i + 1}`, callers));
     }
-    this.#startClient('operator', 0, 1, meanOperationMs, (client) => attempt(this.#operate(client)));
+    this.#startClient('operator', 0, (env, client) => this.#repeat(env, meanOperationMs, () => attempt(this.#operate(client))));
+    for (const [name, node] of this.#cluster.running) this.#startLocalCallers(name, node);
+    this.#cluster.onStarted = (name, node) => this.#startLocalCallers(name, node);
   }
 
   /** Lets each caller finish its call, and start no other. */
@@ -103,27 +106,34 @@ export class KvWorkload {
     if (bank !== '') this.#violations.report('bank', bank);
   }
 
-  #startClient(
-    name: string,
-    index: number,
-    callers: number,
-    meanPauseMs: number,
-    step: (client: Client, caller: string) => Promise<unknown>,
-  ): void {
-    this.#active += callers;
+  #startClient(name: string, index: number, run: (env: Env, client: Client) => Promise<void>): void {
+    this.#busy.add(name);
     this.#world.node(name).start(async (env) => {
-      const client = await this.#cluster.connect(env, index);
-      const loop = async (caller: number): Promise<void> => {
-        for (;;) {
-          await sleep(env, 2 * meanPauseMs * this.#random.float());
-          if (this.#isEnding) break;
-          await step(client, `${name}.${caller}`);
-        }
-        this.#active -= 1;
-      };
-      await Promise.all(Array.from({ length: callers }, (_, caller) => loop(caller)));
-      await client.close();
+      await using client = await this.#cluster.connect(env, index);
+      await run(env, client);
+      this.#busy.delete(name);
     });
+  }
+
+  #startLocalCallers(name: string, node: CoreNode): void {
+    this.#busy.add(name);
+    void this.#world.node(name).call(async (env) => {
+      await this.#runCallers(env, new Kv(node.ranges.store(undefined), env), name, this.#shape.localCallers);
+      this.#busy.delete(name);
+    }).catch((error: Error) => this.#violations.report('no-crash', `a caller on ${name} failed with ${error.stack}`));
+  }
+
+  async #runCallers(env: Env, kv: Kv, name: string, count: number): Promise<void> {
+    const { meanPauseMs } = this.#shape;
+    await Promise.all(Array.from({ length: count }, (_, i) => this.#repeat(env, meanPauseMs, () => this.#step(kv, `${name}.${i}`))));
+  }
+
+  async #repeat(env: Env, meanPauseMs: number, step: () => Promise<unknown>): Promise<void> {
+    for (;;) {
+      await sleep(env, 2 * meanPauseMs * this.#random.float());
+      if (this.#isEnding) return;
+      await step();
+    }
   }
 
   async #step(kv: Kv, caller: string): Promise<unknown> {

@@ -9,6 +9,8 @@ export interface KvShape {
   readonly clients: number;
   /** Concurrent callers per client. */
   readonly callers: number;
+  /** Callers within each node's process. They stay with a node that is cut off, and die with it. */
+  readonly localCallers: number;
   readonly meanPauseMs: number;
   readonly workloads: readonly KvWorkloadName[];
   /** The number of lists, accounts and counters. */
@@ -27,8 +29,9 @@ export function drawKvShape(seed: string): KvShape {
   const random = new SeededStream(parseSeed(seed), 'shape of kv');
   const snapshotEntries = random.pick([10, 40, 1000]);
   return {
-    clients: random.between(2, 4),
+    clients: random.between(1, 3),
     callers: random.between(1, 3),
+    localCallers: random.pick([0, 1]),
     meanPauseMs: random.pick([5, 20, 80]),
     workloads: KV_WORKLOADS.filter((name) => name === 'lists' || random.chance(0.6)),
     keys: random.pick([3, 6, 12]),
