@@ -52,8 +52,8 @@ function aimed(families: KvSeedOptions['families'], shape: Partial<KvShape> = {}
 
 const lists = aimed([], { workloads: ['lists'] }, 2);
 const resizing = aimed([], { workloads: ['lists', 'bank', 'counters'], meanOperationMs: 20 });
-/** Many slow callers on every node, so that some call arrives just after a leader has been cut off and replaced. */
-const cutOff: Partial<KvShape> = { clients: 0, localCallers: 16, meanPauseMs: 400, keys: 3, initialSplits: 0, ranges: { raft: { electionTimeoutMs: 200 } } };
+/** Callers on every node, so that some call reaches a leader that was replaced while it was suspended and cut off. */
+const cutOff: Partial<KvShape> = { clients: 0, localCallers: 6, meanPauseMs: 100, keys: 3, initialSplits: 0, ranges: { raft: { electionTimeoutMs: 200 } } };
 const sums: Partial<KvShape> = { workloads: ['counters', 'events'], keys: 12 };
 
 export const kvMutants: readonly KvMutant[] = [
@@ -90,7 +90,7 @@ export const kvMutants: readonly KvMutant[] = [
     file: 'time/oracle.js',
     find: 'await this.#parts.leadership.confirm()',
     replace: 'true',
-    run: { ...aimed(['partition', 'clog'], { ...cutOff, workloads: ['lists'] }, 6), nodes: 4 },
+    run: { ...aimed(['suspend'], { ...cutOff, workloads: ['lists'] }, 6), nodes: 4 },
   },
   {
     name: 'timestamps collide',
@@ -125,7 +125,7 @@ export const kvMutants: readonly KvMutant[] = [
     file: 'leader/snapshot-reads.js',
     find: 'await leadership.confirm()',
     replace: 'true',
-    run: { ...aimed(['partition'], { ...cutOff, workloads: ['lists'] }, 6), timestamps: 'commit-wait' },
+    run: { ...aimed(['suspend'], { ...cutOff, workloads: ['lists'] }, 6), timestamps: 'commit-wait' },
   },
   {
     name: 'an abort leaves no record',

@@ -7,6 +7,7 @@ import type { ReplicaSummary } from '@quorate/cluster/ranges';
 import type { Env } from '@quorate/env';
 import { drawProfile, type FaultFamily, Nemesis, type Profile, planFaults, worldOptions } from '@quorate/sim/nemesis';
 import { World } from '@quorate/sim/world';
+import { withCompounds } from '../core/compound-faults.ts';
 import { nodeNames } from '../core/core-cluster.ts';
 import { type Violation, Violations } from '../core/violations.ts';
 import { KvCluster } from './kv-cluster.ts';
@@ -151,7 +152,7 @@ export class KvRun {
     };
     return new Nemesis(this.#world, {
       nodes: cluster.names,
-      faults: planFaults(this.#profile),
+      faults: withCompounds(this.#profile, planFaults(this.#profile), ['operator']),
       leader: () => (cluster.leaders.length === 0 ? undefined : leaders.pick(cluster.leaders)),
       // An older copy of a disk cannot be told from a lagging node in every group at once.
       mayForget: (_, what) => what === 'all' && mayLoseData(),
