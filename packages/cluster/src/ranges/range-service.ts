@@ -89,7 +89,7 @@ export class RangeService {
     this.#settings = settingsOf(config);
     this.#pauses = new Pauses(env);
     this.#record = new FoundingRecord(parts);
-    this.#peers = new Peers(transport, (from, group, request) => this.#servePeer(from, group, request));
+    this.#peers = new Peers(transport, (group, request) => this.#servePeer(group, request));
     this.#router = new Router(this.#peers);
     this.#commitWait = new CommitWait(env, this.#pauses, () => config.clockBound?.());
     this.#localCalls = new LocalCalls(env, (request, users) => this.serve(request, users));
@@ -184,10 +184,10 @@ export class RangeService {
     await this.#replicas.close();
   }
 
-  #servePeer(from: number, group: number, request: PeerRequest): Reply | Promise<Reply> {
+  #servePeer(group: number, request: PeerRequest): Reply | Promise<Reply> {
     if (this.#phase === 'stopped') return NO_LEADER;
     try {
-      if (request.kind === 'sync') return this.#phase === 'serving' ? this.#sync(from, request) : NO_LEADER;
+      if (request.kind === 'sync') return this.#phase === 'serving' ? this.#sync(request) : NO_LEADER;
       if (request.kind === 'found') {
         if (this.#phase !== 'serving') return NO_LEADER;
         this.#replicas.found(request.founding.founders);
@@ -202,7 +202,7 @@ export class RangeService {
     }
   }
 
-  #sync(from: number, sync: Sync): Reply {
+  #sync(sync: Sync): Reply {
     const router = this.#router;
     this.#wake();
     if (sync.directory !== undefined && sync.version > (router.directory?.version ?? 0)) {
@@ -211,7 +211,7 @@ export class RangeService {
     }
     const version = router.directory?.version ?? 0;
     if (version !== sync.version) return { kind: 'report', version, groups: [] };
-    router.learnLeader(DIRECTORY_GROUP, from);
+    for (const leader of sync.leaders) router.learnLeader(leader);
     return { kind: 'report', version, groups: this.#replicas.sync(sync) };
   }
 
@@ -235,7 +235,7 @@ export class RangeService {
         timestamps: config.clockBound === undefined ? 'oracle' : 'commit-wait',
       });
       for (const node of founding?.founders ?? []) {
-        void this.#peers.send(node, DIRECTORY_GROUP, { kind: 'found', founding: founding! }, ORACLE_TIMEOUT_MS);
+        this.#peers.send(node, DIRECTORY_GROUP, { kind: 'found', founding: founding! }, ORACLE_TIMEOUT_MS, () => {});
       }
     } catch (error) {
       if (!(error instanceof CoreError)) return this.#fail(error);

@@ -143,7 +143,6 @@ export class KvRun {
   /** One node may lose data, once, and only while every replica could vote: a group survives the loss of a minority. */
   #makeNemesis(): Nemesis {
     const cluster = this.#cluster;
-    const leaders = this.#world.stream('leaders');
     let hasLostData = false;
     const mayLoseData = (): boolean => {
       if (hasLostData || !cluster.isHealthy) return false;
@@ -153,7 +152,8 @@ export class KvRun {
     return new Nemesis(this.#world, {
       nodes: cluster.names,
       faults: withCompounds(this.#profile, planFaults(this.#profile), ['operator']),
-      leader: () => (cluster.leaders.length === 0 ? undefined : leaders.pick(cluster.leaders)),
+      // Faults that begin together must hit the same leader.
+      leader: () => cluster.leaders[Math.floor(this.#world.nowMs) % cluster.leaders.length],
       // An older copy of a disk cannot be told from a lagging node in every group at once.
       mayForget: (_, what) => what === 'all' && mayLoseData(),
       mayFlip: (path) => (path.includes('/log/') || path.includes('/snapshots/')) && mayLoseData(),

@@ -5,7 +5,7 @@
  */
 import type { Env } from '@quorate/env';
 import type { Instant } from '@quorate/patterns/base';
-import type { Directory, Transfer } from '../protocol/directory.ts';
+import { DIRECTORY_GROUP, type Directory, type Transfer } from '../protocol/directory.ts';
 import {
   type Administration,
   type DirectoryRequest,
@@ -123,7 +123,8 @@ export class DirectoryLeader {
   }
 
   #sync(directory: Directory, view: ClusterView): void {
-    const { env, timestamps, spawn } = this.#parts;
+    const { env, timestamps, spawn, peers, leadership } = this.#parts;
+    const reported = Array.from(view.reports.values(), ({ group, leader, term }) => ({ group, node: leader, term }));
     this.#syncedAt = env.clock.monotonic();
     const nodes = new Set([...view.members, ...directory.groups.flatMap(({ hosts }) => hosts)]);
     const sync = {
@@ -132,6 +133,7 @@ export class DirectoryLeader {
       directory,
       horizon: this.#horizon.value,
       live: view.live,
+leaders: [...reported, { group: DIRECTORY_GROUP, node: peers.self, term: leadership.term }],
     } as const;
     for (const reply of this.#nodes.send(nodes, sync)) spawn(reply);
     // An idle store takes no timestamps, so that it writes nothing.

@@ -1,7 +1,7 @@
 import type { Clock } from '@quorate/env';
 import type { Instant } from '@quorate/patterns/base';
 import { DIRECTORY_GROUP } from '../protocol/directory.ts';
-import type { GroupReport, Sync } from '../protocol/messages.ts';
+import type { GroupReport, Reply, Sync } from '../protocol/messages.ts';
 import type { Peers } from '../routing/peers.ts';
 import type { Report } from './cluster-view.ts';
 
@@ -65,7 +65,7 @@ export class NodeReports {
   async #ask(id: number, node: NodeState, sync: Sync): Promise<void> {
     node.isAsked = true;
     const directory = node.report?.version === sync.version ? undefined : sync.directory;
-    const reply = await this.#peers.send(id, DIRECTORY_GROUP, { ...sync, directory }, SYNC_TIMEOUT_MS);
+    const reply = await new Promise<Reply>((done) => this.#peers.send(id, DIRECTORY_GROUP, { ...sync, directory }, SYNC_TIMEOUT_MS, done));
     node.isAsked = false;
     if (reply.kind !== 'report') return;
     node.heardAt = this.#clock.monotonic();

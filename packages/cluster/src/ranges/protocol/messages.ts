@@ -89,6 +89,13 @@ export interface Sync {
   readonly horizon: number;
   /** The nodes that have responded recently. */
   readonly live: readonly number[];
+  readonly leaders: readonly Leader[];
+}
+
+export interface Leader {
+  readonly group: number;
+  readonly node: number;
+  readonly term: number;
 }
 
 export type PeerRequest =
@@ -201,7 +208,7 @@ export const peerRequestCodec: Codec<PeerRequest> = union<PeerRequest>({
   pin,
   administer,
   timestamps: { count: uint },
-  sync: { version: uint, directory: optional(directoryCodec), horizon: uint, live: list(uint) },
+  sync: { version: uint, directory: optional(directoryCodec), horizon: uint, live: list(uint), leaders: list(struct<Leader>({ group: uint, node: uint, term: uint })) },
   found: { founding: foundingCodec },
 });
 

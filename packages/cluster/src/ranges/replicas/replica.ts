@@ -31,7 +31,7 @@ interface ReplicaParts {
   readonly group: RaftGroup;
   readonly spawn: Spawn;
   readonly lead: (leadership: Leadership) => Leader;
-  readonly onLeader: (node: number) => void;
+  readonly onLeader: (node: number, term: number) => void;
 }
 
 const CONFIRM_AGAIN_MS = 50;
@@ -129,7 +129,7 @@ export class Replica {
   }
 
   #changed({ role, term, leader }: GroupStatus): void {
-    if (leader !== undefined) this.#parts.onLeader(leader);
+    if (leader !== undefined) this.#parts.onLeader(leader, term);
     if (this.#role.kind !== 'follower' && role === 'leader' && term === this.#role.leadership.term) return;
     this.#stepDown();
     if (role !== 'leader') return;

@@ -171,7 +171,7 @@ export class Replicas {
       machine instanceof RangeMachine
         ? new RangeLeader({ ...this.#parts, leadership, state: machine.state, isFull })
         : new DirectoryLeader({ ...this.#parts, leadership, machine });
-    const onLeader = (node: number): void => router.learnLeader(id, node);
+    const onLeader = (node: number, term: number): void => router.learnLeader({ group: id, node, term });
     this.#running.set(id, new Replica({ env, id, group, spawn, lead, onLeader }));
     if (machine instanceof RangeMachine) this.#ranges.set(id, machine);
   }

@@ -8,7 +8,7 @@ import { failed, type PeerRequest, peerRequestCodec, type Reply, replyCodec, UNK
 
 export const NO_LEADER: Reply = { kind: 'not-leader', leader: undefined };
 
-export type PeerHandler = (from: number, group: number, request: PeerRequest) => Reply | Promise<Reply>;
+export type PeerHandler = (group: number, request: PeerRequest) => Reply | Promise<Reply>;
 
 /** Requests between nodes. A request to this node skips the encoding. */
 export class Peers {
@@ -23,26 +23,24 @@ export class Peers {
     this.self = transport.self;
     this.#transport = transport;
     this.#handle = handle;
-    transport.answer(Channels.ranges, (from, payload, send) => {
-      void Promise.resolve(this.#serve(from, payload)).then((reply) => send(encode(replyCodec, reply, this.#writer)));
+    transport.answer(Channels.ranges, (_, payload, send) => {
+      void Promise.resolve(this.#serve(payload)).then((reply) => send(encode(replyCodec, reply, this.#writer)));
     });
   }
 
-  /** Sends a request once. Resolves with `not-leader` if it was not delivered, and `unknown` if it may have been. */
-  async send(node: number, group: number, request: PeerRequest, timeoutMs: number): Promise<Reply> {
-    if (node === this.self) return this.#handle(node, group, request);
+  /** Sends a request once. The reply is `not-leader` if it was not delivered, and `unknown` if it may have been. */
+  send(node: number, group: number, request: PeerRequest, timeoutMs: number, done: (reply: Reply) => void): void {
+    if (node === this.self) return void Promise.resolve(this.#handle(group, request)).then(done);
     this.sent += 1;
     this.#writer.uint(group);
     const payload = encode(peerRequestCodec, request, this.#writer);
-    return new Promise((resolve) => {
-      this.#transport.request(node as NodeId, Channels.ranges, payload, timeoutMs, (error, reply) => {
-        if (reply !== undefined) resolve(replyOf(reply));
-        else resolve(error instanceof TransportError && error.outcome === 'not-applied' ? NO_LEADER : UNKNOWN);
-      });
+    this.#transport.request(node as NodeId, Channels.ranges, payload, timeoutMs, (error, reply) => {
+      if (reply !== undefined) done(replyOf(reply));
+      else done(error instanceof TransportError && error.outcome === 'not-applied' ? NO_LEADER : UNKNOWN);
     });
   }
 
-  #serve(from: number, payload: Uint8Array): Reply | Promise<Reply> {
+  #serve(payload: Uint8Array): Reply | Promise<Reply> {
     const reader = new ByteReader(payload);
     let group: number;
     let request: PeerRequest;
@@ -53,7 +51,7 @@ export class Peers {
       if (!(error instanceof BytesError)) throw error;
       return failed('unsupported', `node ${this.self} cannot read the request: ${error.message}`);
     }
-    return this.#handle(from, group, request);
+    return this.#handle(group, request);
   }
 }
 

@@ -1,6 +1,6 @@
 import type { Command } from '../protocol/commands.ts';
 import type { Directory, Group } from '../protocol/directory.ts';
-import { type DirectoryRequest, type RangeRequest, type Reply, retry } from '../protocol/messages.ts';
+import { type DirectoryRequest, type Leader, type RangeRequest, type Reply, retry, UNKNOWN } from '../protocol/messages.ts';
 import { isEmptySpan, type Span } from '../protocol/spans.ts';
 import type { Peers } from './peers.ts';
 
@@ -8,6 +8,14 @@ import type { Peers } from './peers.ts';
 export const CALL_TIMEOUT_MS = 2000;
 /** How many nodes one call tries while they certainly do not serve it. */
 const NODES_TRIED_MAX = 3;
+
+interface Route {
+  /** The node to try next. */
+  node: number | undefined;
+  /** The term of the latest election that this node has learned of. */
+  term: number;
+  readonly calls: Set<{ readonly node: number; readonly end: (reply: Reply) => void }>;
+}
 
 /**
  * Finds the range of a key, and the leader of a group. Both may be outdated, which is safe: a range checks that it owns
@@ -19,7 +27,7 @@ export class Router {
   #groups = new Map<number, Group>();
   /** The groups that own keys, in key order. */
   #ranges: readonly Group[] = [];
-  readonly #leaders = new Map<number, number>();
+  readonly #routes = new Map<number, Route>();
 
   constructor(peers: Peers) {
     this.#peers = peers;
@@ -35,15 +43,20 @@ export class Router {
     this.#directory = directory;
     this.#groups = new Map(directory.groups.map((group) => [group.id, group]));
     this.#ranges = rangesOf(directory);
-    for (const id of this.#leaders.keys()) if (!this.#groups.has(id)) this.#leaders.delete(id);
+    for (const id of this.#routes.keys()) if (!this.#groups.has(id)) this.#routes.delete(id);
   }
 
   group(id: number): Group | undefined {
     return this.#groups.get(id);
   }
 
-  learnLeader(group: number, node: number): void {
-    this.#leaders.set(group, node);
+  /** Records an election. Calls to the former leader end as `unknown`, so that a silent node delays them no longer. */
+  learnLeader({ group, node, term }: Leader): void {
+    const route = this.#routeTo(group);
+    if (term <= route.term) return;
+    route.term = term;
+    route.node = node;
+    for (const call of route.calls) if (call.node !== node) call.end(UNKNOWN);
   }
 
   ownerOf(key: string): Group {
@@ -72,17 +85,35 @@ export class Router {
   ): Promise<Reply> {
     const group = this.#groups.get(id);
     for (let tried = 0; group !== undefined && tried < NODES_TRIED_MAX; tried++) {
-      const node = this.#leaders.get(id) ?? group.replicas[0]!;
-      const reply = await this.#peers.send(node, id, request, timeoutMs);
+      const route = this.#routeTo(id);
+      route.node ??= group.replicas[0]!;
+      const { node } = route;
+      const reply = await new Promise<Reply>((end) => {
+        const call = { node, end };
+        route.calls.add(call);
+        this.#peers.send(node, id, request, timeoutMs, (answer) => {
+          route.calls.delete(call);
+          end(answer);
+        });
+      });
       if (reply.kind !== 'not-leader' && reply.kind !== 'unknown') return reply;
       // Concurrent calls fail together, and only the first may move on to the next node.
-      if ((this.#leaders.get(id) ?? node) === node) {
+      if (route.node === node) {
         const hint = reply.kind === 'not-leader' ? reply.leader : undefined;
-        this.#leaders.set(id, hint ?? group.hosts[(group.hosts.indexOf(node) + 1) % group.hosts.length]!);
+        route.node = hint ?? group.hosts[(group.hosts.indexOf(node) + 1) % group.hosts.length]!;
       }
       if (reply.kind === 'unknown') return reply;
     }
     return retry(`Raft group ${id} has no reachable leader`);
+  }
+
+  #routeTo(group: number): Route {
+    let route = this.#routes.get(group);
+    if (route === undefined) {
+      route = { node: undefined, term: 0, calls: new Set() };
+      this.#routes.set(group, route);
+    }
+    return route;
   }
 
   #indexOf(key: string): number {
