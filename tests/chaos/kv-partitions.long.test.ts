@@ -24,14 +24,25 @@ test.skipIf(Network.unavailableReason !== undefined)(
     });
     const run = (name: string, args: readonly string[]): ChildProcess => {
       const [command, ...prefix] = network.on(name);
-      const child = spawn(command!, [...prefix, process.execPath, ...args], { stdio: ['pipe', 'pipe', name === 'app' ? 'inherit' : 'ignore'] });
+      const child = spawn(command!, [...prefix, process.execPath, ...args], {
+        stdio: ['pipe', 'pipe', name === 'app' ? 'inherit' : 'ignore'],
+      });
       children.set(name, child);
       return child;
     };
     const hosts = new Map([...NAMES, 'app'].map((name) => [name, network.attach(name, 'left')]));
     const founders = NAMES.map((name) => `${name}=${hosts.get(name)}:7410`).join();
     const serve = (name: string): void => {
-      const flags = ['--name', name, '--host', hosts.get(name)!, '--data-dir', join(directory, name), '--initial-cluster', founders];
+      const flags = [
+        '--name',
+        name,
+        '--host',
+        hosts.get(name)!,
+        '--data-dir',
+        join(directory, name),
+        '--initial-cluster',
+        founders,
+      ];
       run(name, [script, 'serve', '--insecure', ...flags]).stdout!.resume();
     };
     NAMES.forEach(serve);
@@ -58,7 +69,10 @@ test.skipIf(Network.unavailableReason !== undefined)(
       await Promise.all([tell('progress'), pause(1500)]);
       children.get(name)!.kill('SIGCONT');
     }
-    expect(await tell('finish')).toEqual({ anomalies: '', committed: expect.toSatisfy((count: number) => count >= 1500) });
+    expect(await tell('finish')).toEqual({
+      anomalies: '',
+      committed: expect.toSatisfy((count: number) => count >= 1500),
+    });
   },
   400_000,
 );

@@ -24,7 +24,8 @@ export class KvWorkloads implements AsyncDisposable {
 
   /** Connects one client per node, spreads the keys over several ranges, and starts the callers. */
   async start(endpoints: readonly string[]): Promise<Client> {
-    for (const endpoint of endpoints) this.#clients.push(await connect({ env: this.#env, endpoints: endpoint, timeoutMs: 20_000 }));
+    for (const endpoint of endpoints)
+      this.#clients.push(await connect({ env: this.#env, endpoints: endpoint, timeoutMs: 20_000 }));
     const first = this.#clients[0]!;
     await this.#bank.setUp(first.kv());
     await Promise.all([first.ranges.split(['accounts', 4]), first.ranges.split(['lists', 4])]);
@@ -46,7 +47,10 @@ export class KvWorkloads implements AsyncDisposable {
     const kv = this.#clients[0]!.kv();
     const [lists, bank] = [this.#lists, this.#bank];
     for (const { error } of [await lists.readAll(kv, 'final'), await bank.readAll(kv, 'final')]) if (error) throw error;
-    return explainAnomalies(lists.history, checkListAppend(lists.history)) + explainAnomalies(bank.history, checkBank(bank.history, bank));
+    return (
+      explainAnomalies(lists.history, checkListAppend(lists.history)) +
+      explainAnomalies(bank.history, checkBank(bank.history, bank))
+    );
   }
 
   async #call(client: Client, name: string): Promise<void> {

@@ -32,7 +32,7 @@ test('transactions on lmdb stay strictly serializable through kill -9, a pause, 
   await load.progress();
 
   expect(await load.finish()).toBe('');
-  expect((await ranges()).out).toMatch(/^\d+ +\["accounts", ?4\] /m);
+  expect((await ranges()).out).toMatch(/^\d+ +\S*accounts\S*4\S* +n\d +n1,n2,n3 /m);
   const metrics = await (await fetch(`http://127.0.0.1:${killed.httpPort}/metrics`)).text();
   expect(metrics).toMatch(/^quorate_kv_replicas [34]$/m);
 }, 180_000);

@@ -65,6 +65,11 @@ export const GROUPS: readonly Group[] = [
     load: async () => [(await import('./commands/transactional-kv/kv-command.ts')).kvCommand()],
   },
   {
+    heading: 'Transactional key-value store:',
+    names: ['ranges'],
+    load: async () => [(await import('./commands/ranges/ranges-command.ts')).rangesCommand()],
+  },
+  {
     heading: 'Shared data (leaderless):',
     names: ['members', 'ring', 'join', 'leave', 'drain'],
     load: async () => (await import('./commands/data/members.ts')).dataMemberCommands(),

@@ -53,7 +53,14 @@ function aimed(families: KvSeedOptions['families'], shape: Partial<KvShape> = {}
 const lists = aimed([], { workloads: ['lists'] }, 2);
 const resizing = aimed([], { workloads: ['lists', 'bank', 'counters'], meanOperationMs: 20 });
 /** Callers on every node, so that some call reaches a leader that was replaced while it was suspended and cut off. */
-const cutOff: Partial<KvShape> = { clients: 0, localCallers: 6, meanPauseMs: 100, keys: 3, initialSplits: 0, ranges: { raft: { electionTimeoutMs: 200 } } };
+const cutOff: Partial<KvShape> = {
+  clients: 0,
+  localCallers: 6,
+  meanPauseMs: 100,
+  keys: 3,
+  initialSplits: 0,
+  ranges: { raft: { electionTimeoutMs: 200 } },
+};
 const sums: Partial<KvShape> = { workloads: ['counters', 'events'], keys: 12 };
 
 export const kvMutants: readonly KvMutant[] = [
@@ -126,6 +133,7 @@ export const kvMutants: readonly KvMutant[] = [
     find: 'await leadership.confirm()',
     replace: 'true',
     run: { ...aimed(['suspend'], { ...cutOff, workloads: ['lists'] }, 6), timestamps: 'commit-wait' },
+    from: 10,
   },
   {
     name: 'an abort leaves no record',
@@ -194,7 +202,12 @@ export const kvMutants: readonly KvMutant[] = [
     name: 'the applied index is saved apart from the data',
     file: 'machine/range-snapshots.js',
     find: 'return versions.flush([space.checkpointChange(',
-    replace: 'return ((changes) => versions.flush([]).then(() => space.engine.write(changes)))([space.checkpointChange(',
-    run: aimed(['kill'], { workloads: ['lists', 'counters'], hasEngine: true, ranges: { raft: { snapshotEntries: 3 } } }, 6),
+    replace:
+      'return ((changes) => versions.flush([]).then(() => space.engine.write(changes)))([space.checkpointChange(',
+    run: aimed(
+      ['kill'],
+      { workloads: ['lists', 'counters'], hasEngine: true, ranges: { raft: { snapshotEntries: 3 } } },
+      6,
+    ),
   },
 ];

@@ -29,8 +29,8 @@ const { objectionToRequest } = await built('cluster/dist/ranges/coordinator/admi
 const id = { client: 'client', sequence: 3, birth: 2 ** 50 };
 const data = new Uint8Array(8);
 const checks = [{ index: 0, key: 'k', timestamp: 5, position: 1 }];
-const mutations = [{ kind: 'sum', start: 'k', end: '', encoding: 0, data, expireAtMs: 0 }];
-const transaction = { readAt: 7, reads: [{ start: 'a', end: 'b' }], checks, mutations };
+const sums = [{ kind: 'sum', start: 'k', end: '', encoding: 0, data, expireAtMs: 0 }];
+const transaction = { readAt: 7, reads: [{ start: 'a', end: 'b' }], checks, mutations: sums };
 const read = { kind: 'read', at: 7, scans: [{ start: 'a', end: 'b', limit: 3, reverse: true, returns: 'keys' }] };
 const entries = [{ key: 'k', timestamp: 5, position: 1, encoding: 2, data, expireAtMs: 9 }];
 
@@ -67,6 +67,7 @@ export const KV = {
     errors: ['KvError'],
     samples: [encoded(Watch, { keys: [{ key }] })],
     decode: requests.decodeWatch,
+  },
   'requests to the ranges': {
     errors: ['BytesError'],
     samples: [read, { kind: 'commit', id, settledBelow: 1, transaction }, { kind: 'wait', checks }].map((request) =>
@@ -76,8 +77,8 @@ export const KV = {
   },
   'requests between ranges': {
     errors: ['BytesError'],
-    samples: [read, { kind: 'propose', command: { kind: 'prepare', id, anchor: 'k', part: transaction } }].map((request) =>
-      encode(peerRequestCodec, request),
+    samples: [read, { kind: 'propose', command: { kind: 'prepare', id, anchor: 'k', part: transaction } }].map(
+      (request) => encode(peerRequestCodec, request),
     ),
     decode: (input) => decode(peerRequestCodec, input),
   },

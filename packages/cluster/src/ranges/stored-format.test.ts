@@ -19,10 +19,19 @@ const sample: { memory: Files; withEngine: Files; engine: Files } = JSON.parse(
 const bytesOf = (base64: string): Uint8Array => new Uint8Array(Buffer.from(base64, 'base64'));
 
 function engineOf(records: Files): RangeEngine {
-  const entries = new Map(Object.entries(records).map(([key, value]) => [binaryFromBytes(bytesOf(key)), { key: bytesOf(key), value: bytesOf(value) }]));
+  const entries = new Map(
+    Object.entries(records).map(([key, value]) => [
+      binaryFromBytes(bytesOf(key)),
+      { key: bytesOf(key), value: bytesOf(value) },
+    ]),
+  );
   return {
     get: (key) => entries.get(binaryFromBytes(key))?.value,
-    scan: (start, end) => [...entries.keys()].sort().filter((key) => key >= binaryFromBytes(start) && key < binaryFromBytes(end)).map((key) => entries.get(key)!),
+    scan: (start, end) =>
+      [...entries.keys()]
+        .sort()
+        .filter((key) => key >= binaryFromBytes(start) && key < binaryFromBytes(end))
+        .map((key) => entries.get(key)!),
     async write(changes) {
       for (const { key, value } of changes) {
         if (value === undefined) entries.delete(binaryFromBytes(key));
@@ -52,7 +61,10 @@ async function open(files: Files, engine?: RangeEngine): Promise<unknown> {
   return cluster.run(async (app) => {
     await using client = await app.connect({ endpoints: 'a:7410' });
     const entries = await collect(client.kv().list({ prefix: [] }));
-    return { ranges: (await client.ranges.status()).ranges.length, entries: entries.map(({ key, value }) => [key, value]) };
+    return {
+      ranges: (await client.ranges.status()).ranges.length,
+      entries: entries.map(({ key, value }) => [key, value]),
+    };
   });
 }
 
@@ -68,9 +80,11 @@ const CONTENT = {
 
 test('opens format 1 in memory', async () => expect(await open(sample.memory)).toEqual(CONTENT));
 
-test('opens format 1 on an engine', async () => expect(await open(sample.withEngine, engineOf(sample.engine))).toEqual(CONTENT));
+test('opens format 1 on an engine', async () =>
+  expect(await open(sample.withEngine, engineOf(sample.engine))).toEqual(CONTENT));
 
-test('moves a node’s keys from memory to an engine', async () => expect(await open(sample.memory, engineOf({}))).toEqual(CONTENT));
+test('moves a node’s keys from memory to an engine', async () =>
+  expect(await open(sample.memory, engineOf({}))).toEqual(CONTENT));
 
 test('refuses to start without the engine that has the keys', () =>
   expect(open(sample.withEngine)).rejects.toThrow(/start the node with that engine/));

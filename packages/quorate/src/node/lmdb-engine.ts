@@ -47,7 +47,9 @@ function openEngine(lmdb: Lmdb, path: string): RangeEngine {
   return {
     get: (key) => db.getBinary(key),
     scan: (start, end, reverse) =>
-      db.getRange(reverse ? { start: end, end: start, reverse, exclusiveStart: true, inclusiveEnd: true } : { start, end }),
+      db.getRange(
+        reverse ? { start: end, end: start, reverse, exclusiveStart: true, inclusiveEnd: true } : { start, end },
+      ),
     async write(changes: readonly EngineChange[]) {
       try {
         await db.batch(() => {

@@ -14,7 +14,12 @@ export function rangeMetrics(ranges: NodeRanges): readonly Metric[] {
     samples: [{ value }],
   });
   const sum = (name: string, help: string, field: Exclude<keyof ReplicaSummary, 'range'>): Metric =>
-    metric(name, 'gauge', help, replicas.reduce((total, replica) => total + Number(replica[field]), 0));
+    metric(
+      name,
+      'gauge',
+      help,
+      replicas.reduce((total, replica) => total + Number(replica[field]), 0),
+    );
   return [
     metric('replicas', 'gauge', 'Raft groups of the key-value store with a replica on this node.', replicas.length),
     sum('leaders', 'Groups that this node leads.', 'isLeader'),
@@ -23,7 +28,12 @@ export function rangeMetrics(ranges: NodeRanges): readonly Metric[] {
     sum('keys', 'Keys in the replicas.', 'keys'),
     sum('locks', 'Prepared transactions that hold locks in the replicas.', 'locks'),
     sum('unresolved_commits', 'Commits that other ranges have yet to confirm.', 'decisions'),
-    metric('batches_total', 'counter', 'Log entries proposed on this node, each a batch of commands.', counters.proposals),
+    metric(
+      'batches_total',
+      'counter',
+      'Log entries proposed on this node, each a batch of commands.',
+      counters.proposals,
+    ),
     metric('log_writes_total', 'counter', 'Writes to the log that all replicas share.', counters.persists),
     metric('snapshots_sent_total', 'counter', 'Snapshots sent to other replicas.', counters.snapshotsSent),
   ];

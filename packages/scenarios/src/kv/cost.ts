@@ -65,7 +65,9 @@ export async function measureKvCost({ seed, nodes, timestamps }: KvCostOptions):
   await world.settle(
     operator.call(async (env) => {
       await using client = await cluster.connect(env, 0);
-      await Promise.all(Array.from({ length: ranges - 1 }, (_, i) => client.ranges.split([(i + 1) * ACCOUNTS_PER_RANGE])));
+      await Promise.all(
+        Array.from({ length: ranges - 1 }, (_, i) => client.ranges.split([(i + 1) * ACCOUNTS_PER_RANGE])),
+      );
       while (!(await isAtRest(client))) await sleep(env, 500);
     }),
     600_000,
@@ -93,12 +95,20 @@ export async function measureKvCost({ seed, nodes, timestamps }: KvCostOptions):
     const all = [...cluster.running.values()].map((node) => node.ranges.counters());
     const sum = (field: 'frames' | 'messages' | 'requestsSent' | 'oracleRequests'): number =>
       all.reduce((total, counters) => total + (counters?.[field] ?? 0), 0);
-    return [totals.transfers, sum('frames') + 2 * sum('requestsSent'), sum('messages'), totals.syncs, sum('oracleRequests')];
+    return [
+      totals.transfers,
+      sum('frames') + 2 * sum('requestsSent'),
+      sum('messages'),
+      totals.syncs,
+      sum('oracleRequests'),
+    ];
   };
   await world.run({ forMs: WARM_UP_MS });
   const before = count();
   await world.run({ forMs: MEASURED_MS });
-  const [transfers = 0, frames = 0, messages = 0, syncs = 0, oracle = 0] = count().map((after, i) => after - before[i]!);
+  const [transfers = 0, frames = 0, messages = 0, syncs = 0, oracle = 0] = count().map(
+    (after, i) => after - before[i]!,
+  );
   return {
     nodes,
     ranges,
@@ -112,5 +122,8 @@ export async function measureKvCost({ seed, nodes, timestamps }: KvCostOptions):
 
 async function isAtRest(client: Client): Promise<boolean> {
   const { ranges, nodes } = await client.ranges.status();
-  return nodes.every(({ replicas }) => replicas > 0) && ranges.every(({ activity, leader }) => activity === 'idle' && leader !== undefined);
+  return (
+    nodes.every(({ replicas }) => replicas > 0) &&
+    ranges.every(({ activity, leader }) => activity === 'idle' && leader !== undefined)
+  );
 }

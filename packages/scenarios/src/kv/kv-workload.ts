@@ -78,7 +78,9 @@ export class KvWorkload {
     for (let i = 0; i < clients; i++) {
       this.#startClient(`c${i + 1}`, i, (env, client) => this.#runCallers(env, client.kv(), `c${i + 1}`, callers));
     }
-    this.#startClient('operator', 0, (env, client) => this.#repeat(env, meanOperationMs, () => attempt(this.#operate(client))));
+    this.#startClient('operator', 0, (env, client) =>
+      this.#repeat(env, meanOperationMs, () => attempt(this.#operate(client))),
+    );
     for (const [name, node] of this.#cluster.running) this.#startLocalCallers(name, node);
     this.#cluster.onStarted = (name, node) => this.#startLocalCallers(name, node);
   }
@@ -117,15 +119,20 @@ export class KvWorkload {
 
   #startLocalCallers(name: string, node: CoreNode): void {
     this.#busy.add(name);
-    void this.#world.node(name).call(async (env) => {
-      await this.#runCallers(env, new Kv(node.ranges.store(undefined), env), name, this.#shape.localCallers);
-      this.#busy.delete(name);
-    }).catch((error: Error) => this.#violations.report('no-crash', `a caller on ${name} failed with ${error.stack}`));
+    void this.#world
+      .node(name)
+      .call(async (env) => {
+        await this.#runCallers(env, new Kv(node.ranges.store(undefined), env), name, this.#shape.localCallers);
+        this.#busy.delete(name);
+      })
+      .catch((error: Error) => this.#violations.report('no-crash', `a caller on ${name} failed with ${error.stack}`));
   }
 
   async #runCallers(env: Env, kv: Kv, name: string, count: number): Promise<void> {
     const { meanPauseMs } = this.#shape;
-    await Promise.all(Array.from({ length: count }, (_, i) => this.#repeat(env, meanPauseMs, () => this.#step(kv, `${name}.${i}`))));
+    await Promise.all(
+      Array.from({ length: count }, (_, i) => this.#repeat(env, meanPauseMs, () => this.#step(kv, `${name}.${i}`))),
+    );
   }
 
   async #repeat(env: Env, meanPauseMs: number, step: () => Promise<unknown>): Promise<void> {

@@ -133,7 +133,7 @@ export class DirectoryLeader {
       directory,
       horizon: this.#horizon.value,
       live: view.live,
-leaders: [...reported, { group: DIRECTORY_GROUP, node: peers.self, term: leadership.term }],
+      leaders: [...reported, { group: DIRECTORY_GROUP, node: peers.self, term: leadership.term }],
     } as const;
     for (const reply of this.#nodes.send(nodes, sync)) spawn(reply);
     // An idle store takes no timestamps, so that it writes nothing.

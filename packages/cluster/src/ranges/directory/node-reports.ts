@@ -65,7 +65,9 @@ export class NodeReports {
   async #ask(id: number, node: NodeState, sync: Sync): Promise<void> {
     node.isAsked = true;
     const directory = node.report?.version === sync.version ? undefined : sync.directory;
-    const reply = await new Promise<Reply>((done) => this.#peers.send(id, DIRECTORY_GROUP, { ...sync, directory }, SYNC_TIMEOUT_MS, done));
+    const reply = await new Promise<Reply>((done) =>
+      this.#peers.send(id, DIRECTORY_GROUP, { ...sync, directory }, SYNC_TIMEOUT_MS, done),
+    );
     node.isAsked = false;
     if (reply.kind !== 'report') return;
     node.heardAt = this.#clock.monotonic();

@@ -13,10 +13,7 @@ export type Reconfiguration =
 export function healthyMembers({ leader, progress, commitIndex }: GroupStatus, live: readonly number[]): Set<number> {
   const followers = progress.filter(
     ({ id, state, damaged, matchIndex }) =>
-      live.includes(id) &&
-      state !== 'snapshot' &&
-      !damaged &&
-      matchIndex >= Math.max(1, commitIndex - LAG_ENTRIES_MAX),
+      live.includes(id) && state !== 'snapshot' && !damaged && matchIndex >= Math.max(1, commitIndex - LAG_ENTRIES_MAX),
   );
   return new Set([leader!, ...followers.map(({ id }) => id)]);
 }

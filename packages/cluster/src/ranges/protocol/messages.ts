@@ -208,7 +208,13 @@ export const peerRequestCodec: Codec<PeerRequest> = union<PeerRequest>({
   pin,
   administer,
   timestamps: { count: uint },
-  sync: { version: uint, directory: optional(directoryCodec), horizon: uint, live: list(uint), leaders: list(struct<Leader>({ group: uint, node: uint, term: uint })) },
+  sync: {
+    version: uint,
+    directory: optional(directoryCodec),
+    horizon: uint,
+    live: list(uint),
+    leaders: list(struct<Leader>({ group: uint, node: uint, term: uint })),
+  },
   found: { founding: foundingCodec },
 });
 

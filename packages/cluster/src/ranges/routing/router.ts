@@ -1,6 +1,13 @@
 import type { Command } from '../protocol/commands.ts';
 import type { Directory, Group } from '../protocol/directory.ts';
-import { type DirectoryRequest, type Leader, type RangeRequest, type Reply, retry, UNKNOWN } from '../protocol/messages.ts';
+import {
+  type DirectoryRequest,
+  type Leader,
+  type RangeRequest,
+  type Reply,
+  retry,
+  UNKNOWN,
+} from '../protocol/messages.ts';
 import { isEmptySpan, type Span } from '../protocol/spans.ts';
 import type { Peers } from './peers.ts';
 

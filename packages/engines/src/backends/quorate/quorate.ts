@@ -1,7 +1,7 @@
 import { Kv, type KvEnv } from '@quorate/cluster/kv';
-import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { Coordinator } from '../../coordinator.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { BACKEND_OPTIONS } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
 import { checkFrom, checkKnown, type Names, warnIfInherited } from '../../runtime/validation/arguments.ts';
@@ -43,7 +43,8 @@ export class QuorateBackend extends KeyspaceEngine {
   /** Opens the cluster's transactional key-value store, which is the same as that of `client.kv()`. */
   kv({ env, signal }: { readonly env: KvEnv; readonly signal: AbortSignal }): Kv {
     const store = this.#client.kv?.().store;
-    if (store === undefined) throw new EngineError('unsupported', 'kv() needs the result of connect() or node.client()');
+    if (store === undefined)
+      throw new EngineError('unsupported', 'kv() needs the result of connect() or node.client()');
     // Ignoring the prefix would let applications that rely on it overwrite each other's keys.
     if (this.#hasPrefix) {
       const advice = "use client.kv(), and start each key with the application's name";

@@ -111,8 +111,10 @@ export function simCommand(): Command {
         .choices(['oracle', 'commit-wait'])
         .default('oracle'),
     )
-    .option('--measure <sizes>', 'instead, count the messages and disk syncs per transaction with these numbers of nodes: 3,9,27', (text) =>
-      text.split(',').map((size) => wholeNumber(1, MEASURED_NODES_MAX)(size)),
+    .option(
+      '--measure <sizes>',
+      'instead, count the messages and disk syncs per transaction with these numbers of nodes: 3,9,27',
+      (text) => text.split(',').map((size) => wholeNumber(1, MEASURED_NODES_MAX)(size)),
     )
     .option('--json', 'print one line of JSON per run, with its digest', false)
     .action(runKv);

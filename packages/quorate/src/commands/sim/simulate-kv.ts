@@ -32,10 +32,18 @@ export async function simulateKv(asked: Asked, { out, progress }: Output, signal
     add(faults, result.injected);
     add(reached, result.marks);
     add(outcomes, Object.entries(result.transactions));
-    if (json) out(JSON.stringify({ ...result, injected: Object.fromEntries(result.injected), marks: Object.fromEntries(result.marks) }));
+    if (json)
+      out(
+        JSON.stringify({
+          ...result,
+          injected: Object.fromEntries(result.injected),
+          marks: Object.fromEntries(result.marks),
+        }),
+      );
     else if (result.violations.length > 0) {
       out(`seed ${seed}`);
-      for (const { timeMs, check, what } of result.violations) out(`  ${(timeMs / 1000).toFixed(3)} s  ${check}: ${what}`);
+      for (const { timeMs, check, what } of result.violations)
+        out(`  ${(timeMs / 1000).toFixed(3)} s  ${check}: ${what}`);
       const flags = `--nodes ${nodes} --seconds ${seconds} --faults ${asked.faults} --timestamps ${timestamps}`;
       out(`  to reproduce: quorate sim kv --seeds 1 --seed ${seed} ${flags}`);
     }
@@ -68,7 +76,11 @@ export async function measureKv(
     const cost = await measureKvCost({ seed, nodes, timestamps });
     if (json) out(JSON.stringify(cost));
     const perTransaction = [cost.frames, cost.raftMessages, cost.syncs].map((value) => value.toFixed(2));
-    rows.push([nodes, cost.ranges, cost.perSecond.toFixed(0), ...perTransaction, cost.oracleRequestsPerSecond.toFixed(0)].map(String));
+    rows.push(
+      [nodes, cost.ranges, cost.perSecond.toFixed(0), ...perTransaction, cost.oracleRequestsPerSecond.toFixed(0)].map(
+        String,
+      ),
+    );
   }
   progress('');
   if (!json) out(`${columns(rows)}\nFrames, Raft messages and disk syncs are per transfer, over all nodes.`);
@@ -80,5 +92,10 @@ function add(totals: Map<string, number>, counts: Iterable<readonly [string, num
 }
 
 function listOf(counts: ReadonlyMap<string, number>): string {
-  return [...counts].sort(([, a], [, b]) => b - a).map(([name, count]) => `${name} ${count}`).join(', ') || 'none';
+  return (
+    [...counts]
+      .sort(([, a], [, b]) => b - a)
+      .map(([name, count]) => `${name} ${count}`)
+      .join(', ') || 'none'
+  );
 }
