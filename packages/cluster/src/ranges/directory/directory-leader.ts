@@ -113,7 +113,10 @@ export class DirectoryLeader {
     const view = this.#view(directory);
     const isChanging =
       directory.transfers.length > 0 || directory.groups.some((g) => g.isFounding || isCopying(g, view));
-    if (isChanging || env.clock.monotonic() - this.#syncedAt >= IDLE_SYNC_MS) this.#sync(directory, view);
+    const now = env.clock.monotonic();
+    // The first round knows of no live nodes, so its reports call every follower lagging.
+    const isNew = now - this.#since < FIRST_PLAN_AFTER_MS;
+    if (isChanging || isNew || now - this.#syncedAt >= IDLE_SYNC_MS) this.#sync(directory, view);
     this.#plan(directory, view);
   }
 
