@@ -22,7 +22,10 @@ export interface QueueOptions<In = unknown, D = In> {
    * again, pass the schema's output to the handler, and dead-letter a job that does not match.
    */
   readonly schema?: QueueSchema<In, D> | undefined;
-  /** The timeout of each request of `add()`, `get()` and the other calls, in milliseconds. Default 5,000. */
+  /**
+   * The timeout of each request of `add()`, `get()` and the other calls, in milliseconds. `addMany()` gets this time
+   * for every 1,000 jobs. Default 5,000.
+   */
   readonly timeoutMs?: number | undefined;
 }
 

@@ -425,3 +425,14 @@ describe('calls of add() that overlap', () => {
       expect((await open().queue.counts()).waiting).toBe(2);
     }));
 });
+
+test('the timeout of addMany() grows with the number of jobs', () =>
+  simulated(async (open, env) => {
+    const { shared, link } = open();
+    const queue = shared.queue('q', { timeoutMs: 1000 });
+    link.set('hold');
+    void sleep(env, 5000).then(() => link.set('pass'));
+    const [small, large] = await Promise.allSettled([queue.addMany(entries(2)), queue.addMany(entries(1001))]);
+    expect(small).toMatchObject({ status: 'rejected', reason: { code: 'timed-out' } });
+    expect(large.status).toBe('fulfilled');
+  }));

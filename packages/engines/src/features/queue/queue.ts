@@ -50,7 +50,7 @@ const BULK_OPTIONS = { onProgress: true, signal: true } as const;
 const FINISHED: readonly FinishedJobState[] = ['completed', 'dead', 'cancelled'];
 const STATES: readonly QueueJobState[] = ['waiting', 'delayed', 'running', ...FINISHED];
 const ADD_ATTEMPTS = 3;
-/** The number of jobs per request of `redrive` and `purge`, and the limit of a page. */
+/** The number of jobs in a page, in a request of `redrive` or `purge`, and per `timeoutMs` of `addMany`. */
 const PAGE_MAX = 1000;
 
 /**
@@ -138,7 +138,9 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
       mayBeAdded ||= error instanceof EngineError && error.outcome === 'unknown';
       return isTransient(error) && failures < ADD_ATTEMPTS;
     };
-    const send = (): Promise<readonly string[]> => this.#request(() => this.#store.add(this.name, jobs));
+    // A large batch can take seconds, and repeating it meanwhile would only slow it down.
+    const timeoutMs = this.#timeoutMs * Math.ceil(jobs.length / PAGE_MAX);
+    const send = (): Promise<readonly string[]> => this.#request(() => this.#store.add(this.name, jobs), timeoutMs);
     return retry(this.#context.env, send, { delayMs: 100, retryIf }).catch((error: unknown) => {
       throw mayBeAdded && error instanceof EngineError ? asUnknown(error) : error;
     });
@@ -288,8 +290,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   }
 
   /** A burst of calls waits in the limiter, where the timeout does not run yet. */
-  #request<T>(send: () => Promise<T>): Promise<T> {
+  #request<T>(send: () => Promise<T>, timeoutMs: number = this.#timeoutMs): Promise<T> {
     const { env, limiters } = this.#context;
-    return limiters.calls('queue').run(() => withTimeout(env, this.#timeoutMs, `request for queue ${this.name}`, send));
+    return limiters.calls('queue').run(() => withTimeout(env, timeoutMs, `request for queue ${this.name}`, send));
   }
 }
