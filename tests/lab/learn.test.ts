@@ -150,7 +150,9 @@ describe.skipIf(path === undefined)('the experiments, in a browser', { timeout: 
     const link = page.getByRole('link', { name: 'LogReplica' });
     const opened = page.context().waitForEvent('page');
     await link.click();
-    expect(await (await opened).locator('body').textContent()).toContain('export class LogReplica');
+    const code = await opened;
+    await code.waitForLoadState();
+    expect(await code.locator('pre:visible').textContent()).toContain('export class LogReplica');
     await page.close();
   });
 

@@ -29,12 +29,12 @@ runScript(join(typescript, 'bin/tsc'), '--build', options.package ? 'packages/qu
 await step('lab', 'packages/lab/dist/site', async () => runScript('tools/lab/main.js'));
 await step('command', 'packages/quorate/dist/cli', async () => {
   const { command } = await import('./rolldown.config.js');
-  await bundle([command()]);
+  await bundle([await command()]);
 });
 if (options.package) {
   await step('library', 'dist', async () => {
     const { declarations, library } = await import('./rolldown.config.js');
-    await bundle([await library(), declarations()]);
+    await bundle([await library(), await declarations()]);
   });
 }
 

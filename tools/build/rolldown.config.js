@@ -10,6 +10,7 @@ import { ROOT, subpaths } from './entries.js';
 import { fileUrls } from './file-urls.js';
 import { licenseFile } from './licenses.js';
 import { pureInitializers } from './pure-initializers.js';
+import { chunksOf, selfContainedModules } from './self-contained.js';
 
 /** @import { InputOptions, OutputOptions, Plugin } from 'rolldown' */
 /** @typedef {InputOptions & { output: (OutputOptions & { dir: string })[] }} Bundle */
@@ -26,6 +27,9 @@ const CHUNK_PER_FOLDER = ['patterns', 'env', 'sim', 'cluster'];
  */
 const CHUNK_PER_ENTRY = ['engines', 'services', 'actors', 'adapters', 'gateways', 'lab', 'quorate'];
 
+/** Node.js compiles a chunk of this size in less time than it needs to find and open the file. */
+const SMALL_CHUNK_BYTES = 12_000;
+
 /** Whether an import names a third-party package or a built-in module. @param {string} id */
 const isForeign = (id) => !isAbsolute(id) && !/^(\.|@quorate\/)/.test(id);
 
@@ -41,16 +45,28 @@ const entryPoints = (extension) => ({
  * The `quorate` command. It is a separate bundle, split by subcommand, because loading hundreds of small files takes
  * longer than most subcommands run. A checkout and the installed package run the same files.
  *
- * @returns {Bundle}
+ * @returns {Promise<Bundle>}
  */
-export const command = () => ({
-  input: join(COMPILED, 'main.js'),
-  platform: 'node',
-  // The certificate library is inlined. As a dependency it would add some twenty packages to every installation.
-  external: (id) => /^(bcryptjs|commander|croner)$/.test(id),
-  plugins: [externalLab, fileUrls(), licenseFile()],
-  output: [{ dir: join(COMPILED, 'cli'), comments: false, keepNames: true, chunkFileNames: '[name].js' }],
-});
+export async function command() {
+  /** @type {InputOptions} */
+  const input = {
+    input: join(COMPILED, 'main.js'),
+    platform: 'node',
+    // The certificate library is inlined. As a dependency it would add some twenty packages to every installation.
+    external: (id) => /^(bcryptjs|commander|croner)$/.test(id),
+    preserveEntrySignatures: 'allow-extension',
+  };
+  const output = { dir: join(COMPILED, 'cli'), comments: false, keepNames: true, chunkFileNames: '[name].js' };
+  const chunks = await chunksOf({ ...input, plugins: [externalLab, fileUrls()] }, output);
+  const small = selfContainedModules(chunks, ({ code }) => code.length < SMALL_CHUNK_BYTES);
+  // `quorate --version` loads only what the entry point imports, so those modules stay apart from the others.
+  const imports = chunks.find(({ name }) => name === 'main')?.imports ?? [];
+  const startup = new Set(chunks.flatMap(({ fileName, moduleIds }) => (imports.includes(fileName) ? moduleIds : [])));
+  const codeSplitting = groupBy((id) => (small.has(id) ? (startup.has(id) ? 'startup' : 'shared') : null));
+  // Only variables are shortened. Lines and the names of functions remain, so stack traces are readable.
+  const minify = { compress: false, mangle: { keepNames: true }, codegen: { removeWhitespace: false } };
+  return { ...input, plugins: [externalLab, fileUrls(), licenseFile()], output: [{ ...output, codeSplitting, minify }] };
+}
 
 /**
  * The lab finds its static files relative to its own module, and they are in another place in each kind of
@@ -77,10 +93,7 @@ export async function library() {
     comments: false,
     minify: false,
     minifyInternalExports: false,
-    codeSplitting: {
-      includeDependenciesRecursively: false,
-      groups: [{ debugName: 'folder', name: (id) => (eager.has(id) ? 'main' : chunkOf(id)) }],
-    },
+    codeSplitting: groupBy((id) => (eager.has(id) ? 'main' : chunkOf(id))),
   };
   return {
     input: {
@@ -102,6 +115,8 @@ export async function library() {
         chunkFileNames: 'chunks/[name].cjs',
         // Jest rejects import() unless it runs with an experimental flag.
         dynamicImportInCjs: false,
+        // Node.js and bundlers load the ES modules, so this second copy of the code need not be readable.
+        minify: { compress: false, mangle: { keepNames: true } },
       },
     ],
   };
@@ -110,25 +125,41 @@ export async function library() {
 /**
  * The type declarations. They are written once, as CommonJS declarations, which both module systems can import.
  *
- * @returns {Bundle}
+ * Shared declarations are merged by package, except those that need the types of Node.js or of a peer dependency.
+ *
+ * @returns {Promise<Bundle>}
  */
-export const declarations = () => ({
-  input: entryPoints('.d.ts'),
-  external: isForeign,
-  plugins: [
-    stripInternalMembers(),
-    dts({ dtsOnly: true, generator: 'oxc', tsconfig: false, sideEffects: true }),
-    esmDeclarations(),
-  ],
-  output: [
-    {
-      dir: DIST,
-      entryFileNames: '[name].d.cts',
-      chunkFileNames: ({ moduleIds }) => `types/${nameOf(moduleIds.at(-1) ?? '')}.d.cts`,
-      minifyInternalExports: false,
-    },
-  ],
-});
+export async function declarations() {
+  /** @returns {InputOptions} */
+  const input = () => ({
+    input: entryPoints('.d.ts'),
+    preserveEntrySignatures: 'allow-extension',
+    external: isForeign,
+    plugins: [
+      stripInternalMembers(),
+      dts({ dtsOnly: true, generator: 'oxc', tsconfig: false, sideEffects: true }),
+      esmDeclarations(),
+    ],
+  });
+  /** @type {OutputOptions & { dir: string }} */
+  const output = {
+    dir: DIST,
+    entryFileNames: '[name].d.cts',
+    chunkFileNames: ({ name, moduleIds }) =>
+      `types/${name.startsWith('shared-') ? name.replace(/\.d$/, '') : nameOf(moduleIds.at(-1) ?? '')}.d.cts`,
+    minifyInternalExports: false,
+  };
+  const portable = selfContainedModules(await chunksOf(input(), output), () => true);
+  const codeSplitting = groupBy((id) => (portable.has(id) ? `shared-${typeChunkOf(id)}.d` : null));
+  return { ...input(), output: [{ ...output, codeSplitting }] };
+}
+
+/**
+ * Puts modules with the same name into one chunk. Rolldown places the modules that have none.
+ *
+ * @param {(id: string) => string | null} name
+ */
+const groupBy = (name) => ({ includeDependenciesRecursively: false, groups: [{ debugName: 'group', name }] });
 
 /** Returns the modules that `import 'quorate'` evaluates. They share a chunk, to keep that import fast. */
 async function eagerModules() {
@@ -149,6 +180,14 @@ function chunkOf(id) {
   if (top !== 'packages' || name === undefined || CHUNK_PER_ENTRY.includes(name)) return null;
   return file !== undefined && CHUNK_PER_FOLDER.includes(name) ? `${name}-${folder}` : name;
 }
+
+/**
+ * Returns the group of a shared declaration. The folders of `cluster` stay apart because they reuse names such as
+ * `Lease`, which editors would show as `Lease$1` if they were in one file.
+ *
+ * @param {string} id
+ */
+const typeChunkOf = (id) => (nameOf(id).startsWith('cluster-') ? chunkOf(id) : nameOf(id).split('-')[0]);
 
 /** Names a declaration chunk after one of its modules, such as `patterns-time`. @param {string} id */
 const nameOf = (id) =>

@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { build, transformSync } from 'esbuild';
 import { licensesOf } from '../build/licenses.js';
 import { BROWSER, bundleWorkers } from './bundle-worker.js';
+import { writeCodePage } from './code-page.js';
 
 const SOURCES = new URL('../../packages/lab/src/', import.meta.url);
 const BUILT = new URL('../../packages/lab/dist/', import.meta.url);
@@ -18,8 +19,6 @@ const { PAGES } = await import(new URL('pages.js', BUILT).href);
 
 /** @type {typeof import('../../packages/lab/src/learn/steps.ts')} */
 const { STEPS } = await import(new URL('learn/steps.js', BUILT).href);
-/** @type {typeof import('../../packages/lab/src/learn/code-file.ts')} */
-const { codeFileOf } = await import(new URL('learn/code-file.js', BUILT).href);
 
 rmSync(SITE, { recursive: true, force: true });
 mkdirSync(SITE, { recursive: true });
@@ -55,11 +54,9 @@ await bundleWorkers(fileURLToPath(SITE));
 writeFileSync(new URL('licenses.txt', SITE), licensesOf(Object.keys(metafile.inputs)));
 copyFileSync(new URL('parts/icon.svg', SOURCES), new URL('icon.svg', SITE));
 writeStyle(['parts'], 'style');
-for (const { load } of STEPS) {
-  const { experiment } = await load();
-  for (const { path } of experiment.sources)
-    copyFileSync(new URL(`../../${path}`, import.meta.url), new URL(codeFileOf(path), SITE));
-}
+const steps = await Promise.all(STEPS.map(({ load }) => load()));
+const sourcePaths = steps.flatMap(({ experiment }) => experiment.sources.map(({ path }) => path));
+writeCodePage(SITE, SITE_POLICY, sourcePaths);
 const template = readFileSync(new URL('parts/page.html', SOURCES), 'utf8').replace('POLICY', SITE_POLICY);
 for (const { name, title, folder, section } of PAGES) {
   const ownStyle = writeStyle([folder], name) ? `<link rel="stylesheet" href="${name}.css">` : '';

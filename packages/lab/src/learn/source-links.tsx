@@ -1,8 +1,7 @@
 import type { JSX } from 'preact';
-import { codeFileOf } from './code-file.ts';
 import type { Source } from './experiment.ts';
 
-/** Links to the source files that the experiment runs. The build copies them into the site. */
+/** Links to the source files that the experiment runs. The build copies them into one page of the site. */
 export function SourceLinks({ sources }: { readonly sources: readonly Source[] }): JSX.Element {
   return (
     <div class="sources">
@@ -10,7 +9,7 @@ export function SourceLinks({ sources }: { readonly sources: readonly Source[] }
       <ul>
         {sources.map(({ name, path }) => (
           <li key={path}>
-            <a href={codeFileOf(path)} title={path} target="_blank" rel="noreferrer">
+            <a href={`code.html#${path}`} title={path} target="_blank" rel="noreferrer">
               {name}
             </a>
           </li>
