@@ -65,7 +65,11 @@ export async function command() {
   const codeSplitting = groupBy((id) => (small.has(id) ? (startup.has(id) ? 'startup' : 'shared') : null));
   // Only variables are shortened. Lines and the names of functions remain, so stack traces are readable.
   const minify = { compress: false, mangle: { keepNames: true }, codegen: { removeWhitespace: false } };
-  return { ...input, plugins: [externalLab, fileUrls(), licenseFile()], output: [{ ...output, codeSplitting, minify }] };
+  return {
+    ...input,
+    plugins: [externalLab, fileUrls(), licenseFile()],
+    output: [{ ...output, codeSplitting, minify }],
+  };
 }
 
 /**
