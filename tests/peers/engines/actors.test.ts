@@ -20,14 +20,15 @@ const CLI = fileURLToPath(new URL('../../../packages/quorate/bin/quorate.js', im
 
 const counter = defineActor('counter', { state: () => 0, calls: { add: (self) => ++self.state } });
 
-/** One instance of an application. It has no handler for SIGTERM. */
-const program = (connect: string): string => `
+/** One instance of an application. It has no signal handlers. */
+const program = (connect: string, work: string): string => `
   import { defineActor, startActors } from 'quorate/actors';
   ${connect}
   const counter = defineActor('counter', { state: () => 0, calls: { add: (self) => ++self.state } });
-  await startActors(shared, { counter }, ${JSON.stringify(OPTIONS)});
+  const actors = await startActors(shared, { counter }, ${JSON.stringify(OPTIONS)});
   process.send('ready');
-  process.once('disconnect', () => process.exit());`;
+  process.once('disconnect', () => process.exit());
+  ${work}`;
 
 interface Database {
   readonly shared: Coordinator<unknown>;
@@ -58,9 +59,9 @@ async function onRedis(): Promise<Database> {
   return { shared: redis(client, QUIET) as Coordinator<unknown>, url, connect };
 }
 
-async function startHost({ connect }: Database): Promise<ChildProcess> {
+async function startHost({ connect }: Database, work = ''): Promise<ChildProcess> {
   const cwd = fileURLToPath(new URL('../..', import.meta.url));
-  const args = ['--input-type=module', '--eval', program(connect)];
+  const args = ['--input-type=module', '--eval', program(connect, work)];
   const host = spawn(process.execPath, args, { cwd, stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
   onTestFinished(() => void host.kill('SIGKILL'));
   await new Promise((resolve, reject) =>
@@ -122,3 +123,19 @@ describe('actors fail no call and count exactly through a rolling deployment, a 
   if (postgresPrograms() !== undefined) test('on PostgreSQL', async () => countsExactly(await onPostgres()), 180_000);
   if (redisPrograms().length > 0) test('on Redis', async () => countsExactly(await onRedis()), 180_000);
 });
+
+if (redisPrograms().length > 0)
+  test.each([
+    ['SIGINT', 'does not catch errors', `for (;;) await actors.counter('x').add();`],
+    ['SIGTERM', 'retries immediately', `for (;;) await actors.counter('x').add().catch(() => {});`],
+  ] as const)(
+    '%s hands the actors over while the application calls them and %s',
+    async (signal, _, work) => {
+      const database = await onRedis();
+      const host = await startHost(database, work);
+      host.kill(signal);
+      expect(await once(host, 'exit')).toEqual([null, signal]);
+      expect((await inspectActors(database.shared)).flatMap(({ processes }) => processes)).toEqual([]);
+    },
+    60_000,
+  );

@@ -20,10 +20,12 @@ export type Actors<Types extends Readonly<Record<string, AnyActor>>> = ActorsHan
 };
 
 const CLOSE_MS = 10_000;
+/** After Ctrl-C, a person is waiting. */
+const INTERRUPT_MS = 2000;
 
 /**
  * Starts hosting and calling durable actors. Call it with the same types in every process. Each actor runs in one of
- * them, and a call that returns has changed its state exactly once, durably.
+ * them, and a call that returns has changed its state exactly once, durably. The process stays alive until `close()`.
  *
  * Rejects if the backend has no tables for actors yet (`not-prepared`), if the options disagree with those of the
  * running processes (`mismatch`), or if those cannot connect to this one (`refused`).
@@ -53,9 +55,12 @@ export async function startActors<Types extends Readonly<Record<string, AnyActor
   const close: ActorsHandle['close'] = async (closeOptions = {}) => {
     checkKnown('close', closeOptions, { timeoutMs: true });
     await system.close(checkFrom('timeoutMs', closeOptions.timeoutMs ?? CLOSE_MS, 0));
-    hook[Symbol.dispose]();
+    for (const hook of hooks) hook[Symbol.dispose]();
   };
-  const hook = context.shutdown.beforeStop(() => close());
+  const hooks = [
+    context.shutdown.beforeStop(() => close()),
+    context.shutdown.onInterrupt(() => close({ timeoutMs: INTERRUPT_MS })),
+  ];
   const stubs = entries.map(([name, type]) => [
     name,
     (id: string, call?: ActorCallOptions) => system.stubs.create(type, id, call),

@@ -56,7 +56,7 @@ export class Stubs {
       try {
         return this.#send(target, method, args, trace);
       } catch (error) {
-        return Promise.reject(error);
+        return this.#scope.throttleRefusal().then(() => Promise.reject(error));
       }
     };
     if (!CALL.isObserved) return send();

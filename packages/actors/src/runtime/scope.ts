@@ -14,6 +14,7 @@ export interface Settings {
   readonly memoryBytesMax: number;
   readonly mailboxMax: number;
   readonly valueBytesMax: number;
+  readonly deferAfterFailures: number;
   readonly clientOnly: boolean;
 }
 
@@ -33,6 +34,8 @@ export interface Scope {
   refreshClock(): void;
   /** Sends one request to the backend, with a timeout that grows with `attempt`. */
   request<T>(what: string, send: () => Promise<T>, attempt?: number): Promise<T>;
+  /** Await this before refusing a call without I/O, so that a loop of retries cannot starve the event loop. */
+  throttleRefusal(): Promise<void>;
   /** Emits a warning, at most once a minute for each `topic`. */
   warn(code: WarningCode, topic: string, message: string): void;
 }
@@ -62,6 +65,7 @@ export function createScope(context: Context<unknown>, settings: Settings, stopp
     now: () => Math.floor(serverClock.now()),
     refreshClock: () => void serverClock.refresh(),
     request: (what, send, attempt = 1) => withTimeout(env, requestMs * Math.min(attempt, 4), what, send),
+    throttleRefusal: () => context.shutdown.throttleRefusal(),
     warn: (code, topic, message) => {
       const now = env.clock.monotonic();
       if (stopped.aborted || now - (warnedAt.get(topic) ?? Number.NEGATIVE_INFINITY) < WARNING_INTERVAL_MS) return;

@@ -7,7 +7,7 @@ import { RequestLimiters } from './limiter/request-limiters.ts';
 import { type CoordinatorOptions, checkCoordinatorOptions } from './options.ts';
 import { type Abortable, eventLoop } from './process/event-loop.ts';
 import { isProcessEnv } from './process/real-env.ts';
-import { sigterm } from './process/signals.ts';
+import { sigint, sigterm } from './process/signals.ts';
 import { ServerClock } from './server-clock.ts';
 import { Shutdown } from './shutdown.ts';
 import { Warnings } from './warnings.ts';
@@ -35,7 +35,8 @@ export class Context<Tx> {
     this.warnings = new Warnings(options);
     this.health = new HealthMonitor(env, backend, this.warnings);
     this.backend = monitored(backend, this.health);
-    this.shutdown = new Shutdown(isRealTime, hasRemoteLeases && options.handleSignals !== false ? sigterm : undefined);
+    const handlesSignals = hasRemoteLeases && options.handleSignals !== false;
+    this.shutdown = handlesSignals ? new Shutdown(isRealTime, sigterm, sigint) : new Shutdown(isRealTime, undefined);
     this.holdings = this.shutdown.holdings;
     this.limiters = new RequestLimiters(env, backend, this.shutdown.closing);
     this.serverClock = new ServerClock(env, this.backend);

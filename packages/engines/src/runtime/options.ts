@@ -7,7 +7,8 @@ import type { WarningOptions } from './warnings.ts';
 export interface CoordinatorOptions extends WarningOptions {
   /**
    * Whether to handle SIGTERM while locks are held, if the program has no handler of its own. Holders then get two
-   * seconds to stop and release before the process ends. Default true.
+   * seconds to stop and release before the process ends. A process that has started actors also handles SIGINT.
+   * Default true.
    */
   readonly handleSignals?: boolean | undefined;
 }

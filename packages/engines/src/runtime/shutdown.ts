@@ -2,7 +2,7 @@ import { isCausedByClose } from './errors/classify.ts';
 import { EngineError } from './errors/engine-error.ts';
 import { Holdings } from './holdings.ts';
 import { nextIteration } from './process/next-iteration.ts';
-import type { Drain, LeaveQueue, Sigterm } from './process/signals.ts';
+import type { Drain, LeaveQueue, Sigint, Sigterm } from './process/signals.ts';
 
 /** Every hundredth immediate refusal yields to the event loop. */
 const REFUSALS_PER_ITERATION = 100;
@@ -26,13 +26,15 @@ export class Shutdown {
   readonly #drains = new Set<Drain>();
   #drained: Promise<unknown> | undefined;
   readonly #sigterm: Sigterm | undefined;
+  readonly #sigint: Sigint | undefined;
   readonly #isRealTime: boolean;
   #refusals = 0;
 
-  /** @param sigterm Undefined if this coordinator does not handle the signal. */
-  constructor(isRealTime: boolean, sigterm: Sigterm | undefined) {
+  /** @param sigterm Undefined if this coordinator does not handle signals. */
+  constructor(isRealTime: boolean, sigterm: Sigterm | undefined, sigint?: Sigint) {
     this.#isRealTime = isRealTime;
     this.#sigterm = sigterm;
+    this.#sigint = sigint;
     this.holdings = new Holdings(
       sigterm && ((isHolding) => (isHolding ? sigterm.addHolder(this.stop) : sigterm.removeHolder(this.stop))),
     );
@@ -77,6 +79,12 @@ export class Shutdown {
         this.#sigterm?.removeDrain(drain);
       },
     };
+  }
+
+  /** Runs a task on SIGINT, before the process ends. It must be brief. Dispose of the result to remove it. */
+  onInterrupt(drain: Drain): Disposable {
+    this.#sigint?.addDrain(drain);
+    return { [Symbol.dispose]: () => this.#sigint?.removeDrain(drain) };
   }
 
   /** Rejects waiting and future calls, and asks holders to stop. */
