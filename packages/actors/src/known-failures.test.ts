@@ -104,6 +104,48 @@ describe('known failures of actor systems', () => {
     expect([await a.run((actors) => actors.failing('x').items()), a.count('actors.commit')]).toEqual([[], 0]);
   });
 
+  test.each([
+    { deferAfterFailures: undefined, whileBroken: ['a', 'b'], afterFix: ['a', 'b', 'bad', 'bad'] },
+    { deferAfterFailures: Number.POSITIVE_INFINITY, whileBroken: ['a'], afterFix: ['a', 'bad', 'bad', 'b'] },
+  ])(
+    'a message that keeps failing is applied once after a fix (deferAfterFailures $deferAfterFailures)',
+    async ({ deferAfterFailures, whileBroken, afterFix }) => {
+      let isBroken = true;
+      const log = defineActor('log', {
+        state: () => [] as string[],
+        calls: {
+          add(self, line: string) {
+            self.state.push(line);
+            if (line === 'bad' && isBroken) throw new Error('broken');
+          },
+          lines: (self) => self.state,
+        },
+      });
+      const sender = defineActor('sender', {
+        state: () => 0,
+        calls: {
+          go(self) {
+            for (const line of ['a', 'bad', 'bad', 'b']) self.send(log, 'x').add(line);
+          },
+        },
+      });
+      const fleet = new Fleet();
+      const options = { deferAfterFailures, leaseMs: 20_000 };
+      const a = await fleet.start('a', { log, sender }, options);
+      await a.run((actors) => actors.sender('s').go());
+      await fleet.wait(5000);
+      expect(await a.run((actors) => actors.log('x').lines())).toEqual(['a']);
+      await fleet.wait(45_000);
+      expect(await a.run((actors) => actors.log('x').lines())).toEqual(whileBroken);
+
+      await a.run((actors) => actors.close());
+      isBroken = false;
+      const b = await fleet.start('b', { log, sender }, options);
+      await fleet.wait(90_000);
+      expect(await b.run((actors) => actors.log('x').lines())).toEqual(afterFix);
+    },
+  );
+
   test('an unwritable state is not retried in a loop, and does not fail its batch', async () => {
     const { fleet, a } = await one();
     const refusal = new EngineError('refused', 'too large', { reason: 'too-large' });

@@ -41,7 +41,8 @@ export interface ActorSelf<State, Alarm extends string = string> extends ActorRe
   cancelAlarm(name: Alarm): void;
   /**
    * Returns a stub whose methods queue a message for another actor, or for this one. Messages are saved with the state
-   * and then delivered exactly once, in order for each receiver.
+   * and then delivered exactly once, in order for each receiver. A message whose handler keeps failing is overtaken by
+   * later ones: see the option `deferAfterFailures`.
    */
   send<D extends AnyActor>(actor: D, id: string): ActorSender<D>;
   /** Deletes the state and cancels all alarms. The next call starts from the initial state. */

@@ -37,6 +37,11 @@ export interface ActorsOptions {
   readonly mailboxMax?: number | undefined;
   /** The maximum size of a state, a result or a list of arguments as JSON, up to 4 MiB. Default 256 KiB. */
   readonly valueBytesMax?: number | undefined;
+  /**
+   * After this many consecutive failures of one sender's messages, a failing message is retried separately, and later
+   * ones overtake it. With `Infinity`, they wait until it succeeds. Default 6, which takes about half a minute.
+   */
+  readonly deferAfterFailures?: number | undefined;
   /** If true, this process calls actors but hosts none. Default false. */
   readonly clientOnly?: boolean | undefined;
 }
@@ -56,6 +61,7 @@ const OPTIONS: Names<ActorsOptions> = {
   memoryBytesMax: true,
   mailboxMax: true,
   valueBytesMax: true,
+  deferAfterFailures: true,
   clientOnly: true,
 };
 
@@ -73,7 +79,7 @@ export function checkGroup(group: string): string {
 
 export function settingsOf(options: ActorsOptions): Settings {
   checkKnown('startActors', options, OPTIONS);
-  const { clientOnly = false } = options;
+  const { clientOnly = false, deferAfterFailures = 6 } = options;
   if (typeof clientOnly !== 'boolean') throw invalid(`clientOnly must be true or false, not ${shown(clientOnly)}`);
   return {
     group: checkGroup(options.group ?? 'default'),
@@ -86,6 +92,10 @@ export function settingsOf(options: ActorsOptions): Settings {
     memoryBytesMax: checkAbove('memoryBytesMax', options.memoryBytesMax ?? 256 * KIB * KIB, 0),
     mailboxMax: checkInteger('mailboxMax', options.mailboxMax ?? 1000, 1, 10_000),
     valueBytesMax: checkInteger('valueBytesMax', options.valueBytesMax ?? 256 * KIB, 1, 4 * KIB * KIB),
+    deferAfterFailures:
+      deferAfterFailures === Number.POSITIVE_INFINITY
+        ? deferAfterFailures
+        : checkInteger('deferAfterFailures', deferAfterFailures, 1, 1_000_000),
     clientOnly,
   };
 }

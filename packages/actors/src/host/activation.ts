@@ -7,6 +7,7 @@
  */
 import { type ActorWrite, EngineError } from '@quorate/engines';
 import type { Response } from '../runtime/messages.ts';
+import { toAscii } from '../runtime/values.ts';
 import { withoutExpired } from './receipts.ts';
 import {
   type ActorRecord,
@@ -103,7 +104,7 @@ export class Activation {
     const unsaved = this.#unsaved!;
     unsaved.sideRows ??= new Map();
     const { previousDueAt } = unsaved.sideRows.get(key) ?? { previousDueAt: previous?.until };
-    unsaved.sideRows.set(key, { key, value: row && JSON.stringify(row), dueAt: row?.until, previousDueAt });
+    unsaved.sideRows.set(key, { key, value: row && toAscii(JSON.stringify(row)), dueAt: row?.until, previousDueAt });
   }
 
   /** The latest write to a side row, if it is not committed yet. */

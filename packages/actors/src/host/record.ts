@@ -26,6 +26,11 @@ export interface OutboxMessage extends SentMessage {
   isReady?: boolean | undefined;
 }
 
+/** A message that its receiver has acknowledged although the handler has failed. The receiver retries it. */
+export interface DeferredMessage extends SentMessage {
+  readonly sender: string;
+}
+
 /** The lists of alarms and messages are replaced instead of changed, so that a snapshot can share them. */
 export interface ActorRecord {
   /** Undefined while the actor has its initial state. */
@@ -35,11 +40,17 @@ export interface ActorRecord {
   receipts: readonly CallerReceipts[];
 }
 
-/** A row that belongs to an actor, is read only on demand, and is deleted some time after `until`. */
+/**
+ * A row that belongs to an actor and is read only on demand. Some time after `until`, it is deleted or, if it holds a
+ * deferred message, that message is retried.
+ */
 export interface SideRow {
   readonly until: number;
   readonly value: string;
   readonly fingerprint?: string;
+  /** The consecutive failures of a sender's messages, or of the deferred message. */
+  readonly failures?: number;
+  readonly deferred?: DeferredMessage;
 }
 
 const FORMAT = 1;

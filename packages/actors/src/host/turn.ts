@@ -19,6 +19,7 @@ import {
   type Request,
   type Response,
   refused,
+  type SentMessage,
   success,
 } from '../runtime/messages.ts';
 import type { Scope } from '../runtime/scope.ts';
@@ -28,7 +29,7 @@ import type { Handlers, Run } from './handlers.ts';
 import type { Effects, StubFactory } from './invocation.ts';
 import type { Loader } from './loader.ts';
 import { findOutcome, fitsInline, IN_SIDE_ROW, isObsolete, keptUntil, withOutcome } from './receipts.ts';
-import { type Alarm, dueTimeOf, firstMessages, type SideRow } from './record.ts';
+import { type Alarm, type DeferredMessage, dueTimeOf, firstMessages, type SideRow } from './record.ts';
 
 export interface TurnServices {
   readonly scope: Scope;
@@ -77,7 +78,7 @@ export class Turn {
       case 'deliver':
         return this.#deliver(request);
       case 'wake':
-        return request.row === request.actor ? this.#wake() : this.#expire(request.row);
+        return request.row === request.actor ? this.#wake() : this.#wakeSideRow(request.row);
       case 'ack':
         return this.#acknowledge(request.to, request.position);
     }
@@ -137,23 +138,48 @@ export class Turn {
     return done(run.outcome);
   }
 
-  /** Stops at a message whose handler fails. The sender resends that one and those behind it. */
+  /**
+   * Stops at a message whose handler fails. The sender resends that one and those behind it. After repeated failures,
+   * the message is deferred in the same commit that acknowledges it, so that it no longer blocks the sender.
+   */
   async #deliver({ actor, sender, messages }: DeliverRequest): Promise<Response> {
+    const { now, settings } = this.#services.scope;
     const rowKey = sideKey(actor, `s${digestOf(sender)}`);
     let last = await this.#readSideRow(rowKey);
     for (const message of messages) {
-      if (message.position <= (last?.value ?? '')) continue;
-      const { outcome, effects } = await this.#run('calls', message, () => digestOf(sender, message.position), false);
-      if (effects === undefined) {
-        this.#warn(message.method, `the message ${message.method}() from ${sender} to ${actor}`, outcome);
-        break;
-      }
-      const row = { until: this.#services.scope.now() + SENDER_RETENTION_MS, value: message.position };
+      const handled = last?.value ?? '';
+      if (message.position <= handled) continue;
+      const effects = await this.#receive(sender, message);
+      const hasSucceeded = effects !== undefined;
       this.#apply(effects);
+      const failures = hasSucceeded ? 0 : (last?.failures ?? 0) + 1;
+      const isDeferred = failures >= settings.deferAfterFailures;
+      if (isDeferred) this.#defer({ ...message, sender }, undefined);
+      const value = hasSucceeded || isDeferred ? message.position : handled;
+      const row = { until: now() + SENDER_RETENTION_MS, value, failures };
       this.#setSideRow(rowKey, row, last);
       last = row;
+      if (!hasSucceeded) break;
     }
     return done(success(JSON.stringify(last?.value ?? '')));
+  }
+
+  /** Runs the handler of a message, and returns its effects unless it has failed. */
+  async #receive(sender: string, message: SentMessage): Promise<Effects | undefined> {
+    const { method, position } = message;
+    const { outcome, effects } = await this.#run('calls', message, () => digestOf(sender, position), false);
+    if (effects === undefined)
+      this.#warn(method, `the message ${method}() from ${sender} to ${this.#activation.key}`, outcome);
+    return effects;
+  }
+
+  /** Schedules the next attempt of a message in a row of its own. */
+  #defer(deferred: DeferredMessage, previous: SideRow | undefined): void {
+    const { env, now } = this.#services.scope;
+    const rowKey = sideKey(this.#activation.key, `m${digestOf(deferred.sender, deferred.position)}`);
+    const failures = (previous?.failures ?? 0) + 1;
+    const until = now() + backoffSeconds(env, failures, RETRY_MAX_MS);
+    this.#setSideRow(rowKey, { until, value: '', failures, deferred }, previous);
   }
 
   #acknowledge(receiver: string, position: string): Response {
@@ -196,9 +222,14 @@ export class Turn {
     this.#warn(alarm.name, `the alarm ${alarm.name} of ${key}`, outcome);
   }
 
-  async #expire(rowKey: string): Promise<Response> {
+  async #wakeSideRow(rowKey: string): Promise<Response> {
     const row = await this.#readSideRow(rowKey);
-    if (row !== undefined && row.until <= this.#services.scope.now()) this.#setSideRow(rowKey, undefined, row);
+    if (row === undefined || row.until > this.#services.scope.now()) return OK;
+    const { deferred } = row;
+    const effects = deferred && (await this.#receive(deferred.sender, deferred));
+    this.#apply(effects);
+    if (deferred !== undefined && effects === undefined) this.#defer(deferred, row);
+    else this.#setSideRow(rowKey, undefined, row);
     return OK;
   }
 

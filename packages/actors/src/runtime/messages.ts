@@ -45,7 +45,7 @@ export interface SentMessage extends MethodCall {
   readonly position: string;
 }
 
-/** Its result is the position of the last message that the actor has handled. */
+/** Its result is the position of the last message that the actor has handled or deferred. */
 export interface DeliverRequest {
   readonly kind: 'deliver';
   readonly actor: string;
