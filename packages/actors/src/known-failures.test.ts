@@ -133,15 +133,15 @@ describe('known failures of actor systems', () => {
       const options = { deferAfterFailures, leaseMs: 20_000 };
       const a = await fleet.start('a', { log, sender }, options);
       await a.run((actors) => actors.sender('s').go());
-      await fleet.wait(5000);
+      await fleet.wait(30_000);
       expect(await a.run((actors) => actors.log('x').lines())).toEqual(['a']);
-      await fleet.wait(45_000);
+      await fleet.wait(60_000);
       expect(await a.run((actors) => actors.log('x').lines())).toEqual(whileBroken);
 
       await a.run((actors) => actors.close());
       isBroken = false;
       const b = await fleet.start('b', { log, sender }, options);
-      await fleet.wait(90_000);
+      await fleet.wait(180_000);
       expect(await b.run((actors) => actors.log('x').lines())).toEqual(afterFix);
     },
   );

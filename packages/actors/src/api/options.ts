@@ -39,7 +39,7 @@ export interface ActorsOptions {
   readonly valueBytesMax?: number | undefined;
   /**
    * After this many consecutive failures of one sender's messages, a failing message is retried separately, and later
-   * ones overtake it. With `Infinity`, they wait until it succeeds. Default 6, which takes about half a minute.
+   * ones overtake it. With `Infinity`, they wait until it succeeds. Default 9, which takes one or two minutes.
    */
   readonly deferAfterFailures?: number | undefined;
   /** If true, this process calls actors but hosts none. Default false. */
@@ -79,7 +79,7 @@ export function checkGroup(group: string): string {
 
 export function settingsOf(options: ActorsOptions): Settings {
   checkKnown('startActors', options, OPTIONS);
-  const { clientOnly = false, deferAfterFailures = 6 } = options;
+  const { clientOnly = false, deferAfterFailures = 9 } = options;
   if (typeof clientOnly !== 'boolean') throw invalid(`clientOnly must be true or false, not ${shown(clientOnly)}`);
   return {
     group: checkGroup(options.group ?? 'default'),
