@@ -41,6 +41,10 @@ test('the command line writes, lists, backs up and restores keys', async () => {
   await source.kv.set(['users', 1], { name: 'Ann' });
   expect(await source.cli('kv', 'set', 'accounts/ann', '100')).toMatchObject({ status: 0, err: '' });
   expect((await source.cli('kv', 'backup', file)).out).toContain('saved 2 keys');
+  expect(await source.cli('snapshot', 'save', `${file}.snapshot`)).toMatchObject({
+    status: 0,
+    err: expect.stringContaining('back it up with quorate kv backup'),
+  });
   expect((await target.cli('kv', 'restore', file)).out).toContain('restored 2 keys');
   expect((await target.cli('kv', 'list')).out).toBe('accounts/ann\t100\n["users",1]\t{"name":"Ann"}\n');
   expect((await target.cli('kv', 'delete', 'users', '--under')).out).toBe('1 deleted\n');

@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { fileURLToPath } from 'node:url';
 import { mysql } from '@quorate/engines/mysql';
 import { postgres } from '@quorate/engines/postgres';
 import { redis } from '@quorate/engines/redis';
@@ -48,6 +49,15 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
     expect(err).not.toContain('hush');
     const { rows } = await pool.query("select from pg_class where relname like 'quorate%'");
     expect(rows).toEqual([]);
+  });
+
+  test('restore a key-value backup where no application has created the tables', async () => {
+    const backup = fileURLToPath(
+      new URL('../../../packages/quorate/src/commands/transactional-kv/testdata/v1.backup', import.meta.url),
+    );
+    await pool.query('create schema restored');
+    expect(await ask('kv', 'restore', backup, '--schema', 'restored')).toMatchObject({ status: 0, err: '' });
+    expect((await ask('kv', 'get', 'accounts/ann', '--schema', 'restored')).out).toContain('100');
   });
 
   test('list and clear the key of an interrupted request', async () => {

@@ -26,6 +26,8 @@ export interface RecoveryReport {
   readonly uncommitted: number;
   /** Why this member lacks entries that it acknowledged. Absent if it has all of them. */
   readonly damage?: string;
+  /** Present if this member had replicas of the transactional key-value store. That store starts empty. */
+  readonly hadRanges?: true;
   /** The directory that the old content was moved to. */
   readonly kept: string;
 }
@@ -38,7 +40,7 @@ type Plan = RecoveryReport & Replacement & { readonly origin: string };
  *
  * Keys, history, revisions and leases are kept. Members, alarms and client sessions are reset. The cluster gets a new
  * id, so members of the old one are refused. Writes that only the lost members had are gone, and there is no way to
- * detect them.
+ * detect them. The transactional key-value store starts empty.
  *
  * The old content is untouched until the new one is complete. If the swap is interrupted, no node starts in the
  * directory until this function is called again.
@@ -91,6 +93,7 @@ async function prepare(env: Env, config: RecoverConfig): Promise<void> {
     lastIndex,
     uncommitted,
     ...(damage === undefined ? {} : { damage }),
+    ...((await env.disk.exists(`${path}/ranges`)) ? { hadRanges: true } : {}),
     kept: await freeName(env.disk, `${path}/cluster-${owner.clusterId}`),
     content: await env.disk.list(dataDirectory),
   };

@@ -225,13 +225,19 @@ export class RangeService {
   async #found(): Promise<Reply> {
     const { core, config, transport } = this.#parts;
     if (this.#record.isFounded) return retry('this node has not received the directory of ranges yet');
-    const rank = ({ id, isLearner }: (typeof core.members)[number]): number =>
-      (id === transport.self || transport.isReachable(id as NodeId) ? 0 : 2) + (isLearner ? 1 : 0);
+    type Member = (typeof core.members)[number];
+    const isDown = ({ id }: Member): boolean => id !== transport.self && !transport.isReachable(id as NodeId);
+    const rank = (member: Member): number => (isDown(member) ? 2 : 0) + (member.isLearner ? 1 : 0);
     try {
       await core.barrier('start the key-value store');
       const candidates = [...core.members].sort((a, b) => rank(a) - rank(b) || a.id - b.id);
+      const founders = candidates.slice(0, this.#settings.replicas);
+      // The choice is permanent and needs every founder, so a member that never returns would block the store forever.
+      const down = founders.find(isDown);
+      if (down !== undefined && !this.#record.exists)
+        return retry(`member ${down.name || down.id} is unreachable, and the first use needs it: start or remove it`);
       const founding = await this.#record.propose({
-        founders: candidates.slice(0, this.#settings.replicas).map(({ id }) => id),
+        founders: founders.map(({ id }) => id),
         timestamps: config.clockBound === undefined ? 'oracle' : 'commit-wait',
       });
       for (const node of founding?.founders ?? []) {

@@ -52,6 +52,21 @@ describe('a cluster that does not use the store', () => {
     }));
 });
 
+describe('the first use', () => {
+  test('names a member that is down, and succeeds once that member is removed', () =>
+    clusterWith().run(async (app) => {
+      await using client = await app.connect();
+      await client.put('key', 'value');
+      const { id } = (await client.cluster.members()).find(({ name }) => name === 'c')!;
+      app.cluster.world.node('c').kill();
+      await app.sleep(2000);
+      await expect(client.kv().set(['k'], 1)).rejects.toThrow('member c is unreachable');
+      await client.cluster.removeMember(id);
+      await client.kv().set(['k'], 2);
+      expect((await client.kv().get(['k'])).value).toBe(2);
+    }));
+});
+
 describe('ranges', () => {
   test('split by size, and merge again once their keys are deleted and collected', () =>
     clusterWith({ rangeBytesMax: 10_000, retentionMs: 400, mergeAfterMs: 500 }, 1).run(async (app) => {

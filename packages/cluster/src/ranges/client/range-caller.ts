@@ -17,6 +17,8 @@ export interface Deadline {
   readonly signal: AbortSignal | undefined;
   at: Instant;
   retries: number;
+  /** Why the previous attempt failed. */
+  reason?: string;
 }
 
 const BACKOFF_MS_MAX = 100;
@@ -54,7 +56,7 @@ export class RangeCaller {
 
   /** Sends a request once. A passing failure becomes `retry` or `unknown`, and any other rejects with a `KvError`. */
   send(request: ClientRequest, { signal, at }: Deadline): Promise<Reply> {
-    const timeoutMs = Math.max(1, Math.min(REQUEST_TIMEOUT_MS, at - this.#env.clock.monotonic()));
+    const timeoutMs = Math.max(1, Math.min(REQUEST_TIMEOUT_MS, Math.ceil(at - this.#env.clock.monotonic())));
     return this.#send(request, { signal, timeoutMs }).catch(replyOfError);
   }
 
@@ -75,8 +77,11 @@ export class RangeCaller {
     const delayMs = Math.min(BACKOFF_MS_MAX, 2 ** deadline.retries++) * (0.5 + this.#random.float());
     const until = Instant.add(clock.monotonic(), delayMs);
     if (signal?.aborted === true) return Promise.reject(aborted(signal));
+    const reason = last.kind === 'retry' ? last.reason : 'no response arrived';
+    // An attempt that the deadline cut short says less about the cause than the one before it.
+    const why = clock.monotonic() >= deadline.at ? (deadline.reason ?? reason) : reason;
+    deadline.reason = reason;
     if (until >= deadline.at) {
-      const why = last.kind === 'retry' ? last.reason : 'no response arrived';
       return Promise.reject(
         new KvError('timed-out', `the key-value store did not serve the request in time: ${why}`, { retryable: true }),
       );

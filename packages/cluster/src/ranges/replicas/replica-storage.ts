@@ -66,7 +66,10 @@ export class ReplicaStorage {
     const { env, path, owner, config } = parts;
     const hasEngine = config.openEngine !== undefined;
     if (found?.hasEngine === true && !hasEngine) {
-      throw new StorageError('version', `${path} keeps its keys in a storage engine: start the node with that engine`);
+      throw new StorageError(
+        'version',
+        `${path} keeps its keys in a storage engine: set kvStorage to lmdb (--kv-storage lmdb)`,
+      );
     }
     await makeDurableDirectory(env.disk, path);
     const manifest = { version: 0, nextSlot: 1, replicas: [], ...found, hasEngine };

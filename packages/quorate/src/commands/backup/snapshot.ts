@@ -11,10 +11,13 @@ import { type ClientFlags, clientCommand, print, withClient } from '../support/w
 import { openSnapshotFile } from './etcd-snapshot-file.ts';
 import { saveSnapshotFile } from './snapshot-file.ts';
 
+const WITHOUT_RANGES = 'a snapshot does not include the transactional key-value store';
+const RANGES_TIMEOUT_MS = 2000;
+
 function saveCommand(): Command {
   return clientCommand(
     'save',
-    'back up the key-value store of a running cluster to a file; shared data is not included',
+    'back up the keys, leases and users of a running cluster to a file; shared data and the store of quorate kv are not included',
     ['quorate snapshot save /var/backups/quorate.snapshot'],
   )
     .argument('<file>', 'file to write; only its owner can read it')
@@ -28,6 +31,10 @@ function saveCommand(): Command {
       process.exitCode = await withClient(flags, async (client, signal) => {
         const chunks = withProgress('saved', client.cluster.snapshot({ signal, serializable }), formatBytes);
         print(`${await saveSnapshotFile(file, chunks)} bytes in ${file}`);
+        // The snapshot is complete, so a cluster that cannot report its ranges is no reason to fail.
+        const status = await client.ranges.status({ signal, timeoutMs: RANGES_TIMEOUT_MS }).catch(() => undefined);
+        if (status !== undefined && status.ranges.length > 0)
+          process.stderr.write(`warning: ${WITHOUT_RANGES}: back it up with quorate kv backup\n`);
         return 0;
       });
     });
@@ -123,6 +130,7 @@ function restoreCommand(): Command {
         const rule = etcdUsers.enabled ? 'authentication is on, as before' : 'authentication is off, as before';
         print(`restored ${etcdUsers.users.length} etcd users with their passwords and roles; ${rule}`);
       }
+      print(`${WITHOUT_RANGES}: if you use it, run quorate kv restore once the cluster is up`);
       print('repeat this for every initial member, then start them with the same initial cluster and token');
     });
 }

@@ -43,13 +43,15 @@ function formatReport(
   name: string,
   directory: string,
   members: Readonly<Record<string, string>>,
-  { clusterId, oldClusterId, revision, leases, lastIndex, uncommitted, damage, kept }: RecoveryReport,
+  { clusterId, oldClusterId, revision, leases, lastIndex, uncommitted, damage, hadRanges, kept }: RecoveryReport,
 ): string {
   const lines = [
     `recovered ${name} of the new cluster ${clusterId} in ${directory}: revision ${revision}, ${leases} leases, from entry ${lastIndex} of the old log`,
     'may be missing: recent writes that the lost members acknowledged without this member',
   ];
   if (damage !== undefined) lines.push(`missing: data that was damaged on this member: ${damage}`);
+  if (hadRanges)
+    lines.push('missing: the transactional key-value store, which starts empty: fill it with quorate kv restore');
   if (uncommitted > 0) {
     lines.push(`kept: the last ${uncommitted} entries, which may not have been committed`);
   }

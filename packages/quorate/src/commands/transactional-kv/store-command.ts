@@ -46,6 +46,8 @@ export async function withStore(
       tlsFlags: flags,
       isLongRunning,
     });
+    // A restore usually goes into a new database, where no application has created the tables yet.
+    if (command.name() === 'restore') await engine.shared.prepare();
     process.once('SIGINT', interrupt).on('SIGTERM', interrupt);
     process.exitCode = (await work(engine.shared.kv(), interrupted.signal)) ?? 0;
   } catch (error) {
