@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { toBytes } from '@quorate/cluster/client';
-import { encodeInstanceRecord, serviceInstance } from '@quorate/patterns/discovery';
+import { encodeInstanceRecord, INSTANCE_LIMITS, serviceInstance } from '@quorate/patterns/discovery';
 import type { OptAnswer, SrvAnswer, StringAnswer } from 'dns-packet';
 import { describe, expect, test } from 'vitest';
 import { ProbePolicy, type ProbePolicyOptions } from '../discovery/index.ts';
@@ -126,6 +126,23 @@ describe('registrations', () => {
     expect([await deregister(), await deregister()]).toEqual([200, 404]);
     await cluster.ask('PUT catalog/deregister', { Node: 'c', ServiceID: 'web' });
     expect(await cluster.passing('web')).toEqual([]);
+  });
+
+  test('check results and maintenance are stored for an instance at the size limit', async () => {
+    const cluster = await SimulatedCluster.start();
+    const Checks = [tcp().Check, ttl({ CheckID: 'beat' }).Check];
+    const register = (padding: number) => {
+      const Tags = [...Array(63).fill('t'.repeat(4096)), 'p'.repeat(padding)];
+      return cluster.ask('PUT agent/service/register', web('w1', { Tags, Checks }));
+    };
+    const excess = Number(/not (\d+)$/.exec((await register(4096)).text)![1]) - INSTANCE_LIMITS.json;
+    expect((await register(4096 - excess)).status).toBe(200);
+    await cluster.run(3000);
+    expect(await cluster.passing('web')).toEqual(['w1']);
+    await cluster.ask('PUT agent/check/fail/beat?note=overloaded');
+    await cluster.ask('PUT agent/service/maintenance/w1?enable=true&reason=upgrade');
+    const { text } = await cluster.ask('GET health/checks/web');
+    for (const output of ['found passing', 'overloaded', 'upgrade']) expect(text).toContain(output);
   });
 
   test('a registration with one invalid check stores nothing', async () => {

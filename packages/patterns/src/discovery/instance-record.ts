@@ -64,7 +64,10 @@ export type ServiceInstanceFields = Pick<ServiceInstance, 'service' | 'id' | 'ad
 const FORMAT = 'quorate.instance';
 const VERSION = 1;
 
-/** The limits of a {@link ServiceInstance}. Lengths are in UTF-16 code units, and `json` bounds the whole instance. */
+/**
+ * The limits of a {@link ServiceInstance}. Lengths are in UTF-16 code units. `json` bounds the instance without the
+ * results of its checks and the reason for maintenance, so that a change of its health cannot make it invalid.
+ */
 export const INSTANCE_LIMITS = {
   name: 128,
   id: 256,
@@ -81,6 +84,7 @@ export const INSTANCE_LIMITS = {
 
 const NUMBER_MAX = 65_535;
 const HOST = /^[\w.:-]+$/;
+const WILDCARDS: readonly string[] = ['0.0.0.0', '::'];
 const CHECK_STATUSES: readonly unknown[] = ['passing', 'warning', 'critical'];
 
 /** Fills in the defaults of an instance, and drops unknown fields. It does not validate. */
@@ -112,6 +116,7 @@ export function serviceInstanceFault(instance: ServiceInstance): string | undefi
     return `node must have at most ${max.name} characters and no "/", not ${shown(node)}`;
   if (!isText(address, 1, max.address) || !HOST.test(address))
     return `address must be an IP address or a host name, not ${shown(address)}`;
+  if (WILDCARDS.includes(address)) return `address must be one that clients can connect to, not ${shown(address)}`;
   if (!isNumber(port)) return `port must be an integer from 0 to ${NUMBER_MAX}, not ${shown(port)}`;
   if (!isText(zone, 0, max.name)) return `zone must have at most ${max.name} characters, not ${shown(zone)}`;
   if (!isObject(weights) || !isNumber(weights.passing) || !isNumber(weights.warning))
@@ -126,7 +131,8 @@ export function serviceInstanceFault(instance: ServiceInstance): string | undefi
   if (maintenance !== undefined && !isText(maintenance, 0, max.output))
     return `the reason for maintenance must have at most ${max.output} characters`;
   if (extensions !== undefined && !isObject(extensions)) return 'extensions must be an object';
-  const { length } = JSON.stringify(instance);
+  const definitions = checks.map(({ status: _, output: __, ...definition }) => definition);
+  const { length } = JSON.stringify({ ...instance, checks: definitions, maintenance: undefined });
   return length > max.json ? `an instance must have at most ${max.json} characters of JSON, not ${length}` : undefined;
 }
 
