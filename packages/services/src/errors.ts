@@ -1,9 +1,14 @@
 /** The refusals of a balancer. No request has been sent when one of them is thrown. */
+import { isIP } from 'node:net';
 import { EngineError } from '@quorate/engines';
 
 export function noInstances(service: string, tag: string | undefined): EngineError {
   const which = tag === undefined ? '' : ` with the tag ${JSON.stringify(tag)}`;
-  const message = `service ${service} has no healthy instance${which}: run quorate services to see what is registered`;
+  const advice =
+    service === 'localhost' || isIP(service) !== 0
+      ? 'the URL or Host header must name a service, unless the proxy has --service'
+      : 'run quorate services to see what is registered';
+  const message = `service ${service} has no healthy instance${which}: ${advice}`;
   return new EngineError('unavailable', message, { reason: 'no-instances', outcome: 'not-applied' });
 }
 

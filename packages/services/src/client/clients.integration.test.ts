@@ -56,6 +56,20 @@ describe('mesh.fetch', () => {
     expect(await (await mesh.fetch('http://orders/')).text()).toBe('2');
   });
 
+  test('a retry that finds only dead instances does not hide the earlier result', async () => {
+    const mesh = testMesh({ circuitOpenMs: 0 });
+    await serveNothing(mesh);
+    await serve(mesh, ({ url, socket }, response) =>
+      url === '/busy' ? response.writeHead(503).end('busy') : socket.destroy(),
+    );
+    // The keys vary the instance that is tried first.
+    for (const affinity of 'abcdefgh') {
+      expect(await (await mesh.fetch('http://orders/busy', { affinity })).text()).toBe('busy');
+      const error = await mesh.fetch('http://orders/', { affinity }).catch((each: unknown) => each);
+      expect(error).toMatchObject({ cause: { code: expect.not.stringMatching('ECONNREFUSED') } });
+    }
+  });
+
   test('a POST is not repeated when the target of its redirect refuses the connection', async () => {
     const mesh = testMesh();
     const location = `http://127.0.0.1:${(await reservedPort()).port}/`;
@@ -106,6 +120,10 @@ describe('mesh.agent', () => {
     await once(pending, 'timeout');
     await expect(once(pending.destroy(), 'close')).rejects.toMatchObject({ code: 'ECONNRESET' });
   });
+});
+
+test.each(['0.0.0.0', '::'])('the wildcard address %s cannot be registered', async (address) => {
+  await expect(testMesh().register('orders', { address, port: 80 })).rejects.toThrow('clients can connect to');
 });
 
 test('a draining server finishes its requests before it is deregistered', async () => {

@@ -22,6 +22,13 @@ export interface MeshRequestInit extends RequestInit, RoutingOptions {
 /** The type of `mesh.fetch`. It can be passed wherever `fetch` is expected. */
 export type MeshFetch = (input: string | URL | Request, init?: MeshRequestInit) => Promise<Response>;
 
+/** How an attempt ended: with a response, or else with an error. */
+interface FetchResult {
+  readonly outcome: AttemptOutcome;
+  readonly response?: Response;
+  readonly error?: unknown;
+}
+
 interface DispatchOptions {
   readonly origin: string;
   readonly headers?: Record<string, string> | readonly string[];
@@ -75,24 +82,29 @@ export async function fetchService(
   const routing = directory.route(serviceOfHost(url.hostname), init);
   const route = routing instanceof Promise ? await routing : routing;
   const isReplayable = !isStream(init.body);
-  for (;;) {
+  let result: FetchResult | undefined;
+  do {
     const next = (init as { dispatcher?: Dispatcher }).dispatcher;
     const dispatcher = DISPATCHER_V1 in globalThis ? new InstanceDispatcher(url, route.authority, next) : undefined;
-    let response: Response;
+    let attempt: FetchResult;
     try {
       const own = request?.body ? request.clone() : input;
-      response = await (dispatcher === undefined
+      const response = await (dispatcher === undefined
         ? fetch(redirected(own, url, route.authority), init)
         : fetch(own, withDispatcher(init, dispatcher)));
+      attempt = { outcome: outcomeOfStatus(response.status), response };
     } catch (error) {
-      route.settle(outcomeOfError(error, dispatcher, signal));
-      if (isReplayable && !signal?.aborted && route.retry(idempotent)) continue;
-      throw error;
+      attempt = { outcome: outcomeOfError(error, dispatcher, signal), error };
     }
-    route.settle(outcomeOfStatus(response.status));
-    if (!isReplayable || !route.retry(idempotent)) return response;
-    response.body?.cancel().catch(() => {});
-  }
+    route.settle(attempt.outcome);
+    // A failed connection must not hide a response, or suggest that no instance has seen the request.
+    if (result === undefined || attempt.outcome !== 'not-connected') {
+      result?.response?.body?.cancel().catch(() => {});
+      result = attempt;
+    }
+  } while (isReplayable && !signal?.aborted && route.retry(idempotent));
+  if (result.response === undefined) throw result.error;
+  return result.response;
 }
 
 /** For runtimes without undici, such as Deno, which would ignore a dispatcher and resolve the service's name in DNS. */

@@ -101,19 +101,23 @@ export class Exchange {
     return this.#isClosed;
   }
 
-  /** Sends the request, and resolves at the response headers. `headers` come from `requestHeaders()`. */
-  send(to: Address, headers: readonly string[]): Promise<SendResult> {
+  /**
+   * Sends the request, and resolves at the response headers. `headers` come from `requestHeaders()`. The result of a
+   * `previous` attempt is discarded once there is a connection, so it can still be relayed after `not-connected`.
+   */
+  send(to: Address, headers: readonly string[], previous?: SendResult): Promise<SendResult> {
     if (this.#isClosed) return Promise.resolve(CANCELLED);
+    this.#body?.detach();
+    const sendOn = (socket: Socket): Promise<SendResult> => {
+      if (previous !== undefined) this.discard(previous);
+      return this.#sendOn(socket, to, headers);
+    };
     const { connections } = this.#forwarding;
     const idle = connections.reuse(to);
-    if (idle !== undefined) return this.#sendOn(idle, to, headers);
-    return connections.open(to).then(
-      (socket) => this.#sendOn(socket, to, headers),
-      () => ({ kind: 'not-connected' }),
-    );
+    return idle === undefined ? connections.open(to).then(sendOn, () => ({ kind: 'not-connected' })) : sendOn(idle);
   }
 
-  /** Drops the result of an attempt. Call it before the next `send()`, or before holding the request. */
+  /** Drops the result of an attempt. Call it before holding the request. */
   discard(result: SendResult): void {
     this.#body?.detach();
     if (result.kind === 'upgrade') result.socket.destroy();

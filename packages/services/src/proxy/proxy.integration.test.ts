@@ -64,6 +64,21 @@ test('responses keep repeated headers, and connections to instances are reused',
   expect(sockets.size).toBeLessThan(4);
 });
 
+test('a request that has reached an instance is never reported as not sent', async () => {
+  const mesh = testMesh({ circuitOpenMs: 0 });
+  await serveNothing(mesh);
+  await serve(mesh, ({ url, socket }, response) =>
+    url === '/busy' ? response.writeHead(503).end('busy') : socket.destroy(),
+  );
+  const { url } = await proxyOf(mesh, { service: 'orders', affinityHeader: 'key' });
+  // The keys vary the instance that is tried first.
+  for (const key of 'abcdefgh') {
+    const put = (path: string) => fetch(url + path, { method: 'PUT', body: 'x', headers: { key } });
+    expect(await (await put('busy')).text()).toBe('busy');
+    expect((await put('')).headers.get('quorate-error')).toBe('no-response');
+  }
+});
+
 test('the host names a service, and nothing else is reachable', async () => {
   const mesh = testMesh();
   const port = await serve(mesh, describeRequest);

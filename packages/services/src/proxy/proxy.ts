@@ -2,14 +2,14 @@
 import { createServer, type Socket } from 'node:net';
 import { invalid } from '@quorate/engines/internal';
 import type { Route } from '../balancer/balancer.ts';
-import { isIdempotent } from '../balancer/outcome.ts';
 import type { ServiceDirectory } from '../balancer/service-directory.ts';
 import { connectTo } from '../client/connections.ts';
 import { serviceKey, serviceOfHost } from '../registry/service-name.ts';
-import { type Exchange, outcomeOf, type SendResult } from './exchange.ts';
+import type { Exchange } from './exchange.ts';
 import { requestHeaders } from './headers.ts';
 import { type ListenerContext, listen, listenHttp } from './listener.ts';
 import { checkProxyOptions, listenerSettings, type ProxyOptions, type RunningProxy } from './proxy-options.ts';
+import { sendBalanced } from './send-balanced.ts';
 import { tunnel } from './tunnel.ts';
 
 export async function startProxy(
@@ -52,22 +52,6 @@ export async function startProxy(
     exchange.relay(await sendBalanced(exchange, route, requestHeaders(request)));
   };
   return listenHttp(context, settings, handle, onClose);
-}
-
-/** Sends a request along a route, with the retries that are safe. Returns the result of the last attempt. */
-export async function sendBalanced(exchange: Exchange, route: Route, headers: readonly string[]): Promise<SendResult> {
-  for (;;) {
-    let result: SendResult = { kind: 'cancelled' };
-    try {
-      result = await exchange.send(route.instance, headers);
-    } finally {
-      route.settle(outcomeOf(result));
-    }
-    // After a timeout the client has waited long enough, and the request may be what makes instances slow.
-    const isRepeatable = isIdempotent(exchange.request.method!) && !(result.kind === 'no-response' && result.isTimeout);
-    if (!exchange.isReplayable || !route.retry(isRepeatable)) return result;
-    exchange.discard(result);
-  }
 }
 
 async function forwardConnection(client: Socket, route: Route, connectTimeoutMs: number): Promise<void> {

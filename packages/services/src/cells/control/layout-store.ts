@@ -33,7 +33,12 @@ export class LayoutStore {
   }
 
   async load(): Promise<Layout> {
-    return decodeLayout((await this.bytes()) ?? this.missing());
+    const bytes = await this.bytes().catch((error: unknown) => {
+      // Before `init()`, a new database also lacks the coordinator's own tables.
+      if (error instanceof EngineError && error.code === 'not-prepared' && error.reason !== 'schema-outdated') return undefined;
+      throw error;
+    });
+    return decodeLayout(bytes ?? this.missing());
   }
 
   /** Returns false if the set exists already. */

@@ -1,9 +1,10 @@
 /** Forwards HTTP requests and WebSockets to cells. */
 import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
-import { isIdempotent } from '../../balancer/outcome.ts';
+import type { AttemptOutcome } from '../../balancer/outcome.ts';
 import { type Exchange, hasBody, outcomeOf, type SendResult } from '../../proxy/exchange.ts';
 import { requestHeaders } from '../../proxy/headers.ts';
+import { sendBalanced } from '../../proxy/send-balanced.ts';
 import { type CellRefusal, parseRefusal, REFUSAL_HEADER, TENANT_HEADER } from '../protocol.ts';
 import type { TenantFinder } from '../tenant.ts';
 import type { CellRoutes } from './cell-routes.ts';
@@ -23,6 +24,11 @@ const isRoutingHeader = (name: string): boolean => name === TENANT_HEADER || nam
 function refusalIn(result: SendResult): CellRefusal | undefined {
   const header = result.kind === 'response' ? result.response.headers[REFUSAL_HEADER] : undefined;
   return header === undefined ? undefined : parseRefusal(String(header));
+}
+
+/** A refusal comes from a healthy process, whatever its status. */
+function outcomeInCell(result: SendResult): AttemptOutcome {
+  return refusalIn(result) === undefined ? outcomeOf(result) : 'success';
 }
 
 export class Forwarder {
@@ -61,27 +67,15 @@ export class Forwarder {
     target: Target,
   ): Promise<Attempt<true>> {
     const route = await this.#parts.routes.route(target.cell, exchange.isWebSocket);
-    for (;;) {
-      const result = await exchange.send(route.instance, headers).catch((error: unknown) => {
-        route.settle('cancelled');
-        throw error;
-      });
-      const refusal = refusalIn(result);
-      // A refusal comes from a healthy process, whatever its status.
-      route.settle(refusal === undefined ? outcomeOf(result) : 'success');
-      if (refusal !== undefined) {
-        exchange.discard(result);
-        return { kind: 'refused', refusal, canReplay: exchange.isReplayable };
-      }
-      const isRepeatable =
-        isIdempotent(exchange.request.method!) && !(result.kind === 'no-response' && result.isTimeout);
-      if (!exchange.isReplayable || !route.retry(isRepeatable)) {
-        exchange.relay(result);
-        if (result.kind === 'upgrade') this.#track(exchange.request.socket, tenant, target);
-        return { kind: result.kind === 'response' || result.kind === 'upgrade' ? 'served' : 'failed', value: true };
-      }
+    const result = await sendBalanced(exchange, route, headers, outcomeInCell);
+    const refusal = refusalIn(result);
+    if (refusal !== undefined) {
       exchange.discard(result);
+      return { kind: 'refused', refusal, canReplay: exchange.isReplayable };
     }
+    exchange.relay(result);
+    if (result.kind === 'upgrade') this.#track(exchange.request.socket, tenant, target);
+    return { kind: result.kind === 'response' || result.kind === 'upgrade' ? 'served' : 'failed', value: true };
   }
 
   #track(socket: Socket, tenant: string, target: Target): void {
