@@ -135,8 +135,11 @@ describe('registrations', () => {
       const Tags = [...Array(63).fill('t'.repeat(4096)), 'p'.repeat(padding)];
       return cluster.ask('PUT agent/service/register', web('w1', { Tags, Checks }));
     };
-    const excess = Number(/not (\d+)$/.exec((await register(4096)).text)![1]) - INSTANCE_LIMITS.json;
-    expect((await register(4096 - excess)).status).toBe(200);
+    const excessWith = async (padding: number) =>
+      Number(/not (\d+)$/.exec((await register(padding)).text)![1]) - INSTANCE_LIMITS.json;
+    // The size is validated first without the checks, and then with them.
+    const withoutChecks = 4096 - (await excessWith(4096));
+    expect((await register(withoutChecks - (await excessWith(withoutChecks)))).status).toBe(200);
     await cluster.run(3000);
     expect(await cluster.passing('web')).toEqual(['w1']);
     await cluster.ask('PUT agent/check/fail/beat?note=overloaded');

@@ -35,7 +35,8 @@ export class LayoutStore {
   async load(): Promise<Layout> {
     const bytes = await this.bytes().catch((error: unknown) => {
       // Before `init()`, a new database also lacks the coordinator's own tables.
-      if (error instanceof EngineError && error.code === 'not-prepared' && error.reason !== 'schema-outdated') return undefined;
+      if (error instanceof EngineError && error.code === 'not-prepared' && error.reason !== 'schema-outdated')
+        return undefined;
       throw error;
     });
     return decodeLayout(bytes ?? this.missing());
