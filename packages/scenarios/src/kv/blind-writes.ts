@@ -36,9 +36,10 @@ export class BlindWrites {
     return this.#record('sum', () => kv.atomic().sum(counter(), 1n).sum(counter(), 1n).commit());
   }
 
-  event(kv: Kv): Promise<void> {
+  /** The expiry time comes from the caller's clock, so `mayExpire` is false where that clock can jump. */
+  event(kv: Kv, mayExpire: boolean): Promise<void> {
     const id = this.#writes.length;
-    const expires = this.#random.chance(0.3);
+    const expires = mayExpire && this.#random.chance(0.3);
     const key = ['events', kv.commitVersionstamp()];
     const commit = (): ReturnType<Kv['set']> => kv.set(key, id, expires ? { expireIn: EXPIRE_IN_MS } : {});
     return this.#record(expires ? 'expiring event' : 'event', commit);

@@ -150,7 +150,7 @@ export class KvWorkload {
       case 'counters':
         return this.#blind.sum(kv);
       case 'events':
-        return this.#blind.event(kv);
+        return this.#blind.event(kv, !this.#cluster.names.some((name) => caller.startsWith(`${name}.`)));
       case 'bank':
         if (this.#isBankOpen) return this.#bank.step(kv, caller);
         return attempt(this.#openBank(kv));
