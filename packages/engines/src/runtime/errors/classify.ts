@@ -56,7 +56,7 @@ export const DENIED_MS = 5000;
 
 /** Quorate's error classes that have an `outcome`. Matched by name, because a bundle may contain several copies. */
 const QUORATE_ERRORS =
-  /^(?:Actor|Answer|Core|Engine|GaveUp|Group|QueueClosed|QueueFull|Register|Resilience|Saga|Transport)Error$/;
+  /^(?:Actor|Answer|Core|Engine|GaveUp|Group|Kv|QueueClosed|QueueFull|Register|Resilience|Saga|Transport)Error$/;
 
 /** Codes that are final for one call only. Another attempt of the work acquires a new lease or runs elsewhere. */
 const FINAL_FOR_ONE_CALL: readonly unknown[] = [
