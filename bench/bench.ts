@@ -44,7 +44,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
                for queue: redis, postgres, drain, add, latency, keys, and on request backlog, long-transaction;
                for services: proxy, fetch, dns, health;
                for actors: calls, peers, pauses, memory;
-               for kv: bank, hot, ycsb, latency;
+               for kv: bank, hot, ycsb, latency, and on request disk;
                for engines: locks, limits, outbox, jobs)
   --keys N     number of keys (store; default: 1,000,000)`;
 

@@ -7,10 +7,11 @@ import { median } from '../core/report.ts';
 import { inBatches, type KvContender, type RecordContender } from './contender.ts';
 import { EtcdContender } from './etcd-contender.ts';
 import { below, type LoadResult, runLoad, zipfian } from './load.ts';
+import { benchOnDisk } from './on-disk.ts';
 import { PostgresContender } from './postgres-contender.ts';
 import { QuorateContender } from './quorate-contender.ts';
 
-const GROUPS: readonly string[] = ['bank', 'hot', 'ycsb', 'latency'];
+const GROUPS: readonly string[] = ['bank', 'hot', 'ycsb', 'latency', 'disk'];
 const RANGES = 16;
 const HOT_ACCOUNTS = 10;
 const RECORD = randomBytes(1000);
@@ -43,6 +44,8 @@ export async function benchKv(
     print(`bench: --only takes ${GROUPS.join(', ')}, not ${unknown}`);
     return 2;
   }
+  if (only.includes('disk')) await benchOnDisk(short, print);
+  if (only.length > 0 && only.every((group) => group === 'disk')) return 0;
   const wants = (group: string): boolean => only.length === 0 || only.includes(group);
   const size: Size = short
     ? { accounts: 10_000, records: 1000, forMs: 600 }

@@ -33,6 +33,7 @@ export function objectionTo(state: RangeState, part: Transaction): Result | unde
     for (const mutation of mutations) lock ??= locks.holderOf(mutation);
     if (lock !== undefined) return { kind: 'locked', lock };
   }
+  if (checks.length === 0) return undefined;
   const failing = checks.filter((check) => !holds(state, check));
   return failing.length === 0 ? undefined : { kind: 'check-failed', checks: failing.map(({ index }) => index) };
 }

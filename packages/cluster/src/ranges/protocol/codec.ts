@@ -1,4 +1,9 @@
-/** Combinators that describe a binary format once, for both directions. Field and variant order is the format. */
+/**
+ * Combinators that describe a binary format once, for both directions. Field and variant order is the format.
+ *
+ * `struct` builds its objects field by field, which is several times slower than a literal. The few types that every
+ * transaction uses therefore have hand-written codecs.
+ */
 import { ByteReader, BytesError, ByteWriter } from '@quorate/patterns/base';
 
 export interface Codec<T> {
@@ -33,8 +38,9 @@ export function list<T>(item: Codec<T>): Codec<readonly T[]> {
       for (let i = 0; i < values.length; i++) item.write(writer, values[i]!);
     },
     read(reader) {
-      const values: T[] = [];
-      for (let left = reader.count(); left > 0; left--) values.push(item.read(reader));
+      // Most lists have one or two items, and `push` would reserve room for many more.
+      const values = new Array<T>(reader.count());
+      for (let i = 0; i < values.length; i++) values[i] = item.read(reader);
       return values;
     },
   };

@@ -1,5 +1,5 @@
 /** The commands in a range's log. An entry is a format byte, a timestamp, and a batch of commands. */
-import { binary, bytes, type Codec, list, optional, struct, uint, union } from './codec.ts';
+import { binary, type Codec, list, optional, struct, uint, union } from './codec.ts';
 import { boundsCodec, type Span } from './spans.ts';
 import {
   type AttemptId,
@@ -90,13 +90,22 @@ export type TransferCommand =
 
 export type Command = TransactionCommand | MaintenanceCommand | TransferCommand;
 
-export const versionCodec: Codec<Version> = struct<Version>({
-  timestamp: uint,
-  position: uint,
-  encoding: uint,
-  data: bytes,
-  expireAtMs: uint,
-});
+export const versionCodec: Codec<Version> = {
+  write(writer, { timestamp, position, encoding, data, expireAtMs }) {
+    writer.uint(timestamp);
+    writer.uint(position);
+    writer.uint(encoding);
+    writer.bytes(data);
+    writer.uint(expireAtMs);
+  },
+  read: (reader) => ({
+    timestamp: reader.uint(),
+    position: reader.uint(),
+    encoding: reader.uint(),
+    data: reader.bytes(),
+    expireAtMs: reader.uint(),
+  }),
+};
 export const keyVersionsCodec: Codec<readonly KeyVersion[]> = list(
   struct<KeyVersion>({ key: binary, version: versionCodec }),
 );

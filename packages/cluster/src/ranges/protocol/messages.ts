@@ -1,6 +1,6 @@
 /** The requests that clients send to a node and that nodes send to each other, and the replies to both. */
-import { binary, bytes, type Codec, flag, list, oneOf, optional, struct, text, uint, union } from './codec.ts';
-import { type Command, commandCodec, type Version } from './commands.ts';
+import { binary, type Codec, flag, list, oneOf, optional, struct, text, uint, union } from './codec.ts';
+import { type Command, commandCodec, type Version, versionCodec } from './commands.ts';
 import {
   type Directory,
   directoryCodec,
@@ -166,13 +166,23 @@ export function failed(code: FailureCode, message: string): Reply {
   return { kind: 'failed', code, message };
 }
 
-const scan = struct<Scan>({
-  start: binary,
-  end: binary,
-  limit: uint,
-  reverse: flag,
-  returns: oneOf('entries', 'keys', 'count'),
-});
+const returnsCodec = oneOf('entries', 'keys', 'count');
+const scan: Codec<Scan> = {
+  write(writer, { start, end, limit, reverse, returns }) {
+    writer.binary(start);
+    writer.binary(end);
+    writer.uint(limit);
+    writer.boolean(reverse);
+    returnsCodec.write(writer, returns);
+  },
+  read: (reader) => ({
+    start: reader.binary(),
+    end: reader.binary(),
+    limit: reader.uint(),
+    reverse: reader.boolean(),
+    returns: returnsCodec.read(reader),
+  }),
+};
 const read = { at: uint, scans: list(scan) };
 const wait = { checks: list(checkCodec) };
 const pin = { at: uint };
@@ -218,14 +228,29 @@ export const peerRequestCodec: Codec<PeerRequest> = union<PeerRequest>({
   found: { founding: foundingCodec },
 });
 
-const entry = struct<Entry>({
-  key: binary,
-  timestamp: uint,
-  position: uint,
-  encoding: uint,
-  data: bytes,
-  expireAtMs: uint,
-});
+const entry: Codec<Entry> = {
+  write(writer, value) {
+    writer.binary(value.key);
+    versionCodec.write(writer, value);
+  },
+  read: (reader) => ({
+    key: reader.binary(),
+    timestamp: reader.uint(),
+    position: reader.uint(),
+    encoding: reader.uint(),
+    data: reader.bytes(),
+    expireAtMs: reader.uint(),
+  }),
+};
+const [entryList, restCodec] = [list(entry), optional(spanCodec)];
+const page: Codec<Page> = {
+  write(writer, { entries, count, rest }) {
+    entryList.write(writer, entries);
+    writer.uint(count);
+    restCodec.write(writer, rest);
+  },
+  read: (reader) => ({ entries: entryList.read(reader), count: reader.uint(), rest: restCodec.read(reader) }),
+};
 
 export const replyCodec: Codec<Reply> = union<Reply>({
   ok: {},
@@ -236,7 +261,7 @@ export const replyCodec: Codec<Reply> = union<Reply>({
     code: oneOf('invalid-argument', 'too-large', 'type-mismatch', 'snapshot-expired', 'no-space', 'unsupported'),
     message: text,
   },
-  pages: { at: uint, pages: list(struct<Page>({ entries: list(entry), count: uint, rest: optional(spanCodec) })) },
+  pages: { at: uint, pages: list(page) },
   committed: { timestamp: uint, position: uint },
   'check-failed': { checks: list(uint) },
   conflict: {},

@@ -1,5 +1,5 @@
 /** Keys are binary strings, with one byte per character, so that they compare natively and can key a `Map`. */
-import { binary, type Codec, struct } from './codec.ts';
+import { type Codec, struct } from './codec.ts';
 
 /** The keys from `start` up to `end`, exclusive. As in etcd, an empty `end` selects only `start`. */
 export interface Span {
@@ -64,5 +64,11 @@ export const boundCodec: Codec<string> = {
   read: (reader) => (reader.boolean() ? KEY_END : reader.binary()),
 };
 
-export const spanCodec: Codec<Span> = struct<Span>({ start: binary, end: binary });
+export const spanCodec: Codec<Span> = {
+  write(writer, { start, end }) {
+    writer.binary(start);
+    writer.binary(end);
+  },
+  read: (reader) => ({ start: reader.binary(), end: reader.binary() }),
+};
 export const boundsCodec: Codec<Span> = struct<Span>({ start: boundCodec, end: boundCodec });

@@ -1,5 +1,5 @@
 /** The parts of a transaction, as clients send them and as ranges log them. */
-import { binary, bytes, type Codec, list, oneOf, struct, uint } from './codec.ts';
+import { binary, type Codec, list, oneOf, struct, uint } from './codec.ts';
 import { type Span, spanCodec } from './spans.ts';
 
 /** Timestamps count microseconds. They follow the wall clock roughly, but only their order matters for safety. */
@@ -71,30 +71,66 @@ export function compareStamps(a: Stamp, b: Stamp): number {
 
 export const TIMESTAMP_DIGITS = 16;
 
+/** `toString(16)` is several times slower than a table, and every entry that is read gets a versionstamp. */
+const TWO_DIGITS = /* @__PURE__ */ Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
+
+function fourDigits(value: number): string {
+  return TWO_DIGITS[(value >>> 8) & 0xff]! + TWO_DIGITS[value & 0xff]!;
+}
+
 export function timestampDigits(timestamp: number): string {
-  // Converting the halves separately stays on the fast path for small integers.
-  const high = Math.floor(timestamp / 0x1000_0000);
-  return high.toString(16).padStart(9, '0') + (timestamp - high * 0x1000_0000).toString(16).padStart(7, '0');
+  const [high, low] = [Math.floor(timestamp / 2 ** 32), timestamp >>> 0];
+  return fourDigits(high >>> 16) + fourDigits(high) + fourDigits(low >>> 16) + fourDigits(low);
 }
 
 export function versionstampOf({ timestamp, position }: Stamp): string {
-  return timestampDigits(timestamp) + position.toString(16).padStart(4, '0');
+  return timestampDigits(timestamp) + fourDigits(position);
 }
 
-export const attemptCodec: Codec<AttemptId> = struct<AttemptId>({ client: binary, sequence: uint, birth: uint });
+export const attemptCodec: Codec<AttemptId> = {
+  write(writer, { client, sequence, birth }) {
+    writer.binary(client);
+    writer.uint(sequence);
+    writer.uint(birth);
+  },
+  read: (reader) => ({ client: reader.binary(), sequence: reader.uint(), birth: reader.uint() }),
+};
+
 export const stampCodec: Codec<Stamp> = struct<Stamp>({ timestamp: uint, position: uint });
 export const checkCodec: Codec<Check> = struct<Check>({ index: uint, key: binary, timestamp: uint, position: uint });
-export const mutationCodec: Codec<Mutation> = struct<Mutation>({
-  kind: oneOf('set', 'set-versionstamped', 'delete', 'sum', 'min', 'max'),
-  start: binary,
-  end: binary,
-  encoding: uint,
-  data: bytes,
-  expireAtMs: uint,
-});
-export const transactionCodec: Codec<Transaction> = struct<Transaction>({
-  readAt: uint,
-  reads: list(spanCodec),
-  checks: list(checkCodec),
-  mutations: list(mutationCodec),
-});
+
+const mutationKind = oneOf('set', 'set-versionstamped', 'delete', 'sum', 'min', 'max');
+export const mutationCodec: Codec<Mutation> = {
+  write(writer, { kind, start, end, encoding, data, expireAtMs }) {
+    mutationKind.write(writer, kind);
+    writer.binary(start);
+    writer.binary(end);
+    writer.uint(encoding);
+    writer.bytes(data);
+    writer.uint(expireAtMs);
+  },
+  read: (reader) => ({
+    kind: mutationKind.read(reader),
+    start: reader.binary(),
+    end: reader.binary(),
+    encoding: reader.uint(),
+    data: reader.bytes(),
+    expireAtMs: reader.uint(),
+  }),
+};
+
+const [spanList, checkList, mutationList] = [list(spanCodec), list(checkCodec), list(mutationCodec)];
+export const transactionCodec: Codec<Transaction> = {
+  write(writer, { readAt, reads, checks, mutations }) {
+    writer.uint(readAt);
+    spanList.write(writer, reads);
+    checkList.write(writer, checks);
+    mutationList.write(writer, mutations);
+  },
+  read: (reader) => ({
+    readAt: reader.uint(),
+    reads: spanList.read(reader),
+    checks: checkList.read(reader),
+    mutations: mutationList.read(reader),
+  }),
+};
