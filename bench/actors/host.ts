@@ -1,4 +1,6 @@
-/** A process that hosts actors. Arguments: the port of PostgreSQL, the options as JSON, and a number of actors to load. */
+/**
+ * A process that hosts actors. Arguments: the port of PostgreSQL, the options as JSON, and a number of actors to load.
+ */
 import pg from 'pg';
 import { startActors } from 'quorate/actors';
 import { postgres } from 'quorate/engines/postgres';

@@ -9,7 +9,9 @@ export const counter = defineActor('counter', {
   reads: { count: (self) => self.state.count },
 });
 
-/** Calls the counters `<prefix>0` to `<prefix><actors - 1>` in turn, until the time or the number of calls is reached. */
+/**
+ * Calls the counters `<prefix>0` to `<prefix><actors - 1>` in turn, until the time or the number of calls is reached.
+ */
 export interface Load {
   readonly prefix: string;
   readonly actors: number;

@@ -1,4 +1,6 @@
-/** Compares durable actors with a transaction per call and with other actor runtimes, and measures pauses and memory. */
+/**
+ * Compares durable actors with a transaction per call and with other actor runtimes, and measures pauses and memory.
+ */
 import type { ChildProcess } from 'node:child_process';
 import { startActors } from 'quorate/actors';
 import { postgres } from 'quorate/engines/postgres';
@@ -100,7 +102,9 @@ async function throughput(port: number, size: Size, runs: number, hasPeers: bool
 const row = (label: string, samples: readonly number[], limit: number, unit: string): string =>
   `| ${label} | ${Math.round(median(samples))} ${unit} | ${limit} ${unit} ${median(samples) < limit ? 'reached' : 'missed'} |`;
 
-/** Three hosts serve 32 callers, which call 1,000 actors and pause for 5 ms between calls. Any failed call ends the run. */
+/**
+ * Three hosts serve 32 callers, which call 1,000 actors and pause for 5 ms between calls. Any failed call ends the run.
+ */
 async function pauses(port: number, { leaseMs }: Size, runs: number, print: Print): Promise<string[]> {
   const [pool, options] = [poolOn(port), { group: 'pauses', leaseMs }];
   const hosts: ChildProcess[] = [];

@@ -1,4 +1,7 @@
-/** The operations that the `kv` benchmark measures on each implementation. Every write is durable on two of three replicas. */
+/**
+ * The operations that the `kv` benchmark measures on each implementation. Every write is durable on two of three
+ * replicas.
+ */
 export interface KvContender {
   readonly name: string;
   /** Creates the accounts from `first` to `first + count - 1`, each with `OPENING_BALANCE`. */

@@ -142,7 +142,8 @@ export interface PacedLoad {
 }
 
 /**
- * Adds jobs at a fixed rate while a transaction keeps PostgreSQL from removing old row versions. It prints the rate, the
+ * Adds jobs at a fixed rate while a transaction keeps PostgreSQL from removing old row versions. It prints the rate,
+ * the
  * time from `add` to the handler and the heap after each tenth, and how fast a burst drains at the start and the end.
  */
 export const reportLongTransaction = (rig: Rig, contender: Contender, load: PacedLoad): Promise<void> =>

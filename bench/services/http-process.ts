@@ -1,4 +1,6 @@
-/** A server of the benchmark, in its own process: `node http-process.js backend|quorate|fastify PORT [BACKEND_PORT]`. */
+/**
+ * A server of the benchmark, in its own process: `node http-process.js backend|quorate|fastify PORT [BACKEND_PORT]`.
+ */
 import { createServer } from 'node:http';
 
 const host = '127.0.0.1';

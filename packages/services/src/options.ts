@@ -16,7 +16,9 @@ export interface ServicesOptions {
   readonly retries?: number | undefined;
   /** The retries allowed per request to a service, in addition to ten per second. Default 0.2. */
   readonly retryRatio?: number | undefined;
-  /** The period in which traffic to a new or readmitted instance rises to its full share. 0 disables it. Default 30,000. */
+  /**
+   * The period in which traffic to a new or readmitted instance rises to its full share. 0 disables it. Default 30,000.
+   */
   readonly slowStartMs?: number | undefined;
   /** The number of consecutive connection failures or responses 502 to 504 that eject an instance. Default 5. */
   readonly ejectAfter?: number | undefined;

@@ -1,4 +1,6 @@
-/** Runs examples/cells-postgres: two cells with two processes each, a router, and the control plane on its own server. */
+/**
+ * Runs examples/cells-postgres: two cells with two processes each, a router, and the control plane on its own server.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -111,7 +113,9 @@ export class Example {
     return response.status;
   }
 
-  /** Runs `work` while three clients write. Then checks that none failed, and that each write is stored exactly once. */
+  /**
+   * Runs `work` while three clients write. Then checks that none failed, and that each write is stored exactly once.
+   */
   async underLoad(tenant: string, work: () => Promise<void>): Promise<void> {
     const [written, statuses] = [await this.#notes(tenant), new Set<number>()];
     let isRunning = true;

@@ -63,7 +63,10 @@ const quiet = { onWarning: () => {} };
 const post = (port: number, body: string, headers: object = { 'x-tenant': 'acme' }): Promise<Response> =>
   fetch(`http://127.0.0.1:${port}/`, { method: 'POST', body, headers: { ...headers } });
 
-/** Two cells, of which `a` has every tenant. `pauses` lets a test stop a handler before its guard, or a move in `verify`. */
+/**
+ * Two cells, of which `a` has every tenant. `pauses` lets a test stop a handler before its guard, or a move in
+ * `verify`.
+ */
 async function setUp(framework: Framework = FRAMEWORKS['node:http']) {
   const shared = memory(quiet);
   onTestFinished(() => shared.close());

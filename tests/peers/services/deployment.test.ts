@@ -1,4 +1,7 @@
-/** Five real instances under POST load, through `mesh.fetch` and through `quorate proxy`, with the registry in PostgreSQL. */
+/**
+ * Five real instances under POST load, through `mesh.fetch` and through `quorate proxy`, with the registry in
+ * PostgreSQL.
+ */
 import { type ChildProcess, fork, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';

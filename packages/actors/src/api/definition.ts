@@ -31,7 +31,9 @@ export interface ActorReader<State> {
 
 /** The first argument of a handler in `calls` or `alarms`. It is valid only until the handler ends. */
 export interface ActorSelf<State, Alarm extends string = string> extends ActorReader<State> {
-  /** The actor's state. Change or replace it. It is saved if the handler returns, and restored if the handler throws. */
+  /**
+   * The actor's state. Change or replace it. It is saved if the handler returns, and restored if the handler throws.
+   */
   state: State;
   /** Stays the same if the handler runs again after a failure. Use it as the idempotency key of outside effects. */
   readonly callId: string;

@@ -1,4 +1,6 @@
-/** Runs the application's handlers: with a deadline, with tracing, and so that their calls can be attributed to them. */
+/**
+ * Runs the application's handlers: with a deadline, with tracing, and so that their calls can be attributed to them.
+ */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { EngineError, type OperationCall } from '@quorate/engines';
 import { Operation } from '@quorate/engines/internal';

@@ -1,6 +1,7 @@
 /**
  * Agrees on the founders of the directory's Raft group, through one record in the consistent core. The record's first
- * epoch names the founders. Its second says that the directory exists, so that nodes with new disks never found another.
+ * epoch names the founders. Its second says that the directory exists, so that nodes with new disks never found
+ * another.
  */
 import type { Core } from '../core/core.ts';
 import type { EpochRecord } from '../protocol/epoch-records.ts';

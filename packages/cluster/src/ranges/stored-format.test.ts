@@ -87,4 +87,4 @@ test('moves a node’s keys from memory to an engine', async () =>
   expect(await open(sample.memory, engineOf({}))).toEqual(CONTENT));
 
 test('refuses to start without the engine that has the keys', () =>
-  expect(open(sample.withEngine)).rejects.toThrow(/start the node with that engine/));
+  expect(open(sample.withEngine)).rejects.toThrow(/keeps its keys in a storage engine/));

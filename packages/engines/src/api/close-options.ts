@@ -9,7 +9,8 @@ export interface CloseOptions {
    */
   readonly requestsMs?: number | undefined;
   /**
-   * Grace period for running cron and queue jobs, in milliseconds, before their `signal` aborts. Concurrent with `requestsMs`. Default
+   * Grace period for running cron and queue jobs, in milliseconds, before their `signal` aborts. Concurrent with
+   * `requestsMs`. Default
    * 0.
    */
   readonly jobsMs?: number | undefined;

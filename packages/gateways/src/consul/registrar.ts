@@ -68,7 +68,10 @@ export class Registrar {
     return () => this.#choose(this.#gateway.registry.table.withCheck(id), `Unknown check ID ${JSON.stringify(id)}`);
   }
 
-  /** Registers an instance, or replaces the one with its id. Checks that it no longer lists stay, unless `replacesChecks`. */
+  /**
+   * Registers an instance, or replaces the one with its id. Checks that it no longer lists stay, unless
+   * `replacesChecks`.
+   */
   register(requested: RequestedService, replacesChecks: boolean): Promise<void> {
     const { table } = this.#gateway.registry;
     return this.#change(async () => {

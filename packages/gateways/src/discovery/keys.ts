@@ -14,7 +14,9 @@ export function reportKey({ service, recordId }: InstanceRecordName): string {
   return `${INSTANCE_KEYS.records}${service}/report/${recordId}`;
 }
 
-/** If `key` holds the heartbeat or the TTL report of an instance, returns which, and the key of the instance's record. */
+/**
+ * If `key` holds the heartbeat or the TTL report of an instance, returns which, and the key of the instance's record.
+ */
 export function siblingOf(key: string): { readonly kind: 'heartbeat' | 'report'; readonly record: string } | undefined {
   const [, service, kind, recordId] = SIBLING.exec(key.slice(INSTANCE_KEYS.records.length)) ?? [];
   if (service === undefined || recordId === undefined) return undefined;

@@ -46,7 +46,9 @@ interface StoredInstance {
   graceTimer?: Disposable | undefined;
 }
 
-/** A heartbeat counts as recent for this fraction of the TTL. Instances send four per TTL, and renew leases three times. */
+/**
+ * A heartbeat counts as recent for this fraction of the TTL. Instances send four per TTL, and renew leases three times.
+ */
 const GRACE_FRACTION = 0.6;
 const FRESHNESS_INTERVAL_MS = 1000;
 const STALE_AFTER_MS = 5000;

@@ -2,7 +2,8 @@
  * A DNS response whose records are encoded once, and then copied into each message in a new random order.
  *
  * Owner names are compressed (RFC 1035, section 4.1.4). An answer points at the question, which also preserves its
- * case, and an additional record points at the target of its SRV record. Additional records are dropped first, and TC is
+ * case, and an additional record points at the target of its SRV record. Additional records are dropped first, and TC
+ * is
  * set only if answers are dropped (RFC 2181, section 9).
  */
 import type { RandomStream } from '@quorate/env';

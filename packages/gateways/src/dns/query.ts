@@ -23,7 +23,10 @@ const FORMAT_ERROR: DecodedQuery = { kind: 'invalid', rcode: 'FORMERR' };
 const LABEL_BYTES_MAX = 63;
 const TYPE_AND_CLASS_BYTES = 4;
 
-/** Never throws. Returns undefined for a message that must not be answered, such as a response, which could start a loop. */
+/**
+ * Never throws. Returns undefined for a message that must not be answered, such as a response, which could start a
+ * loop.
+ */
 export function decodeQuery(codec: Codec, message: Buffer): DecodedQuery | undefined {
   if (message.length < HEADER_BYTES || (message[2]! & 0x80) !== 0) return undefined;
   if ((message[2]! & 0x78) !== 0) return { kind: 'invalid', rcode: 'NOTIMP' };

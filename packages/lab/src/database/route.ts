@@ -1,4 +1,6 @@
-/** The open view is kept in the URL fragment, such as `#queues?queue=emails`, so that links and the back button work. */
+/**
+ * The open view is kept in the URL fragment, such as `#queues?queue=emails`, so that links and the back button work.
+ */
 import { type Signal, signal } from '@preact/signals';
 import type { Params } from '../views.ts';
 

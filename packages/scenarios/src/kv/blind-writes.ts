@@ -1,5 +1,6 @@
 /**
- * Writes that read nothing, so that no validation could hide a commit that is applied twice: sums over several counters,
+ * Writes that read nothing, so that no validation could hide a commit that is applied twice: sums over several
+ * counters,
  * and events under versionstamped keys, some of which expire.
  */
 import { type Kv, KvError, type KvU64 } from '@quorate/cluster/kv';

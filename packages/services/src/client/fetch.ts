@@ -42,7 +42,9 @@ interface Dispatcher {
 const DISPATCHER_V1 = Symbol.for('undici.globalDispatcher.1');
 const DISPATCHER_V2 = Symbol.for('undici.globalDispatcher.2');
 
-/** Sends the requests of one `fetch` call for the service to one instance. Redirects to other origins pass unchanged. */
+/**
+ * Sends the requests of one `fetch` call for the service to one instance. Redirects to other origins pass unchanged.
+ */
 class InstanceDispatcher implements Dispatcher {
   /** More than one means that a response, such as a redirect, has arrived. */
   requests = 0;

@@ -55,7 +55,9 @@ export interface ServiceRegisterOptions extends InstanceUpdate {
   readonly zone?: string | undefined;
   /** How long the instance stays listed after a crash. Default 10,000. */
   readonly ttlMs?: number | undefined;
-  /** How long it keeps serving after it has announced its shutdown. Exceed every client's refresh time. Default 3,000. */
+  /**
+   * How long it keeps serving after it has announced its shutdown. Exceed every client's refresh time. Default 3,000.
+   */
   readonly drainMs?: number | undefined;
   /** How long `server` may then take to finish its requests and WebSockets. Default 5,000. */
   readonly closeTimeoutMs?: number | undefined;

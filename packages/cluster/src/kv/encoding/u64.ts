@@ -5,7 +5,9 @@ import type { KvValue } from '../store.ts';
 /** The numbers of the value encodings, as in KV Connect. */
 export const KV_ENCODINGS = { v8: 1, u64: 2, bytes: 3 } as const;
 
-/** An unsigned 64-bit integer: the type of value that `sum`, `min` and `max` work on. It cannot be nested in a value. */
+/**
+ * An unsigned 64-bit integer: the type of value that `sum`, `min` and `max` work on. It cannot be nested in a value.
+ */
 export class KvU64 {
   /** The integer, from 0 to 2^64 − 1. */
   readonly value: bigint;

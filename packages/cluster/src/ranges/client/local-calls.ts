@@ -7,7 +7,9 @@ import type { SendToRanges } from './range-caller.ts';
 
 const CALLS_MAX = 65_536;
 
-/** Gives calls from a node's own process what a connection gives a client's: a timeout, a signal, a bound and an end. */
+/**
+ * Gives calls from a node's own process what a connection gives a client's: a timeout, a signal, a bound and an end.
+ */
 export class LocalCalls {
   readonly #calls: WaitingList;
   readonly #serve: (request: ClientRequest, users: CoreUsers) => Promise<Reply>;

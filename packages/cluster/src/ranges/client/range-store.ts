@@ -51,7 +51,8 @@ export class RangeStore implements KvStore {
   readonly #pinning = { handleEvent: (): void => this.#stopPinning() };
 
   /**
-   * `timeoutMs` limits each call. Finding out whether a commit was applied may take as long again. Once `closed` aborts,
+   * `timeoutMs` limits each call. Finding out whether a commit was applied may take as long again. Once `closed`
+   * aborts,
    * open snapshots are no longer pinned.
    */
   constructor(env: CallerEnv, send: SendToRanges, timeoutMs: number, closed: AbortSignal) {

@@ -1,6 +1,7 @@
 /**
  * The control plane, on the leader of the directory's group. It is level-triggered: it sends the directory to every
- * node, collects their reports, and makes the first change that the planning steps ask for. Everything that it has begun
+ * node, collects their reports, and makes the first change that the planning steps ask for. Everything that it has
+ * begun
  * is in the directory, so a new leader simply continues.
  */
 import type { Env } from '@quorate/env';

@@ -1,7 +1,8 @@
 /**
  * Finds a range's garbage and expired keys, and its median key, by scanning it in the background.
  *
- * A write discards its key's old versions by itself. A sweep is for the keys that are not written again, so it runs when
+ * A write discards its key's old versions by itself. A sweep is for the keys that are not written again, so it runs
+ * when
  * much of the range is garbage, and otherwise rarely.
  */
 import type { Instant } from '@quorate/patterns/base';

@@ -6,7 +6,9 @@ interface Waiter<K> {
   readonly resolve: (wasWoken: boolean) => void;
 }
 
-/** Requests that wait for something to happen to a key. Their timeouts are checked by `expire`, so they need no timer. */
+/**
+ * Requests that wait for something to happen to a key. Their timeouts are checked by `expire`, so they need no timer.
+ */
 export class Waiters<K> {
   readonly #clock: Clock;
   readonly #timeoutMs: number;

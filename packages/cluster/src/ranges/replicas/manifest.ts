@@ -10,7 +10,8 @@ const FILE = 'replicas.json';
 export interface ReplicaRecord {
   readonly group: number;
   /**
-   * Names the replica in the log, the snapshots and the engine. It is never reused, so a group that returns to this node
+   * Names the replica in the log, the snapshots and the engine. It is never reused, so a group that returns to this
+   * node
    * starts empty, like one whose disk was replaced: it does not vote until a leader has repaired it. That makes
    * tombstones for removed replicas unnecessary.
    */

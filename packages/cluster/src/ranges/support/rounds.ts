@@ -1,7 +1,8 @@
 import type { Tasks } from '@quorate/env';
 
 /**
- * Lets callers share an operation, such as a heartbeat round, whose result must be newer than their call. One round runs
+ * Lets callers share an operation, such as a heartbeat round, whose result must be newer than their call. One round
+ * runs
  * at a time, and a caller always joins a round that has not started yet.
  */
 export class Rounds<T> {

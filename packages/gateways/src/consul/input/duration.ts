@@ -2,7 +2,9 @@ const UNIT_MS: Readonly<Record<string, number>> = { ns: 1e-6, us: 1e-3, µs: 1e-
 const PART = /(\d+(?:\.\d*)?|\.\d+)(ns|us|µs|ms|s|m|h)/gy;
 const LENGTH_MAX = 64;
 
-/** Parses a duration in Go's syntax, such as `1m30s`, to milliseconds. Returns undefined if it is invalid or negative. */
+/**
+ * Parses a duration in Go's syntax, such as `1m30s`, to milliseconds. Returns undefined if it is invalid or negative.
+ */
 export function parseDuration(text: string): number | undefined {
   if (text === '0') return 0;
   if (text === '' || text.length > LENGTH_MAX) return undefined;

@@ -1,4 +1,6 @@
-/** Reads the JSON objects of request bodies as Consul does: names ignore case and underscores, and null means absent. */
+/**
+ * Reads the JSON objects of request bodies as Consul does: names ignore case and underscores, and null means absent.
+ */
 import { ApiError } from '../exchange.ts';
 import { parseDuration } from './duration.ts';
 

@@ -97,7 +97,9 @@ class TransferRun {
     }
   }
 
-  /** Records what has changed at the leaders. Returns true once the call has returned and nothing is left to recover. */
+  /**
+   * Records what has changed at the leaders. Returns true once the call has returned and nothing is left to recover.
+   */
   observe(): boolean {
     const seen = this.#seen;
     const [home, participant] = [this.#leaderOf('ann'), this.#leaderOf('bob')];

@@ -1,4 +1,7 @@
-/** Shows the progress of moves, and turns Ctrl-C into a rollback. Results go to standard output, the rest to standard error. */
+/**
+ * Shows the progress of moves, and turns Ctrl-C into a rollback. Results go to standard output, the rest to standard
+ * error.
+ */
 import { reasonOf } from '@quorate/patterns/base';
 import type { CellMove, CellMoveResult, MoveOptions, MoveProgress } from '@quorate/services/cells';
 import { withoutControls } from '../support/columns.ts';

@@ -1,4 +1,6 @@
-/** `quorate sim kv`: simulates the transactional key-value store, and reports violations with a command to repeat them. */
+/**
+ * `quorate sim kv`: simulates the transactional key-value store, and reports violations with a command to repeat them.
+ */
 import { KvRun, type KvSeedOptions, measureKvCost } from '@quorate/scenarios/kv';
 import { formatSeed, parseSeed } from '@quorate/sim/random';
 import { columns } from '../support/columns.ts';

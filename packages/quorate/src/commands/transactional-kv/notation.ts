@@ -48,7 +48,9 @@ const TAGS: Readonly<Record<string, Tag>> = {
 
 const PATH_PART = /^[^\s/[\p{C}][^/\p{C}]*$/u;
 
-/** Formats a value as one line of JSON. What cannot be read back, such as an error or a cycle, becomes a description. */
+/**
+ * Formats a value as one line of JSON. What cannot be read back, such as an error or a cycle, becomes a description.
+ */
 export function formatValue(value: unknown): string {
   function replace(this: Record<string, unknown>, name: string): unknown {
     const each = this[name];

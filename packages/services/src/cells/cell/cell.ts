@@ -27,7 +27,9 @@ const UNCHECKED = problem(503, 'The cell cannot check whether it owns the tenant
 
 /** The part of an application process that refuses the tenants of other cells. Create it with {@link cell}. */
 export class Cell<Tx> {
-  /** Refuses requests for tenants that this cell does not serve, and requests without a tenant, before they are handled. */
+  /**
+   * Refuses requests for tenants that this cell does not serve, and requests without a tenant, before they are handled.
+   */
   readonly middleware: CellMiddleware;
   readonly #gatekeeper: Gatekeeper<Tx>;
   readonly #admit: Admit;

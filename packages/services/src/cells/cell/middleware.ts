@@ -35,7 +35,9 @@ export function viewOfNodeRequest<Request>(request: Request, raw: IncomingMessag
   return { request, target, header: (name) => raw.headers[name]?.toString() };
 }
 
-/** Marks the response itself, so that the router sees a guard's refusal whatever the application's error handler sends. */
+/**
+ * Marks the response itself, so that the router sees a guard's refusal whatever the application's error handler sends.
+ */
 function markOn(response: ServerResponse): (refusal: CellRefusal) => void {
   return (refusal) => {
     if (!response.headersSent) response.setHeader(REFUSAL_HEADER, formatRefusal(refusal));

@@ -113,7 +113,8 @@ export class CellControl {
   }
 
   /**
-   * Moves a tenant to another cell while it is being served. Like `drain` and `rebalance`, it waits for any other mover,
+   * Moves a tenant to another cell while it is being served. Like `drain` and `rebalance`, it waits for any other
+   * mover,
    * and first finishes the moves of one that crashed. Resolves with every move that it finished.
    *
    * Rejects with a `CellMoveError` if the move was rolled back or could not be finished.
@@ -149,7 +150,8 @@ export class CellControl {
   }
 
   /**
-   * Resumes interrupted moves until `signal` aborts or the coordinator closes. Run it in a long-lived process, so that a
+   * Resumes interrupted moves until `signal` aborts or the coordinator closes. Run it in a long-lived process, so that
+   * a
    * tenant does not stay paused when a mover crashes. Failures become `QUORATE_CELLS` warnings.
    */
   async standby(options: MoveOptions = {}): Promise<void> {

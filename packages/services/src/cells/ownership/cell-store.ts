@@ -23,7 +23,8 @@ export interface CellStore<Tx> {
    */
   readLocked(tx: Tx, bucket: number): Promise<OwnershipRow | undefined>;
   /**
-   * Replaces the row if it has this revision, and returns whether it did. It waits for the transactions that have locked
+   * Replaces the row if it has this revision, and returns whether it did. It waits for the transactions that have
+   * locked
    * the row, and later ones must queue behind it. It should reject after about a second, so that they can continue.
    */
   write(bucket: number, value: string, ifRevision: number): Promise<boolean>;

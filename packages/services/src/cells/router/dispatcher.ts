@@ -133,7 +133,9 @@ export class Dispatcher {
     return { cell: cells.get(cell)!, epoch: request.epoch };
   }
 
-  /** Returns where to go without waiting. Each redirect must come from a newer table than the last, so they cannot loop. */
+  /**
+   * Returns where to go without waiting. Each redirect must come from a newer table than the last, so they cannot loop.
+   */
   #redirect(tenant: string, from: Target, refusal: CellRefusal): Target | undefined {
     if (refusal.kind === 'moving' || refusal.epoch <= from.epoch) return undefined;
     const { kernel, cells } = this.#source.routing;

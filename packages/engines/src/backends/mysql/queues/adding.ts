@@ -1,4 +1,6 @@
-/** Adds jobs with one `insert`, which locks no key. A duplicate locks its twin, so that it cannot start before a commit. */
+/**
+ * Adds jobs with one `insert`, which locks no key. A duplicate locks its twin, so that it cannot start before a commit.
+ */
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
 import { ZERO_IF_WITHIN } from '../driver/in-transaction.ts';
 import { ALL, bytes, INSERT, microseconds, NOW } from '../expressions.ts';

@@ -1,4 +1,6 @@
-/** Job queues in MySQL and MariaDB. `transitions.ts` has the stored format, and `job-table.ts` the rules for locking. */
+/**
+ * Job queues in MySQL and MariaDB. `transitions.ts` has the stored format, and `job-table.ts` the rules for locking.
+ */
 import type {
   FinishedJobState,
   NewQueueJob,

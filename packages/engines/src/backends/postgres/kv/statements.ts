@@ -1,4 +1,6 @@
-/** The SQL of the key-value store. Lists are passed as JSON and bytes as hexadecimal text, which every client handles. */
+/**
+ * The SQL of the key-value store. Lists are passed as JSON and bytes as hexadecimal text, which every client handles.
+ */
 import { NEXT_VERSION } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 import { ENTRY_COLUMNS, RETENTION_MS } from './tables.ts';

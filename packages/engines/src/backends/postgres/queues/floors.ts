@@ -1,5 +1,6 @@
 /**
- * Keeps claims quick while an old snapshot prevents vacuum. Every job then leaves dead entries at the start of the index
+ * Keeps claims quick while an old snapshot prevents vacuum. Every job then leaves dead entries at the start of the
+ * index
  * ranges that workers read, and a scan has to visit the row of each.
  *
  * A probe reads the first live entry of these ranges from time to time. While that is slow, statements start at the

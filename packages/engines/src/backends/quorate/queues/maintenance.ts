@@ -1,4 +1,7 @@
-/** The work that becomes due by itself. Workers do it concurrently, and one that loses a conflict leaves it to the winner. */
+/**
+ * The work that becomes due by itself. Workers do it concurrently, and one that loses a conflict leaves it to the
+ * winner.
+ */
 import type { FinishedJobState, QueueRetention } from '../../../ports/queue-store.ts';
 import { MAINTAIN_MAX } from '../../support/queue-limits.ts';
 import { recoverBatches } from './adding.ts';

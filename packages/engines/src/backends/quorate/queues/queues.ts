@@ -1,5 +1,6 @@
 /**
- * Job queues in a Quorate cluster. A call reads its jobs, computes their next state, and writes up to 500 of them in one
+ * Job queues in a Quorate cluster. A call reads its jobs, computes their next state, and writes up to 500 of them in
+ * one
  * request, each on the condition that it is unchanged. `layout.ts` has the stored format.
  *
  * The cluster has no clock that a client can read, so delays and claims use the wall clocks of the callers. A wrong

@@ -1,4 +1,6 @@
-/** One script for each operation on a queue. Each returns a number or JSON text, and handles a bounded number of jobs. */
+/**
+ * One script for each operation on a queue. Each returns a number or JSON text, and handles a bounded number of jobs.
+ */
 import { CLAIM_MAX_BYTES, MAINTAIN_MAX } from '../../support/queue-limits.ts';
 import { type Script, scriptOf } from '../client.ts';
 import { FORMAT, SEQ_DIGITS } from './layout.ts';
@@ -214,7 +216,8 @@ for _, job in ipairs(load(input)) do found[#found + 1] = job and describe(job) o
 return cjson.encode({now = now, found = found[1] and found})`);
 
 /**
- * Input: the `stages` to read in turn, `isDue` to select a part of `delayed`, `isLatestFirst`, `limit`, and the position
+ * Input: the `stages` to read in turn, `isDue` to select a part of `delayed`, `isLatestFirst`, `limit`, and the
+ * position
  * `after` which to start. Returns `now`, `found` and the position `next`. Large payloads make the page shorter.
  */
 export const LIST: Script = queueScript(`${DESCRIBE}
