@@ -3,6 +3,21 @@ import { sleep } from '../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, withClients } from './subject.ts';
 
+/**
+ * Repeats a request that was refused as unavailable and not applied. A driver may report the error of a connection
+ * attempt made during a restart on that connection's next use, once for each connection of its pool.
+ */
+async function despiteStaleConnections<T>(request: () => Promise<T>): Promise<T> {
+  for (let retriesLeft = 10; ; retriesLeft--) {
+    try {
+      return await request();
+    } catch (error) {
+      const { code, outcome } = Object(error) as { code?: string; outcome?: string };
+      if (retriesLeft === 0 || code !== 'unavailable' || outcome !== 'not-applied') throw error;
+    }
+  }
+}
+
 export const failureCases: readonly EngineCase[] = [
   {
     name: 'an acquire whose response is lost recovers its lease on retry',
@@ -265,13 +280,13 @@ export const failureCases: readonly EngineCase[] = [
         await subject.restart.now();
         const { records, leases } = first!.shared.backend;
         const put = (): Promise<unknown> => records.put('restart', new Uint8Array(1), 0n, held);
+        // The first request may still use a connection from before the restart.
+        await records.get('restart').catch(() => {});
         if (subject.restart.leases === 'kept') {
-          // The first request may still use a connection from before the restart.
-          await records.get('restart').catch(() => {});
-          await put();
-          expectEqual(await second!.shared.lock('restart').tryAcquire(), undefined, 'tryAcquire() by another client');
+          await despiteStaleConnections(put);
+          const rival = await despiteStaleConnections(() => second!.shared.lock('restart').tryAcquire());
+          expectEqual(rival, undefined, 'tryAcquire() by another client');
         } else {
-          await records.get('restart').catch(() => {});
           await expectCode(put, 'lease-lost', 'write by the former holder');
           const next = await second!.shared.lock('restart').acquire();
           expectThat(next.token > held.token, `token ${next.token} must be greater than ${held.token}`);
