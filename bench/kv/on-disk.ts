@@ -45,10 +45,14 @@ export async function benchOnDisk(short: boolean, print: (text: string) => void)
     });
     const { ranges } = await client.ranges.status();
     const heapMiB = Math.max(...readFileSync(heapFile, 'utf8').trim().split('\n').map(Number)) / 1024 ** 2;
-    print(`\n| ${(records * RECORD_BYTES) / 1e9} GB on lmdb, in ${ranges.length} ranges | Result | Target |\n|---|--:|---|`);
+    print(
+      `\n| ${(records * RECORD_BYTES) / 1e9} GB on lmdb, in ${ranges.length} ranges | Result | Target |\n|---|--:|---|`,
+    );
     print(`| Loading | ${Math.round((records * RECORD_BYTES) / 1e6 / loadSeconds)} MB/s | |`);
     print(`| Largest heap | ${Math.round(heapMiB)} MiB | 512 MiB ${heapMiB < 512 ? 'reached' : 'missed'} |`);
-    print(`| Restart after kill -9 | ${restartSeconds.toFixed(1)} s | 10 s ${restartSeconds < 10 ? 'reached' : 'missed'} |`);
+    print(
+      `| Restart after kill -9 | ${restartSeconds.toFixed(1)} s | 10 s ${restartSeconds < 10 ? 'reached' : 'missed'} |`,
+    );
   } finally {
     await node.end('SIGKILL');
     removeDirectory(directory);

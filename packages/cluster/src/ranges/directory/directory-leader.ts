@@ -34,6 +34,8 @@ import { balanceLeaders, balanceReplicas, finishMove, forgetRemovedNodes, isCopy
 const IDLE_SYNC_MS = 500;
 /** A new leader plans only after every live node has had time to report. */
 const FIRST_PLAN_AFTER_MS = 300;
+/** The pages of a transferred span that are deleted per round trip. Neither range can split until all are gone. */
+const CLEANING_PAGES = 8;
 
 /** In order of priority. */
 const PLANNING_STEPS = [
@@ -165,8 +167,12 @@ export class DirectoryLeader {
       if ((await router.call(transfer.from, { kind: 'export', transfer })).kind !== 'ok') return;
     } else {
       const request = { kind: 'propose', command: { kind: 'end-export', transfer: transfer.id } } as const;
-      let reply = OK;
-      while (reply.kind === 'ok' && !leadership.isOver) reply = await router.call(transfer.from, request);
+      const deletePage = (): Promise<Reply> => router.call(transfer.from, request);
+      let reply = await deletePage();
+      while (reply.kind === 'ok' && !leadership.isOver) {
+        const replies = await Promise.all(Array.from({ length: CLEANING_PAGES }, deletePage));
+        reply = replies.find(({ kind }) => kind !== 'ok') ?? OK;
+      }
       if (reply.kind !== 'transferred') return;
     }
     this.#finished.set(transfer.id, transfer.phase);

@@ -1,10 +1,12 @@
 /** The source's side of a transfer (see `machine/transfers.ts`). After a failure or an election it starts over. */
 import type { Result } from '../machine/validation.ts';
-import { inPages } from '../machine/version-store.ts';
+import { inPages, sizeOf } from '../machine/version-store.ts';
 import type { KeyVersion, TransferCommand, Version } from '../protocol/commands.ts';
 import type { Transfer } from '../protocol/directory.ts';
 import { containsKey } from '../protocol/spans.ts';
+import type { Transaction } from '../protocol/transactions.ts';
 import type { LeaderContext } from './leader-context.ts';
+import { WriteThrottle } from './write-throttle.ts';
 
 const RETRY_MS = 50;
 const ATTEMPTS_MAX = 40;
@@ -17,6 +19,7 @@ export class Exporter {
   /** Whether the destination is known to own the span. */
   isTransferred = false;
   readonly #context: LeaderContext;
+  readonly #throttle: WriteThrottle;
   /** The keys before this one have been read for copying. */
   #cursor: string;
   /** The versions written since then. */
@@ -26,7 +29,13 @@ export class Exporter {
     this.#context = context;
     this.transfer = transfer;
     this.#cursor = transfer.start;
+    this.#throttle = new WriteThrottle((ms) => context.leadership.pauses.sleep(ms));
     this.done = this.#run();
+  }
+
+  /** Returns what a write must wait for so that the copy can catch up, if anything. */
+  admit({ mutations }: Transaction): Promise<void> | undefined {
+    return this.#throttle.admit(mutations.filter(({ start }) => containsKey(this.transfer, start)));
   }
 
   written(key: string, version: Version): void {
@@ -46,6 +55,7 @@ export class Exporter {
       if (!(await this.#send(versions))) return;
     }
     for (let round = 0; round < CATCH_UP_ROUNDS; round++) if (!(await this.#sendChanges())) return;
+    this.#throttle.lift();
     if (!(await this.#inSource({ kind: 'freeze', transfer })) || !(await this.#sendChanges())) return;
     await this.#inDestination({ kind: 'end-import', transfer, span, ledger: state.ledger });
   }
@@ -57,6 +67,7 @@ export class Exporter {
   async #send(all: readonly KeyVersion[]): Promise<boolean> {
     for (const versions of inPages(all)) {
       if (!(await this.#inDestination({ kind: 'import', transfer: this.transfer.id, versions }))) return false;
+      this.#throttle.copied(versions.reduce((bytes, { key, version }) => bytes + sizeOf(key, version), 0));
     }
     return true;
   }

@@ -128,6 +128,8 @@ export class RangeLeader implements RangeObserver {
         const advice = 'delete keys, add nodes, or keep the data on disk';
         return failed('no-space', `a node holds more than its quota of ${settings.quotaBytes} bytes: ${advice}`);
       }
+      const delay = this.#exporter?.admit(command.part);
+      if (delay !== undefined) await delay;
     }
     for (let waits = 0; ; waits++) {
       const result = await batcher.submit(command);

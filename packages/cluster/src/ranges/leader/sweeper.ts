@@ -2,8 +2,7 @@
  * Finds a range's garbage and expired keys, and its median key, by scanning it in the background.
  *
  * A write discards its key's old versions by itself. A sweep is for the keys that are not written again, so it runs
- * when
- * much of the range is garbage, and otherwise rarely.
+ * when much of the range is garbage, and otherwise rarely.
  */
 import type { Instant } from '@quorate/patterns/base';
 import { garbageIn, sizeOf, visibleAt } from '../machine/version-store.ts';
@@ -98,6 +97,8 @@ export class Sweeper {
         if (passedBytes > 0 && (passedBytes <= halfBytes || medianKey === undefined)) medianKey = key;
         for (const version of chain) passedBytes += sizeOf(key, version);
       });
+      // Under a bulk load the sweep may never reach the end, and the split must not wait for it.
+      if (start < span.end && passedBytes > halfBytes) this.medianKey = medianKey;
       if (keys.length === 0) await leadership.pauses.nextTurn();
       else if ((await batcher.submit({ kind: 'collect', keys })).kind !== 'ok') isComplete = false;
       if (leadership.isOver) return;

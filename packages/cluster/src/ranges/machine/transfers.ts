@@ -59,10 +59,7 @@ function freeze(state: RangeState): Reply {
 /** Deletes one page of the exported keys. Returns `ok` while more remain. */
 function endExport(state: RangeState): Reply {
   const { transfer: id, span } = state.exporting!;
-  const keys: string[] = [];
-  const next = state.versions.page(span, (key) => keys.push(key));
-  for (const key of keys) state.versions.remove(key);
-  if (next !== span.end) return OK;
+  if (!state.versions.removePage(span)) return OK;
   state.exporting = undefined;
   state.lastTransfer = id;
   return TRANSFERRED;

@@ -64,6 +64,8 @@ export class VersionStore {
   readonly #frozen = new Set<FrozenScan>();
   /** The keys in the running flush that have not changed since it began. */
   #flushing: Set<string> | undefined;
+  /** Where `removePage` stopped. The engine keeps removed keys until the next flush, and would read them all again. */
+  #removal: { readonly span: Span; readonly next: string } | undefined;
 
   constructor(space?: EngineSpace, usage: Usage = { sizeBytes: 0, liveBytes: 0, keys: 0, expiringKeys: 0 }) {
     this.space = space;
@@ -133,6 +135,16 @@ export class VersionStore {
   remove(key: string): void {
     const chain = this.#edit(key);
     this.#endEdit(key, chain, chain.length);
+  }
+
+  /** Discards the next page of a span that is no longer written. Returns whether the span is now empty. */
+  removePage(span: Span): boolean {
+    const keys: string[] = [];
+    const start = this.#removal?.span === span ? this.#removal.next : span.start;
+    const next = this.page({ start, end: span.end }, (key) => keys.push(key));
+    for (const key of keys) this.remove(key);
+    this.#removal = next === span.end ? undefined : { span, next };
+    return next === span.end;
   }
 
   /** Returns all versions as they are now, in bounded pages. The caller must finish the iterator or call `return`. */
