@@ -1,7 +1,7 @@
 /** Tests of a `QueueStore` that are too slow for the conformance suite, which also runs with many seeds. */
 import type { Coordinator, Queue } from '@quorate/engines';
 import { memory } from '@quorate/engines/memory';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 
 type Store = NonNullable<Coordinator['backend']['queues']>;
 type NewJob = Parameters<Store['add']>[1][number];
@@ -15,6 +15,10 @@ interface AnyQueue<D> extends Pick<Queue<D>, 'add' | 'addMany' | 'result' | 'cou
 export const HOUR_MS = 3_600_000;
 export const KEEP = { keepMs: HOUR_MS, keepDeadMs: HOUR_MS };
 export const WAIT = { timeout: 40_000, interval: 20 };
+
+/** Waits for the counts. `expect.poll` loses track of its test while the suites of two servers run concurrently. */
+export const expectCounts = (queue: { counts(): Promise<object> }, counts: object): Promise<void> =>
+  vi.waitFor(async () => expect(await queue.counts()).toMatchObject(counts), WAIT);
 const STATES = ['waiting', 'delayed', 'running', 'completed', 'dead', 'cancelled'] as const;
 const STEPS = 150;
 /** Text that needs escaping in every format. */
@@ -138,7 +142,7 @@ export function testQueueStore(open: Open): void {
     expect(new Set(ids).size).toBe(numbers.length);
     const seen: number[] = [];
     for (const _ of [1, 2]) queue.work((job) => void seen.push(Number.parseInt(job.data, 10)), { ttlMs: 60_000 });
-    await expect.poll(async () => (await queue.counts()).completed, WAIT).toBe(numbers.length);
+    await expectCounts(queue, { completed: numbers.length });
     const byKey = (list: number[]): number[] => list.toSorted((a, b) => (a % 300) - (b % 300));
     expect(byKey(seen)).toEqual(byKey(numbers));
   });
@@ -159,6 +163,6 @@ export async function expectSampleRuns(open: Open): Promise<void> {
   const queue = (await open()).queue<number>('sample');
   const ran: number[] = [];
   queue.work(({ data }) => void ran.push(data));
-  await expect.poll(() => queue.counts(), WAIT).toMatchObject({ completed: 2, delayed: 1 });
+  await expectCounts(queue, { completed: 2, delayed: 1 });
   expect(ran).toEqual([1, 2]);
 }

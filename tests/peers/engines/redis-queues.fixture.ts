@@ -1,7 +1,7 @@
 import { type RedisClient, type RedisSubscriber, redis } from '@quorate/engines/redis';
 import { Redis } from 'ioredis';
 import { afterEach, expect, test } from 'vitest';
-import { expectSampleRuns, expectWakeUps, type Open, testQueueStore, WAIT } from './queue-store.fixture.ts';
+import { expectCounts, expectSampleRuns, expectWakeUps, type Open, testQueueStore } from './queue-store.fixture.ts';
 import { RedisServer } from './redis-server.fixture.ts';
 
 interface Connected {
@@ -84,7 +84,7 @@ export function testQueueStorage(program: string): void {
     await client.config('SET', 'maxmemory', '1');
     await expect(queue.addMany([{ data: 3 }, { data: 4 }])).rejects.toMatchObject({ outcome: 'not-applied' });
     queue.work(() => {});
-    await expect.poll(() => queue.counts(), WAIT).toMatchObject({ waiting: 0, running: 0, completed: 2 });
+    await expectCounts(queue, { waiting: 0, running: 0, completed: 2 });
     expect(await queue.purge('completed')).toBe(2);
     expect([await shared.backend.queues!.names(), await client.keys('*')]).toEqual([[], []]);
   });
