@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 import type { Coordinator } from '@quorate/engines';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 
 /**
  * Checks that few of 1,000 cancelled acquisitions are in flight at once. This matters for engines whose client would
@@ -24,7 +24,7 @@ export async function expectBoundedAcquires(shared: Coordinator): Promise<void> 
   await Promise.allSettled(acquisitions);
   await shared.lock('patient').run(() => {});
   expect(peak).toBe(leases.maxConcurrentAcquires);
-  await expect.poll(() => shared.locks('left '), { timeout: 20_000 }).toEqual([]);
+  await vi.waitFor(async () => expect(await shared.locks('left ')).toEqual([]), { timeout: 20_000 });
 }
 
 /** Defines tests against thundering herds, for engines that queue their waiters. */
@@ -50,7 +50,7 @@ export function testNoHerd(open: () => Coordinator | Promise<Coordinator>): void
       await setTimeout(300);
       woken.delete(2);
       await leases.release('herd', attempts[at]!);
-      await expect.poll(() => woken.size, { timeout: 8000 }).toBeGreaterThan(0);
+      await vi.waitFor(() => expect(woken.size).toBeGreaterThan(0), { timeout: 8000 });
       await setTimeout(300);
       return [...woken];
     };

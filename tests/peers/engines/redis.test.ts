@@ -6,7 +6,7 @@ import { createNodeEnv } from '@quorate/env/node';
 import { WallTime } from '@quorate/patterns/base';
 import { Cluster, Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { retryIfPaused } from './awake.fixture.ts';
 import { testCases } from './cases.fixture.ts';
 import { expectBoundedAcquires } from './herd.fixture.ts';
@@ -240,7 +240,7 @@ function testServer(program: string): void {
     close();
   });
 
-  test('a sample of the stored form of a quota with keys is read', async () => {
+  test('a sample of the stored form of a quota with keys is read', async ({ onTestFinished }) => {
     const { close, ...clients } = await drivers['ioredis']!(server.port);
     onTestFinished(close);
     await server.ask('rpush', 'sample:window:api\u001fann', String(Date.now() * 1000), '7');
