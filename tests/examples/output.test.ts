@@ -5,7 +5,9 @@ import { promisify } from 'node:util';
 import { describe, expect, test } from 'vitest';
 
 const examples = fileURLToPath(new URL('../../examples/', import.meta.url));
-/** The example programs. `embedded` prints in no fixed order, and the others are servers, so they have separate tests. */
+/**
+ * The example programs. `embedded` prints in no fixed order, and the others are servers, so they have separate tests.
+ */
 const programs = readdirSync(examples, { recursive: true, encoding: 'utf8' })
   .filter((path) => path.endsWith('.mjs') && !/^(?:embedded|mailer|cells-postgres)/.test(path))
   .sort();

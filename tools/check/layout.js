@@ -176,8 +176,8 @@ export const NAMED_EXCEPTIONS = [
 ];
 
 /**
- * Returns the package and subpath that an `index.ts` is imported as, such as `patterns/time`. The folders that group the
- * backends and integrations of `engines` are not part of the subpath.
+ * Returns the package and subpath that an `index.ts` is imported as, such as `patterns/time`. The folders that group
+ * the backends and integrations of `engines` are not part of the subpath.
  *
  * @param {string} path
  */

@@ -1,4 +1,6 @@
-/** Writes the page that shows the source code of the experiments. It needs no script: the URL's fragment selects a file. */
+/**
+ * Writes the page that shows the source code of the experiments. It needs no script: the URL's fragment selects a file.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 
 const ROOT = new URL('../../', import.meta.url);

@@ -165,7 +165,9 @@ export class RaftHost {
     return group;
   }
 
-  /** Stops one group, and fails its pending proposals and reads. Its data stays on the disk, for the caller to delete. */
+  /**
+   * Stops one group, and fails its pending proposals and reads. Its data stays on the disk, for the caller to delete.
+   */
   async removeGroup(id: GroupId): Promise<void> {
     const group = this.#groups.get(id);
     if (group === undefined) return;

@@ -41,7 +41,9 @@ export function answerDns(
   return fitReply(fullDnsReply(question, view, zone, random), question, transport);
 }
 
-/** Returns the response to a query regardless of its size, for a server that compresses and truncates messages itself. */
+/**
+ * Returns the response to a query regardless of its size, for a server that compresses and truncates messages itself.
+ */
 export function fullDnsReply(question: DnsQuestion, view: DnsView, zone: DnsZone, random: RandomNumber): DnsReply {
   const asked = nameAsked(question.name, zone.zone, zone.datacenter);
   const { ageMs, isStale } = view.freshness;

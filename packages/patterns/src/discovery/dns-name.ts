@@ -29,8 +29,8 @@ export type NameAsked =
 const PROTOCOLS = ['tcp', 'udp'];
 
 /**
- * Parses a query name. `zone` must be in lower case, without a trailing dot. A `datacenter`, also in lower case, selects
- * Consul's naming.
+ * Parses a query name. `zone` must be in lower case, without a trailing dot. A `datacenter`, also in lower case,
+ * selects Consul's naming.
  */
 export function nameAsked(name: string, zone: string, datacenter?: string): NameAsked {
   const plain = normalName(name);

@@ -100,7 +100,10 @@ export interface RunningNode extends AsyncDisposable, Sharing {
   shared(options?: NodeSharedOptions): Promise<Coordinator>;
   /** The current state of this node, including its Raft role, revision and alarms. */
   readonly status: CoreStatus;
-  /** The `host:port` of the HTTP, etcd, Redis, KV Connect, Consul and DNS listeners. Each is undefined if it is disabled. */
+  /**
+   * The `host:port` of the HTTP, etcd, Redis, KV Connect, Consul and DNS listeners. Each is undefined if it is
+   * disabled.
+   */
   readonly addresses: Readonly<Addresses>;
   /**
    * Resolves with the error if the disk fails. The node can no longer make writes durable, so the process should exit.

@@ -125,7 +125,9 @@ export class Replicator implements Disposable {
     return this.#reachable;
   }
 
-  /** Whether the current batch is so large, or this iteration so old, that the writer should yield to the event loop. */
+  /**
+   * Whether the current batch is so large, or this iteration so old, that the writer should yield to the event loop.
+   */
   get isTurnLong(): boolean {
     if (this.#batch === undefined || this.#turnSince === undefined) return false;
     return this.#batch.sizeBytes > TURN_BYTES || this.#options.env.clock.monotonic() - this.#turnSince > TURN_MS;

@@ -136,7 +136,8 @@ export class MysqlBackend implements TransactionalEngine<MysqlClient>, OutboxEng
 
 /**
  * Creates a coordinator on MySQL or MariaDB, using your `mysql2` pool. It opens no connections of its own. While it
- * holds locks or runs queue workers, it keeps one of the pool's connections for renewals. Call `prepare()` to create its tables.
+ * holds locks or runs queue workers, it keeps one of the pool's connections for renewals. Call `prepare()` to create
+ * its tables.
  *
  * @example
  * const shared = mysql(createPool(process.env.DATABASE_URL));

@@ -41,7 +41,8 @@ export interface RedisOptions extends BackendOptions {
   readonly eviction?: OnEviction;
   /**
    * A dedicated pub/sub connection, such as `client.duplicate()`, so that lock waiters and queue workers are notified
-   * instead of polling. Its user needs access to the channels `{<prefix>}:turns` and `{<prefix>}:queues`. None by default.
+   * instead of polling. Its user needs access to the channels `{<prefix>}:turns` and `{<prefix>}:queues`. None by
+   * default.
    */
   readonly subscriber?: RedisSubscriber;
 }

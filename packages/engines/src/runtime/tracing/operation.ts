@@ -52,7 +52,9 @@ export interface OperationDetails {
   'limit.take': { readonly amount: number; readonly waits: boolean };
   /** Loading a value into a cache. */
   'cache.fill': { readonly key: string };
-  /** A call of an actor, including its retries. What a `start` subscriber writes into `traceContext` travels with it. */
+  /**
+   * A call of an actor, including its retries. What a `start` subscriber writes into `traceContext` travels with it.
+   */
   'actor.call': { readonly id: string; readonly method: string; readonly traceContext: Record<string, string> };
   /**
    * One run of an actor's handler, with the `traceContext` of its call or message. What a `start` subscriber writes
@@ -79,7 +81,9 @@ export type OperationCall<Kind extends OperationKind = OperationKind> = Operatio
   readonly name: string;
   readonly result?: unknown;
   readonly error?: unknown;
-  /** A `start` subscriber may set this to run the operation in an async context. It must return the result of `work`. */
+  /**
+   * A `start` subscriber may set this to run the operation in an async context. It must return the result of `work`.
+   */
   within?: <T>(work: () => T) => T;
 };
 

@@ -71,7 +71,9 @@ export class QueueStatements {
     this.#tables = tables;
   }
 
-  /** For the commonest call: one job without a key, a dedupe key or a delay. It takes a fraction of the time to plan. */
+  /**
+   * For the commonest call: one job without a key, a dedupe key or a delay. It takes a fraction of the time to plan.
+   */
   addPlain(): string {
     return `insert into ${this.#tables.queueJob} (queue, id, priority, data, options, size, state, due_at, key_limit)
 values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text), 'waiting', ${NOW}, 1) on conflict (id) do nothing`;
