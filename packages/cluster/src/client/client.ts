@@ -313,8 +313,8 @@ export class Client implements KeyCalls, AsyncDisposable {
   }
 
   /**
-   * Returns the cluster's transactional key-value store. Its keys are separate from those of {@link get} and {@link
-   * put}, and are divided among many Raft groups. The cluster starts the store at its first use.
+   * Returns the cluster's transactional key-value store. Its keys are separate from those of {@link get} and
+   * {@link put}, and are divided among many Raft groups. The cluster starts the store at its first use.
    *
    * @example
    * await client.kv().set(['accounts', 'ann'], 100);
