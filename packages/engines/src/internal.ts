@@ -7,6 +7,13 @@ export { sleep, sleepUnlessAborted, withTimeout } from './runtime/async/time.ts'
 export type { Context } from './runtime/context.ts';
 export { isOutage, isTransient } from './runtime/errors/classify.ts';
 export { invalid, messageOf, shown } from './runtime/errors/engine-error.ts';
+export {
+  errorDetailsOf,
+  errorFromDetails,
+  formatErrorDetails,
+  parseErrorDetails,
+} from './runtime/errors/error-details.ts';
+export { decideRetry } from './runtime/errors/retry-decision.ts';
 export { fingerprintOf } from './runtime/fingerprint.ts';
 export { withTimeouts } from './runtime/intercept.ts';
 export { processEnv } from './runtime/process/process-env.ts';

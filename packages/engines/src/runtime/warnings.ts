@@ -1,4 +1,5 @@
 /** Reports problems that no caller would otherwise see. Every warning of this package goes through this class. */
+import { type ErrorDetails, errorDetailsOf, formatErrorDetails } from './errors/error-details.ts';
 import { stateOf } from './process/shared-state.ts';
 
 /** The category of a {@link Warning}. More values may be added. */
@@ -10,6 +11,8 @@ export interface Warning {
   readonly code: WarningCode;
   /** What happened, and what to do. The wording may change. */
   readonly message: string;
+  /** The class name, stack and causes of the error, if the warning reports one. */
+  readonly errorDetails?: ErrorDetails;
 }
 
 /** A logger in the style of pino. `console` also fits. */
@@ -20,7 +23,7 @@ export interface Logger {
 
 /** Where warnings go. If neither option is set, they go to `process.emitWarning()`. */
 export interface WarningOptions {
-  /** Receives each warning as `logger.warn({ code }, message)`. */
+  /** Receives each warning as `logger.warn({ code, errorDetails }, message)`. */
   readonly logger?: Logger | undefined;
   /** Called with each warning, in addition to `logger`. */
   readonly onWarning?: ((warning: Warning) => void) | undefined;
@@ -38,14 +41,24 @@ export class Warnings {
     this.#options = options;
   }
 
-  /** Never throws: if the application's handler fails, the warning goes to the process instead. */
-  emit(code: WarningCode, message: string): void {
+  /**
+   * Never throws: if the application's handler fails, the warning goes to the process instead.
+   *
+   * @param error The failure that the warning reports: a thrown value, or its `ErrorDetails`.
+   */
+  emit(code: WarningCode, message: string, error?: unknown): void {
     const options = this.#options;
-    const toProcess = (): void => globalThis.process?.emitWarning?.(message, { code });
+    const errorDetails = error === undefined ? undefined : errorDetailsOf(error);
+    const fields = { code, ...(errorDetails && { errorDetails }) };
+    const toProcess = (): void =>
+      globalThis.process?.emitWarning?.(message, {
+        code,
+        ...(errorDetails && { detail: formatErrorDetails(errorDetails) }),
+      });
     if (options.logger === undefined && options.onWarning === undefined) return toProcess();
     try {
-      options.logger?.warn({ code }, message);
-      Promise.resolve(options.onWarning?.({ code, message })).catch(toProcess);
+      options.logger?.warn({ ...fields }, message);
+      Promise.resolve(options.onWarning?.({ ...fields, message })).catch(toProcess);
     } catch {
       toProcess();
     }
@@ -57,16 +70,17 @@ export class Warnings {
    * @param scope The object that the warning is about, such as the application's pool, which several coordinators may
    * share. Pass `globalThis` for once per process.
    */
-  once(code: WarningCode, message: string, { key = message, scope = this }: OnceScope = {}): void {
+  once(code: WarningCode, message: string, { key = message, scope = this, error }: OnceScope = {}): void {
     const reported = stateOf(scope, Reported);
     if (reported.has(key)) return;
     if (reported.size >= REPORTED_MAX) reported.delete(reported.values().next().value!);
     reported.add(key);
-    this.emit(code, message);
+    this.emit(code, message, error);
   }
 }
 
 interface OnceScope {
   readonly key?: string;
   readonly scope?: object;
+  readonly error?: unknown;
 }

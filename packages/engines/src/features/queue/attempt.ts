@@ -4,8 +4,8 @@ import type { ClaimedQueueJob, QueueClaim, QueueOutcome, QueueStore } from '../.
 import type { TransactionalEngine } from '../../ports/transactions.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
-import { isPermanent, requestedDelayMs } from '../../runtime/errors/classify.ts';
 import { EngineError, truncate } from '../../runtime/errors/engine-error.ts';
+import { decideRetry } from '../../runtime/errors/retry-decision.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { acquireTransactionSlot } from '../../runtime/limiter/transaction-slots.ts';
@@ -24,8 +24,6 @@ const RUN = new Operation('queue.run');
 const CRASHES_MAX = 5;
 const PROGRESS_MAX_BYTES = 16_384;
 const ERROR_MAX_LENGTH = 2000;
-/** A mistaken `Retry-After` must not block a key for longer than this. */
-const REQUESTED_DELAY_MAX_MS = 3_600_000;
 /** How long a job is put off if its rate limit cannot be checked. */
 const UNCHECKED_DELAY_MS = 1000;
 
@@ -128,17 +126,23 @@ export class Attempt<Tx> {
     const { context, name, settings } = this.#config;
     const failures = this.job.attempt - this.job.crashes;
     const text = truncate(reasonOf(error), ERROR_MAX_LENGTH);
-    if (isPermanent(error) || failures >= (this.#options.attemptsMax ?? settings.attemptsMax))
-      return this.#deadLetter(text);
+    const decision = decideRetry(error, {
+      hasAttemptsLeft: failures < (this.#options.attemptsMax ?? settings.attemptsMax),
+      delayMs: () => this.#retryDelayMs(failures, error),
+    });
+    if (decision.kind === 'give-up') return this.#deadLetter(text, error);
     const message = `job ${this.job.id} of queue ${name} failed and will be retried: ${text}`;
-    context.warnings.once('QUORATE_QUEUE', message, { key: `retry ${name} ${text}` });
-    const delayMs = Math.max(this.#retryDelayMs(failures, error), requestedDelayMs(error, REQUESTED_DELAY_MAX_MS));
-    return { kind: 'retry', error: text, delayMs };
+    context.warnings.once('QUORATE_QUEUE', message, { key: `retry ${name} ${text}`, error });
+    return { kind: 'retry', error: text, delayMs: decision.delayMs };
   }
 
-  #deadLetter(error: string): QueueOutcome {
+  #deadLetter(error: string, thrown?: unknown): QueueOutcome {
     const { context, name } = this.#config;
-    context.warnings.emit('QUORATE_QUEUE', `job ${this.job.id} of queue ${name} is being dead-lettered: ${error}`);
+    context.warnings.emit(
+      'QUORATE_QUEUE',
+      `job ${this.job.id} of queue ${name} is being dead-lettered: ${error}`,
+      thrown,
+    );
     return { kind: 'fail', error };
   }
 

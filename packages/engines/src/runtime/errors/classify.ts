@@ -77,8 +77,11 @@ export function isPermanent(error: unknown): boolean {
   return !(isQuorateError(error) && FINAL_FOR_ONE_CALL.includes(fieldOf(error, 'code')));
 }
 
+/** A mistaken `Retry-After` must not block work for longer than this. */
+const REQUESTED_DELAY_MAX_MS = 3_600_000;
+
 /** The `retryAfterMs` of a thrown value, or of the last failure of a `retry()`, up to `maxMs`. 0 if it has none. */
-export function requestedDelayMs(error: unknown, maxMs: number): number {
+export function requestedDelayMs(error: unknown, maxMs: number = REQUESTED_DELAY_MAX_MS): number {
   const failure = fieldOf(error, 'name') === 'GaveUpError' ? fieldOf(error, 'cause') : error;
   const retryAfterMs = fieldOf(failure, 'retryAfterMs');
   return typeof retryAfterMs === 'number' && retryAfterMs > 0 ? Math.min(retryAfterMs, maxMs) : 0;
