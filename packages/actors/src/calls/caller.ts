@@ -2,13 +2,13 @@
  * The calling side. Sends each request to the owner of its actor, and retries it until its deadline while the owner
  * changes or is unreachable. A refusal, such as a full mailbox, is never retried.
  */
+
 import { EngineError } from '@quorate/engines';
 import { PendingSet, randomId } from '@quorate/engines/internal';
+import { atEndOfTurn, KernelDriver } from '@quorate/env/async';
 import { type AskEffect, type AskInput, Asks } from '@quorate/patterns/actors';
 import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import { partitionOf } from '@quorate/patterns/partitioning';
-import { atEndOfTurn } from '../runtime/end-of-turn.ts';
-import { KernelDriver } from '../runtime/kernel-driver.ts';
 import {
   type CallRequest,
   type DeliverRequest,

@@ -1,10 +1,11 @@
 /** Exchanges requests and responses with the other processes. Everything for one peer in one turn shares a frame. */
+
 import { BULK_QUEUED_BYTES_MAX, Channels, NodeTransport } from '@quorate/cluster/transport';
 import type { Address, Env } from '@quorate/env';
+import { atEndOfTurn } from '@quorate/env/async';
 import { deadlineOnArrival } from '@quorate/patterns/actors';
 import type { Instant } from '@quorate/patterns/base';
 import { NodeId } from '@quorate/patterns/consensus/raft';
-import { atEndOfTurn } from '../runtime/end-of-turn.ts';
 import type { Request, Respond, Response } from '../runtime/messages.ts';
 import { decodeFrame, encodeFrame, type Frame, sizeOf } from './frames.ts';
 

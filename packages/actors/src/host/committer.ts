@@ -5,10 +5,11 @@
  * A shard is in at most one request at a time. A request with an unknown outcome is repeated unchanged until the store
  * confirms or fences it.
  */
+
 import type { ActorCommit, ActorWrite } from '@quorate/engines';
 import { backoff, isTransient, Operation, retry } from '@quorate/engines/internal';
+import { atEndOfTurn } from '@quorate/env/async';
 import { fieldOf, reasonOf } from '@quorate/patterns/base';
-import { atEndOfTurn } from '../runtime/end-of-turn.ts';
 import type { Scope } from '../runtime/scope.ts';
 import type { Activation } from './activation.ts';
 import type { OwnedShard } from './shards.ts';

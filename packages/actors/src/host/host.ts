@@ -2,8 +2,10 @@
  * Hosts the actors of this process's shards. The `ActorHost` kernel decides when an actor is activated and deactivated,
  * and whether the lease allows serving at all. This class executes its effects.
  */
+
 import { type ActorWrite, EngineError } from '@quorate/engines';
 import { isTransient } from '@quorate/engines/internal';
+import { KernelDriver } from '@quorate/env/async';
 import {
   ActorHost,
   type DeactivationReason,
@@ -14,7 +16,6 @@ import {
 import { type Instant, reasonOf } from '@quorate/patterns/base';
 import type { ActorType } from '../api/definition.ts';
 import type { Load } from '../directory/process-lease.ts';
-import { KernelDriver } from '../runtime/kernel-driver.ts';
 import { actorOfRow, typeOf } from '../runtime/keys.ts';
 import {
   type DeliverRequest,

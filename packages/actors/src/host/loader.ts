@@ -1,5 +1,5 @@
 import type { ActorRowKey } from '@quorate/engines';
-import { atEndOfTurn } from '../runtime/end-of-turn.ts';
+import { atEndOfTurn } from '@quorate/env/async';
 import type { Scope } from '../runtime/scope.ts';
 
 interface Read extends ActorRowKey {

@@ -1,6 +1,8 @@
 /** Runs the requests of active actors, one at a time per actor, and holds each response back until it is durable. */
+
 import { EngineError } from '@quorate/engines';
 import { isTransient } from '@quorate/engines/internal';
+import { KernelDriver } from '@quorate/env/async';
 import {
   type CallChain,
   type Rejection,
@@ -10,7 +12,6 @@ import {
 } from '@quorate/patterns/actors';
 import { Instant, reasonOf } from '@quorate/patterns/base';
 import type { ActorType } from '../api/definition.ts';
-import { KernelDriver } from '../runtime/kernel-driver.ts';
 import {
   done,
   type ReadRequest,

@@ -51,7 +51,7 @@ test('a job that the server refuses fails alone', async () => {
   const refusal = new EngineError('refused', 'no');
   timers[0]!();
   requests[2]!.end(refusal);
-  await Promise.resolve();
+  await new Promise(setImmediate);
   expect(sent()).toBe('a b cd c d');
   requests[3]!.end(refusal);
   requests[4]!.end();

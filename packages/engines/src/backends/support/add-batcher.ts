@@ -1,4 +1,4 @@
-import { Instant } from '@quorate/patterns/base';
+import { Batcher } from '@quorate/env/async';
 import type { NewQueueJob } from '../../ports/queue-store.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
@@ -12,16 +12,11 @@ const DATA_MAX_LENGTH = 4096;
 
 type Send = (queue: string, jobs: readonly NewQueueJob[]) => Promise<readonly string[]>;
 
-interface Waiter {
-  readonly job: NewQueueJob;
-  resolve(ids: readonly string[] | Promise<readonly string[]>): void;
-  reject(error: unknown): void;
-}
-
 interface Lane {
-  inFlight: number;
-  waiters: Waiter[];
-  timer: Disposable | undefined;
+  readonly batcher: Batcher<NewQueueJob, readonly string[]>;
+  /** The ids of the jobs that have not been sent. */
+  readonly queuedIds: Set<string>;
+  calls: number;
 }
 
 /**
@@ -31,7 +26,7 @@ interface Lane {
 export class AddBatcher {
   readonly #env: EngineEnv;
   readonly #send: Send;
-  /** Only queues with a request in flight have an entry. */
+  /** Only queues with a call in progress have an entry. */
   readonly #lanes = new Map<string, Lane>();
 
   constructor(env: EngineEnv, send: Send) {
@@ -41,42 +36,37 @@ export class AddBatcher {
 
   add(queue: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
     const [job] = jobs;
-    const lane = this.#lanes.get(queue) ?? { inFlight: 0, waiters: [], timer: undefined };
     if (job === undefined || jobs.length > 1 || job.dedupeKey !== undefined || job.data.length > DATA_MAX_LENGTH) {
-      this.#flush(queue, lane);
+      this.#lanes.get(queue)?.batcher.flush();
       return this.#send(queue, jobs);
     }
-    this.#lanes.set(queue, lane);
+    const lane = this.#lanes.get(queue) ?? this.#open(queue);
     // A repeated call must not put its job into a request twice.
-    if (lane.waiters.some((waiter) => waiter.job.id === job.id)) this.#flush(queue, lane);
-    return new Promise((resolve, reject) => {
-      lane.waiters.push({ job, resolve, reject });
-      if (lane.inFlight < IN_FLIGHT_MAX || lane.waiters.length === JOBS_MAX) return this.#flush(queue, lane);
-      const { clock, timers } = this.#env;
-      lane.timer ??= timers.at(Instant.add(clock.monotonic(), WAIT_MAX_MS), () => this.#flush(queue, lane));
-    });
+    if (lane.queuedIds.has(job.id)) lane.batcher.flush();
+    lane.queuedIds.add(job.id);
+    lane.calls += 1;
+    const added = lane.batcher.add(job);
+    const ended = (): void => void (--lane.calls === 0 && this.#lanes.delete(queue));
+    added.then(ended, ended);
+    return added;
   }
 
-  #flush(queue: string, lane: Lane): void {
-    lane.timer?.[Symbol.dispose]();
-    lane.timer = undefined;
-    if (lane.waiters.length > 0) void this.#sendFor(queue, lane, lane.waiters.splice(0));
-  }
-
-  async #sendFor(queue: string, lane: Lane, waiters: readonly Waiter[]): Promise<void> {
-    const jobs = waiters.map(({ job }) => job);
-    lane.inFlight += 1;
-    try {
-      await this.#send(queue, jobs);
-      for (const { job, resolve } of waiters) resolve([job.id]);
-    } catch (error) {
+  #open(queue: string): Lane {
+    const queuedIds = new Set<string>();
+    const batcher = new Batcher<NewQueueJob, readonly string[]>({
+      concurrentMax: IN_FLIGHT_MAX,
+      itemsMax: JOBS_MAX,
+      waitMax: { env: this.#env, ms: WAIT_MAX_MS },
+      send: async (jobs) => {
+        for (const { id } of jobs) queuedIds.delete(id);
+        await this.#send(queue, jobs);
+        return jobs.map(({ id }) => [id]);
+      },
       // A job that the server refuses must not fail the others.
-      if (jobs.length > 1 && !isTransient(error))
-        for (const { job, resolve } of waiters) resolve(this.#send(queue, [job]));
-      else for (const { reject } of waiters) reject(error);
-    }
-    lane.inFlight -= 1;
-    this.#flush(queue, lane);
-    if (lane.inFlight === 0) this.#lanes.delete(queue);
+      isolates: (error) => !isTransient(error),
+    });
+    const lane = { batcher, queuedIds, calls: 0 };
+    this.#lanes.set(queue, lane);
+    return lane;
   }
 }

@@ -1,38 +1,26 @@
-import { Backoff, type BackoffOptions } from '@quorate/patterns/resilience';
+/** The retry policy of a coordinator: which errors are retried, and where the jitter comes from. */
+import {
+  type Delay,
+  type RetryOptions as PlainOptions,
+  backoff as plainBackoff,
+  retry as plainRetry,
+} from '@quorate/env/async';
+import type { BackoffOptions } from '@quorate/patterns/resilience';
 import { isTransient } from '../errors/classify.ts';
-import { type EngineEnv, sleep } from './time.ts';
+import type { EngineEnv } from './time.ts';
 
-/** Returns the delay after `failures` consecutive failures, counted from 1. */
-export type Delay = (failures: number, error?: unknown) => number;
+export type { Delay } from '@quorate/env/async';
 
-export interface RetryOptions {
-  readonly delayMs: number | Delay;
-  /** Whether to try again after this failure. By default, every transient error is retried without limit. */
-  readonly retryIf?: (error: unknown, failures: number) => boolean;
-  /** Each of these ends the delay, and the call then rejects with its reason. */
-  readonly signals?: readonly (AbortSignal | undefined)[];
+export type RetryOptions = Omit<PlainOptions, 'retryIf'> & Partial<Pick<PlainOptions, 'retryIf'>>;
+
+/** Calls `attempt` with 1, 2, 3 … until it resolves. By default, every transient error is retried without limit. */
+export function retry<T>(env: EngineEnv, attempt: (number: number) => Promise<T>, options: RetryOptions): Promise<T> {
+  return plainRetry(env, attempt, { ...options, retryIf: options.retryIf ?? isTransient });
 }
 
-/** Calls `attempt` with 1, 2, 3 … until it resolves. Rejects with the last error if `retryIf` returns false. */
-export async function retry<T>(
-  env: EngineEnv,
-  attempt: (number: number) => Promise<T>,
-  { delayMs, retryIf = isTransient, signals = [] }: RetryOptions,
-): Promise<T> {
-  for (let number = 1; ; number++) {
-    try {
-      return await attempt(number);
-    } catch (error) {
-      if (!retryIf(error, number)) throw error;
-      await sleep(env, typeof delayMs === 'number' ? delayMs : delayMs(number, error), ...signals);
-    }
-  }
-}
-
-/** Exponential delays from the catalogue's `Backoff`, with jitter from the random source of `env`. */
+/** Exponential delays, with jitter from the random source of `env`. */
 export function backoff(env: EngineEnv, options: BackoffOptions): Delay {
-  const kernel = new Backoff(options);
-  return (failures) => kernel.delayMs(failures, 0, () => env.random.stream('engine retries').float());
+  return plainBackoff({ float: () => env.random.stream('engine retries').float() }, options);
 }
 
 /**

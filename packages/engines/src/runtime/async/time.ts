@@ -1,12 +1,13 @@
-/** Timeouts and delays on the timers of an `Env`. None of them leaves a timer or a listener behind. */
+/** The timeout error of a coordinator. The mechanisms are in `@quorate/env/async`. */
 import type { Env } from '@quorate/env';
-import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
+import { withTimeout as withPlainTimeout } from '@quorate/env/async';
+import type { Instant } from '@quorate/patterns/base';
 import { EngineError } from '../errors/engine-error.ts';
+
+export { sleep, sleepUnlessAborted } from '@quorate/env/async';
 
 /** The clock, timers and random source of a coordinator. Pass a simulation's `Env` to run in virtual time. */
 export type EngineEnv = Pick<Env, 'clock' | 'timers' | 'random'>;
-
-type Signals = readonly (AbortSignal | undefined)[];
 
 /** A timer that fires this late shows that the process was paused. */
 const PAUSED_MS = 1000;
@@ -24,38 +25,8 @@ export function withTimeout<T>(
   call: () => Promise<T>,
   why = 'the server is not responding, or the client has no free connection',
 ): Promise<T> {
-  return new Promise<T>((resolve, reject) => {
-    const deadline = Instant.add(env.clock.monotonic(), timeoutMs);
-    const timer = env.timers.at(deadline, () => {
-      const message = `${what}: no response within ${timeoutMs} ms: ${why}${pauseNote(env, deadline)}`;
-      reject(new EngineError('timed-out', message));
-    });
-    // The inner promise turns a synchronous throw into a rejection.
-    new Promise<T>((done) => done(call())).then(resolve, reject).finally(() => timer[Symbol.dispose]());
-  });
-}
-
-/** Resolves after `ms`, or rejects with the reason of the first signal that aborts. */
-export function sleep(env: EngineEnv, ms: number, ...signals: Signals): Promise<void> {
-  const slept = sleepUnlessAborted(env, ms, ...signals);
-  if (signals.length === 0) return slept;
-  return slept.then(() => {
-    for (const signal of signals) signal?.throwIfAborted();
-  });
-}
-
-/** Resolves after `ms`, or as soon as one of `signals` aborts. */
-export function sleepUnlessAborted(env: EngineEnv, ms: number, ...signals: Signals): Promise<void> {
-  return new Promise((resolve) => {
-    if (signals.some((signal) => signal?.aborted)) return resolve();
-    const listener = {
-      handleEvent(): void {
-        timer[Symbol.dispose]();
-        for (const signal of signals) offAbort(signal, listener);
-        resolve();
-      },
-    };
-    const timer = env.timers.at(Instant.add(env.clock.monotonic(), ms), listener.handleEvent);
-    for (const signal of signals) onAbort(signal, listener);
+  return withPlainTimeout(env, timeoutMs, call, (deadline) => {
+    const message = `${what}: no response within ${timeoutMs} ms: ${why}${pauseNote(env, deadline)}`;
+    return new EngineError('timed-out', message);
   });
 }

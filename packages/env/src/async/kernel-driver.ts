@@ -1,8 +1,12 @@
-import type { Env } from '@quorate/env';
 import type { Instant } from '@quorate/patterns/base';
+import { EarliestTimer } from './earliest-timer.ts';
+import type { TimeEnv } from './time.ts';
 
-interface TimedKernel<Input, Effect> {
+/** A kernel of the catalogue that must be ticked at its deadline. */
+export interface TimedKernel<Input, Effect> {
+  /** When the kernel next needs a tick. */
   readonly deadline: Instant | undefined;
+  /** Applies one input, and appends its effects to `out`. */
   step(input: Input | { readonly kind: 'tick' }, now: Instant, out: Effect[]): void;
 }
 
@@ -11,20 +15,21 @@ interface TimedKernel<Input, Effect> {
  * are stepped immediately, and their effects wait behind the earlier ones, so the stack stays flat.
  */
 export class KernelDriver<Input, Effect> {
-  readonly #env: Env;
+  readonly #env: TimeEnv;
   readonly #kernel: TimedKernel<Input, Effect>;
   readonly #execute: (effect: Effect) => void;
+  readonly #timer: EarliestTimer;
   #effects: Effect[] = [];
   #isExecuting = false;
-  #isStopped = false;
-  #timer: { readonly at: Instant; readonly handle: Disposable } | undefined;
 
-  constructor(env: Env, kernel: TimedKernel<Input, Effect>, execute: (effect: Effect) => void) {
+  constructor(env: TimeEnv, kernel: TimedKernel<Input, Effect>, execute: (effect: Effect) => void) {
     this.#env = env;
     this.#kernel = kernel;
     this.#execute = execute;
+    this.#timer = new EarliestTimer(env, () => this.feed({ kind: 'tick' }));
   }
 
+  /** Steps the kernel with one input. */
   feed(input: Input | { readonly kind: 'tick' }): void {
     this.#kernel.step(input, this.#env.clock.monotonic(), this.#effects);
     if (this.#isExecuting) return;
@@ -38,24 +43,11 @@ export class KernelDriver<Input, Effect> {
     } finally {
       this.#isExecuting = false;
     }
-    this.#arm();
+    this.#timer.arm(this.#kernel.deadline);
   }
 
   /** Cancels the timer permanently. */
   stop(): void {
-    this.#isStopped = true;
-    this.#timer?.handle[Symbol.dispose]();
-  }
-
-  /** A timer that is too early is kept, because a spurious tick costs less than a new timer for each input. */
-  #arm(): void {
-    const at = this.#kernel.deadline;
-    if (at === undefined || this.#isStopped || (this.#timer !== undefined && this.#timer.at <= at)) return;
-    this.#timer?.handle[Symbol.dispose]();
-    const handle = this.#env.timers.at(at, () => {
-      this.#timer = undefined;
-      this.feed({ kind: 'tick' });
-    });
-    this.#timer = { at, handle };
+    this.#timer[Symbol.dispose]();
   }
 }

@@ -1,0 +1,49 @@
+import { Instant } from '@quorate/patterns/base';
+import type { TimeEnv } from './time.ts';
+
+/**
+ * The pause of a loop that looks at its state, acts and waits. A `wake` outside a pause has no effect, so change the
+ * state first, and let the loop read it before it waits again.
+ *
+ * @example
+ * while (!isStopped) {
+ *   if (hasWork) await work();
+ *   else await pause.until(nextDeadline);
+ * }
+ */
+export class WakeableWait {
+  readonly #env: TimeEnv;
+  readonly #wakers = new Set<() => void>();
+
+  constructor(env: TimeEnv) {
+    this.#env = env;
+  }
+
+  /**
+   * Resolves at the monotonic time `at`, or on `wake`. `Infinity` sets no timer.
+   *
+   * @param isOver Whether a `wake` ends this wait.
+   */
+  until(at: number, isOver: () => boolean = () => true): Promise<void> {
+    return new Promise((resolve) => {
+      const end = (): void => {
+        timer?.[Symbol.dispose]();
+        this.#wakers.delete(wake);
+        resolve();
+      };
+      const wake = (): void => void (isOver() && end());
+      const timer = at === Number.POSITIVE_INFINITY ? undefined : this.#env.timers.at(Instant.of(at), end);
+      this.#wakers.add(wake);
+    });
+  }
+
+  /** Resolves after `ms`, or on `wake`. */
+  sleep(ms: number): Promise<void> {
+    return this.until(this.#env.clock.monotonic() + ms);
+  }
+
+  /** Ends the waits in progress. */
+  wake(): void {
+    for (const wake of this.#wakers) wake();
+  }
+}
