@@ -39,6 +39,7 @@ import { type SagaOptions, Sagas } from './features/saga/sagas.ts';
 import type { Step } from './features/saga/steps.ts';
 import { Semaphore, type SemaphoreOptions } from './features/semaphore/semaphore.ts';
 import type { Backend, Guarantees } from './ports/backend.ts';
+import { type Capability, capabilitiesOf } from './ports/capabilities.ts';
 import { type Engine, withCurrentNames, withFormerNames } from './ports/deprecated.ts';
 import type { OutboxStatus } from './ports/outbox-store.ts';
 import { type EngineEnv, withTimeout } from './runtime/async/time.ts';
@@ -98,6 +99,11 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   /** What the backend guarantees about fencing, failover and fairness. */
   get guarantees(): Guarantees {
     return this.backend.guarantees;
+  }
+
+  /** The optional features that the backend supports. */
+  get capabilities(): readonly Capability[] {
+    return capabilitiesOf(this.backend);
   }
 
   /** Runs and pauses jobs, retries dead letters and resumes sagas by name, without the application's code. */
@@ -205,13 +211,9 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await shared.job('cleanup', { cron: '0 3 * * *' }, ({ signal }) => deleteOldRows(signal));
    */
   job(name: string, options: JobOptions, work: JobHandler<Tx>): Promise<Job<Tx>> {
+    const advice = 'job() takes its options together with the schedule, before the handler';
     // biome-ignore lint/complexity/noArguments: the declared signature must keep rejecting this argument
-    const extra: unknown = arguments[3];
-    warnOfIgnored(
-      this.#context.warnings,
-      extra,
-      'job() takes its options together with the schedule, before the handler',
-    );
+    warnOfIgnored(this.#context.warnings, arguments[3], advice);
     return this.#begin('job', options, () => Job.start(this.#context, name, options, work));
   }
 
@@ -389,8 +391,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   /**
-   * Returns the stored result for `key`, or a claim to produce it. This is `once` for work that outlives one function
-   * call.
+   * Returns the stored result for `key`, or a claim to produce it: `once` for work that outlives one function call.
    * @internal
    */
   async claim(

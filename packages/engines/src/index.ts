@@ -126,6 +126,7 @@ export type {
   TokenBucket,
   TransactionalStore,
 } from './ports/backend.ts';
+export type { Capability } from './ports/capabilities.ts';
 export type {
   Engine,
   Joined,
@@ -140,7 +141,7 @@ export type {
   Taken,
   TakeRequest,
 } from './ports/deprecated.ts';
-export type { OutboxStatus } from './ports/outbox-store.ts';
+export type { AsideMessage, NumberedMessage, OutboxMessage, OutboxStatus, OutboxStore } from './ports/outbox-store.ts';
 export type {
   ClaimedQueueJob,
   FinishedJobState,
@@ -176,6 +177,15 @@ export type {
   Sharing,
   WatchableStore,
 } from './ports/sharing.ts';
+export type { Synchronous, SyncStores, SyncTransactions } from './ports/sync-transactions.ts';
+export type {
+  Claimed,
+  Pinned,
+  TransactionCallback,
+  Transactions,
+  TransactionUsage,
+  TransactionWork,
+} from './ports/transactions.ts';
 export type { EngineEnv } from './runtime/async/time.ts';
 export { EngineError, type EngineErrorCode, type EngineErrorReason } from './runtime/errors/engine-error.ts';
 export type { ErrorDetails } from './runtime/errors/error-details.ts';

@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import type { Capability, Coordinator } from '@quorate/engines';
 import { consul } from '@quorate/engines/consul';
 import { etcd } from '@quorate/engines/etcd';
 import { memory } from '@quorate/engines/memory';
@@ -12,12 +13,26 @@ import { createPool } from 'mysql2/promise';
 import pg from 'pg';
 import { expect, test } from 'vitest';
 
-test('the manual lists the guarantees that each engine declares', async () => {
-  // No request is sent, so no server is needed.
+const MANUAL = '../../../docs/integrations/backends.md';
+
+const FEATURES: Readonly<Record<Capability, string>> = {
+  expiry: '`keepMs` (record expiry)',
+  'rate-limits': '[Rate limits](../database/rate-limiting.md)',
+  queues: '[Job queues](../database/queues.md)',
+  outboxes: '[Outbox](../database/outbox.md)',
+  actors: '[Actors](../database/actors.md)',
+  kv: '[Key-value transactions](../database/transactions.md)',
+  guard: '[`guard(tx)`](../database/locks.md#fencing)',
+  transactions: 'Asynchronous SQL transactions',
+  'sync-transactions': 'Synchronous SQL transactions',
+};
+
+/** No request is sent, so no server is needed. */
+function everyBackend(): readonly Pick<Coordinator<unknown>, 'backend' | 'capabilities' | 'guarantees'>[] {
   const nowhere = { host: '127.0.0.1', port: 31_000 };
   const endpoints = [`${nowhere.host}:${nowhere.port}`];
   const client = { txn() {}, lease() {}, cluster: { keepLeaseAlive() {} } };
-  const all = [
+  return [
     memory(),
     postgres(new pg.Pool(nowhere)),
     mysql(createPool(nowhere)),
@@ -27,9 +42,33 @@ test('the manual lists the guarantees that each engine declares', async () => {
     consul({ endpoints }),
     zookeeper({ endpoints }),
   ];
-  const rows = all.map(({ backend: { name }, guarantees: { guard, afterFailover, waiters, watch, ttlMinMs } }) =>
-    ['', name, guard, afterFailover, waiters, watch, ttlMinMs, ''].join(' | ').trim(),
+}
+
+const readManual = (): Promise<string> => readFile(new URL(MANUAL, import.meta.url), 'utf8');
+
+// To regenerate the table, run this file with `npx vitest run --update`.
+test("the manual's table of features by backend follows from their capabilities", async () => {
+  const all = everyBackend();
+  const rows = [
+    ['Feature', 'Capability', ...all.map(({ backend }) => backend.name)],
+    ['---', '---', ...all.map(() => '---')],
+    ...Object.entries(FEATURES).map(([name, feature]) => [
+      feature,
+      `\`${name}\``,
+      ...all.map(({ capabilities }) => (capabilities.includes(name as Capability) ? 'yes' : 'no')),
+    ]),
+  ];
+  const [manual, table] = [await readManual(), /^\| Feature \| Capability .*\n(?:\|.*\n)+/m];
+  expect(manual).toMatch(table);
+  const generated = rows.map((cells) => `| ${cells.join(' | ')} |\n`).join('');
+  await expect(manual.replace(table, generated)).toMatchFileSnapshot(MANUAL);
+});
+
+test('the manual lists the guarantees that each engine declares', async () => {
+  const rows = everyBackend().map(
+    ({ backend: { name }, guarantees: { guard, afterFailover, waiters, watch, ttlMinMs } }) =>
+      ['', name, guard, afterFailover, waiters, watch, ttlMinMs, ''].join(' | ').trim(),
   );
-  const manual = await readFile(new URL('../../../docs/integrations/backends.md', import.meta.url), 'utf8');
+  const manual = await readManual();
   expect(manual.match(/^\| \w+ \| (?:same-store|caller-transaction|token-only) .*$/gm)).toEqual(rows);
 });

@@ -1,10 +1,12 @@
+import type { Capability } from '../ports/capabilities.ts';
 import { actorStoreCases } from './actor-store.ts';
 import { failureCases } from './failures.ts';
 import { jobCases } from './jobs.ts';
+import { kvCases } from './kv.ts';
 import { limitCases } from './limits.ts';
 import { listCases } from './lists.ts';
-import { lockCases } from './locks.ts';
-import { onceCases } from './once.ts';
+import { guardCases, lockCases } from './locks.ts';
+import { expiryCases, onceCases, onceTransactionCases } from './once.ts';
 import { outboxCases } from './outboxes.ts';
 import { queueFailureCases } from './queue-failures.ts';
 import { queueStoreCases } from './queue-store.ts';
@@ -13,6 +15,33 @@ import { registryCases } from './registry.ts';
 import { sagaCases } from './sagas.ts';
 import { storeCases } from './stores.ts';
 import type { EngineCase } from './subject.ts';
+import { syncTransactionCases } from './sync-transactions.ts';
+
+/**
+ * The cases of each capability, and under `core` those for the required members. On a backend that lacks a capability,
+ * its cases check at most that the feature is refused with `unsupported`.
+ */
+export const capabilityConformance: Readonly<Record<'core' | Capability, readonly EngineCase[]>> = {
+  core: [
+    ...lockCases,
+    ...failureCases,
+    ...storeCases,
+    ...onceCases,
+    ...sagaCases,
+    ...registryCases,
+    ...jobCases,
+    ...listCases,
+  ],
+  expiry: expiryCases,
+  'rate-limits': limitCases,
+  queues: [...queueStoreCases, ...queueFailureCases, ...queueCases],
+  outboxes: outboxCases,
+  actors: actorStoreCases,
+  kv: kvCases,
+  guard: guardCases,
+  transactions: onceTransactionCases,
+  'sync-transactions': syncTransactionCases,
+};
 
 /**
  * The test cases that every backend must pass. They depend on no test runner and no real clock, so they run against
@@ -21,19 +50,4 @@ import type { EngineCase } from './subject.ts';
  * @example
  * for (const each of engineConformance) test(each.name, () => each.run(createSubject()));
  */
-export const engineConformance: readonly EngineCase[] = [
-  ...lockCases,
-  ...failureCases,
-  ...storeCases,
-  ...onceCases,
-  ...limitCases,
-  ...outboxCases,
-  ...sagaCases,
-  ...registryCases,
-  ...jobCases,
-  ...listCases,
-  ...queueStoreCases,
-  ...queueFailureCases,
-  ...queueCases,
-  ...actorStoreCases,
-];
+export const engineConformance: readonly EngineCase[] = Object.values(capabilityConformance).flat();

@@ -1,4 +1,4 @@
-export { engineConformance } from './engine-conformance.ts';
+export { capabilityConformance, engineConformance } from './engine-conformance.ts';
 export { PortLink } from './port-link.ts';
 export { type SharingCase, type SharingClient, type SharingSubject, sharingConformance } from './sharing.ts';
 export type { EngineCase, EngineClient, EngineSubject, Link, LinkMode } from './subject.ts';

@@ -1,6 +1,5 @@
 /** Cases for the listings of locks, outboxes and sagas. */
 
-import type { OutboxEngine } from '../ports/outbox-store.ts';
 import { sleep } from '../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, withClients } from './subject.ts';
@@ -13,7 +12,7 @@ export const listCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const { shared, transaction } = client!;
-        if ((shared.backend as OutboxEngine<unknown>).outboxes === undefined)
+        if (shared.backend.outboxes === undefined)
           return expectCode(() => shared.outboxes(), 'unsupported', 'outboxes() on a backend without outboxes');
         const send = (tx: unknown): Promise<void> =>
           shared.outbox('listed').send(tx, { key: 'a', body: 1 }, { key: 'b', body: 2 });

@@ -266,6 +266,9 @@ export const lockCases: readonly EngineCase[] = [
         await held.release();
       }),
   },
+];
+
+export const guardCases: readonly EngineCase[] = [
   {
     name: 'writes in an application transaction are stored only if it commits',
     run: (subject) =>

@@ -9,8 +9,8 @@ import { type EngineCase, type EngineClient, type EngineSubject, withClients } f
 
 /** Increments a counter in the backend, within the transaction if there is one. Returns the new count. */
 async function charge({ shared }: EngineClient, tx: unknown, account: string): Promise<number> {
-  const { joined, records } = shared.backend;
-  const within: RecordStore = joined === undefined ? records : joined.records(tx);
+  const { joined, transactions, records } = shared.backend;
+  const within: RecordStore = transactions === undefined ? records : joined!.records(tx);
   const present = await within.get(account);
   const count = (present?.value[0] ?? 0) + 1;
   await within.put(account, Uint8Array.of(count), present?.revision ?? 0n);
@@ -81,7 +81,7 @@ export const onceCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const fail = async (tx: unknown): Promise<never> => {
-          if (first!.shared.backend.joined !== undefined) await charge(first!, tx, 'account 3');
+          if (first!.shared.backend.transactions !== undefined) await charge(first!, tx, 'account 3');
           throw Object.assign(new Error('no money'), { code: 'no money' });
         };
         await expectCode(() => first!.shared.once('order 3', fail), 'no money', 'error of the first call');
@@ -149,12 +149,15 @@ export const onceCases: readonly EngineCase[] = [
         expectEqual(await charged(client!, 'account 4'), 1, 'side effects');
       }),
   },
+];
+
+export const onceTransactionCases: readonly EngineCase[] = [
   {
     name: 'work in an application transaction is recorded as done only if it commits',
     run: (subject) =>
       withClients(subject, 1, async (client) => {
         const { shared, transaction } = client!;
-        if (transaction === undefined) {
+        if (transaction === undefined || shared.backend.transactions === undefined) {
           const call = (): Promise<unknown> => shared.once('order 5', () => 1, { tx: {} });
           return expectCode(call, 'unsupported', 'the tx option on a backend without transactions');
         }
@@ -180,7 +183,7 @@ export const onceCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 2, async (first, second) => {
         const { shared, transaction } = first!;
-        if (transaction === undefined) return;
+        if (transaction === undefined || shared.backend.transactions === undefined) return;
         await transaction(async (tx) => {
           await shared.backend.joined!.records(tx).get('customer 6');
           await second!.shared.once('order 6', () => 'done');
@@ -198,7 +201,7 @@ export const onceCases: readonly EngineCase[] = [
     run: (subject) =>
       withClients(subject, 2, async (client, other) => {
         const { shared, transaction } = client!;
-        if (transaction === undefined) return;
+        if (transaction === undefined || shared.backend.transactions === undefined) return;
         await transaction(async (tx) => {
           await shared.backend.joined!.records(tx).get('customer 8');
           const held = await shared.lock('new to it').acquire();
@@ -213,6 +216,9 @@ export const onceCases: readonly EngineCase[] = [
         await (await other!.shared.lock('new to it').acquire()).release();
       }),
   },
+];
+
+export const expiryCases: readonly EngineCase[] = [
   {
     name: 'a result with keepMs is retained until it expires, and later calls clean it up',
     run: (subject) =>

@@ -1,6 +1,5 @@
 /** Cases for the transactional outbox. */
 import type { Delivery, Outbox } from '../features/outbox/outbox.ts';
-import type { OutboxEngine } from '../ports/outbox-store.ts';
 import { sleep } from '../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, type EngineClient, type EngineSubject, withClients } from './subject.ts';
@@ -24,7 +23,7 @@ const outboxCase = (
   run: (subject) =>
     withClients(subject, clients, async (...opened) => {
       const [first] = opened;
-      if ((first!.shared.backend as OutboxEngine<unknown>).outboxes === undefined)
+      if (first!.shared.backend.outboxes === undefined)
         return expectCode(
           async () => first!.shared.outbox('x'),
           'unsupported',
@@ -192,7 +191,7 @@ export const outboxCases: readonly EngineCase[] = [
     },
   ),
   outboxCase('messages blocked by a dead letter do not count towards the read limit', 1, async ({ outbox }, client) => {
-    const store = (client!.shared.backend as OutboxEngine<unknown>).outboxes!;
+    const store = client!.shared.backend.outboxes!;
     await send(client!, outbox, 'a1', 'a2', 'a3', 'b1');
     await client!.shared.lock(outbox.name).run(async (held) => {
       const [first] = await store.read(outbox.name, 0, 4, held, undefined);
@@ -244,7 +243,7 @@ export const outboxCases: readonly EngineCase[] = [
       `a former relay that removes a message ${when} it is dead-lettered does not block later ones`,
       1,
       async ({ subject, outbox }, client) => {
-        const store = (client!.shared.backend as OutboxEngine<unknown>).outboxes!;
+        const store = client!.shared.backend.outboxes!;
         for (const message of ['a1', 'a2']) await send(client!, outbox, message);
         const seen: string[] = [];
         let refused: number | undefined;

@@ -1,6 +1,5 @@
 import type { Backend } from '../ports/backend.ts';
 import { type Engine, withCurrentNames, withFormerNames } from '../ports/deprecated.ts';
-import type { OutboxEngine } from '../ports/outbox-store.ts';
 import { Notifier } from '../runtime/async/notifier.ts';
 import { EngineError } from '../runtime/errors/engine-error.ts';
 import { LOCAL_METHODS } from '../runtime/intercept.ts';
@@ -27,7 +26,7 @@ export class PortLink implements Link {
   }
 
   #wrap<Tx>(engine: Backend<Tx>): Backend<Tx> {
-    const { leases, records, logs, meters, outboxes, queues } = engine as OutboxEngine<Tx>;
+    const { leases, records, logs, meters, outboxes, queues } = engine;
     const through = <Port extends object>(port: Port): Port => this.#through(port);
     return {
       ...engine,
@@ -39,6 +38,7 @@ export class PortLink implements Link {
       ...(meters && { meters: through(meters) }),
       ...(outboxes && { outboxes: through(outboxes) }),
       ...(queues && { queues: through(queues) }),
+      ...(engine.kv && { kv: engine.kv.bind(engine) }),
       ...(engine.now && { now: () => this.#ask(() => engine.now!()) }),
     };
   }

@@ -10,8 +10,8 @@ const shown = (end: SagaResult<unknown>): unknown => (end.kind === 'completed' ?
 
 /** Adds to a counter in the backend, within the transaction if there is one. Returns the new value. */
 async function add({ shared }: EngineClient, tx: unknown, account: string, amount: number): Promise<number> {
-  const { joined, records } = shared.backend;
-  const within = joined === undefined ? records : joined.records(tx);
+  const { joined, transactions, records } = shared.backend;
+  const within = transactions === undefined ? records : joined!.records(tx);
   const present = await within.get(account);
   const sum = (present?.value[0] ?? 0) + amount;
   await within.put(account, Uint8Array.of(sum), present?.revision ?? 0n);

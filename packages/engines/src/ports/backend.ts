@@ -1,7 +1,13 @@
 /** The interfaces that a backend implements: leases, records, logs and rate limit counters. See {@link Backend}. */
 import type { Kv, KvEnv } from '@quorate/cluster/kv';
 import type { ActorStore } from './actor-store.ts';
+import type { OutboxStore } from './outbox-store.ts';
 import type { QueueStore } from './queue-store.ts';
+import type { LogStore, RecordStore } from './record-store.ts';
+import type { SyncTransactions } from './sync-transactions.ts';
+import type { Transactions } from './transactions.ts';
+
+export type { Fence, LogStore, RecordStore, StoredRecord } from './record-store.ts';
 
 /** What a backend guarantees. Read it from `Coordinator.guarantees`. */
 export interface Guarantees {
@@ -129,91 +135,6 @@ export interface LeaseStore {
   released?(name: string, signal: AbortSignal, attempt?: string): AsyncIterable<void>;
 }
 
-/** Identifies the lease under which a write is made, so that the backend can reject a former holder. */
-export interface Fence {
-  /** The name of the lease. */
-  readonly name: string;
-  /** The holder's fencing token. */
-  readonly token: bigint;
-}
-
-/** A record's value and revision. */
-export interface StoredRecord {
-  /** The stored bytes. */
-  readonly value: Uint8Array;
-  /** Greater than 0 and than every earlier revision of the key, even if the key was deleted in between. */
-  readonly revision: bigint;
-}
-
-/** A key-value store with compare-and-set. */
-export interface RecordStore {
-  /** True if common server configurations evict records or lose them on restart. */
-  readonly isVolatile?: boolean;
-  /** Reads a record. `after` is a lease that the caller holds: the read must not be served from an older state. */
-  get(key: string, after?: Fence): Promise<StoredRecord | undefined>;
-  /**
-   * Writes `value` if the key's revision equals `ifRevision`, where `0n` means that the key must not exist. An
-   * undefined `value` deletes the key. Returns the new revision, or the current one if nothing was stored (`0n` for no
-   * record).
-   *
-   * With `under`, rejects with `lease-lost` unless that lease is held, checked atomically with the write.
-   */
-  put(
-    key: string,
-    value: Uint8Array | undefined,
-    ifRevision: bigint,
-    under?: Fence,
-    /**
-     * `kept` preserves an expiry set by `expire`, which a write may otherwise clear. A number sets the expiry in
-     * milliseconds, atomically with the write. A backend that supports this returns `ttlApplied`, even if
-     * nothing was stored.
-     */
-    expiry?: 'kept' | number,
-  ): Promise<{ readonly stored: boolean; readonly revision: bigint; readonly ttlApplied?: true }>;
-  /** Lists the keys that start with `prefix` and their revisions, sorted by their UTF-8 bytes. */
-  list(prefix: string): Promise<readonly { readonly key: string; readonly revision: bigint }[]>;
-  /** Lists only the keys, in any order. Implement it if reading revisions is expensive. */
-  keys?(prefix: string): Promise<readonly string[]>;
-  /** Returns the smallest key that is not less than `from`, in byte order. Lets callers skip large key ranges. */
-  firstKey?(from: string): Promise<string | undefined>;
-  /**
-   * Schedules the record, and an ended lease of the same name, for deletion some time after `afterMs`. A later call
-   * replaces the schedule. Without this method, records stay until they are deleted.
-   */
-  expire?(key: string, afterMs: number): Promise<void>;
-  /**
-   * Deletes the record if it has expired, and returns whether it did. Omit it if the server does so promptly itself.
-   */
-  removeIfOver?(key: string): Promise<boolean>;
-  /**
-   * Returns whether the record has expired, without deleting it. Used inside a transaction, where another transaction
-   * may be deleting the record.
-   */
-  isOver?(key: string): Promise<boolean>;
-  /**
-   * Yields the existing keys, oldest change first, and then each change. An undefined `revision` means a deletion. With
-   * `need` set to `latest`, superseded changes may be skipped. Without this method, `list` is polled.
-   */
-  watch?(
-    prefix: string,
-    signal: AbortSignal,
-    need?: 'latest',
-  ): AsyncIterable<{ readonly key: string; readonly revision: bigint | undefined }>;
-}
-
-/** Append-only logs, which hold the journals of sagas. */
-export interface LogStore {
-  /**
-   * Appends `entry` if `position` is the next one, counting from `0n`, and otherwise returns false. With `under`,
-   * rejects with `lease-lost` unless that lease is held.
-   */
-  append(log: string, position: bigint, entry: Uint8Array, under?: Fence): Promise<boolean>;
-  /** Reads up to `limit` entries, starting at position `from`. */
-  read(log: string, from: bigint, limit: number): Promise<readonly Uint8Array[]>;
-  /** Deletes a log, so that its next position is `0n`. Without this method, the journals of finished sagas stay. */
-  remove?(log: string, under?: Fence): Promise<void>;
-}
-
 /** The parameters of a token bucket rate limit. */
 export interface TokenBucket {
   /** Tokens added per second. */
@@ -310,7 +231,7 @@ export interface TransactionalStore<Tx> {
 
 /**
  * The storage behind a `Coordinator`. Implement it to support another database, and test the implementation with
- * `quorate/engines/conformance`.
+ * `quorate/engines/conformance`. The optional members provide the named capabilities that `Capability` lists.
  *
  * Each method makes one request and rejects with an `EngineError` if it fails. Set the error's `reason` where one
  * applies. Waiting, renewal, retries and timeouts are the coordinator's job.
@@ -345,6 +266,12 @@ export interface Backend<Tx = never> {
   readonly actors?: ActorStore;
   /** Operations inside the application's transactions, if the database has transactions. */
   readonly joined?: TransactionalStore<Tx>;
+  /** Transactions around asynchronous callbacks, as in `once()` and `job.transaction()`. They require `joined`. */
+  readonly transactions?: Transactions<Tx>;
+  /** Transactions around synchronous callbacks, for a database whose driver is synchronous. */
+  readonly syncTransactions?: SyncTransactions<Tx>;
+  /** The storage of transactional outboxes. Without it, `outbox()` is not supported. */
+  readonly outboxes?: OutboxStore<Tx>;
   /**
    * Returns the server's time in milliseconds since the Unix epoch, which decides when jobs are due. Without this
    * method, each instance uses its own clock.

@@ -1,7 +1,7 @@
 import { settle } from '../runtime/async/settled.ts';
 import { type EngineEnv, withTimeout } from '../runtime/async/time.ts';
 import { type EngineError, invalid } from '../runtime/errors/engine-error.ts';
-import type { Backend, StoredRecord } from './backend.ts';
+import type { StoredRecord } from './record-store.ts';
 
 /** The state of one `once()` call after its claim. Each call has its own object. */
 export interface Claimed {
@@ -30,7 +30,14 @@ export interface TransactionUsage {
   readonly uses: number;
 }
 
-export type TransactionWork<Tx, T> = (tx: Tx, usage?: TransactionUsage) => Promise<T>;
+/**
+ * A callback that receives a transaction. With the property, TypeScript compares it bivariantly like any other argument,
+ * so that a `Backend<Tx>` can be assigned to a plain `Backend`.
+ */
+export type TransactionCallback<Tx, T> = ((tx: Tx, usage?: TransactionUsage) => T) & { readonly name?: string };
+
+/** The callback of {@link Transactions.run}. */
+export type TransactionWork<Tx, T> = TransactionCallback<Tx, Promise<T>>;
 
 /** Lets `once()` run the work and store its result in one transaction. For backends with `joined`. */
 export interface Transactions<Tx> {
@@ -69,11 +76,6 @@ export interface Transactions<Tx> {
    * prevents the next user of the connection from committing the result.
    */
   pin?(tx: Tx, name: string, claimed: Claimed): Promise<Pinned>;
-}
-
-/** A backend that may run the work of `once()` in a transaction. */
-export interface TransactionalEngine<Tx> extends Backend<Tx> {
-  readonly transactions?: Transactions<Tx>;
 }
 
 /** Timeout of a rollback, which queues behind anything that the work has left open, such as a cursor. */

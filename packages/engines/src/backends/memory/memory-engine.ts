@@ -1,8 +1,8 @@
 import { Kv, type KvEnv, MemoryKvStore } from '@quorate/cluster/kv';
 import type { Clock } from '@quorate/env';
 import type { ActorStore } from '../../ports/actor-store.ts';
-import type { Fence, Guarantees, LogStore, RateLimitStore, RecordStore } from '../../ports/backend.ts';
-import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
+import type { Backend, Fence, Guarantees, LogStore, RateLimitStore, RecordStore } from '../../ports/backend.ts';
+import type { OutboxStore } from '../../ports/outbox-store.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
 import { MemoryActors } from './memory-actors.ts';
 import { MemoryLeases } from './memory-leases.ts';
@@ -40,7 +40,7 @@ class MemoryLogs implements LogStore {
 }
 
 /** The backend behind `memory()`. Its data lives in this process and is lost when it exits. */
-export class MemoryBackend implements OutboxEngine<never> {
+export class MemoryBackend implements Backend {
   readonly name = 'memory';
   readonly isInProcess: boolean = true;
   readonly guarantees: Guarantees = {

@@ -2,6 +2,7 @@ import type { TypedCoordinator } from '../../api/typed-coordinator.ts';
 import { Coordinator } from '../../coordinator.ts';
 import type { ActorStore } from '../../ports/actor-store.ts';
 import type {
+  Backend,
   Guarantees,
   LeaseStore,
   LogStore,
@@ -9,9 +10,9 @@ import type {
   RecordStore,
   TransactionalStore,
 } from '../../ports/backend.ts';
-import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
+import type { OutboxStore } from '../../ports/outbox-store.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
-import type { TransactionalEngine, Transactions } from '../../ports/transactions.ts';
+import type { Transactions } from '../../ports/transactions.ts';
 import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
 import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';
@@ -50,7 +51,7 @@ export interface MysqlOptions extends BackendOptions {
 }
 
 /** The backend behind {@link mysql}. */
-export class MysqlBackend implements TransactionalEngine<MysqlClient>, OutboxEngine<MysqlClient> {
+export class MysqlBackend implements Backend<MysqlClient> {
   readonly name = 'mysql';
   readonly guarantees: Guarantees = {
     guard: 'caller-transaction',

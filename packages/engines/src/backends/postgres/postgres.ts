@@ -2,10 +2,17 @@ import { Kv, type KvEnv } from '@quorate/cluster/kv';
 import type { TypedCoordinator } from '../../api/typed-coordinator.ts';
 import { Coordinator } from '../../coordinator.ts';
 import type { ActorStore } from '../../ports/actor-store.ts';
-import type { Guarantees, LogStore, RateLimitStore, RecordStore, TransactionalStore } from '../../ports/backend.ts';
-import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
+import type {
+  Backend,
+  Guarantees,
+  LogStore,
+  RateLimitStore,
+  RecordStore,
+  TransactionalStore,
+} from '../../ports/backend.ts';
+import type { OutboxStore } from '../../ports/outbox-store.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
-import type { TransactionalEngine, Transactions } from '../../ports/transactions.ts';
+import type { Transactions } from '../../ports/transactions.ts';
 import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
 import { checkKnown, type Names, warnIfInherited, warnIfMisread } from '../../runtime/validation/arguments.ts';
@@ -70,7 +77,7 @@ export interface PostgresOptions extends BackendOptions {
 }
 
 /** The backend behind {@link postgres}. */
-export class PostgresBackend implements TransactionalEngine<PostgresClient>, OutboxEngine<PostgresClient> {
+export class PostgresBackend implements Backend<PostgresClient> {
   readonly name = 'postgres';
   readonly guarantees: Guarantees = {
     guard: 'caller-transaction',

@@ -41,12 +41,11 @@ test('a query is refused after its transaction has ended, on MySQL', async () =>
     release: () => {},
     destroy: () => {},
   };
-  const { transactions } = mysql({ query, getConnection: async () => connection }).backend as unknown as {
-    transactions: { run<T>(work: (tx: typeof connection) => Promise<T>): Promise<T> };
-  };
-  const [tx, bound, statement] = await transactions.run(
-    async (own) => [own, own.query.bind(own), await own.prepare()] as const,
-  );
+  const transactions = mysql({ query, getConnection: async () => connection }).backend.transactions!;
+  const [tx, bound, statement] = await transactions.run(async (given) => {
+    const own = given as typeof connection;
+    return [own, own.query.bind(own), await own.prepare()] as const;
+  });
   for (const send of [tx.query, tx.execute, bound, statement.execute])
     await expect(send('late')).rejects.toThrow('the transaction has ended');
   expect(sent).toEqual([

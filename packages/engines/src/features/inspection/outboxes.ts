@@ -1,5 +1,5 @@
 import type { Backend } from '../../ports/backend.ts';
-import type { OutboxEngine, OutboxStatus } from '../../ports/outbox-store.ts';
+import type { OutboxStatus } from '../../ports/outbox-store.ts';
 import { type EngineEnv, withTimeout } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 
@@ -11,7 +11,7 @@ export async function listOutboxes(
   backend: Backend<never>,
   timeoutMs: number = TIMEOUT_MS,
 ): Promise<readonly OutboxStatus[]> {
-  const { outboxes } = backend as OutboxEngine<never>;
+  const { outboxes } = backend;
   if (outboxes?.list === undefined) throw new EngineError('unsupported', `${backend.name} does not support outboxes`);
   return withTimeout(env, timeoutMs, 'listing outboxes', () => outboxes.list!());
 }

@@ -1,6 +1,6 @@
 /** `shared.once()`: runs a callback once per key, in a transaction if the backend has them and otherwise under a lease. */
 import { fieldOf, isBytes } from '@quorate/patterns/base';
-import type { TransactionalEngine, Transactions } from '../../ports/transactions.ts';
+import type { Transactions } from '../../ports/transactions.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
@@ -70,7 +70,7 @@ async function dispatch<Tx, T>(
   options: OnceOptions<Tx>,
 ): Promise<T> {
   const { body, tx, timeoutMs, keepMs } = options;
-  const { name, transactions } = context.backend as TransactionalEngine<Tx>;
+  const { name, transactions } = context.backend;
   const retention = retentionFor(context.backend, keepMs);
   if (timeoutMs !== undefined) checkAbove('timeoutMs', timeoutMs, 0);
   if (body !== undefined && typeof body !== 'string' && !isBytes(body))

@@ -1,5 +1,5 @@
 /** Keys for work that outlives one function call, such as an HTTP request behind the idempotency middleware. */
-import type { TransactionalEngine, Transactions } from '../../ports/transactions.ts';
+import type { Transactions } from '../../ports/transactions.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError, inProgress, messageOf } from '../../runtime/errors/engine-error.ts';
@@ -107,7 +107,7 @@ export class RequestKeys<Tx> {
 
   /** Throws `unsupported` if the backend has no transactions. */
   transactions(): Transactions<Tx> {
-    const { name, transactions } = this.#context.backend as TransactionalEngine<Tx>;
+    const { name, transactions } = this.#context.backend;
     if (transactions !== undefined) return transactions;
     throw new EngineError('unsupported', `${name} does not support transactions: remove the transaction option`);
   }

@@ -1,4 +1,4 @@
-import type { OutboxEngine, OutboxStore } from '../../ports/outbox-store.ts';
+import type { OutboxStore } from '../../ports/outbox-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS, withTimeouts } from '../../runtime/intercept.ts';
@@ -7,7 +7,7 @@ import { NewMessages } from './relay-config.ts';
 
 /** Throws `unsupported` if the backend has no outboxes. */
 export function outboxStoreOf<Tx>({ backend }: Context<Tx>): OutboxStore<Tx> {
-  const { outboxes } = backend as OutboxEngine<Tx>;
+  const { outboxes } = backend;
   if (outboxes !== undefined) return outboxes;
   const message = `${backend.name} does not support outboxes, which need transactions: use the PostgreSQL or MySQL database that holds your data`;
   throw new EngineError('unsupported', message);

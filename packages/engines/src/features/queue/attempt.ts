@@ -1,7 +1,6 @@
 /** One claimed job in a worker: runs the handler, and decides how the claim ends. */
 import { Instant, reasonOf } from '@quorate/patterns/base';
 import type { ClaimedQueueJob, QueueClaim, QueueOutcome, QueueStore } from '../../ports/queue-store.ts';
-import type { TransactionalEngine } from '../../ports/transactions.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError, truncate } from '../../runtime/errors/engine-error.ts';
@@ -225,7 +224,7 @@ export class Attempt<Tx> {
   async #transaction(work: (tx: Tx) => unknown): Promise<unknown> {
     checkFunction('work', work);
     const { context, store } = this.#config;
-    const { transactions, meters } = context.backend as TransactionalEngine<Tx>;
+    const { transactions, meters } = context.backend;
     if (transactions === undefined || store.completeWithin === undefined) throw noTransactions(context);
     const slot = await acquireTransactionSlot(context.env, meters?.pool, Instant.add(this.since, this.runMaxMs));
     if (slot === undefined)

@@ -115,7 +115,7 @@ export class StepAttempt<Tx> {
     }
     this.#findings.onceKeys.add(key);
     const fenced = async (tx: Tx): Promise<T> => {
-      if (context.backend.joined !== undefined) await lease.guard(tx);
+      if (context.backend.transactions !== undefined) await lease.guard(tx);
       else if (lease.hasEnded) throw new EngineError('lease-lost', `${key} was handed over to another instance`);
       return fn(tx);
     };

@@ -1,5 +1,5 @@
 import { fieldOf } from '@quorate/patterns/base';
-import type { Fence } from '../../ports/backend.ts';
+import type { Fence } from '../../ports/record-store.ts';
 
 /**
  * The stable code of an {@link EngineError}.
