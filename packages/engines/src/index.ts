@@ -101,6 +101,8 @@ export {
 } from './integrations/http/rate-limit/limit-requests.ts';
 export type {
   ActorCommit,
+  ActorKeyPage,
+  ActorKeyQuery,
   ActorRowKey,
   ActorShardFence,
   ActorStore,

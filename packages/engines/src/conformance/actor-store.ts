@@ -142,4 +142,35 @@ export const actorStoreCases: readonly EngineCase[] = [
     await group.commit(1, 3, write('a', '3', FIRST + 5, FIRST + 5));
     expectEqual(await group.due(100, 10), ['0 a 5'], 'after the changes');
   }),
+
+  storeCase('a listing of due rows starts at the given time, or ignores it', async (group) => {
+    await group.claim(1, 0);
+    await group.commit(1, 1, ...['a', 'b', 'c', 'd'].map((key, index) => write(key, '1', FIRST + index)));
+    const rows = await group.store.due(group.name, [0], FIRST + 10, 2, FIRST + 1);
+    const keys = rows.map(({ key }) => key).sort();
+    expectEqual(keys, keys[0] === 'a' ? ['a', 'b'] : ['b', 'c'], 'the page');
+  }),
+
+  storeCase('keys are listed by prefix, in pages and across shards', async (group) => {
+    if (group.store.keys === undefined) return;
+    const shards = Array.from({ length: 20 }, (_, shard) => shard);
+    const prefix = 'a[*]%_\\/';
+    const keysOf = (shard: number): string[] =>
+      (shard % 17 === 1 ? ['', ' ', 'x', 'x/1', '~'] : ['']).map((rest) => `${prefix}${shard}${rest}`);
+    await group.claim(1, ...shards);
+    const commits = shards.map((shard): ActorCommit => {
+      const writes = [...keysOf(shard), `a*%_/${shard}`, `b/${shard}`].map((key) => write(key, '1'));
+      return { shard, generation: FIRST + 1, sequence: 1, writes };
+    });
+    await group.store.commit(group.name, commits);
+    await group.commit(1, 2, write(`${prefix}0`));
+    const found = new Set<string>();
+    let cursor: string | undefined;
+    do {
+      const { keys, next } = await group.store.keys(group.name, { shards, prefix, cursor, limit: 3 });
+      for (const key of keys) found.add(key);
+      cursor = next;
+    } while (cursor !== undefined);
+    expectEqual([...found].sort(), shards.slice(1).flatMap(keysOf).sort(), 'the keys');
+  }),
 ];

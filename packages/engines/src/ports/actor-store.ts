@@ -42,6 +42,26 @@ export interface DueActorRow extends ActorRowKey {
   readonly dueAt: number;
 }
 
+/** Selects one page of {@link ActorStore.keys}. */
+export interface ActorKeyQuery {
+  /** The shards to search, in ascending order. The result may also have keys of other shards. */
+  readonly shards: readonly number[];
+  /** What the keys start with. Printable ASCII, and not empty. */
+  readonly prefix: string;
+  /** The `next` of the previous page. */
+  readonly cursor: string | undefined;
+  /** About how many keys to return. */
+  readonly limit: number;
+}
+
+/** One page of {@link ActorStore.keys}. */
+export interface ActorKeyPage {
+  /** In any order. It may be empty although more pages follow. */
+  readonly keys: readonly string[];
+  /** Undefined on the last page. */
+  readonly next: string | undefined;
+}
+
 /**
  * Fenced storage for `quorate/actors`. Each shard has a generation and the sequence number of its last commit. Rows
  * need no versions: the owner sends a shard's next commit only after the previous one has been confirmed.
@@ -67,6 +87,21 @@ export interface ActorStore {
    * A rejection may have the outcome `not-applied` only if this request applied none of them.
    */
   commit(group: string, commits: readonly ActorCommit[]): Promise<readonly boolean[]>;
-  /** Lists the rows that are due by `until`: the earliest `limit` of each shard, in any order. */
-  due(group: string, shards: readonly number[], until: number, limit: number): Promise<readonly DueActorRow[]>;
+  /**
+   * Lists the rows that are due by `until`: the earliest `limit` of each shard, in any order.
+   *
+   * @param from Skips the rows that are due before this time. A store that ignores it is asked for larger pages.
+   */
+  due(
+    group: string,
+    shards: readonly number[],
+    until: number,
+    limit: number,
+    from?: number,
+  ): Promise<readonly DueActorRow[]>;
+  /**
+   * Lists the keys of rows, for inspection. A row that exists throughout the listing appears at least once. Without this
+   * method, actors and their deferred messages cannot be listed.
+   */
+  keys?(group: string, query: ActorKeyQuery): Promise<ActorKeyPage>;
 }

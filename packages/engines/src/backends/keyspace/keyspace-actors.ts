@@ -6,7 +6,15 @@
  *     row/<key>
  *     due/<time>/<key>                 the index of due times
  */
-import type { ActorCommit, ActorRowKey, ActorShardFence, ActorStore, DueActorRow } from '../../ports/actor-store.ts';
+import type {
+  ActorCommit,
+  ActorKeyPage,
+  ActorKeyQuery,
+  ActorRowKey,
+  ActorShardFence,
+  ActorStore,
+  DueActorRow,
+} from '../../ports/actor-store.ts';
 import { allParts } from '../support/partial-writes.ts';
 import { type Keyspace, type KeyValue, NOTHING, one, type Range, type Step } from './keyspace.ts';
 
@@ -45,18 +53,42 @@ export class KeyspaceActors implements ActorStore {
     return allParts(commits.map((commit) => this.#commit(this.#base(group, commit.shard), commit)));
   }
 
-  async due(group: string, shards: readonly number[], until: number, limit: number): Promise<readonly DueActorRow[]> {
+  async due(
+    group: string,
+    shards: readonly number[],
+    until: number,
+    limit: number,
+    from: number = 0,
+  ): Promise<readonly DueActorRow[]> {
     const ranges = shards.map((shard): Range => {
       const within = `${this.#base(group, shard)}due/`;
-      return { kind: 'range', from: within, within, limit, keysOnly: true };
+      return { kind: 'range', from: dueKey(this.#base(group, shard), from, ''), within, limit, keysOnly: true };
     });
     const rows = (await this.#read(ranges, STEPS_MAX)).flatMap((page, index) =>
       page.map(({ key }) => {
-        const rest = key.slice(ranges[index]!.from.length);
+        const rest = key.slice(ranges[index]!.within!.length);
         return { shard: shards[index]!, key: rest.slice(TIME_DIGITS + 1), dueAt: Number(rest.slice(0, TIME_DIGITS)) };
       }),
     );
     return rows.filter(({ dueAt }) => dueAt <= until);
+  }
+
+  /** The cursor is `<shard>/<key>`: where to continue. */
+  async keys(group: string, { shards, prefix, cursor, limit }: ActorKeyQuery): Promise<ActorKeyPage> {
+    const [first, from] = cursor === undefined ? [0, ''] : [Number.parseInt(cursor, 10), cursor.replace(/^\d+\//, '')];
+    const remaining = shards.filter((shard) => shard >= first);
+    const ranges = remaining.slice(0, LOADS_MAX).map((shard): Range => {
+      const rows = `${this.#base(group, shard)}row/`;
+      const start = shard === first && from !== '' ? from : prefix;
+      return { kind: 'range', from: rows + start, within: rows + prefix, limit, keysOnly: true };
+    });
+    const keys: string[] = [];
+    for (const [index, page] of (await this.#read(ranges, LOADS_MAX)).entries()) {
+      for (const { key } of page) keys.push(key.slice(ranges[index]!.within!.length - prefix.length));
+      // No printable character sorts before a space.
+      if (page.length === limit) return { keys, next: `${remaining[index]}/${keys.at(-1)} ` };
+    }
+    return { keys, next: remaining.length > LOADS_MAX ? `${remaining[LOADS_MAX]}/` : undefined };
   }
 
   #base(group: string, shard: number): string {

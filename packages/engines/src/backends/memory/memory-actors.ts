@@ -1,4 +1,12 @@
-import type { ActorCommit, ActorRowKey, ActorShardFence, ActorStore, DueActorRow } from '../../ports/actor-store.ts';
+import type {
+  ActorCommit,
+  ActorKeyPage,
+  ActorKeyQuery,
+  ActorRowKey,
+  ActorShardFence,
+  ActorStore,
+  DueActorRow,
+} from '../../ports/actor-store.ts';
 
 class Shard {
   generation = 0;
@@ -39,14 +47,29 @@ export class MemoryActors implements ActorStore {
     });
   }
 
-  async due(group: string, shards: readonly number[], until: number, limit: number): Promise<readonly DueActorRow[]> {
+  async due(
+    group: string,
+    shards: readonly number[],
+    until: number,
+    limit: number,
+    from: number = 0,
+  ): Promise<readonly DueActorRow[]> {
     return shards.flatMap((shard) =>
       [...this.#shard(group, shard).dueAt]
-        .filter(([, dueAt]) => dueAt <= until)
+        .filter(([, dueAt]) => dueAt >= from && dueAt <= until)
         .sort(([, a], [, b]) => a - b)
         .slice(0, limit)
         .map(([key, dueAt]) => ({ shard, key, dueAt })),
     );
+  }
+
+  async keys(group: string, { shards, prefix, cursor = '', limit }: ActorKeyQuery): Promise<ActorKeyPage> {
+    const all = shards.flatMap((shard) => [...this.#shard(group, shard).values.keys()]);
+    const keys = all
+      .filter((key) => key.startsWith(prefix) && key > cursor)
+      .sort()
+      .slice(0, limit);
+    return { keys, next: keys[limit - 1] };
   }
 
   #shard(group: string, shard: number): Shard {

@@ -5,7 +5,15 @@
  * A commit is therefore one `insert … select`. Such a statement writes to one table and cannot delete, so each shard's
  * fence is a row of the same table with an empty `id`, and a deleted row is set to null before it is removed.
  */
-import type { ActorCommit, ActorRowKey, ActorShardFence, ActorStore, DueActorRow } from '../../ports/actor-store.ts';
+import type {
+  ActorCommit,
+  ActorKeyPage,
+  ActorKeyQuery,
+  ActorRowKey,
+  ActorShardFence,
+  ActorStore,
+  DueActorRow,
+} from '../../ports/actor-store.ts';
 import { asUnknown, isEngineError } from '../../runtime/errors/engine-error.ts';
 import type { Query } from './client.ts';
 import { ALL, BY_KEY, bytes, INSERT, withoutSafeUpdates } from './expressions.ts';
@@ -81,14 +89,32 @@ on duplicate key update ${['value', 'due_at', 'generation', 'seq'].map((column) 
     });
   }
 
-  async due(group: string, shards: readonly number[], until: number, limit: number): Promise<readonly DueActorRow[]> {
+  async due(
+    group: string,
+    shards: readonly number[],
+    until: number,
+    limit: number,
+    from: number = 0,
+  ): Promise<readonly DueActorRow[]> {
     const page = `(select shard, id, due_at from ${this.#table} force index (due)
-where name = ? and shard = ? and due_at <= ? order by due_at limit ?)`;
+where name = ? and shard = ? and due_at between ? and ? order by due_at limit ?)`;
     const { rows } = await this.#query(
       `select * from (${repeated(shards, page, ' union all ')}) pages ${ALL}`,
-      shards.flatMap((shard) => [bytes(group), shard, until, limit]),
+      shards.flatMap((shard) => [bytes(group), shard, from, until, limit]),
     );
     return rows.map(({ shard, id, due_at }) => ({ shard: Number(shard), key: String(id), dueAt: Number(due_at) }));
+  }
+
+  /** The cursor is `<shard>/<key>` of the last row. */
+  async keys(group: string, { shards, prefix, cursor = '0/', limit }: ActorKeyQuery): Promise<ActorKeyPage> {
+    const [shard, after] = [Number.parseInt(cursor, 10), cursor.replace(/^\d+\//, '')];
+    const { rows } = await this.#query(
+      `select shard, id from ${this.#table} ${BY_KEY} where name = ? and shard in (?) and id >= ? and id < ?
+and (shard > ? or (shard = ? and id > ?)) and value is not null order by shard, id limit ?`,
+      [bytes(group), shards, bytes(prefix), bytes(`${prefix}\x7f`), shard, shard, bytes(after), limit],
+    );
+    const last = rows[limit - 1];
+    return { keys: rows.map(({ id }) => String(id)), next: last && `${last['shard']}/${last['id']}` };
   }
 
   /** MySQL reports only the number of rows that a statement has written, so the result is read afterwards. */

@@ -2,7 +2,15 @@
  * Durable actors in PostgreSQL. A commit is one statement, which updates the rows of its shards first. That locks them,
  * so a takeover either waits for the commit or makes it fail.
  */
-import type { ActorCommit, ActorRowKey, ActorShardFence, ActorStore, DueActorRow } from '../../ports/actor-store.ts';
+import type {
+  ActorCommit,
+  ActorKeyPage,
+  ActorKeyQuery,
+  ActorRowKey,
+  ActorShardFence,
+  ActorStore,
+  DueActorRow,
+} from '../../ports/actor-store.ts';
 import type { MigrationStep } from '../sql/migrations.ts';
 import type { Query, Row } from './client.ts';
 import { index, table } from './migrations/steps.ts';
@@ -43,7 +51,7 @@ function accepted(fences: readonly ActorShardFence[], rows: readonly Row[]): boo
 
 export class PostgresActors implements ActorStore {
   readonly #query: Query;
-  readonly #sql: Readonly<Record<'claim' | 'load' | 'commit' | 'due', string>>;
+  readonly #sql: Readonly<Record<'claim' | 'load' | 'commit' | 'due' | 'keys', string>>;
 
   constructor(query: Query, { actor, actorShard, lockTimeout }: Tables) {
     this.#query = query;
@@ -76,9 +84,11 @@ where s.generation <= excluded.generation returning shard`,
 )
 select shard from fenced`,
       due: `select g.shard, d.key, d.due_at::text as due from unnest(${LIST(2, 'int')}) g (shard), lateral (
-  select key, due_at from ${actor} a where name = $1 and a.shard = g.shard and due_at <= $3::bigint
+  select key, due_at from ${actor} a where name = $1 and a.shard = g.shard and due_at between $5::bigint and $3::bigint
   order by due_at limit $4::int
 ) d`,
+      keys: `select key from ${actor} where key >= $2 and key < $3 and key > $4 and name || '' = $1
+order by key limit $5::int`,
     };
   }
 
@@ -109,8 +119,20 @@ select shard from fenced`,
     return accepted(commits, rows);
   }
 
-  async due(group: string, shards: readonly number[], until: number, limit: number): Promise<readonly DueActorRow[]> {
-    const rows = await this.#query(this.#sql.due, [group, shards.join('\n'), until, limit]);
+  async due(
+    group: string,
+    shards: readonly number[],
+    until: number,
+    limit: number,
+    from: number = 0,
+  ): Promise<readonly DueActorRow[]> {
+    const rows = await this.#query(this.#sql.due, [group, shards.join('\n'), until, limit, from]);
     return rows.map((row) => ({ shard: Number(row['shard']), key: row['key'] as string, dueAt: Number(row['due']) }));
+  }
+
+  async keys(group: string, { prefix, cursor = '', limit }: ActorKeyQuery): Promise<ActorKeyPage> {
+    const rows = await this.#query(this.#sql.keys, [group, prefix, `${prefix}\x7f`, cursor, limit]);
+    const keys = rows.map((row) => row['key'] as string);
+    return { keys, next: keys[limit - 1] };
   }
 }

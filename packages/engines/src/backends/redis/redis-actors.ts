@@ -3,7 +3,15 @@
  * cluster while a batch needs at most 16 scripts. Each tag has a hash of fences (`<generation> <sequence>` by shard), a
  * hash of rows, and a sorted set of due times for each shard.
  */
-import type { ActorCommit, ActorRowKey, ActorShardFence, ActorStore, DueActorRow } from '../../ports/actor-store.ts';
+import type {
+  ActorCommit,
+  ActorKeyPage,
+  ActorKeyQuery,
+  ActorRowKey,
+  ActorShardFence,
+  ActorStore,
+  DueActorRow,
+} from '../../ports/actor-store.ts';
 import { allParts } from '../support/partial-writes.ts';
 import { type Run, scriptOf } from './client.ts';
 
@@ -54,11 +62,21 @@ for commit = 1, #KEYS - 2 do
 end
 return results`);
 
-/** KEYS: the due times of each shard. ARGV: until, limit. Returns a list of keys and times for each shard. */
+/** KEYS: the due times of each shard. ARGV: until, limit, from. Returns a list of keys and times for each shard. */
 const DUE = scriptOf(`
 local pages = {}
-for i = 1, #KEYS do pages[i] = redis.call('zrangebyscore', KEYS[i], '-inf', ARGV[1], 'withscores', 'limit', 0, ARGV[2]) end
+for i = 1, #KEYS do pages[i] = redis.call('zrangebyscore', KEYS[i], ARGV[3], ARGV[1], 'withscores', 'limit', 0, ARGV[2]) end
 return pages`);
+
+/** KEYS: rows. ARGV: cursor, pattern, count. Returns the next cursor, followed by the keys. */
+const SCAN = scriptOf(`
+local page = redis.call('hscan', KEYS[1], ARGV[1], 'match', ARGV[2], 'count', ARGV[3])
+local result = { page[1] }
+for i = 1, #page[2], 2 do result[#result + 1] = page[2][i] end
+return result`);
+
+/** The script receives the values too, and blocks the server meanwhile. */
+const SCAN_COUNT_MAX = 250;
 
 const isTrue = (result: unknown): boolean => Number(result) === 1;
 
@@ -102,11 +120,17 @@ export class RedisActors implements ActorStore {
     return results.map(isTrue);
   }
 
-  async due(group: string, shards: readonly number[], until: number, limit: number): Promise<readonly DueActorRow[]> {
+  async due(
+    group: string,
+    shards: readonly number[],
+    until: number,
+    limit: number,
+    from: number = 0,
+  ): Promise<readonly DueActorRow[]> {
     const items = shards.map((shard) => ({ shard }));
     const pages = await this.#byTag(group, items, (tag, part) => {
       const keys = part.map(({ shard }) => `${tag}:due:${shard}`);
-      return this.#run(DUE, keys, [`${until}`, `${limit}`]);
+      return this.#run(DUE, keys, [`${until}`, `${limit}`, `${from}`]);
     });
     return (pages as unknown[][]).flatMap((page, index) =>
       Array.from({ length: page.length / 2 }, (_, row) => ({
@@ -115,6 +139,21 @@ export class RedisActors implements ActorStore {
         dueAt: Number(page[2 * row + 1]),
       })),
     );
+  }
+
+  /** The cursor is `<hash tag>/<cursor of HSCAN>`. */
+  async keys(group: string, { shards, prefix, cursor, limit }: ActorKeyQuery): Promise<ActorKeyPage> {
+    const tags = [...new Set(shards.map((shard) => `${shard % TAGS}`))];
+    const [tag = tags[0]!, position = '0'] = cursor?.split('/') ?? [];
+    const list = [position, `${prefix.replace(/[\\*?[\]]/g, '\\$&')}*`, `${Math.min(limit, SCAN_COUNT_MAX)}`];
+    const page = (await this.#run(SCAN, [`${this.#tagOf(group, tag)}:rows`], list)) as unknown[];
+    const [next, ...keys] = page.map(String);
+    const following = tags[tags.indexOf(tag) + 1];
+    return { keys, next: next === '0' ? following && `${following}/0` : `${tag}/${next}` };
+  }
+
+  #tagOf(group: string, tag: number | string): string {
+    return `{${this.#prefix}:actors:${group}:${tag}}`;
   }
 
   /** Runs one script for the items of each hash tag. Each script returns a list with one result per item. */
@@ -128,7 +167,7 @@ export class RedisActors implements ActorStore {
     const results = new Array<unknown>(items.length);
     const sendPart = async (part: readonly number[], tag: number): Promise<void> => {
       const own = part.map((index) => items[index]!);
-      const list = (await send(`{${this.#prefix}:actors:${group}:${tag}}`, own)) as unknown[];
+      const list = (await send(this.#tagOf(group, tag), own)) as unknown[];
       for (const [at, index] of part.entries()) results[index] = list[at];
     };
     await allParts(indexes.flatMap((part, tag) => (part.length === 0 ? [] : [sendPart(part, tag)])));
