@@ -106,7 +106,7 @@ const row = (label: string, samples: readonly number[], limit: number, unit: str
  * Three hosts serve 32 callers, which call 1,000 actors and pause for 5 ms between calls. Any failed call ends the run.
  */
 async function pauses(port: number, { leaseMs }: Size, runs: number, print: Print): Promise<string[]> {
-  const [pool, options] = [poolOn(port), { group: 'pauses', leaseMs }];
+  const [pool, options] = [poolOn(port), { group: 'pauses', ttlMs: leaseMs }];
   const hosts: ChildProcess[] = [];
   const addHost = async (): Promise<number> => hosts.push((await startHost(port, options))[0]);
   while ((await addHost()) < 3);

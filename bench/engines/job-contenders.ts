@@ -66,7 +66,7 @@ export const JOB_CONTENDERS: readonly JobContender[] = [
       const pool = new pg.Pool({ max: CONNECTIONS });
       const shared = postgres(pool);
       await shared.prepare();
-      for (const job of jobs) await shared.job(job, { cron }, () => work(job));
+      for (const job of jobs) await shared.cron(job, { cron }, () => work(job));
       return async () => {
         await shared.close();
         await pool.end();

@@ -27,7 +27,7 @@ const concert = defineActor('concert', {
     hold(self, seat, customer) {
       if (seat in self.state.seats) return false;
       self.state.seats[seat] = { customer, isPaid: false };
-      self.alarm('release', { afterMs: HOLD_MS });
+      self.alarm('release', { delayMs: HOLD_MS });
       return true;
     },
     pay(self, seat, customer) {
@@ -48,7 +48,7 @@ const concert = defineActor('concert', {
 
 /** Runs one server. Requests arrive as messages from the parent process, in place of HTTP. */
 async function serve(database) {
-  const actors = await startActors(quorate(await connect(database)), { concert }, { leaseMs: 2000, shards: 8 });
+  const actors = await startActors(quorate(await connect(database)), { concert }, { ttlMs: 2000, shards: 8 });
   process.on('message', async ({ id, method, args }) => {
     process.send({ id, result: await actors.concert('friday')[method](...args) });
   });

@@ -44,8 +44,8 @@ export async function sampleShop(wall = Date.now) {
   await shared.queue('exports').add({ report: 'sales' }, { delayMs: 3_600_000 });
   await shared.queue('exports').pause();
 
-  await shared.job('nightly-report', { cron: '0 3 1 1 *', timeZone: 'Europe/Berlin' }, () => {});
-  await (await shared.job('purge-sessions', { everyMs: 86_400_000 }, () => {})).pause();
+  await shared.cron('nightly-report', { cron: '0 3 1 1 *', timeZone: 'Europe/Berlin' }, () => {});
+  await (await shared.cron('purge-sessions', { everyMs: 86_400_000 }, () => {})).pause();
 
   const outbox = shared.outbox('webhooks');
   await outbox.send(

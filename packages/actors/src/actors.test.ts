@@ -274,7 +274,7 @@ describe('misuse', () => {
       calls: { x: (self) => self.alarm('other', { afterMs: 1 }) },
       alarms: { ring: (self) => self.state },
     });
-    await expect(startActors(memory(), { counter }, { leaseMS: 1 } as never)).rejects.toThrow('leaseMs');
+    await expect(startActors(memory(), { counter }, { ttlMS: 1 } as never)).rejects.toThrow('ttlMs');
     await expect(startActors(memory(), { counter }, { host: '0.0.0.0' })).rejects.toThrow('advertise');
     await expect(startActors(memory(), counter as never)).rejects.toThrow('{ cart }');
     const { fleet, a } = await one();

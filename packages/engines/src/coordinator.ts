@@ -1,4 +1,5 @@
 import type { Kv } from '@quorate/cluster/kv';
+import { begin } from './api/begin.ts';
 import type { CloseOptions } from './api/close-options.ts';
 import { checkOptions } from './api/known-options.ts';
 import { Admin } from './features/admin/admin.ts';
@@ -6,6 +7,7 @@ import { Cache } from './features/cache/cache.ts';
 import type { CacheLoader, CacheOptions } from './features/cache/options.ts';
 import { Job, type JobHandler, type JobOptions } from './features/cron/job.ts';
 import { JobGroup } from './features/cron/job-group.ts';
+import type { CronCall } from './features/cron/options.ts';
 import { Ids, type IdsOptions } from './features/ids/ids.ts';
 import { type JobStatus, listJobs } from './features/inspection/jobs.ts';
 import { type HeldLock, heldLocks } from './features/inspection/locks.ts';
@@ -46,7 +48,6 @@ import { type EngineEnv, withTimeout } from './runtime/async/time.ts';
 import { Context } from './runtime/context.ts';
 import { EngineError } from './runtime/errors/engine-error.ts';
 import type { CoordinatorOptions } from './runtime/options.ts';
-import { quietWhenClosed } from './runtime/shutdown.ts';
 import { checkFrom, checkKnown, checkName, type Names, warnOfIgnored } from './runtime/validation/arguments.ts';
 
 export type { CloseOptions };
@@ -204,22 +205,39 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   /**
-   * Declares a scheduled job. Declare it in every instance at startup; each scheduled run happens on one of them.
-   * Resolves when the job is registered, retrying while the backend is unreachable.
+   * Declares a cron job. Declare it in every instance at startup; each scheduled run happens on one of them. Resolves
+   * when the job is registered, retrying while the backend is unreachable.
    *
    * @example
-   * await shared.job('cleanup', { cron: '0 3 * * *' }, ({ signal }) => deleteOldRows(signal));
+   * await shared.cron('cleanup', { cron: '0 3 * * *' }, ({ signal }) => deleteOldRows(signal));
    */
-  job(name: string, options: JobOptions, work: JobHandler<Tx>): Promise<Job<Tx>> {
-    const advice = 'job() takes its options together with the schedule, before the handler';
+  cron(name: string, options: JobOptions, work: JobHandler<Tx>): Promise<Job<Tx>> {
     // biome-ignore lint/complexity/noArguments: the declared signature must keep rejecting this argument
-    warnOfIgnored(this.#context.warnings, arguments[3], advice);
-    return this.#begin('job', options, () => Job.start(this.#context, name, options, work));
+    return this.#cron('cron', name, options, work, arguments[3]);
   }
 
-  /** Lists every job that any instance has declared, with its schedule, next run and recent runs. */
-  async jobs(options?: ListOptions): Promise<readonly JobStatus[]> {
-    return listJobs(this.#context.env, this.backend, timeOfList('jobs', options));
+  /**
+   * @deprecated Use {@link Coordinator.cron}. This method differs only in its retries: it ignores `retryable: false`,
+   * and limits an error's `retryAfterMs` to `capMs`.
+   */
+  job(name: string, options: JobOptions, work: JobHandler<Tx>): Promise<Job<Tx>> {
+    // biome-ignore lint/complexity/noArguments: the declared signature must keep rejecting this argument
+    return this.#cron('job', name, options, work, arguments[3]);
+  }
+
+  #cron(call: CronCall, name: string, options: JobOptions, work: JobHandler<Tx>, extra: unknown): Promise<Job<Tx>> {
+    warnOfIgnored(this.#context.warnings, extra, `${call}() takes its options with the schedule, before the handler`);
+    return begin(this.#context, undefined, options, () => Job.start(this.#context, name, options, work, call));
+  }
+
+  /** Lists every cron job that any instance has declared, with its schedule, next run and recent runs. */
+  async cronJobs(options?: ListOptions): Promise<readonly JobStatus[]> {
+    return listJobs(this.#context.env, this.backend, timeOfList('cronJobs', options));
+  }
+
+  /** @deprecated Use {@link Coordinator.cronJobs}. */
+  jobs(options?: ListOptions): Promise<readonly JobStatus[]> {
+    return this.cronJobs(options);
   }
 
   /**
@@ -278,7 +296,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await flags.set({ newCheckout: true });
    */
   settings<T extends object>(name: string, defaults: T, options?: SettingsOptions<T>): Promise<Settings<T>> {
-    return this.#begin('settings', options, () => Settings.open(this.#context, name, defaults, options));
+    return begin(this.#context, 'settings', options, () => Settings.open(this.#context, name, defaults, options));
   }
 
   /**
@@ -289,7 +307,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * const orderId = ids.next();
    */
   ids(name: string, options?: IdsOptions): Promise<Ids> {
-    return this.#begin(
+    return begin(
+      this.#context,
       'ids',
       options,
       () => Ids.open(this.#context, name, options),
@@ -304,7 +323,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * await shared.register('api', { url: 'http://10.0.0.7:3000' });
    */
   register<V>(service: string, value: V, options?: RegisterOptions): Promise<Registration<V>> {
-    return this.#begin('register', options, () => Registration.open(this.#context, service, value, options));
+    return begin(this.#context, 'register', options, () => Registration.open(this.#context, service, value, options));
   }
 
   /**
@@ -315,7 +334,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * const urls = api.all.map(({ value }) => value.url);
    */
   instances<V = unknown>(service: string, options?: InstancesOptions<V>): Promise<Instances<V>> {
-    return this.#begin('instances', options, () => Instances.open(this.#context, service, options));
+    return begin(this.#context, 'instances', options, () => Instances.open(this.#context, service, options));
   }
 
   /**
@@ -459,35 +478,6 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   protected get grace(): Promise<unknown> | undefined {
     const waits = [this.#requests, this.#jobs, this.#context.shutdown.drained].filter((each) => each !== undefined);
     return waits.length === 0 ? undefined : Promise.allSettled(waits);
-  }
-
-  /**
-   * Opens something that lasts until `close()`, unless the coordinator is closing.
-   *
-   * @param end Disposes of a result that `close()` would miss and that the caller will never receive.
-   */
-  #begin<T>(
-    call: Parameters<typeof checkOptions>[0],
-    options: object | undefined,
-    open: () => Promise<T>,
-    end?: (begun: T) => void,
-  ): Promise<T> {
-    const { shutdown } = this.#context;
-    const { closing } = shutdown;
-    const begin = async (): Promise<T> => {
-      checkOptions(call, options);
-      if (closing.aborted) await shutdown.refuse();
-      let begun: T | undefined;
-      try {
-        begun = await open();
-        return begun;
-      } finally {
-        if (closing.aborted && begun !== undefined) end?.(begun);
-        // Being closed takes precedence over any other error.
-        closing.throwIfAborted();
-      }
-    };
-    return quietWhenClosed(begin());
   }
 
   /** Calls `close()` with the default options. */

@@ -192,5 +192,6 @@ export type { EngineEnv } from './runtime/async/time.ts';
 export { EngineError, type EngineErrorCode, type EngineErrorReason } from './runtime/errors/engine-error.ts';
 export type { ErrorDetails } from './runtime/errors/error-details.ts';
 export type { BackendOptions, CoordinatorOptions } from './runtime/options.ts';
+export type { StopOptions } from './runtime/stop-signal.ts';
 export type { OperationCall, OperationDetails, OperationKind } from './runtime/tracing/operation.ts';
 export type { Logger, Warning, WarningCode, WarningOptions } from './runtime/warnings.ts';

@@ -18,7 +18,9 @@ export { fingerprintOf } from './runtime/fingerprint.ts';
 export { withTimeouts } from './runtime/intercept.ts';
 export { processEnv } from './runtime/process/process-env.ts';
 export { randomId } from './runtime/random-id.ts';
+export { type StopOptions, stopOnAbort } from './runtime/stop-signal.ts';
 export { Operation } from './runtime/tracing/operation.ts';
+export { type CurrentOptions, currentOptions } from './runtime/validation/aliases.ts';
 export {
   checkAbove,
   checkFrom,

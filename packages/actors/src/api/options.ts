@@ -1,11 +1,20 @@
-import { checkAbove, checkFrom, checkKnown, invalid, type Names, shown } from '@quorate/engines/internal';
+import {
+  type CurrentOptions,
+  checkAbove,
+  checkFrom,
+  currentOptions,
+  invalid,
+  type Names,
+  type StopOptions,
+  shown,
+} from '@quorate/engines/internal';
 import type { TlsOptions } from '@quorate/env/node';
 import type { NetworkSettings } from '../calls/network.ts';
 import { NAME } from '../runtime/keys.ts';
 import type { Settings } from '../runtime/scope.ts';
 
 /** Options of {@link startActors}. */
-export interface ActorsOptions {
+export interface ActorsOptions extends StopOptions {
   /** Separates independent sets of processes and actors in one database. Default `default`. */
   readonly group?: string | undefined;
   /** The address on which the other processes call this one. Default `127.0.0.1`, which suits one machine. */
@@ -22,6 +31,8 @@ export interface ActorsOptions {
   /** The number of shards, from 1 to 1,024. It is fixed when the group first starts. Default 256. */
   readonly shards?: number | undefined;
   /** How long the actors of a crashed process stay unavailable, in milliseconds. At least 500. Default 10,000. */
+  readonly ttlMs?: number | undefined;
+  /** @deprecated Use `ttlMs`. */
   readonly leaseMs?: number | undefined;
   /** How long a call or an alarm may take, including retries, in milliseconds. Default 30,000. */
   readonly timeoutMs?: number | undefined;
@@ -46,14 +57,14 @@ export interface ActorsOptions {
   readonly clientOnly?: boolean | undefined;
 }
 
-const OPTIONS: Names<ActorsOptions> = {
+const OPTIONS: Names<CurrentOptions<'startActors', ActorsOptions>> = {
   group: true,
   host: true,
   port: true,
   advertise: true,
   tls: true,
   shards: true,
-  leaseMs: true,
+  ttlMs: true,
   timeoutMs: true,
   handOverMs: true,
   idleMs: true,
@@ -63,6 +74,7 @@ const OPTIONS: Names<ActorsOptions> = {
   valueBytesMax: true,
   deferAfterFailures: true,
   clientOnly: true,
+  signal: true,
 };
 
 const KIB = 1024;
@@ -77,14 +89,14 @@ export function checkGroup(group: string): string {
   throw invalid(`group must be 1 to 64 letters, digits, _ or -, not ${shown(group)}`);
 }
 
-export function settingsOf(options: ActorsOptions): Settings {
-  checkKnown('startActors', options, OPTIONS);
+export function settingsOf(given: ActorsOptions): Settings {
+  const options = currentOptions('startActors', given, OPTIONS);
   const { clientOnly = false, deferAfterFailures = 9 } = options;
   if (typeof clientOnly !== 'boolean') throw invalid(`clientOnly must be true or false, not ${shown(clientOnly)}`);
   return {
     group: checkGroup(options.group ?? 'default'),
     shards: checkInteger('shards', options.shards ?? 256, 1, 1024),
-    leaseMs: checkFrom('leaseMs', options.leaseMs ?? 10_000, 500),
+    leaseMs: checkFrom('ttlMs', options.ttlMs ?? 10_000, 500),
     timeoutMs: checkAbove('timeoutMs', options.timeoutMs ?? 30_000, 0),
     handOverMs: checkFrom('handOverMs', options.handOverMs ?? 5000, 0),
     idleMs: checkAbove('idleMs', options.idleMs ?? 120_000, 0),

@@ -1,5 +1,5 @@
 import type { Coordinator } from '@quorate/engines';
-import { checkFrom, checkKnown, invalid, shown } from '@quorate/engines/internal';
+import { checkFrom, checkKnown, invalid, shown, stopOnAbort } from '@quorate/engines/internal';
 import { ActorSystem } from '../actor-system.ts';
 import { type ActorCallOptions, type ActorStub, type ActorType, type AnyActor, checkType } from './definition.ts';
 import { type ActorsOptions, networkSettingsOf, settingsOf } from './options.ts';
@@ -65,7 +65,8 @@ export async function startActors<Types extends Readonly<Record<string, AnyActor
     name,
     (id: string, call?: ActorCallOptions) => system.stubs.create(type, id, call),
   ]);
-  return { ...Object.fromEntries(stubs), close, [Symbol.asyncDispose]: () => close() };
+  const actors = { ...Object.fromEntries(stubs), close, [Symbol.asyncDispose]: () => close() };
+  return stopOnAbort(context, options.signal, actors);
 }
 
 function entriesOf(types: unknown): [name: string, type: ActorType][] {

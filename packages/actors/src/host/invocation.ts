@@ -4,7 +4,7 @@
  * rollback, and a timer that outlives the handler cannot change anything.
  */
 import { EngineError } from '@quorate/engines';
-import { checkFrom, checkKnown, clampDuration, invalid, shown } from '@quorate/engines/internal';
+import { checkFrom, clampDuration, currentOptions, invalid, shown } from '@quorate/engines/internal';
 import type { CallChain } from '@quorate/patterns/actors';
 import type { Instant } from '@quorate/patterns/base';
 import { type ActorCallOptions, type ActorType, type AlarmTime, checkType } from '../api/definition.ts';
@@ -174,14 +174,14 @@ export class Invocation {
 }
 
 function dueTimeOf(time: AlarmTime, now: number): number {
-  checkKnown('alarm', time, { afterMs: true, at: true });
-  const { afterMs, at } = (time ?? {}) as { afterMs?: number; at?: Date | number };
-  if ((afterMs === undefined) === (at === undefined)) throw invalid('alarm: set either afterMs or at');
-  const delayMs =
-    at === undefined
-      ? checkFrom('afterMs', afterMs!, 0)
-      : checkFrom('at', at instanceof Date ? at.getTime() : at, 0) - now;
-  return now + Math.ceil(clampDuration(delayMs));
+  const given = time as { readonly delayMs?: number; readonly runAt?: Date | number };
+  const { delayMs, runAt } = currentOptions('alarm', given, { delayMs: true, runAt: true });
+  if ((delayMs === undefined) === (runAt === undefined)) throw invalid('alarm: set either delayMs or runAt');
+  const waitMs =
+    runAt === undefined
+      ? checkFrom('delayMs', delayMs!, 0)
+      : checkFrom('runAt', runAt instanceof Date ? runAt.getTime() : runAt, 0) - now;
+  return now + Math.ceil(clampDuration(waitMs));
 }
 
 /** The implementation of `ActorSelf`. It hides the rest of the invocation from the application. */

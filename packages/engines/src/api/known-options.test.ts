@@ -35,6 +35,7 @@ const CALLS: Readonly<Record<string, (shared: Shared, options: never) => unknown
   'limit.tryAcquire': (shared, options) => shared.limit('x', { perSecond: 1 }).tryAcquire(options),
   limitFetch: (shared, options) => limitFetch(fetch, shared.limit('x', { perSecond: 1 }), options),
   limitDispatch: (shared, options) => limitDispatch(shared.limit('x', { perSecond: 1 }), options),
+  cron: (shared, options) => shared.cron('x', options, () => {}),
   job: (shared, options) => shared.job('x', options, () => {}),
   once: (shared, options) => shared.once('x', () => 1, options),
   idempotency: (shared, options) => idempotency(shared, options),

@@ -1,5 +1,4 @@
 import type { CacheOptions } from '../features/cache/options.ts';
-import type { JobOptions } from '../features/cron/job.ts';
 import type { IdsOptions } from '../features/ids/ids.ts';
 import type { LockOptions } from '../features/lock/lock.ts';
 import { READ_WRITE_LOCK, type ReadWriteLockOptions } from '../features/lock/read-write-lock.ts';
@@ -19,7 +18,6 @@ interface Known {
   readWriteLock: ReadWriteLockOptions;
   semaphore: SemaphoreOptions;
   limit: RateLimiterOptions;
-  job: JobOptions;
   once: OnceOptions;
   cache: CacheOptions;
   ids: IdsOptions;
@@ -30,7 +28,7 @@ interface Known {
 }
 
 const LOCK = { ttlMs: true, timeoutMs: true } as const;
-const FOLLOW = { onChange: true, pollMs: true } as const;
+const FOLLOW = { onChange: true, pollMs: true, signal: true } as const;
 
 const KNOWN: { readonly [Call in keyof Known]: Names<Known[Call]> } = {
   lock: LOCK,
@@ -38,26 +36,11 @@ const KNOWN: { readonly [Call in keyof Known]: Names<Known[Call]> } = {
   readWriteLock: READ_WRITE_LOCK,
   semaphore: { ...LOCK, size: true },
   limit: { perSecond: true, burst: true, max: true, windowMs: true, timeoutMs: true, onFailure: true },
-  job: {
-    ...LOCK,
-    cron: true,
-    timeZone: true,
-    everyMs: true,
-    missed: true,
-    attemptsMax: true,
-    historyMax: true,
-    runMaxMs: true,
-    warnAfterMs: true,
-    runningMax: true,
-    baseMs: true,
-    capMs: true,
-    onError: true,
-  },
   once: { body: true, tx: true, ttlMs: true, timeoutMs: true, keepMs: true },
   cache: { freshMs: true, staleMs: true, staleIfErrorMs: true, loadMs: true, entriesMax: true, onError: true },
-  ids: { processesMax: true, ttlMs: true },
+  ids: { processesMax: true, ttlMs: true, signal: true },
   settings: FOLLOW,
-  register: { id: true, ttlMs: true },
+  register: { id: true, ttlMs: true, signal: true },
   instances: FOLLOW,
   sagas: { version: true, before: true, ttlMs: true, keepMs: true, warnAfterMs: true },
 };

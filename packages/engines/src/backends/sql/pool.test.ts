@@ -28,7 +28,7 @@ test('a job that loses its lease on an exhausted pool causes one warning, and on
     expect(warnings).not.toHaveBeenCalled();
     vi.spyOn(leases, 'renew').mockReturnValue(new Promise(() => {}));
     await sleep(env, 180_000);
-    expect(warnings.mock.calls).toEqual([[expect.stringContaining('runningMax'), { code: 'QUORATE_POOL' }]]);
+    expect(warnings.mock.calls).toEqual([[expect.stringContaining('concurrentMax'), { code: 'QUORATE_POOL' }]]);
     await shared.close();
     warnings.mockRestore();
   }));

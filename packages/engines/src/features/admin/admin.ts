@@ -75,11 +75,16 @@ export class Admin {
   }
 
   /**
-   * Requeues the dead letters of `key`, like `outbox.retry()`, and returns their number, which may be 0. List them with
+   * Requeues the dead letters of `key`, like `outbox.redrive()`, and returns their number, which may be 0. List them with
    * `shared.outbox(name).deadLetters()`.
    */
-  async retryDeadLetters(outbox: string, key: string, options?: AdminOptions): Promise<number> {
-    return unblockKey(this.#context, checkName(outbox), key, 'retry', timeoutOf('retryDeadLetters', options));
+  async redriveDeadLetters(outbox: string, key: string, options?: AdminOptions): Promise<number> {
+    return unblockKey(this.#context, checkName(outbox), key, 'retry', timeoutOf('redriveDeadLetters', options));
+  }
+
+  /** @deprecated Use {@link Admin.redriveDeadLetters}. */
+  retryDeadLetters(outbox: string, key: string, options?: AdminOptions): Promise<number> {
+    return this.redriveDeadLetters(outbox, key, options);
   }
 
   /** Deletes the dead letters of `key`, like `outbox.drop()`, and returns their number, which may be 0. */

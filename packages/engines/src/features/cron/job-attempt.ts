@@ -1,6 +1,6 @@
 /** Runs the handler of a job once, and classifies how it ended. */
 import { fieldOf, Instant, offAbort, onAbort } from '@quorate/patterns/base';
-import { requestedDelayMs } from '../../runtime/errors/classify.ts';
+import { isPermanent, requestedDelayMs } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { CrashWatch } from '../../runtime/process/crash-watch.ts';
 import { awaitAll, warnIfUnfinished } from '../../runtime/validation/results.ts';
@@ -49,13 +49,14 @@ export async function runAttempt<Tx>(
     return { kind: 'done' };
   } catch (thrown) {
     if (wasAskedToStop() && !job.isStopping) return undefined;
-    const requestedMs = Math.ceil(requestedDelayMs(thrown, settings.capMs));
+    const requestedMs = Math.ceil(requestedDelayMs(thrown, job.call === 'cron' ? 3_600_000 : settings.capMs));
     if (isInterrupted()) return { kind: 'interrupted', retryAfterMs: requestedMs };
     const error =
       uncaughtError !== undefined && wasAskedToStop()
         ? new Error(`the process shut down after an uncaught error: ${uncaughtError}`, { cause: thrown })
         : thrown;
-    return { kind: 'failed', error, retryAfterMs: Math.max(job.retryDelayMs(run.attempts), requestedMs) };
+    if (job.call === 'cron' && isPermanent(error)) return { kind: 'failed', error, retryAfterMs: undefined };
+    return { kind: 'failed', error, retryAfterMs: Math.max(job.retryDelayMs(run.attempts, error), requestedMs) };
   } finally {
     group.handlersRunning -= 1;
     offAbort(stopped, onStopped);

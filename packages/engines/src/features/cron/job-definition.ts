@@ -1,18 +1,20 @@
+import { reasonOf } from '@quorate/patterns/base';
 import { backoff, type Delay } from '../../runtime/async/retry.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { boundOption } from '../../runtime/validation/arguments.ts';
+import { boundOption, checkFrom, clampDuration } from '../../runtime/validation/arguments.ts';
 import { Lock } from '../lock/lock.ts';
 import type { Calendar } from './calendar.ts';
 import { JOB_PREFIX, type JobRules } from './job-record.ts';
 import { JobReporter } from './job-reporter.ts';
 import { JobStore } from './job-store.ts';
-import { type JobHandler, type JobOptions, type JobSettings, settingsOf } from './options.ts';
+import { type CronCall, type JobHandler, type JobOptions, type JobSettings, settingsOf } from './options.ts';
 
 /** One job as this instance declared it: its validated options, and the objects that its scheduler works with. */
 export class JobDefinition<Tx> {
   readonly context: Context<Tx>;
   readonly name: string;
+  readonly call: CronCall;
   readonly handler: JobHandler<Tx>;
   readonly settings: JobSettings;
   readonly lock: Lock<Tx>;
@@ -26,7 +28,15 @@ export class JobDefinition<Tx> {
   rules: JobRules;
   readonly #stop = new AbortController();
 
-  constructor(context: Context<Tx>, name: string, calendar: Calendar, options: JobOptions, handler: JobHandler<Tx>) {
+  constructor(
+    context: Context<Tx>,
+    name: string,
+    calendar: Calendar,
+    options: JobOptions,
+    handler: JobHandler<Tx>,
+    call: CronCall,
+  ) {
+    this.call = call;
     this.context = context;
     this.name = name;
     this.handler = handler;
@@ -36,7 +46,16 @@ export class JobDefinition<Tx> {
     this.rules = { calendar, missed, attemptsMax, historyMax, stallMs };
     this.store = new JobStore(context, name, timeoutMs);
     this.reporter = new JobReporter(context, name, boundOption(options, 'onError'));
-    this.retryDelayMs = backoff(context.env, { baseMs, capMs: Math.max(baseMs, capMs), jitter: { kind: 'none' } });
+    const defaultDelayMs = backoff(context.env, { baseMs, capMs: Math.max(baseMs, capMs), jitter: { kind: 'none' } });
+    this.retryDelayMs = (failures, error) => {
+      try {
+        return clampDuration(checkFrom('its result', (options.retryDelayMs ?? defaultDelayMs)(failures, error), 0));
+      } catch (problem) {
+        const message = `retryDelayMs of job ${name} failed, so the default delay is used: ${reasonOf(problem)}`;
+        context.warnings.once('QUORATE_JOB', message, { key: `delay ${name}` });
+        return defaultDelayMs(failures);
+      }
+    };
     this.requestDelayMs = backoff(context.env, { baseMs: 100, capMs: 5000, jitter: { kind: 'equal' } });
   }
 

@@ -18,10 +18,10 @@ export class JobGroup {
     this.requests = context.limiters.background('job');
   }
 
-  /** One limiter per `runningMax`. With a common one, jobs with a larger maximum could starve the others. */
-  slotsFor(runningMax: number): ConcurrencyLimiter {
-    const slots = this.#slots.get(runningMax) ?? new ConcurrencyLimiter(this.#context.env, { limit: runningMax });
-    this.#slots.set(runningMax, slots);
+  /** One limiter per `concurrentMax`. With a common one, jobs with a larger maximum could starve the others. */
+  slotsFor(concurrentMax: number): ConcurrencyLimiter {
+    const slots = this.#slots.get(concurrentMax) ?? new ConcurrencyLimiter(this.#context.env, { limit: concurrentMax });
+    this.#slots.set(concurrentMax, slots);
     return slots;
   }
 }

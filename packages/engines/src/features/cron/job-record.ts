@@ -211,7 +211,8 @@ function wasBlockedAt({ runs, resumedAt }: JobRecord, time: number): boolean {
 
 export type AttemptResult =
   | { readonly kind: 'done' }
-  | { readonly kind: 'failed'; readonly error: unknown; readonly retryAfterMs: number }
+  /** Without `retryAfterMs`, the error rules out another attempt. */
+  | { readonly kind: 'failed'; readonly error: unknown; readonly retryAfterMs: number | undefined }
   /** The instance is shutting down. The attempt does not count, and another instance repeats it. */
   | { readonly kind: 'interrupted'; readonly retryAfterMs?: number }
   /** The handler was never called. */
@@ -244,7 +245,7 @@ export function withResult(run: StoredRun, result: AttemptResult, now: number, a
       return { ...uncounted, startedAt: undefined, retryAt: now };
     case 'failed': {
       const ended = failed(run, now, errorText(result.error));
-      if (run.attempts >= attemptsMax) return ended;
+      if (run.attempts >= attemptsMax || result.retryAfterMs === undefined) return ended;
       return { ...ended, outcome: 'retrying', retryAt: now + result.retryAfterMs };
     }
   }

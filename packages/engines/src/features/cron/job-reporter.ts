@@ -79,7 +79,7 @@ export class JobReporter {
     const { backend, warnings } = this.#context;
     const isLost = reason instanceof EngineError && reason.code === 'lease-lost';
     if (!isLost || backend.leases.unavailableReason === undefined) return;
-    const message = `job ${this.#name} lost its lease because the pool had no free connection to renew it, and may run again: set runningMax below the pool size, or use a separate pool for postgres() or mysql()`;
+    const message = `job ${this.#name} lost its lease because the pool had no free connection to renew it, and may run again: set concurrentMax below the pool size, or use a separate pool for postgres() or mysql()`;
     warnings.once('QUORATE_POOL', message, { key: 'job lease lost to the pool' });
   }
 

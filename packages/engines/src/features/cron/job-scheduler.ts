@@ -65,7 +65,7 @@ interface Due extends ServerTime {
 type State<Tx> =
   | { readonly kind: 'sleeping'; readonly ms: number; readonly failures: Failures; readonly prefetched?: Prefetched }
   | { readonly kind: 'checking'; readonly pass: Pass; readonly prefetched: Prefetched | undefined }
-  /** Waiting for a `runningMax` slot, then acquiring the lease and writing the claim. */
+  /** Waiting for a `concurrentMax` slot, then acquiring the lease and writing the claim. */
   | { readonly kind: 'claiming'; readonly pass: Pass; readonly due: Due }
   | ({ readonly kind: 'running'; readonly claimed: ClaimedRun } & Holding<Tx>)
   | ({
@@ -192,7 +192,7 @@ export class JobScheduler<Tx> {
     const { env, shutdown } = job.context;
     const { requests } = this.#group;
     const recheckAt = env.clock.monotonic() + this.#recheckMs(due.now);
-    const slot = this.#group.slotsFor(job.settings.runningMax).enter({ signals: [job.stopped, shutdown.closing] });
+    const slot = this.#group.slotsFor(job.settings.concurrentMax).enter({ signals: [job.stopped, shutdown.closing] });
     if (slot.decided !== undefined) {
       // If this fails, the only risk is that another instance marks the run as missed.
       if (job.rules.missed === 'none') await requests.run(() => this.#reserve(pass)).catch(() => {});

@@ -460,7 +460,7 @@ describe('a job', () => {
   test.each<[Partial<JobOptions>, string]>([
     [{ missed: 'some' as never }, "missed must be 'last', 'all' or 'none', not 'some'"],
     [{ attemptsMax: 0 }, 'attemptsMax must be an integer from 1 to 1000, not 0'],
-    [{ runningMax: 0 }, 'runningMax must be an integer >= 1, not 0'],
+    [{ concurrentMax: 0 }, 'concurrentMax must be an integer >= 1, not 0'],
     [{ historyMax: 1.5 }, 'historyMax must be an integer from 1 to 1000, not 1.5'],
   ])('rejects %o with the reason', (options, message) =>
     simulated(async (shared) => {

@@ -12,12 +12,12 @@ import { JobDefinition } from './job-definition.ts';
 import { register } from './job-record.ts';
 import { JobScheduler } from './job-scheduler.ts';
 import { registerJob } from './job-writes.ts';
-import type { JobHandler, JobOptions } from './options.ts';
+import { type CronCall, checkJobOptions, type JobHandler, type JobOptions } from './options.ts';
 import { awaitRun } from './run-waits.ts';
 
 export type { JobContext, JobHandler, JobOptions } from './options.ts';
 
-/** A scheduled job. Each run happens on one instance, and runs do not overlap. Create it with `shared.job()`. */
+/** A scheduled job. Each run happens on one instance, and runs do not overlap. Create it with `shared.cron()`. */
 export class Job<Tx = never> implements AsyncDisposable {
   /** The name of the job. */
   readonly name: string;
@@ -41,13 +41,15 @@ export class Job<Tx = never> implements AsyncDisposable {
   static async start<Tx>(
     context: Context<Tx>,
     name: string,
-    options: JobOptions,
+    given: JobOptions,
     work: JobHandler<Tx>,
+    call: CronCall,
   ): Promise<Job<Tx>> {
+    const options = checkJobOptions(call, given);
     checkFunction('work', work);
     checkName(name);
     const calendar = await calendarOf(options, context.warnings);
-    const job = new JobDefinition(context, name, calendar, options, work);
+    const job = new JobDefinition(context, name, calendar, options, work, call);
     const declarations = context.state(Declarations);
     const declaration = declarations.add('job', name, [work, calendar.text]);
     onAbort(job.stopped, { handleEvent: () => declaration[Symbol.dispose]() });

@@ -1,8 +1,9 @@
-import type { BackoffOptions } from '@quorate/patterns/resilience';
 import type { Backend } from '../../ports/backend.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
-import { checkAbove, clampDuration } from '../../runtime/validation/arguments.ts';
+import type { StopOptions } from '../../runtime/stop-signal.ts';
+import { type CurrentOptions, currentOptions } from '../../runtime/validation/aliases.ts';
+import { checkAbove, checkFunction, clampDuration, type Names } from '../../runtime/validation/arguments.ts';
 import type { LockOptions } from '../lock/lock.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { ttlOn } from '../lock/ttl.ts';
@@ -10,11 +11,8 @@ import type { Calendar, ScheduleOptions } from './calendar.ts';
 import type { JobRun } from './history.ts';
 import type { MissedRunPolicy } from './job-record.ts';
 
-/**
- * Options of `shared.job()`. A failed run is retried with exponential backoff: `baseMs` is the first delay (default
- * 10,000), and `capMs` the longest (default 600,000).
- */
-export interface JobOptions extends ScheduleOptions, LockOptions, Pick<BackoffOptions, 'baseMs' | 'capMs'> {
+/** Options of `shared.cron()`. */
+export interface JobOptions extends ScheduleOptions, LockOptions, StopOptions {
   /** Which missed runs to make up: `last`, `all` or `none`. Default `last`. */
   readonly missed?: MissedRunPolicy;
   /**
@@ -22,6 +20,11 @@ export interface JobOptions extends ScheduleOptions, LockOptions, Pick<BackoffOp
    * do not, unless they follow an uncaught error. With 1, a run never starts twice, for any reason. Default 3.
    */
   readonly attemptsMax?: number;
+  /**
+   * Returns the delay in milliseconds after a run's nth failure, counted from 1. By default it starts at ten seconds
+   * and doubles up to ten minutes.
+   */
+  readonly retryDelayMs?: ((failures: number, error: unknown) => number) | undefined;
   /**
    * Timeout of an attempt, in milliseconds. Its signal then aborts, and it fails unless the handler still resolves. A
    * handler that has not ended after another `ttlMs` is abandoned, and the job may run concurrently with it. None by
@@ -34,14 +37,44 @@ export interface JobOptions extends ScheduleOptions, LockOptions, Pick<BackoffOp
    */
   readonly warnAfterMs?: number;
   /**
-   * Maximum number of concurrent runs on this instance among all jobs with the same `runningMax`. If many jobs are due
+   * Maximum number of concurrent runs on this instance among all jobs with the same `concurrentMax`. If many jobs are due
    * together, set it below the size of your connection pool. Unlimited by default.
    */
-  readonly runningMax?: number;
+  readonly concurrentMax?: number;
   /** Number of runs kept in the history; fewer if the record would be too large for the backend. Default 50. */
   readonly historyMax?: number;
   /** Receives each failed run and each permanent backend error. By default, a warning is emitted. */
   readonly onError?: (error: unknown, run?: JobRun) => void;
+  /** @deprecated Use `concurrentMax`. */
+  readonly runningMax?: number;
+  /** @deprecated Use `retryDelayMs`. This is the first of its default delays. */
+  readonly baseMs?: number | undefined;
+  /** @deprecated Use `retryDelayMs`. This is the longest of its default delays. */
+  readonly capMs?: number | undefined;
+}
+
+const OPTIONS: Names<CurrentOptions<'cron', JobOptions>> = {
+  cron: true,
+  timeZone: true,
+  everyMs: true,
+  missed: true,
+  attemptsMax: true,
+  retryDelayMs: true,
+  historyMax: true,
+  runMaxMs: true,
+  warnAfterMs: true,
+  concurrentMax: true,
+  ttlMs: true,
+  timeoutMs: true,
+  onError: true,
+  signal: true,
+};
+
+/** Rejects unknown options, and returns the others under their current names. */
+export function checkJobOptions(call: CronCall, options: JobOptions): JobOptions {
+  const current = currentOptions(call, options, OPTIONS);
+  if (current.retryDelayMs !== undefined) checkFunction('retryDelayMs', current.retryDelayMs);
+  return current;
 }
 
 /** The argument of a job's handler. */
@@ -62,6 +95,9 @@ export interface JobContext<Tx> {
 /** The work of a job. The run succeeds if it resolves, and fails if it throws or rejects. */
 export type JobHandler<Tx> = (turn: JobContext<Tx>) => unknown;
 
+/** The method that declared a job. `job()` keeps the retry rules that it had before `cron()` existed. */
+export type CronCall = 'cron' | 'job';
+
 /** The options of a job, validated and with their defaults. */
 export interface JobSettings {
   readonly missed: MissedRunPolicy;
@@ -69,7 +105,7 @@ export interface JobSettings {
   readonly historyMax: number;
   readonly baseMs: number;
   readonly capMs: number;
-  readonly runningMax: number;
+  readonly concurrentMax: number;
   readonly ttlMs: number;
   readonly timeoutMs: number;
   readonly runMaxMs: number | undefined;
@@ -86,7 +122,7 @@ const STALL_MAX_MS = 3_600_000;
 
 export function settingsOf(backend: Backend<unknown>, options: JobOptions): JobSettings {
   const { missed = 'last', attemptsMax = 3, historyMax = 50, capMs = 600_000, runMaxMs, warnAfterMs } = options;
-  const { baseMs = Math.min(10_000, capMs), runningMax = Number.POSITIVE_INFINITY } = options;
+  const { baseMs = Math.min(10_000, capMs), concurrentMax = Number.POSITIVE_INFINITY } = options;
   if (!['last', 'all', 'none'].includes(missed))
     throw invalid(`missed must be 'last', 'all' or 'none', not ${shown(missed)}`);
   for (const [what, value] of Object.entries({ attemptsMax, historyMax }))
@@ -95,14 +131,14 @@ export function settingsOf(backend: Backend<unknown>, options: JobOptions): JobS
   for (const [what, value] of Object.entries({ baseMs, capMs }))
     if (!(value >= 0) || (what === 'baseMs' && value === Number.POSITIVE_INFINITY))
       throw invalid(`${what} must be a number >= 0, not ${shown(value)}`);
-  if (Math.floor(runningMax) !== runningMax || runningMax < 1)
-    throw invalid(`runningMax must be an integer >= 1, not ${shown(runningMax)}`);
+  if (Math.floor(concurrentMax) !== concurrentMax || concurrentMax < 1)
+    throw invalid(`concurrentMax must be an integer >= 1, not ${shown(concurrentMax)}`);
   for (const [what, value] of Object.entries({ runMaxMs, warnAfterMs }))
     if (value !== undefined) checkAbove(what, value, 0);
   const [ttlMs, timeoutMs] = [ttlOn(backend, options.ttlMs), options.timeoutMs ?? REQUEST_TIMEOUT_MS];
   // An attempt with a timeout is abandoned one TTL after it, and is reported as failed instead.
   const stallMs = warnAfterMs ?? (runMaxMs === undefined ? undefined : clampDuration(runMaxMs + 2 * ttlMs));
-  return { missed, attemptsMax, historyMax, baseMs, capMs, runningMax, ttlMs, timeoutMs, runMaxMs, stallMs };
+  return { missed, attemptsMax, historyMax, baseMs, capMs, concurrentMax, ttlMs, timeoutMs, runMaxMs, stallMs };
 }
 
 /** The default of `warnAfterMs` for the run that was scheduled at `scheduledAt`. */

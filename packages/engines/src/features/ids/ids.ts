@@ -10,6 +10,7 @@ import { type EngineEnv, sleepUnlessAborted } from '../../runtime/async/time.ts'
 import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid, messageOf, shown } from '../../runtime/errors/engine-error.ts';
 import type { Shutdown } from '../../runtime/shutdown.ts';
+import type { StopOptions } from '../../runtime/stop-signal.ts';
 import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
 import type { Warnings } from '../../runtime/warnings.ts';
 import { ttlOn } from '../lock/ttl.ts';
@@ -17,7 +18,7 @@ import type { AcquireOptions } from '../lock/wait-limit.ts';
 import { WorkerIdStore } from './worker-id-store.ts';
 
 /** Options of `shared.ids()`. */
-export interface IdsOptions {
+export interface IdsOptions extends StopOptions {
   /** Maximum number of concurrent generators, from 1 to 1,024. Must be the same in all processes. Default 1,024. */
   readonly processesMax?: number;
   /**

@@ -3,7 +3,7 @@ import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 
-/** Stored as JSON. A message is identified by its position and id, so `retry()` gives it a clean slate. */
+/** Stored as JSON. A message is identified by its position and id, so `redrive()` gives it a clean slate. */
 export interface CrashRecord {
   /** The number of consecutive relays that have not deleted the record, including the current one. */
   readonly relays: number;

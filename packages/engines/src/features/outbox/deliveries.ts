@@ -113,6 +113,6 @@ function bodyOf(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
-    throw invalid('the message body is not valid JSON: fix the row, then call retry()');
+    throw invalid('the message body is not valid JSON: fix the row, then call redrive()');
   }
 }

@@ -14,7 +14,7 @@ export interface Delivery<M = unknown> extends Message<M> {
   readonly position: number;
   /** The number of this attempt, starting at 1. It restarts when another relay takes over. */
   readonly attempt: number;
-  /** Aborts after `sendMs`, when another instance takes over, and when the timeout of `close()` expires. */
+  /** Aborts after `runMaxMs`, when another instance takes over, and when the timeout of `close()` expires. */
   readonly signal: AbortSignal;
 }
 

@@ -104,7 +104,7 @@ describe('an outbox', () => {
         if (attempt === 2) controller.abort();
         return attempt === 1 ? new Promise(() => {}) : undefined;
       };
-      await outbox.relay(deliver, { sendMs: 1000, signal: controller.signal });
+      await outbox.relay(deliver, { runMaxMs: 1000, signal: controller.signal });
     });
     await world.settle(run, 60_000);
     expect(seen).toEqual([[1, { n: 1 }], 'timed-out', [2, { n: 1 }]]);
@@ -164,8 +164,10 @@ describe('an outbox', () => {
     await expect(outbox.send(undefined, { key: 'a', body: 1n })).rejects.toThrow('body must be JSON-serialisable');
     await expect(outbox.send(undefined, { key: 'a\0', body: 1 })).rejects.toThrow('key must not contain');
     await expect(outbox.relay('http://x' as never)).rejects.toThrow('deliver must be a function');
-    await expect(outbox.relay(() => {}, { sendMs: 0 })).rejects.toThrow('sendMs must be a number > 0');
-    await expect(outbox.relay(() => {}, { delayMs: 5 as never })).rejects.toThrow('delayMs must be a function, not 5');
+    await expect(outbox.relay(() => {}, { runMaxMs: 0 })).rejects.toThrow('runMaxMs must be a number > 0');
+    await expect(outbox.relay(() => {}, { retryDelayMs: 5 as never })).rejects.toThrow(
+      'retryDelayMs must be a function, not 5',
+    );
     const whenPoisoned = 'skipp' as never;
     await expect(outbox.relay(() => {}, { whenPoisoned })).rejects.toThrow("whenPoisoned must be 'hold-key' or 'skip'");
     await expect(outbox.send({ key: 'a', body: 1 } as never)).rejects.toThrow('send() needs the transaction first');

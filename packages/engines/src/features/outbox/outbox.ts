@@ -5,6 +5,7 @@ import { Declarations } from '../../runtime/declarations.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { randomId } from '../../runtime/random-id.ts';
+import { type CurrentOptions, currentOptions } from '../../runtime/validation/aliases.ts';
 import {
   checkAbove,
   checkFrom,
@@ -12,7 +13,6 @@ import {
   checkJson,
   checkKnown,
   checkName,
-  copyOf,
   type Names,
   warnOfIgnored,
 } from '../../runtime/validation/arguments.ts';
@@ -25,11 +25,11 @@ import type { Deliver, Message } from './delivery.ts';
 import { Relay } from './relay.ts';
 import { NewMessages } from './relay-config.ts';
 
-const RELAY_OPTIONS: Names<RelayOptions> = {
-  sendMs: true,
-  sendingMax: true,
+const RELAY_OPTIONS: Names<CurrentOptions<'outbox.relay', RelayOptions>> = {
+  runMaxMs: true,
+  concurrentMax: true,
   attemptsMax: true,
-  delayMs: true,
+  retryDelayMs: true,
   whenPoisoned: true,
   signal: true,
   pollMs: true,
@@ -42,19 +42,19 @@ export type { Deliver, Delivery, Message } from './delivery.ts';
 /** Options of {@link Outbox.relay}. */
 export interface RelayOptions {
   /** Timeout of one delivery, in milliseconds. Default 30,000. */
-  readonly sendMs?: number;
+  readonly runMaxMs?: number;
   /** Maximum number of concurrent deliveries, each with a different key. Default 64. */
-  readonly sendingMax?: number;
+  readonly concurrentMax?: number;
   /**
    * Number of failed attempts before a message is dead-lettered. Default 20, which takes about an hour, or 3 if the
    * attempts crash the process.
    */
   readonly attemptsMax?: number;
   /**
-   * Returns the delay in milliseconds after a failed attempt, numbered from 1. By default it starts at about a second
+   * Returns the delay in milliseconds after a message's nth failure, counted from 1. By default it starts at about a second
    * and doubles up to about five minutes.
    */
-  readonly delayMs?: (attempt: number) => number;
+  readonly retryDelayMs?: (failures: number) => number;
   /** Whether a dead letter blocks later messages with its key (`hold-key`) or not (`skip`). Default `hold-key`. */
   readonly whenPoisoned?: 'hold-key' | 'skip';
   /** Stops the relay after the deliveries in flight have finished. */
@@ -63,6 +63,12 @@ export interface RelayOptions {
   readonly pollMs?: number;
   /** How long other instances wait before taking over from a crashed relay, in milliseconds. Default 10,000. */
   readonly ttlMs?: number;
+  /** @deprecated Use `runMaxMs`. */
+  readonly sendMs?: number;
+  /** @deprecated Use `concurrentMax`. */
+  readonly sendingMax?: number;
+  /** @deprecated Use `retryDelayMs`. */
+  readonly delayMs?: (attempt: number) => number;
 }
 
 /** Options of {@link Outbox.deadLetters}. */
@@ -79,7 +85,7 @@ export interface DeadLetter<M = unknown> extends Message<M> {
   readonly id: string;
   /** The error of the last attempt. */
   readonly why: string;
-  /** Whether it blocks later messages with its key until `retry()` or `drop()` is called. */
+  /** Whether it blocks later messages with its key until `redrive()` or `drop()` is called. */
   readonly holdsKey: boolean;
 }
 
@@ -127,12 +133,18 @@ export class Outbox<Tx = never, M = unknown> {
    */
   async relay(deliver: Deliver<M>, options: RelayOptions = {}): Promise<void> {
     checkFunction('deliver', deliver);
-    checkKnown('outbox.relay', options, RELAY_OPTIONS);
-    const { signal, ttlMs, pollMs = 500, ...rest } = copyOf(options, RELAY_OPTIONS);
+    const current = currentOptions('outbox.relay', options, RELAY_OPTIONS);
+    const { signal, ttlMs, pollMs = 500, runMaxMs, concurrentMax, retryDelayMs, ...others } = current;
     checkAbove('pollMs', pollMs, 0);
-    const sendMs = checkAbove('sendMs', rest.sendMs ?? 30_000, 0);
-    for (const name of ['sendingMax', 'attemptsMax'] as const) checkFrom(name, rest[name] ?? 1, 1);
-    if (rest.delayMs !== undefined) checkFunction('delayMs', rest.delayMs);
+    const sendMs = checkAbove('runMaxMs', runMaxMs ?? 30_000, 0);
+    for (const name of ['concurrentMax', 'attemptsMax'] as const) checkFrom(name, current[name] ?? 1, 1);
+    if (retryDelayMs !== undefined) checkFunction('retryDelayMs', retryDelayMs);
+    // The kernel has its own names for these two.
+    const rest = {
+      ...others,
+      ...(concurrentMax !== undefined && { sendingMax: concurrentMax }),
+      ...(retryDelayMs !== undefined && { delayMs: retryDelayMs }),
+    };
     if (![undefined, 'hold-key', 'skip'].includes(rest.whenPoisoned))
       throw invalid(`whenPoisoned must be 'hold-key' or 'skip', not ${shown(rest.whenPoisoned)}`);
     const [context, name] = [this.#context, this.name];
@@ -171,7 +183,7 @@ export class Outbox<Tx = never, M = unknown> {
   }
 
   /**
-   * Lists the dead letters, oldest first. Messages requeued by `retry()` or `drop()` count as sent at that time. A body
+   * Lists the dead letters, oldest first. Messages requeued by `redrive()` or `drop()` count as sent at that time. A body
    * that is not valid JSON, after a manual edit, is returned as a string.
    */
   async deadLetters(options: DeadLetterOptions = {}): Promise<readonly DeadLetter<M>[]> {
@@ -194,8 +206,13 @@ export class Outbox<Tx = never, M = unknown> {
   /**
    * Requeues the dead letters of `key`, followed by the messages that they block. Returns the number of dead letters.
    */
-  retry(key: string): Promise<number> {
+  redrive(key: string): Promise<number> {
     return unblockKey(this.#context, this.name, key, 'retry');
+  }
+
+  /** @deprecated Use {@link Outbox.redrive}. */
+  retry(key: string): Promise<number> {
+    return this.redrive(key);
   }
 
   /** Deletes the dead letters of `key` and unblocks the messages behind them. Returns the number of dead letters. */

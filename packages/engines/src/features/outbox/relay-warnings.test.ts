@@ -20,15 +20,15 @@ test('a burst reaches a receiver that accepts one message a second and refuses t
 test.each([
   [64, 1],
   [8, 0],
-])('%d concurrent deliveries behind a limit of one a second cause %d timeout warnings', (sendingMax, count) =>
+])('%d concurrent deliveries behind a limit of one a second cause %d timeout warnings', (concurrentMax, count) =>
   simulated(async (shared, env) => {
     using warned = vi.spyOn(process, 'emitWarning').mockReturnValue();
     const [outbox, limit] = [shared.outbox(), shared.limit('mail', { perSecond: 1, burst: 1 })];
     for (let i = 0; i < 64; i++) await outbox.send(undefined, { key: `${i}`, body: i });
-    void outbox.relay(({ signal }) => limit.acquire({ signal }), { sendingMax });
+    void outbox.relay(({ signal }) => limit.acquire({ signal }), { concurrentMax });
     await sleep(env, 100_000);
     await shared.close();
-    expect(warned.mock.calls.filter(([text]) => /lower sendingMax/.test(`${text}`))).toHaveLength(count);
+    expect(warned.mock.calls.filter(([text]) => /lower concurrentMax/.test(`${text}`))).toHaveLength(count);
   }),
 );
 

@@ -43,7 +43,7 @@ export class RelayWarnings {
     const advice =
       inFlight === undefined
         ? `Message ${id} blocks its key meanwhile: check the receiver, and pass the delivery's signal to its requests`
-        : `Time spent waiting for a rate limit or a pool counts: lower sendingMax (${inFlight} are in flight), or raise sendMs`;
+        : `Time spent waiting for a rate limit or a pool counts: lower concurrentMax (${inFlight} are in flight), or raise runMaxMs`;
     this.#warn(`a delivery of outbox ${this.#outbox} timed out after ${sendMs} ms and will be retried. ${advice}`);
   }
 
@@ -59,7 +59,7 @@ export class RelayWarnings {
   }
 
   invalidDelay(why: string): void {
-    this.#warn(`delayMs of outbox ${this.#outbox} failed, so the default delay is used: ${why}`);
+    this.#warn(`retryDelayMs of outbox ${this.#outbox} failed, so the default delay is used: ${why}`);
   }
 
   requestSucceeded(kind: string): void {

@@ -1,9 +1,11 @@
 /** The options of queues, with their defaults and limits. */
+
 import type { Quota } from '../../ports/backend.ts';
 import type { QueueJobState, QueueRetention } from '../../ports/queue-store.ts';
 import { backoff } from '../../runtime/async/retry.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import type { StopOptions } from '../../runtime/stop-signal.ts';
 import {
   boundOption,
   checkAbove,
@@ -73,7 +75,7 @@ export interface QueueEntry<D = unknown> extends QueueJobOptions {
 }
 
 /** Options of {@link Queue.work}. */
-export interface QueueWorkOptions {
+export interface QueueWorkOptions extends StopOptions {
   /** How many jobs this worker runs at once, up to 10,000. Default 10. */
   readonly concurrentMax?: number | undefined;
   /** The number of failed attempts before a job is dead-lettered. Default 20, which takes about an hour. */
@@ -157,6 +159,7 @@ const WORK_OPTIONS: Names<QueueWorkOptions> = {
   pollMs: true,
   keepMs: true,
   keepDeadMs: true,
+  signal: true,
 };
 
 /** A repeated `add` is recognised by its ids, so they must outlive its retries. */

@@ -5,6 +5,7 @@ import type { Context } from '../../runtime/context.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
 import { asUnknown, EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import { stopOnAbort } from '../../runtime/stop-signal.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import {
   boundOption,
@@ -155,7 +156,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    */
   work(handler: QueueHandler<D, R, Tx, Own>, options: QueueWorkOptions = {}): QueueWorker {
     checkFunction('handler', handler);
-    return this.#startWorker({ kind: 'single', run: handler }, workSettings(this.#context.env, options));
+    return this.#startWorker({ kind: 'single', run: handler }, workSettings(this.#context.env, options), options);
   }
 
   /**
@@ -167,12 +168,13 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    */
   workBatches(handler: QueueBatchHandler<D, R, Tx, Own>, options: QueueBatchOptions = {}): QueueWorker {
     checkFunction('handler', handler);
-    return this.#startWorker({ kind: 'batch', run: handler }, batchSettings(this.#context.env, options));
+    return this.#startWorker({ kind: 'batch', run: handler }, batchSettings(this.#context.env, options), options);
   }
 
   #startWorker(
     handler: { readonly kind: 'single' | 'batch'; readonly run: unknown },
     settings: WorkSettings,
+    { signal }: QueueWorkOptions,
   ): QueueWorker {
     const context = this.#context;
     if (settings.keyRateLimit !== undefined && context.backend.meters?.consumeWithin === undefined)
@@ -186,7 +188,11 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
       handler,
       settings,
     } as WorkerConfig<Tx>;
-    return outsideAll(() => new Worker(config));
+    return stopOnAbort(
+      context,
+      signal,
+      outsideAll(() => new Worker(config)),
+    );
   }
 
   /** Returns a job, or undefined if it does not exist or is no longer kept. */

@@ -5,13 +5,14 @@ import { type EngineEnv, sleepUnlessAborted } from '../../runtime/async/time.ts'
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
+import type { StopOptions } from '../../runtime/stop-signal.ts';
 import { boundOption, checkAbove } from '../../runtime/validation/arguments.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import { notify, pollChanges, untilClosed } from './polling.ts';
 import { checkService, heartbeatsOf, registeredIn, valuesOf } from './registration.ts';
 
 /** Options of `shared.instances()`. */
-export interface InstancesOptions<V> {
+export interface InstancesOptions<V> extends StopOptions {
   /** Receives all instances after each change. If there are any, it is also called before `instances()` resolves. */
   readonly onChange?: ((all: readonly Instance<V>[]) => void) | undefined;
   /** Polling interval in milliseconds. Default 1,000. */

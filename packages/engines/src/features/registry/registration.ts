@@ -5,6 +5,7 @@ import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { randomId } from '../../runtime/random-id.ts';
+import type { StopOptions } from '../../runtime/stop-signal.ts';
 import { checkJson, checkName } from '../../runtime/validation/arguments.ts';
 import { Election } from '../lock/election.ts';
 import { holderOf } from '../lock/holder.ts';
@@ -14,7 +15,7 @@ import { ttlOn } from '../lock/ttl.ts';
 import { WaitQueues } from '../lock/wait-queues.ts';
 
 /** Options of `shared.register()`. */
-export interface RegisterOptions {
+export interface RegisterOptions extends StopOptions {
   /** An id that is unique within the service. If another instance has it, `register()` waits. Random by default. */
   readonly id?: string;
   /** How long the instance stays listed after a crash, in milliseconds. Default 10,000. */

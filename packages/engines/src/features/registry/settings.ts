@@ -5,6 +5,7 @@ import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
+import type { StopOptions } from '../../runtime/stop-signal.ts';
 import { boundOption, checkAbove, checkJson, checkName } from '../../runtime/validation/arguments.ts';
 import { lossIn, partOf } from '../../runtime/validation/json.ts';
 import type { Warnings } from '../../runtime/warnings.ts';
@@ -12,7 +13,7 @@ import { outsideAll } from '../lock/scopes.ts';
 import { notify, pollChanges, untilClosed } from './polling.ts';
 
 /** Options of `shared.settings()`. */
-export interface SettingsOptions<T> {
+export interface SettingsOptions<T> extends StopOptions {
   /**
    * Receives the values after each change by any instance. If they differ from the defaults, it is also called before
    * `settings()` resolves.

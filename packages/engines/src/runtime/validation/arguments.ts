@@ -47,25 +47,34 @@ export function checkFunction(what: string, value: unknown): void {
   if (typeof value !== 'function') throw invalid(`${what} must be a function, not ${shown(value)}`);
 }
 
-function checkSignal(signal: unknown): void {
+export function checkSignal(signal: unknown): AbortSignal | undefined {
   const { addEventListener, throwIfAborted } = Object(signal) as Partial<AbortSignal>;
-  if (signal === undefined || signal === null) return;
-  if (typeof addEventListener === 'function' && typeof throwIfAborted === 'function') return;
+  if (signal === undefined || signal === null) return undefined;
+  if (typeof addEventListener === 'function' && typeof throwIfAborted === 'function') return signal as AbortSignal;
   throw invalid(`signal must be an AbortSignal, not ${shown(signal)}`);
 }
 
 /** The names of all options in `O`. The compiler reports a missing one. */
 export type Names<O> = { readonly [Name in keyof Required<O>]: true };
 
-/** Rejects an unknown option and suggests the closest known name, so that a typo is not silently ignored. */
-export function checkKnown(call: string, options: object | undefined, known: Readonly<Record<string, true>>): void {
+/**
+ * Rejects an unknown option and suggests the closest known name, so that a typo is not silently ignored.
+ *
+ * @param former Names that are accepted, but never suggested.
+ */
+export function checkKnown(
+  call: string,
+  options: object | undefined,
+  known: Readonly<Record<string, true>>,
+  former?: object,
+): void {
   if (options !== undefined && (typeof options !== 'object' || options === null))
     throw invalid(`${call}: options must be an object, not ${shown(options)}`);
   if (known['signal'] === true) checkSignal((options as { readonly signal?: unknown } | undefined)?.signal);
   for (const name in options) {
     // Inherited properties are ignored, so that an `AbortController` can be passed as the options.
     if (Object.hasOwn(known, name) || !Object.hasOwn(options, name)) continue;
-    if (options[name as never] === undefined) continue;
+    if (options[name as never] === undefined || (former !== undefined && Object.hasOwn(former, name))) continue;
     throw invalid(`${call}: ${objectionToNames([name], Object.keys(known))}`);
   }
 }

@@ -41,6 +41,8 @@ export function listed<T extends object>(
 /** Invoked as `quorate COMMAND ACTION ARGUMENTS`. A change throws if it has changed nothing. */
 export interface Action {
   readonly name: string;
+  /** A name that still works, but is not shown. */
+  readonly formerName?: string | undefined;
   readonly arguments: readonly string[];
   readonly description: string;
   /** Whether it makes any number of requests. `--timeout` then limits each of them, and not the total. */
@@ -60,6 +62,8 @@ interface Work {
 
 export interface Listing {
   readonly name: string;
+  /** A name that still works. */
+  readonly formerName?: string;
   readonly description: string;
   readonly argument: readonly [name: string, description: string];
   readonly examples: readonly string[];
@@ -126,7 +130,7 @@ async function execute(work: Work, url: URL, flags: EngineFlags): Promise<void> 
 /** Returns the work that the arguments ask for. A single argument is always a name to list, even if it is `run`. */
 function workOf(listing: Listing, args: readonly string[], flags: EngineFlags): Work {
   const [first, ...rest] = args;
-  // Otherwise `retry NAME --all --limit 10` would retry everything.
+  // Otherwise `redrive NAME --all --limit 10` would redrive everything.
   if (args.length !== 1 && (flags.state ?? flags.limit) !== undefined)
     throw new SettingsError(`--state and --limit apply only to quorate ${listing.name} <${listing.argument[0]}>`);
   if (rest.length === 0 && flags.all !== true)
@@ -137,7 +141,9 @@ function workOf(listing: Listing, args: readonly string[], flags: EngineFlags): 
       },
     };
   const actions = listing.actions ?? [];
-  const action = actions.find(({ name }) => name === first);
+  const action = actions.find(
+    ({ name, formerName }) => first === name || (formerName !== undefined && first === formerName),
+  );
   if (action === undefined) {
     const usages = [`[${listing.argument[0]}]`, ...actions.map(usageOf)];
     throw new SettingsError(`usage: ${usages.map((usage) => `quorate ${listing.name} ${usage}`).join(', or ')}`);
@@ -149,7 +155,7 @@ function workOf(listing: Listing, args: readonly string[], flags: EngineFlags): 
     isLong: action.isLong,
     async run(shared, time) {
       const { message, object } = await action.run(shared, rest, time);
-      return { objects: [{ action: action.name, ...object }], text: `${message}\n` };
+      return { objects: [{ action: first, ...object }], text: `${message}\n` };
     },
   };
 }
@@ -160,6 +166,7 @@ export function engineCommand(listing: Listing): Command {
   const { name, description, argument, examples, actions = [], allFlag } = listing;
   const command = new Command(name).description(description).argument(`[${argument[0]}]`, argument[1]);
   withEngineOptions(command).option('--json', 'print one JSON object per line', false).addOption(timeoutOption());
+  if (listing.formerName !== undefined) command.alias(listing.formerName);
   if (listing.defaultsToCluster) withClusterOptions(command);
   for (const option of listing.options?.() ?? []) command.addOption(option);
   if (allFlag !== undefined) command.option('--all', allFlag);

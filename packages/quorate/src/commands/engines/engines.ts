@@ -1,8 +1,8 @@
-/** `locks`, `jobs`, `queues`, `outbox` and `sagas`: commands that inspect and control what is stored in a backend. */
+/** `locks`, `cron`, `queues`, `outbox` and `sagas`: commands that inspect and control what is stored in a backend. */
 import type { Command } from 'commander';
+import { cron } from './cron.ts';
 import { engineCommand, type Listing, listed } from './engine-command.ts';
 import { idempotencyCommand } from './idempotency.ts';
-import { jobs } from './jobs.ts';
 import { outbox } from './outbox.ts';
 import { queues } from './queues.ts';
 import { sagas } from './sagas.ts';
@@ -31,5 +31,5 @@ const locks: Listing = {
 };
 
 export function engineCommands(): Command[] {
-  return [...[locks, jobs, queues, outbox, sagas].map(engineCommand), idempotencyCommand()];
+  return [...[locks, cron, queues, outbox, sagas].map(engineCommand), idempotencyCommand()];
 }

@@ -10,10 +10,11 @@ async function allDeadLetters(
   return shared.outbox(name).deadLetters({ limit: Math.max(1, count), ...time });
 }
 
-function action(name: 'retry' | 'drop', description: string, result: string): Action {
-  const method = name === 'retry' ? 'retryDeadLetters' : 'dropDeadLetters';
+function action(name: 'redrive' | 'drop', description: string, result: string): Action {
+  const method = name === 'redrive' ? 'redriveDeadLetters' : 'dropDeadLetters';
   return {
     name,
+    formerName: name === 'redrive' ? 'retry' : undefined,
     arguments: ['<name>', '<key | --all>'],
     description,
     async run(shared, args, time) {
@@ -36,17 +37,17 @@ function action(name: 'retry' | 'drop', description: string, result: string): Ac
 
 export const outbox: Listing = {
   name: 'outbox',
-  description: 'show the pending and dead-lettered messages of each outbox, or retry or drop dead letters',
+  description: 'show the pending and dead-lettered messages of each outbox, or redrive or drop dead letters',
   argument: ['name', 'list the dead letters of this outbox, with their errors'],
   examples: [
     'quorate outbox --engine postgres://app@db.example/shop',
     'quorate outbox webhooks',
-    'quorate outbox retry webhooks order-7',
-    'quorate outbox retry webhooks --all',
+    'quorate outbox redrive webhooks order-7',
+    'quorate outbox redrive webhooks --all',
   ],
-  allFlag: 'retry or drop the dead letters of every key',
+  allFlag: 'redrive or drop the dead letters of every key',
   actions: [
-    action('retry', 'deliver the dead letters of a key again, then the messages behind them', 'requeued'),
+    action('redrive', 'deliver the dead letters of a key again, then the messages behind them', 'requeued'),
     action('drop', 'delete the dead letters of a key, and deliver the messages behind them', 'dropped'),
   ],
   async ask(shared, only, time) {

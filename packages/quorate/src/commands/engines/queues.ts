@@ -91,19 +91,20 @@ const actions: readonly Action[] = [
     }),
   },
   {
-    name: 'retry',
+    name: 'redrive',
+    formerName: 'retry',
     arguments: ['<name>', '<id | --all>'],
     description: 'run a dead letter again, with a fresh count of attempts',
     isLong: true,
     run: onQueue(async (queue, id) => {
       const count =
         id === undefined
-          ? await inBulk('retrying', (options) => queue.redriveAll(options))
+          ? await inBulk('redriving', (options) => queue.redriveAll(options))
           : +(await queue.redrive(id));
       if (count > 0)
         return { message: `queue ${queue.name}: requeued ${pluralize(count, 'dead letter')}`, object: { id, count } };
       if (id === undefined) throw new Error(`queue ${queue.name} has no dead letters`);
-      throw new Error(`job ${id} is ${(await findJob(queue, id)).state}, and only a dead letter can be retried`);
+      throw new Error(`job ${id} is ${(await findJob(queue, id)).state}, and only a dead letter can be redriven`);
     }),
   },
   {
@@ -158,13 +159,13 @@ const actions: readonly Action[] = [
 
 export const queues: Listing = {
   name: 'queues',
-  description: 'list job queues and their jobs, show, retry, cancel or purge jobs, or pause a queue',
+  description: 'list job queues and their jobs, show, redrive, cancel or purge jobs, or pause a queue',
   argument: ['name', 'list the jobs of this queue, without their payloads'],
   examples: [
     'quorate queues --engine postgres://app@db.example/shop',
     'quorate queues emails --state dead',
     'quorate queues show emails 126bdca8ab74e5eeac96cbcc',
-    'quorate queues retry emails --all',
+    'quorate queues redrive emails --all',
     'quorate queues purge emails completed',
   ],
   options: () => [
@@ -173,7 +174,7 @@ export const queues: Listing = {
       wholeNumber(1),
     ),
   ],
-  allFlag: 'retry every dead letter of the queue',
+  allFlag: 'redrive every dead letter of the queue',
   actions,
   ask: (shared, name, time, flags) =>
     name === undefined ? listQueues(shared, time) : listJobs(shared.queue(name, time), flags),

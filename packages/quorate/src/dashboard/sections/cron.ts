@@ -19,7 +19,7 @@ export const cronSection: Section = {
   id: 'cron',
   title: TITLE,
   async view(shared, params) {
-    const [jobs, name] = [await shared.jobs(), params['job']];
+    const [jobs, name] = [await shared.cronJobs(), params['job']];
     if (name === undefined) return { title: TITLE, blocks: [jobsTable(jobs, params)] };
     const job = jobs.find((each) => each.name === name);
     if (job === undefined) throw notFound(`There is no cron job ${name}.`);

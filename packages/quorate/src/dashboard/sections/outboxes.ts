@@ -36,7 +36,7 @@ export const outboxesSection: Section = {
   },
   actions: {
     retry: async ({ admin }, params) =>
-      report('Requeued', await admin.retryDeadLetters(required(params, 'outbox'), required(params, 'key'))),
+      report('Requeued', await admin.redriveDeadLetters(required(params, 'outbox'), required(params, 'key'))),
     drop: async ({ admin }, params) =>
       report('Dropped', await admin.dropDeadLetters(required(params, 'outbox'), required(params, 'key'))),
   },

@@ -15,7 +15,7 @@ async function abandonedOf(
   const isRunning = ({ runs: [last] }: JobStatus): boolean => last?.outcome === 'running';
   if (!before.some(isRunning)) return [];
   const held = new Set((await shared.locks('job/', time)).map(({ name }) => name));
-  const after = await shared.jobs(time);
+  const after = await shared.cronJobs(time);
   const isAsBefore = (job: JobStatus): boolean =>
     after.some((each) => each.name === job.name && isDeepStrictEqual(each.runs, job.runs));
   return before
@@ -40,14 +40,15 @@ function action(
   };
 }
 
-export const jobs: Listing = {
-  name: 'jobs',
+export const cron: Listing = {
+  name: 'cron',
+  formerName: 'jobs',
   description: 'list cron jobs with their last and next run, or run, pause, resume or remove one',
   argument: ['name', 'show the history of this job, newest run first'],
   examples: [
-    'quorate jobs --engine postgres://app@db.example/shop',
-    'quorate jobs nightly-report --json',
-    'quorate jobs run nightly-report',
+    'quorate cron --engine postgres://app@db.example/shop',
+    'quorate cron nightly-report --json',
+    'quorate cron run nightly-report',
   ],
   actions: [
     action(
@@ -69,7 +70,7 @@ export const jobs: Listing = {
     ),
   ],
   async ask(shared, only, time) {
-    const selected = (await shared.jobs(time)).filter(({ name }) => only === undefined || name === only);
+    const selected = (await shared.cronJobs(time)).filter(({ name }) => only === undefined || name === only);
     if (only !== undefined && selected.length === 0)
       throw new Error(`there is no job ${only}; omit the name to list all jobs`);
     const abandoned = await abandonedOf(shared, selected, time);
