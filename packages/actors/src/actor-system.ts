@@ -3,7 +3,7 @@
  * their life cycle: join, serve, hand over, leave.
  */
 import { EngineError } from '@quorate/engines';
-import { type Context, isOutage, sleep, sleepUnlessAborted, withTimeout } from '@quorate/engines/internal';
+import { type Context, isOutage, sleepUnlessAborted, withTimeout } from '@quorate/engines/internal';
 import { Instant, reasonOf } from '@quorate/patterns/base';
 import type { ActorType } from './api/definition.ts';
 import { Caller } from './calls/caller.ts';
@@ -26,7 +26,7 @@ import { createScope, type Scope, type Settings } from './runtime/scope.ts';
 const REACH_MS = 5000;
 /** The time for removing this process from the directory. Otherwise its lease expires. */
 const LEAVE_MS = 2000;
-/** The interval for checking the conditions that starting and closing wait for. */
+/** Starting and closing check their conditions after each round of the membership, and at this interval. */
 const CHECK_MS = 10;
 
 export class ActorSystem {
@@ -50,6 +50,8 @@ export class ActorSystem {
   #running: Promise<void> | undefined;
   #closed: Promise<void> | undefined;
   #renewalError: unknown;
+  /** Aborted after a round of the membership, to end the current `#nextCheck`. */
+  #check: AbortController | undefined;
 
   /** Resolves when this process has joined its group. */
   static async start(
@@ -110,7 +112,7 @@ export class ActorSystem {
       handlers: this.#handlers,
       stubOf: (type, id, options, from) => this.stubs.create(type, id, options, from),
       renew: (id) => void this.#renew(id),
-      shardReleased: () => membership.refresh(),
+      shardReleased: () => membership.publish(),
       deliver: (request) => this.#caller.send(request, Instant.add(env.clock.monotonic(), settings.timeoutMs)),
     });
     peers.subscribe({
@@ -119,6 +121,11 @@ export class ActorSystem {
       disconnected: (node) => this.#caller.lost(node),
       directoryChanged: () => membership.refresh(),
     });
+  }
+
+  /** Stops starting alarms. Calls are still served. */
+  drain(): void {
+    this.#host.drain();
   }
 
   /** Hands over the shards and leaves the group. Never rejects. A later call returns the same promise. */
@@ -140,7 +147,8 @@ export class ActorSystem {
     });
     let listedAt: Instant | undefined;
     for (;;) {
-      await sleep(env, CHECK_MS, closing);
+      await this.#nextCheck(closing);
+      closing.throwIfAborted();
       const now = env.clock.monotonic();
       const status = this.#membership.directory.members.find(({ id }) => id === this.#lease.id)?.status;
       if (status !== undefined && status !== 'joining') return;
@@ -160,7 +168,13 @@ export class ActorSystem {
 
   #enter(phase: 'serving' | 'leaving'): void {
     this.#phase = phase;
-    this.#membership.refresh();
+    this.#membership.publish();
+  }
+
+  /** A process that is alone needs no timer to fire, so it also starts and closes under fake timers. */
+  #nextCheck(signal: AbortSignal): Promise<void> {
+    this.#check = new AbortController();
+    return sleepUnlessAborted(this.#scope.env, CHECK_MS, signal, this.#check.signal);
   }
 
   #others(): Member[] {
@@ -191,7 +205,7 @@ export class ActorSystem {
         );
         this.#host.leaseEnded();
       }
-      if (this.#lease.id !== previous) this.#membership.refresh();
+      if (this.#lease.id !== previous) this.#membership.publish();
     } catch (error) {
       this.#renewalError = error;
       if (!isOutage(error))
@@ -226,6 +240,7 @@ export class ActorSystem {
   #observed(directory: Directory, isOwnChange: boolean): void {
     const { peers } = this.#network;
     const previous = this.#directory;
+    this.#check?.abort(null);
     this.#directory = directory;
     this.#host.shards.reconcile(directory, this.#lease.id);
     if (isOwnChange) peers.announceChange();
@@ -253,8 +268,9 @@ export class ActorSystem {
   }
 
   async #handOver(): Promise<void> {
-    const { env, stopped } = this.#scope;
+    const { stopped } = this.#scope;
     const { shards } = this.#host;
+    shards.isShuttingDown = true;
     // Without a successor, this process's own calls need its shards.
     if (!this.#others().some(({ status }) => status === 'active')) await this.#caller.drained();
     this.#enter('leaving');
@@ -263,10 +279,10 @@ export class ActorSystem {
     const isListed = (): boolean =>
       this.#membership.directory.members.some(({ id, status }) => id === this.#lease.id && status !== 'leaving');
     while (!stopped.aborted && (isListed() || hasShards() || shards.inPhase('leaving').length > 0))
-      await sleepUnlessAborted(env, CHECK_MS, stopped);
+      await this.#nextCheck(stopped);
     // If all processes leave together, nobody will serve the remaining calls.
     const hasServer = (): boolean => this.#others().some(({ status }) => status !== 'leaving' && status !== 'client');
-    while (!stopped.aborted && !this.#caller.isIdle && hasServer()) await sleepUnlessAborted(env, CHECK_MS, stopped);
+    while (!stopped.aborted && !this.#caller.isIdle && hasServer()) await this.#nextCheck(stopped);
   }
 
   async #leave(): Promise<void> {

@@ -6,7 +6,6 @@ import { Admin } from './features/admin/admin.ts';
 import { Cache } from './features/cache/cache.ts';
 import type { CacheLoader, CacheOptions } from './features/cache/options.ts';
 import { Job, type JobHandler, type JobOptions } from './features/cron/job.ts';
-import { JobGroup } from './features/cron/job-group.ts';
 import type { CronCall } from './features/cron/options.ts';
 import { Ids, type IdsOptions } from './features/ids/ids.ts';
 import { type JobStatus, listJobs } from './features/inspection/jobs.ts';
@@ -20,18 +19,14 @@ import { Election } from './features/lock/election.ts';
 import { Lock, type LockOptions } from './features/lock/lock.ts';
 import { type LostLock, LostLocks } from './features/lock/lost-locks.ts';
 import { MultiLock } from './features/lock/multi-lock.ts';
-import { PendingReleases } from './features/lock/pending-releases.ts';
 import { ReadWriteLock, type ReadWriteLockOptions } from './features/lock/read-write-lock.ts';
 import type { Claim } from './features/once/claims.ts';
 import { type OnceOptions, once } from './features/once/once.ts';
-import { OpenWork } from './features/once/open-work.ts';
 import { RequestKeys } from './features/once/request-keys.ts';
 import { retentionFor } from './features/once/retention.ts';
 import { Outbox } from './features/outbox/outbox.ts';
 import type { QueueOptions } from './features/queue/options.ts';
-import { PendingAdds } from './features/queue/pending-adds.ts';
 import { Queue } from './features/queue/queue.ts';
-import { Workers } from './features/queue/worker.ts';
 import type { RateLimiterOptions } from './features/rate-limit/options.ts';
 import { RateLimiter } from './features/rate-limit/rate-limiter.ts';
 import { Instances, type InstancesOptions } from './features/registry/instances.ts';
@@ -44,7 +39,7 @@ import type { Backend, Guarantees } from './ports/backend.ts';
 import { type Capability, capabilitiesOf } from './ports/capabilities.ts';
 import { type Engine, withCurrentNames, withFormerNames } from './ports/deprecated.ts';
 import type { OutboxStatus } from './ports/outbox-store.ts';
-import { type EngineEnv, withTimeout } from './runtime/async/time.ts';
+import type { EngineEnv } from './runtime/async/time.ts';
 import { Context } from './runtime/context.ts';
 import { EngineError } from './runtime/errors/engine-error.ts';
 import type { CoordinatorOptions } from './runtime/options.ts';
@@ -53,10 +48,6 @@ import { checkFrom, checkKnown, checkName, type Names, warnOfIgnored } from './r
 export type { CloseOptions };
 
 const CLOSE: Names<CloseOptions> = { timeoutMs: true, requestsMs: true, jobsMs: true };
-/** How long `close` waits for waiters to leave the backend's queues, and for pending releases. */
-const CLEANUP_MS = 1000;
-/** How long `close` waits for locks to be released, whatever their own `timeoutMs`. */
-const RELEASING_MS = 5000;
 
 /**
  * Locks, jobs, rate limits and other features that the instances of an application share through one backend.
@@ -75,9 +66,6 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   /** The underlying backend, for low-level access. */
   readonly backend: Backend<Tx>;
   readonly #context: Context<Tx>;
-  /** The grace periods for requests and for jobs, which later calls of `close` share. */
-  #requests: Promise<void> | undefined;
-  #jobs: Promise<void> | undefined;
   readonly #own: Disposable | undefined;
 
   /**
@@ -438,35 +426,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
     checkFrom('timeoutMs', timeoutMs, 0);
     checkFrom('requestsMs', requestsMs, 0);
     checkFrom('jobsMs', jobsMs, 0);
-    const { env, shutdown, holdings } = this.#context;
-    const runs = this.#context.state(JobGroup).attempts;
-    const { requests, transactions } = this.#context.state(OpenWork);
-    const workers = this.#context.state(Workers);
-    shutdown.drain();
-    workers.drain();
-    if (requestsMs > 0) this.#requests ??= withTimeout(env, requestsMs, 'requests', () => requests.emptied());
-    if (jobsMs > 0)
-      this.#jobs ??= withTimeout(env, jobsMs, 'jobs', () => runs.emptied().then(() => workers.all.emptied()));
-    const { grace } = this;
-    if (grace !== undefined) await grace;
-    shutdown.stop();
-    const [open, adds] = [[holdings, transactions, runs], this.#context.state(PendingAdds)];
-    const isBusy = (): boolean => open.some(({ size }) => size > 0);
-    const ended = async (): Promise<void> => {
-      // A `once` may begin meanwhile.
-      while (isBusy()) await Promise.all(open.map((each) => each.emptied()));
-      await adds.ended();
-    };
-    if (isBusy() || adds.size > 0) await withTimeout(env, timeoutMs, 'closing', ended).catch(() => {});
-    // The process may exit right after this, and an abandoned queue position would block later waiters for a TTL.
-    const cleanedUp = withTimeout(env, CLEANUP_MS, 'leaving', () => shutdown.cleanedUp());
-    const release = async (): Promise<void> => {
-      await Promise.allSettled([cleanedUp, ...[...holdings].map((held) => held.release())]);
-      const pending = this.#context.state(PendingReleases).flush();
-      if (pending !== undefined) await withTimeout(env, CLEANUP_MS, 'releasing', () => pending);
-    };
-    await Promise.allSettled([cleanedUp, withTimeout(env, RELEASING_MS, 'releasing', release)]);
-    shutdown.finish();
+    await this.#context.shutdown.close(timeoutMs, { requestsMs, jobsMs });
     this.backend.disconnect?.();
     this.#own?.[Symbol.dispose]();
   }
@@ -476,8 +436,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * @internal
    */
   protected get grace(): Promise<unknown> | undefined {
-    const waits = [this.#requests, this.#jobs, this.#context.shutdown.drained].filter((each) => each !== undefined);
-    return waits.length === 0 ? undefined : Promise.allSettled(waits);
+    return this.#context.shutdown.drained;
   }
 
   /** Calls `close()` with the default options. */

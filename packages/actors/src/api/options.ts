@@ -36,7 +36,10 @@ export interface ActorsOptions extends StopOptions {
   readonly leaseMs?: number | undefined;
   /** How long a call or an alarm may take, including retries, in milliseconds. Default 30,000. */
   readonly timeoutMs?: number | undefined;
-  /** How long a moving shard waits for running handlers before it abandons them, in milliseconds. Default 5,000. */
+  /**
+   * How long a moving shard waits for running handlers before it abandons them, in milliseconds. Default 5,000, or
+   * during a shutdown its whole timeout.
+   */
   readonly handOverMs?: number | undefined;
   /** An actor leaves memory after it has been idle for this many milliseconds. Default 120,000. */
   readonly idleMs?: number | undefined;
@@ -99,6 +102,7 @@ export function settingsOf(given: ActorsOptions): Settings {
     leaseMs: checkFrom('ttlMs', options.ttlMs ?? 10_000, 500),
     timeoutMs: checkAbove('timeoutMs', options.timeoutMs ?? 30_000, 0),
     handOverMs: checkFrom('handOverMs', options.handOverMs ?? 5000, 0),
+    limitsShutdown: options.handOverMs !== undefined,
     idleMs: checkAbove('idleMs', options.idleMs ?? 120_000, 0),
     activeMax: checkInteger('activeMax', options.activeMax ?? 100_000, 1, 10_000_000),
     memoryBytesMax: checkAbove('memoryBytesMax', options.memoryBytesMax ?? 256 * KIB * KIB, 0),

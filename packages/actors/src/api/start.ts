@@ -58,7 +58,7 @@ export async function startActors<Types extends Readonly<Record<string, AnyActor
     for (const hook of hooks) hook[Symbol.dispose]();
   };
   const hooks = [
-    context.shutdown.beforeStop(() => close()),
+    context.shutdown.join({ drain: () => system.drain(), handOver: close }),
     context.shutdown.onInterrupt(() => close({ timeoutMs: INTERRUPT_MS })),
   ];
   const stubs = entries.map(([name, type]) => [

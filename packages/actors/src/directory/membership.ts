@@ -41,6 +41,8 @@ export class Membership {
   #revision = 0n;
   /** Aborted to end the pause between two rounds. */
   #refresh = new AbortController();
+  /** Aborted to end the minimum gap as well. */
+  #hurry = new AbortController();
   /** The error of the last round, if it failed. */
   lastError: unknown;
 
@@ -70,12 +72,19 @@ export class Membership {
     this.#refresh.abort(null);
   }
 
+  /** Starts the next round without any timer, because this process has a change to store. */
+  publish(): void {
+    this.#hurry.abort(null);
+    this.refresh();
+  }
+
   /** Runs until the scope is stopped. */
   async run(owner: MembershipOwner): Promise<void> {
     const { env, settings, stopped, warn } = this.#scope;
     const pollMs = Math.min(POLL_MAX_MS, settings.leaseMs / 8);
     while (!stopped.aborted) {
       if (this.#refresh.signal.aborted) this.#refresh = new AbortController();
+      if (this.#hurry.signal.aborted) this.#hurry = new AbortController();
       try {
         await this.#round(owner);
         this.lastError = undefined;
@@ -85,7 +94,8 @@ export class Membership {
         if (!isOutage(error))
           warn('QUORATE_ACTORS', 'directory', `cannot update the directory of the actors: ${reasonOf(error)}`);
       }
-      await sleepUnlessAborted(env, this.lastError === undefined ? GAP_MIN_MS : pollMs / 2, stopped);
+      if (this.lastError === undefined) await sleepUnlessAborted(env, GAP_MIN_MS, stopped, this.#hurry.signal);
+      else await sleepUnlessAborted(env, pollMs / 2, stopped);
       await sleepUnlessAborted(env, pollMs, stopped, this.#refresh.signal);
     }
   }

@@ -3,7 +3,7 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { EngineError, type OperationCall } from '@quorate/engines';
-import { Operation } from '@quorate/engines/internal';
+import { type HandlerRun, type Invoke, Operation } from '@quorate/engines/internal';
 import type { ActorType } from '../api/definition.ts';
 import { idOf } from '../runtime/keys.ts';
 import { failure, type MethodCall, type Outcome, success } from '../runtime/messages.ts';
@@ -54,13 +54,25 @@ export class Handlers {
     return invocation?.isRunning && invocation.options.scope === this.#scope ? invocation : undefined;
   }
 
-  /** Returns a promise only if the handler does. Never throws or rejects. */
+  /** Returns a promise only if the handler does, or must wait for the event loop. Never throws or rejects. */
   run(options: RunOptions, before: Effects): Run | Promise<Run> {
-    let invocation: Invocation | undefined;
+    const { type, kind, activation } = options;
+    // Calls of many requests share sockets and batches, and may come from other processes.
+    const handler: HandlerRun = {
+      feature: 'actor',
+      name: type.name,
+      isAtLeastOnce: kind !== 'reads',
+      asyncContext: 'none',
+    };
+    const attempt = (invoke: Invoke): Run | Promise<Run> => {
+      if (activation.phase === 'ended' && kind !== 'reads') throw activation.lostError();
+      return invoke(() => {
+        const invocation = new Invocation(options, before);
+        return RUN.isObserved ? this.#traced(options, invocation) : this.#start(options, invocation);
+      });
+    };
     try {
-      invocation = new Invocation(options, before);
-      if (RUN.isObserved) return this.#traced(options, invocation).catch(failed);
-      const run = this.#start(options, invocation);
+      const run = this.#scope.handlers.run(handler, attempt);
       return run instanceof Promise ? run.catch(failed) : run;
     } catch (error) {
       return failed(error);

@@ -134,6 +134,11 @@ export class Host {
     this.#kernel.feed({ kind: 'start' });
   }
 
+  /** Starts no more alarms. The next owner of each shard finds those that are due. */
+  drain(): void {
+    this.#waker.drain();
+  }
+
   /** Drops all shards and stops all timers. */
   stop(): void {
     this.#kernel.stop();

@@ -48,6 +48,8 @@ export interface ShardEvents {
 }
 
 export class Shards {
+  /** Set when this process shuts down. Its timeout then limits the hand-over. */
+  isShuttingDown = false;
   readonly #scope: Scope;
   readonly #events: ShardEvents;
   readonly #owned = new Map<number, OwnedShard>();
@@ -116,7 +118,8 @@ export class Shards {
     if (shard.phase !== 'serving') return;
     const { env, settings } = this.#scope;
     shard.phase = 'leaving';
-    shard.timer = env.timers.at(Instant.add(env.clock.monotonic(), settings.handOverMs), () => this.lose(shard));
+    if (!this.isShuttingDown || settings.limitsShutdown)
+      shard.timer = env.timers.at(Instant.add(env.clock.monotonic(), settings.handOverMs), () => this.lose(shard));
     this.#events.revoked(shard);
   }
 

@@ -28,6 +28,7 @@ export class Waker {
   readonly #ready = new Set<string>();
   readonly #running = new Set<string>();
   #rescan = new AbortController();
+  #isDraining = false;
 
   constructor(scope: Scope, owner: WakerOwner) {
     this.#scope = scope;
@@ -37,6 +38,10 @@ export class Waker {
   /** Starts the next scan early, because this process has gained a shard. */
   rescan(): void {
     this.#rescan.abort(null);
+  }
+
+  drain(): void {
+    this.#isDraining = true;
   }
 
   /** Notes the due time of a row. */
@@ -94,7 +99,7 @@ export class Waker {
 
   #wakeReady(): void {
     for (const row of this.#ready) {
-      if (this.#running.size >= RUNNING_MAX || this.#scope.stopped.aborted) return;
+      if (this.#running.size >= RUNNING_MAX || this.#isDraining || this.#scope.stopped.aborted) return;
       if (this.#running.has(row)) continue;
       this.#ready.delete(row);
       this.#running.add(row);

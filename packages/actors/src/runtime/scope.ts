@@ -1,5 +1,5 @@
 import { type ActorStore, EngineError, type RecordStore, type WarningCode } from '@quorate/engines';
-import { type Context, invalid, withTimeout } from '@quorate/engines/internal';
+import { type Context, type Handlers, invalid, withTimeout } from '@quorate/engines/internal';
 import type { Env } from '@quorate/env';
 
 /** The options of `startActors`, with their defaults. */
@@ -10,6 +10,8 @@ export interface Settings {
   readonly timeoutMs: number;
   readonly idleMs: number;
   readonly handOverMs: number;
+  /** Whether `handOverMs` also applies to a shutdown, which otherwise gives handlers all of its time. */
+  readonly limitsShutdown: boolean;
   readonly activeMax: number;
   readonly memoryBytesMax: number;
   readonly mailboxMax: number;
@@ -26,6 +28,7 @@ export interface Scope {
   readonly engine: string;
   readonly store: ActorStore;
   readonly records: RecordStore;
+  readonly handlers: Handlers;
   /** Aborts when the hand-over has ended, and all background work must stop. */
   readonly stopped: AbortSignal;
   /** The server's time, in whole milliseconds since the Unix epoch. */
@@ -37,7 +40,7 @@ export interface Scope {
   /** Await this before refusing a call without I/O, so that a loop of retries cannot starve the event loop. */
   throttleRefusal(): Promise<void>;
   /** Emits a warning, at most once a minute for each `topic`. */
-  warn(code: WarningCode, topic: string, message: string): void;
+  warn(code: WarningCode, topic: string, message: string, error?: unknown): void;
 }
 
 const WARNING_INTERVAL_MS = 60_000;
@@ -61,17 +64,18 @@ export function createScope(context: Context<unknown>, settings: Settings, stopp
     engine: backend.name,
     store: backend.actors,
     records: backend.records,
+    handlers: context.handlers,
     stopped,
     now: () => Math.floor(serverClock.now()),
     refreshClock: () => void serverClock.refresh(),
     request: (what, send, attempt = 1) => withTimeout(env, requestMs * Math.min(attempt, 4), what, send),
     throttleRefusal: () => context.shutdown.throttleRefusal(),
-    warn: (code, topic, message) => {
+    warn: (code, topic, message, error) => {
       const now = env.clock.monotonic();
       if (stopped.aborted || now - (warnedAt.get(topic) ?? Number.NEGATIVE_INFINITY) < WARNING_INTERVAL_MS) return;
       if (warnedAt.size >= TOPICS_MAX) warnedAt.clear();
       warnedAt.set(topic, now);
-      warnings.emit(code, message);
+      warnings.emit(code, message, error);
     },
   };
 }

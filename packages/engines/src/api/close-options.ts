@@ -9,9 +9,8 @@ export interface CloseOptions {
    */
   readonly requestsMs?: number | undefined;
   /**
-   * Grace period for running cron and queue jobs, in milliseconds, before their `signal` aborts. Concurrent with
-   * `requestsMs`. Default
-   * 0.
+   * Grace period for running jobs, outbox deliveries and sagas, in milliseconds, before their `signal` aborts.
+   * Concurrent with `requestsMs`. Default 0.
    */
   readonly jobsMs?: number | undefined;
 }

@@ -1,11 +1,15 @@
+import type { Env } from '@quorate/env';
 import type { Backend } from '../ports/backend.ts';
 import type { EngineEnv } from './async/time.ts';
+import { Handlers } from './handlers/handlers.ts';
+import { Suspects } from './handlers/suspects.ts';
 import { HealthMonitor } from './health/health-monitor.ts';
 import { monitored } from './health/monitored-backend.ts';
 import type { Holdings } from './holdings.ts';
 import { RequestLimiters } from './limiter/request-limiters.ts';
 import { type CoordinatorOptions, checkCoordinatorOptions } from './options.ts';
-import { type Abortable, eventLoop } from './process/event-loop.ts';
+import { BurstLimit } from './process/burst-limit.ts';
+import { type Abortable, eventLoop, type Scheduler } from './process/event-loop.ts';
 import { isProcessEnv } from './process/real-env.ts';
 import { sigint, sigterm } from './process/signals.ts';
 import { ServerClock } from './server-clock.ts';
@@ -22,10 +26,12 @@ export class Context<Tx> {
   readonly limiters: RequestLimiters;
   readonly serverClock: ServerClock;
   readonly shutdown: Shutdown;
+  readonly handlers: Handlers;
+  readonly suspects: Suspects;
   /** The locks that are held now. */
   readonly holdings: Holdings;
   readonly #states = new Map<unknown, unknown>();
-  readonly #sharesEventLoop: boolean;
+  readonly #scheduler: Scheduler;
 
   constructor(backend: Backend<Tx>, env: EngineEnv, options: CoordinatorOptions = {}) {
     checkCoordinatorOptions(options);
@@ -36,12 +42,13 @@ export class Context<Tx> {
     this.health = new HealthMonitor(env, backend, this.warnings);
     this.backend = monitored(backend, this.health);
     const handlesSignals = hasRemoteLeases && options.handleSignals !== false;
-    this.shutdown = handlesSignals ? new Shutdown(isRealTime, sigterm, sigint) : new Shutdown(isRealTime, undefined);
+    this.shutdown = handlesSignals ? new Shutdown(env, sigterm, sigint) : new Shutdown(env);
     this.holdings = this.shutdown.holdings;
     this.limiters = new RequestLimiters(env, backend, this.shutdown.closing);
     this.serverClock = new ServerClock(env, this.backend);
-    // Work takes no time in a simulation, and an in-process backend must keep step with fake timers.
-    this.#sharesEventLoop = hasRemoteLeases && typeof MessageChannel === 'function';
+    this.#scheduler = schedulerFor(env, backend);
+    this.handlers = new Handlers(this.#scheduler);
+    this.suspects = Suspects.of(env);
   }
 
   /** Returns this coordinator's instance of a feature's state, which is created on first use. */
@@ -55,11 +62,22 @@ export class Context<Tx> {
   }
 
   /**
-   * Starts a callback of the application, after yielding if earlier ones have used up this event-loop iteration.
+   * Starts a callback that the application awaits, after yielding if earlier ones have used up this event-loop
+   * iteration. Background handlers start through `handlers`.
    *
-   * @param callers If the application awaits the result: the objects whose signals cancel the wait.
+   * @param callers The objects whose signals cancel the wait.
    */
   runCallback<T>(callback: () => Promise<T>, ...callers: readonly Abortable[]): Promise<T> {
-    return this.#sharesEventLoop ? eventLoop.run(callback, callers) : callback();
+    return this.#scheduler.run(callback, callers);
   }
+}
+
+const UNSCHEDULED: Scheduler = { run: (work) => work() };
+
+function schedulerFor(env: EngineEnv, { isInProcess }: Pick<Backend<never>, 'isInProcess'>): Scheduler {
+  // Work takes no time in a simulation.
+  if (!isProcessEnv(env)) return UNSCHEDULED;
+  if (isInProcess !== true) return typeof MessageChannel === 'function' ? eventLoop : UNSCHEDULED;
+  const { tasks } = env as Partial<Env>;
+  return tasks === undefined ? UNSCHEDULED : new BurstLimit(tasks);
 }

@@ -131,7 +131,7 @@ export class ServiceRegistration implements AsyncDisposable {
     this.#instance = instance;
     this.#shutdown = shutdown;
     this.#onEnd = onEnd;
-    this.#hook = context.shutdown.beforeStop(() => this.#drain());
+    this.#hook = context.shutdown.join({ finish: () => this.#drain() });
   }
 
   /** The instance as it is registered. */

@@ -1,7 +1,9 @@
 /** Runs the handler of a job once, and classifies how it ended. */
+
 import { fieldOf, Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import { isPermanent, requestedDelayMs } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import type { Invoke } from '../../runtime/handlers/handlers.ts';
 import { CrashWatch } from '../../runtime/process/crash-watch.ts';
 import { awaitAll, warnIfUnfinished } from '../../runtime/validation/results.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
@@ -16,6 +18,7 @@ export async function runAttempt<Tx>(
   job: JobDefinition<Tx>,
   run: StoredRun,
   held: LockHandle<Tx>,
+  invoke: Invoke,
 ): Promise<AttemptResult | undefined> {
   const { context, reporter, rules, settings, stopped } = job;
   const { signal } = held;
@@ -45,7 +48,11 @@ export async function runAttempt<Tx>(
   onAbort(signal, onAborted);
   group.handlersRunning += 1;
   try {
-    await reporter.trace(run, () => withRunTimeout(job, held, () => callHandler(job, run, held)), isInterrupted);
+    await reporter.trace(
+      run,
+      () => withRunTimeout(job, held, () => invoke(() => callHandler(job, run, held))),
+      isInterrupted,
+    );
     return { kind: 'done' };
   } catch (thrown) {
     if (wasAskedToStop() && !job.isStopping) return undefined;

@@ -16,6 +16,7 @@ export class JobGroup {
   constructor(context: Context<unknown>) {
     this.#context = context;
     this.requests = context.limiters.background('job');
+    context.shutdown.join({ running: { jobsMs: this.attempts }, stopping: this.attempts });
   }
 
   /** One limiter per `concurrentMax`. With a common one, jobs with a larger maximum could starve the others. */

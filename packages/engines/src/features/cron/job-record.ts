@@ -187,6 +187,13 @@ export function requestRun(found: JobRecord, rules: JobRules, now: number): JobR
   return { ...record, askedUntil: scheduledAt, runs: [...record.runs, run].slice(-historyMax) };
 }
 
+/** The attempts of the unfinished run that count as crashes, if its instance turns out to have lost the lease. */
+export function crashesOf(record: JobRecord | undefined): number {
+  const open = record && openRun(record);
+  if (open?.outcome !== 'running') return 0;
+  return open.error === CRASHED ? open.attempts : 1;
+}
+
 /** Whether the record shows a later attempt of `run`. */
 export function hasStartedSince({ runs }: JobRecord, run: StoredRun): boolean {
   return runs.some(({ scheduledAt, attempts }) => scheduledAt === run.scheduledAt && attempts > run.attempts);

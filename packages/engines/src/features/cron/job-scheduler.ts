@@ -17,7 +17,16 @@ import type { LockHandle } from '../lock/lock-handle.ts';
 import { runAttempt } from './job-attempt.ts';
 import type { JobDefinition } from './job-definition.ts';
 import { JobGroup } from './job-group.ts';
-import { type AttemptResult, dueAt, LATE_MS, register, reserve, type StoredRun, withResult } from './job-record.ts';
+import {
+  type AttemptResult,
+  crashesOf,
+  dueAt,
+  LATE_MS,
+  register,
+  reserve,
+  type StoredRun,
+  withResult,
+} from './job-record.ts';
 import type { Snapshot } from './job-store.ts';
 import { type ClaimedRun, claimRun, recordResult, type ServerTime } from './job-writes.ts';
 
@@ -83,6 +92,8 @@ const sleeping = (ms: number) => ({ kind: 'sleeping', ms, failures: NO_FAILURES 
 export class JobScheduler<Tx> {
   readonly #job: JobDefinition<Tx>;
   readonly #group: JobGroup;
+  /** Held from before the claim of a run that may be crashing the process, until its result is recorded. */
+  #suspectTurn: Disposable | undefined;
   #state: State<Tx>;
   /** Aborted by `wake()`, and replaced at the start of each pass. */
   #wake = new AbortController();
@@ -192,6 +203,8 @@ export class JobScheduler<Tx> {
     const { env, shutdown } = job.context;
     const { requests } = this.#group;
     const recheckAt = env.clock.monotonic() + this.#recheckMs(due.now);
+    const crashes = crashesOf(due.snapshot.record);
+    if (crashes > 0) this.#suspectTurn = await job.context.suspects.enter(crashes, job.stopped, shutdown.draining);
     const slot = this.#group.slotsFor(job.settings.concurrentMax).enter({ signals: [job.stopped, shutdown.closing] });
     if (slot.decided !== undefined) {
       // If this fails, the only risk is that another instance marks the run as missed.
@@ -243,7 +256,9 @@ export class JobScheduler<Tx> {
     const { run, exhausted, previous, time } = claimed;
     if (exhausted !== undefined) job.reporter.exhausted(exhausted);
     if (previous !== undefined) job.reporter.restarting(previous);
-    const result = run && (await job.context.runCallback(() => runAttempt(job, run, held)));
+    const isAtLeastOnce = job.rules.attemptsMax > 1;
+    const handler = { feature: 'cron', name: job.name, isAtLeastOnce, asyncContext: 'current' } as const;
+    const result = run && (await job.context.handlers.run(handler, (invoke) => runAttempt(job, run, held, invoke)));
     if (run === undefined || result === undefined) {
       await this.#release(held, slot);
       return sleeping(0);
@@ -272,6 +287,7 @@ export class JobScheduler<Tx> {
     if (held !== undefined) this.#group.attempts.delete(held);
     await held?.[Symbol.asyncDispose]();
     slot[Symbol.dispose]();
+    this.#suspectTurn?.[Symbol.dispose]();
   }
 
   #failed(error: unknown, pass: Pass, hadSlot: boolean): State<Tx> {

@@ -20,8 +20,9 @@ export class PendingReleases {
   readonly #context: Pick<Context<unknown>, 'env' | 'backend'>;
   #pending: PendingRelease[] = [];
 
-  constructor(context: Pick<Context<unknown>, 'env' | 'backend'>) {
+  constructor(context: Context<unknown>) {
     this.#context = context;
+    context.shutdown.join({ release: () => this.#flush() });
   }
 
   add(release: PendingRelease): void {
@@ -44,7 +45,7 @@ export class PendingReleases {
   }
 
   /** The last attempt, at shutdown. Returns undefined if nothing is pending. */
-  flush(): Promise<unknown> | undefined {
+  #flush(): Promise<unknown> | undefined {
     if (this.#pending.length === 0) return undefined;
     return Promise.allSettled(this.#pending.splice(0).map((release) => this.#send(release)));
   }

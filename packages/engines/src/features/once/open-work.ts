@@ -1,4 +1,5 @@
 import { PendingSet } from '../../runtime/async/pending-set.ts';
+import type { Context } from '../../runtime/context.ts';
 
 /** The work of `once()` and of the idempotency middleware that is in flight in one coordinator. */
 export class OpenWork {
@@ -12,6 +13,10 @@ export class OpenWork {
   readonly requests: PendingSet<object> = new PendingSet();
   /** Work that runs in a transaction. It holds no lease, so `close()` would not otherwise wait for it. */
   readonly transactions: PendingSet<object> = new PendingSet();
+
+  constructor({ shutdown }: Context<unknown>) {
+    shutdown.join({ running: { requestsMs: this.requests }, stopping: this.transactions });
+  }
 
   has(name: string): boolean {
     return this.running.has(name) || this.unstored.has(name);

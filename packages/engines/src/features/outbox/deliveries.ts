@@ -4,6 +4,7 @@ import type { NumberedMessage } from '../../ports/outbox-store.ts';
 import { orAborted } from '../../runtime/async/or-aborted.ts';
 import { isPermanent, requestedDelayMs } from '../../runtime/errors/classify.ts';
 import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
+import type { HandlerRun, Invoke } from '../../runtime/handlers/handlers.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { awaitAll, warnIfUnfinished } from '../../runtime/validation/results.ts';
 import type { Delivery } from './delivery.ts';
@@ -13,9 +14,6 @@ import type { RelayWarnings } from './relay-warnings.ts';
 
 const DELIVER = new Operation('outbox.deliver');
 
-/** A mistaken `Retry-After` must not block a key for longer than this. */
-const REQUESTED_DELAY_MAX_MS = 3_600_000;
-
 type Result = OutboxRelayInput<NumberedMessage> & { readonly kind: 'delivered' | 'failed' };
 
 /** Calls the application's delivery function, with a timeout, and keeps track of the calls in flight. */
@@ -24,8 +22,7 @@ export class Deliveries<Tx, M> {
   readonly #warnings: RelayWarnings;
   readonly #onResult: (result: Result, message: NumberedMessage) => void;
   readonly #inFlight = new Set<AbortController>();
-  /** A timer can fire in the async context of unrelated code, whose locks and tenant a delivery must not inherit. */
-  readonly #asyncContext = new OwnContext();
+  readonly #run: HandlerRun;
   #successes = 0;
 
   /** @param onResult Called a second time for a delivery that ends after its timeout. */
@@ -37,6 +34,7 @@ export class Deliveries<Tx, M> {
     this.#config = config;
     this.#warnings = warnings;
     this.#onResult = onResult;
+    this.#run = { feature: 'outbox', name: config.name, isAtLeastOnce: true, asyncContext: new OwnContext() };
   }
 
   /** Deliveries that have timed out are not counted. */
@@ -46,8 +44,9 @@ export class Deliveries<Tx, M> {
 
   /** Resolves with whether the message was delivered. `mayStart` is checked after any wait for the event loop. */
   attempt(message: NumberedMessage, attempt: number, mayStart: () => boolean): Promise<boolean> {
-    const start = (): Promise<boolean> => (mayStart() ? this.#attempt(message, attempt) : Promise.resolve(false));
-    return this.#asyncContext.run(() => this.#config.context.runCallback(start));
+    return this.#config.context.handlers.run(this.#run, (invoke) =>
+      mayStart() ? this.#attempt(message, attempt, invoke) : Promise.resolve(false),
+    );
   }
 
   /** Reports a permanent failure on behalf of earlier relays, which crashed before they could count it. */
@@ -62,7 +61,7 @@ export class Deliveries<Tx, M> {
     for (const controller of this.#inFlight) controller.abort(reason);
   }
 
-  async #attempt(message: NumberedMessage, attempt: number): Promise<boolean> {
+  async #attempt(message: NumberedMessage, attempt: number, invoke: Invoke): Promise<boolean> {
     const { context, sendMs } = this.#config;
     const { id, key, body, position } = message;
     const controller = new AbortController();
@@ -78,10 +77,10 @@ export class Deliveries<Tx, M> {
     });
     let result: Result = { kind: 'delivered', position };
     try {
-      await this.#call({ id, key, body: bodyOf(body) as M, position, attempt, signal: controller.signal });
+      await this.#call({ id, key, body: bodyOf(body) as M, position, attempt, signal: controller.signal }, invoke);
       this.#successes += 1;
     } catch (error) {
-      const retryAfterMs = requestedDelayMs(error, REQUESTED_DELAY_MAX_MS);
+      const retryAfterMs = requestedDelayMs(error);
       result = { kind: 'failed', position, isPoison: isPermanent(error), why: reasonOf(error), attempt, retryAfterMs };
     }
     timer[Symbol.dispose]();
@@ -90,11 +89,11 @@ export class Deliveries<Tx, M> {
     return result.kind === 'delivered';
   }
 
-  async #call(delivery: Delivery<M>): Promise<void> {
+  async #call(delivery: Delivery<M>, invoke: Invoke): Promise<void> {
     const { context, name, deliver } = this.#config;
     const { id, key, attempt, signal } = delivery;
-    const call = async (): Promise<unknown> =>
-      rejectFailedResponse(context.env, await awaitAll(await deliver(delivery)));
+    const call = (): Promise<unknown> =>
+      invoke(async () => rejectFailedResponse(context.env, await awaitAll(await deliver(delivery))));
     let result: Promise<unknown> | undefined;
     if (DELIVER.isObserved) {
       const traced = (): Promise<unknown> => {

@@ -1,5 +1,6 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import type { OutboxStore } from '../../ports/outbox-store.ts';
+import { PendingSet } from '../../runtime/async/pending-set.ts';
 import type { Context } from '../../runtime/context.ts';
 import { Declarations } from '../../runtime/declarations.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
@@ -150,18 +151,38 @@ export class Outbox<Tx = never, M = unknown> {
     const [context, name] = [this.#context, this.name];
     const lock = new Lock(context, `outbox/${name}`, ttlMs === undefined ? {} : { ttlMs });
     const config = { context, name, store: this.#store, deliver, pollMs, sendMs, options: rest };
+    const { shutdown } = context;
+    const leases = new PendingSet<object>();
     const lead = async (lease: LockHandle<Tx>): Promise<void> => {
-      while ((await new Relay(config, lease).run()) === 'restart');
+      leases.add(lease);
+      try {
+        while ((await new Relay(config, lease).run()) === 'restart');
+      } finally {
+        leases.delete(lease);
+      }
     };
     const declaration = this.#declareRelay(deliver, signal);
+    const stop = new AbortController();
+    const forward = { handleEvent: () => stop.abort(signal?.reason) };
+    if (signal?.aborted === true) forward.handleEvent();
+    else onAbort(signal, forward);
+    const participation = shutdown.join({
+      drain: () => stop.abort(shutdown.draining.reason),
+      running: { jobsMs: leases },
+    });
     try {
-      await new Election(lock, context.env).run((lease) => outsideAll(() => lead(lease)), { signal });
+      await new Election(lock, context.env).run((lease) => outsideAll(() => lead(lease)), { signal: stop.signal });
     } catch (error) {
       const isClosed = error instanceof EngineError && error.code === 'closed';
       if (!isClosed && signal?.aborted !== true) throw error;
     } finally {
+      offAbort(signal, forward);
+      participation[Symbol.dispose]();
       declaration[Symbol.dispose]();
     }
+    // The application may close its database client next, which other work still needs during the grace periods.
+    if (shutdown.phase === 'draining' && signal?.aborted !== true)
+      await new Promise((resolve) => onAbort(shutdown.closing, { handleEvent: () => resolve(undefined) }));
   }
 
   /** Reports a second relay with another function. One whose signal has aborted no longer counts while it drains. */

@@ -115,8 +115,8 @@ export class PoisonDetector<Tx> {
     this.#isDrainingQueue = true;
     if (this.#turns === 0 && !signal.aborted) this.#warnings.isolating(record.relays - 1);
     const crashesOf = ({ id }: Candidate): number => record.blamed[id] ?? 0;
-    // Let the other messages of the same read join the queue.
-    await undefined;
+    // Meanwhile the other messages of the same read join the queue.
+    const turn = await this.#config.context.suspects.enter(record.relays - 1, signal);
     while (this.#queue.length > 0 && !signal.aborted) {
       // Suspects go first. One that was blamed for a late crash of its predecessor is then delivered before that
       // recurs.
@@ -125,6 +125,7 @@ export class PoisonDetector<Tx> {
       await this.#deliverAlone(record, next, crashesOf(next));
       if (++this.#turns >= TURNS_MAX && this.#admitted === this.#queue.length) this.#survived();
     }
+    turn?.[Symbol.dispose]();
     this.#isDrainingQueue = false;
     for (const each of this.#queue.splice(0)) each.resolve(each.deliver());
     this.#surviveIfIdle();

@@ -1,11 +1,14 @@
 /** One claimed job in a worker: runs the handler, and decides how the claim ends. */
-import { Instant, reasonOf } from '@quorate/patterns/base';
+
+import { Instant, type OwnContext, reasonOf } from '@quorate/patterns/base';
 import type { ClaimedQueueJob, QueueClaim, QueueOutcome, QueueStore } from '../../ports/queue-store.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError, truncate } from '../../runtime/errors/engine-error.ts';
 import { decideRetry } from '../../runtime/errors/retry-decision.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
+import type { HandlerRun, Invoke } from '../../runtime/handlers/handlers.ts';
+import type { SuspectTurn } from '../../runtime/handlers/suspects.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { acquireTransactionSlot } from '../../runtime/limiter/transaction-slots.ts';
 import { Operation, type OperationCall } from '../../runtime/tracing/operation.ts';
@@ -38,6 +41,8 @@ export interface WorkerConfig<Tx> {
     | { readonly kind: 'single'; readonly run: QueueHandler<unknown, unknown, Tx> }
     | { readonly kind: 'batch'; readonly run: QueueBatchHandler<unknown, unknown, Tx> };
   readonly settings: WorkSettings;
+  /** The async context of the call that started the worker. */
+  readonly asyncContext: OwnContext;
 }
 
 /** A handler that returns the result of `fetch` has not succeeded if the status is an error. */
@@ -49,7 +54,8 @@ export function checkResponse(result: unknown): unknown {
 /** Why a handler was asked to stop. */
 export type Interruption = 'shutdown' | 'cancelled' | 'lost' | 'timeout';
 
-export class Attempt<Tx> {
+export class Attempt<Tx> implements HandlerRun {
+  readonly feature = 'queue';
   readonly job: ClaimedQueueJob;
   readonly claimId: string;
   /** When the request that last granted or extended the claim was sent. The claim lasts `ttlMs` from then at least. */
@@ -62,6 +68,8 @@ export class Attempt<Tx> {
   mayBeCompleted = false;
   /** Set once the store has reported that the claim has ended. */
   isLost = false;
+  /** Held from the claim of a suspect until its attempt has ended. */
+  suspectTurn: SuspectTurn | undefined;
   readonly #config: WorkerConfig<Tx>;
   readonly #options: StoredOptions;
   #interruption: { readonly kind: Interruption; readonly reason: unknown } | undefined;
@@ -75,6 +83,18 @@ export class Attempt<Tx> {
     this.renewedAt = claimedAt;
     this.since = config.context.env.clock.monotonic();
     this.#options = (job.options === undefined ? undefined : JSON.parse(job.options)) ?? {};
+  }
+
+  get name(): string {
+    return this.#config.name;
+  }
+
+  get asyncContext(): OwnContext {
+    return this.#config.asyncContext;
+  }
+
+  get isAtLeastOnce(): boolean {
+    return !this.mayBeCompleted;
   }
 
   get claim(): QueueClaim {
@@ -106,8 +126,9 @@ export class Attempt<Tx> {
       const delayMs = await this.#rateLimitDelayMs(key);
       if (delayMs > 0) return { kind: 'release', delayMs };
     }
+    if (this.suspectTurn !== undefined) await this.suspectTurn.ready;
     try {
-      const result = await context.runCallback(() => this.#callHandler(handler));
+      const result = await context.handlers.run(this, (invoke) => this.#callHandler(handler, invoke));
       return { kind: 'complete', result: this.#resultText(result) };
     } catch (error) {
       if (this.#interruption === undefined) return this.failure(error);
@@ -170,14 +191,16 @@ export class Attempt<Tx> {
     }
   }
 
-  #callHandler(handler: QueueHandler<unknown, unknown, Tx>): Promise<unknown> {
+  #callHandler(handler: QueueHandler<unknown, unknown, Tx>, invoke: Invoke): Promise<unknown> {
     const { context, name, schema } = this.#config;
     const { id, key, attempt, data } = this.job;
-    const run = async (): Promise<unknown> => {
+    const callOnce = async (): Promise<unknown> => {
       const payload = schema === undefined ? JSON.parse(data) : await validated(schema, data, 'the payload');
       if (this.#interruption !== undefined) throw this.#interruption.reason;
       return checkResponse(await handler(this.#view(payload)));
     };
+    // In a batch, `handler` only joins the one call of the application's function.
+    const run = this.#config.handler.kind === 'batch' ? callOnce : () => invoke(callOnce);
     if (!RUN.isObserved) return run();
     const traceContext = this.#options.trace;
     const call: OperationCall<'queue.run'> = { engine: context.backend.name, name, id, key, attempt, traceContext };

@@ -1,8 +1,9 @@
 /** One call of a batch handler. Every job remains an attempt of its own, so it ends as soon as its outcome is known. */
+
 import { reasonOf } from '@quorate/patterns/base';
-import type { Context } from '../../runtime/context.ts';
+import type { HandlerRun, Invoke } from '../../runtime/handlers/handlers.ts';
 import { awaitAll } from '../../runtime/validation/results.ts';
-import { checkResponse } from './attempt.ts';
+import { checkResponse, type WorkerConfig } from './attempt.ts';
 import type { QueueBatchHandler, QueueBatchJob, QueueJob } from './job.ts';
 
 type Job<Tx> = QueueBatchJob<unknown, unknown, Tx>;
@@ -18,13 +19,22 @@ export class Batch<Tx> {
   /** Created on demand, because it needs the signals of all jobs. */
   #controller: AbortController | undefined;
 
-  constructor(context: Context<Tx>, queue: string, handler: QueueBatchHandler<unknown, unknown, Tx>, size: number) {
+  constructor(config: WorkerConfig<Tx>, handler: QueueBatchHandler<unknown, unknown, Tx>, size: number) {
+    const { context, name: queue, asyncContext } = config;
+    const hasOpenJobs = (): boolean => this.#open.size > 0;
+    const run: HandlerRun = {
+      feature: 'queue',
+      name: queue,
+      asyncContext,
+      get isAtLeastOnce() {
+        return hasOpenJobs();
+      },
+    };
     this.#awaited = new Set(Array(size).keys());
-    // Chained here, so that the handler does not run in the trace context of the job that joins last.
     void new Promise<void>((resolve) => {
       this.#onFull = resolve;
     })
-      .then(() => context.runCallback(() => this.#call(handler)))
+      .then(() => context.handlers.run(run, (invoke) => this.#call(handler, invoke)))
       .catch((error: unknown) => {
         if (this.#open.size === 0) {
           const message = `a batch handler of queue ${queue} failed after all its jobs had ended: ${reasonOf(error)}`;
@@ -63,16 +73,16 @@ export class Batch<Tx> {
     if (this.#awaited.delete(position) && this.#awaited.size === 0) this.#onFull();
   }
 
-  async #call(handler: QueueBatchHandler<unknown, unknown, Tx>): Promise<void> {
-    const jobs = this.#joined.filter((job) => job !== undefined);
-    if (jobs.length === 0) return;
+  async #call(handler: QueueBatchHandler<unknown, unknown, Tx>, invoke: Invoke): Promise<void> {
+    const jobs = (): Job<Tx>[] => this.#joined.filter((job): job is Job<Tx> => this.#open.has(job!));
+    if (this.#open.size === 0) return;
     const signal = (): AbortSignal => this.#signal();
     const batch = {
       get signal() {
         return signal();
       },
     };
-    checkResponse(await awaitAll(handler(jobs, batch)));
+    await invoke(async () => checkResponse(await awaitAll(handler(jobs(), batch))));
     // Emptied first, because a batch that has succeeded must not be aborted.
     const remaining = [...this.#open];
     this.#open.clear();

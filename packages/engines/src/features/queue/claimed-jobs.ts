@@ -68,7 +68,13 @@ export class ClaimedJobs<Tx> {
   }
 
   add(attempts: readonly Attempt<Tx>[], mayStart: boolean): void {
-    for (const attempt of attempts) this.#prefetched.add(attempt);
+    for (const attempt of attempts) {
+      this.#prefetched.add(attempt);
+      if (attempt.job.crashes < SUSPECT_CRASHES) continue;
+      attempt.suspectTurn = this.#config.context.suspects.tryEnter(attempt.job.crashes);
+      // A crash counts against every claimed job, so a suspect must not wait here for its turn.
+      if (attempt.suspectTurn === undefined) this.#end(attempt, RELEASE);
+    }
     if (mayStart) this.#startJobs();
     else this.returnPrefetched();
     this.#watch();
@@ -90,6 +96,7 @@ export class ClaimedJobs<Tx> {
 
   /** Leaves any remaining claims to expire. */
   clear(): void {
+    for (const attempt of [...this.#prefetched, ...this.#running.keys()]) attempt.suspectTurn?.[Symbol.dispose]();
     for (const stage of [this.#prefetched, this.#running, this.ended]) stage.clear();
     this.#calls = 0;
     this.#timer?.[Symbol.dispose]();
@@ -120,7 +127,7 @@ export class ClaimedJobs<Tx> {
   }
 
   #start(attempts: readonly Attempt<Tx>[]): void {
-    const { context, name, handler } = this.#config;
+    const { handler } = this.#config;
     const call: Call = { jobsLeft: attempts.length };
     this.#calls++;
     for (const attempt of attempts) {
@@ -132,7 +139,7 @@ export class ClaimedJobs<Tx> {
       void attempt.run(handler.run).then((outcome) => this.#finish(attempt, outcome));
       return;
     }
-    const batch = new Batch(context, name, handler.run, attempts.length);
+    const batch = new Batch(this.#config, handler.run, attempts.length);
     for (const [position, attempt] of attempts.entries())
       void attempt
         .run((job) => batch.join(position, job))
@@ -152,6 +159,7 @@ export class ClaimedJobs<Tx> {
   #end(attempt: Attempt<Tx>, outcome: QueueOutcome | undefined): void {
     const call = this.#running.get(attempt);
     if (!this.#running.delete(attempt) && !this.#prefetched.delete(attempt)) return;
+    attempt.suspectTurn?.[Symbol.dispose]();
     if (call !== undefined && --call.jobsLeft === 0) this.#calls--;
     if (outcome !== undefined) this.ended.set(attempt, outcome);
     this.#onChange();

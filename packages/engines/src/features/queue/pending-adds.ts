@@ -1,6 +1,8 @@
 /** The calls of `add()` and `addMany()` that one coordinator has in flight. */
+
 import { reasonOf } from '@quorate/patterns/base';
 import type { NewQueueJob } from '../../ports/queue-store.ts';
+import type { Context } from '../../runtime/context.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 
@@ -25,13 +27,8 @@ export class PendingAdds {
   readonly #all = new Set<Ending>();
   readonly #lastBySequence = new Map<string, Ending>();
 
-  get size(): number {
-    return this.#all.size;
-  }
-
-  /** Resolves when the calls that have been made so far have ended. */
-  ended(): Promise<unknown> {
-    return Promise.all(this.#all);
+  constructor({ shutdown }: Context<unknown>) {
+    shutdown.join({ flush: () => (this.#all.size === 0 ? undefined : Promise.all(this.#all)) });
   }
 
   /** Calls `add` after all earlier calls that share one of the `sequences`. */

@@ -1,3 +1,4 @@
+import { OwnContext } from '@quorate/patterns/base';
 import type { FinishedJobState, NewQueueJob, QueueCounts, QueueJobState, QueueStore } from '../../ports/queue-store.ts';
 import { retry } from '../../runtime/async/retry.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
@@ -188,11 +189,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
       handler,
       settings,
     } as WorkerConfig<Tx>;
-    return stopOnAbort(
-      context,
-      signal,
-      outsideAll(() => new Worker(config)),
-    );
+    const worker = outsideAll(() => new Worker({ ...config, asyncContext: new OwnContext() }));
+    return stopOnAbort(context, signal, worker);
   }
 
   /** Returns a job, or undefined if it does not exist or is no longer kept. */

@@ -1,10 +1,12 @@
 /** The loop that exchanges finished jobs for new ones. It has one request in flight, so batches form by themselves. */
+
 import { Instant, reasonOf } from '@quorate/patterns/base';
 import type { QueueClaimRequest, QueueExchange, QueueOutcome } from '../../ports/queue-store.ts';
 import { PendingSet } from '../../runtime/async/pending-set.ts';
 import { backoff, retry } from '../../runtime/async/retry.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import { followWakeups } from '../../runtime/async/wakeups.ts';
+import type { Context } from '../../runtime/context.ts';
 import { isOutage } from '../../runtime/errors/classify.ts';
 import type { Holding } from '../../runtime/holdings.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
@@ -26,9 +28,11 @@ export interface QueueWorker extends AsyncDisposable {
 export class Workers {
   readonly all: PendingSet<QueueWorker> = new PendingSet();
 
-  /** Makes all workers stop claiming jobs. */
-  drain(): void {
-    for (const worker of this.all) void worker.stop();
+  constructor({ shutdown }: Context<unknown>) {
+    const drain = (): void => {
+      for (const worker of this.all) void worker.stop();
+    };
+    shutdown.join({ drain, running: { jobsMs: this.all } });
   }
 }
 
@@ -207,7 +211,8 @@ export class Worker<Tx> implements QueueWorker {
     if (!this.#wantsJobs || !settlesAll) return undefined;
     const { context, settings } = this.#config;
     const { room, hasSuspect } = this.#jobs;
-    return { claimId: randomId(context.env), limit: room, ttlMs: settings.ttlMs, acceptsSuspect: !hasSuspect };
+    const acceptsSuspect = !hasSuspect && context.suspects.admitsClaim();
+    return { claimId: randomId(context.env), limit: room, ttlMs: settings.ttlMs, acceptsSuspect };
   }
 
   #warnOfRejected(ended: readonly Ended<Tx>[], rejected: readonly string[]): void {

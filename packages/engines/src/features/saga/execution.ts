@@ -1,13 +1,16 @@
 /** Runs one saga from its journal to its end, under the lease of a slot. */
+
 import { runSaga, type SagaRecord } from '@quorate/patterns/transactions';
 import { backoffSeconds } from '../../runtime/async/retry.ts';
 import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { isTooLarge, requestedDelayMs } from '../../runtime/errors/classify.ts';
+import { ActiveSagas } from './active-sagas.ts';
 import type { HeldSlot } from './held-slot.ts';
 import { type BegunEntry, type Claim, encode } from './journal.ts';
 import { planFor } from './plan.ts';
 import { type SagaResult, storeResult, storeStuck } from './results.ts';
 import { retain } from './retention.ts';
+import { unfinishedAttempts } from './saga-reporter.ts';
 import type { StepFindings } from './step-attempt.ts';
 
 const DELAY_MAX_MS = 300_000;
@@ -17,10 +20,20 @@ const DELAY_MAX_MS = 300_000;
  *
  * @param inherited The claim in the `open` record, if the saga was left behind by an earlier holder of the slot.
  */
-export async function execute<Tx, I, R>(
+export function execute<Tx, I, R>(
   slot: HeldSlot<Tx, I, R>,
   id: string,
   inherited?: Claim,
+): Promise<SagaResult<R> | undefined> {
+  const findings: StepFindings = { onceKeys: new Set() };
+  return slot.definition.context.state(ActiveSagas).during(findings, () => runToEnd(slot, id, inherited, findings));
+}
+
+async function runToEnd<Tx, I, R>(
+  slot: HeldSlot<Tx, I, R>,
+  id: string,
+  inherited: Claim | undefined,
+  findings: StepFindings,
 ): Promise<SagaResult<R> | undefined> {
   const { definition, journal } = slot;
   const { keys, reporter } = definition;
@@ -33,8 +46,9 @@ export async function execute<Tx, I, R>(
   // The process that resumed it leaves this to the runner, so that it also happens if that process crashes.
   if (entries.some(({ kind }) => kind === 'resumed')) await journal.delete(keys.stuck(id));
   if (inherited !== undefined) reporter.takenOver(id, log, entries);
-  const findings: StepFindings = { onceKeys: new Set() };
-  const end = await runSteps(slot, id, entries, findings);
+  const turn = await definition.context.suspects.enter(unfinishedAttempts(entries), slot.lease.signal);
+  const endTurn = (): void => turn?.[Symbol.dispose]();
+  const end = await runSteps(slot, id, entries, findings, endTurn).finally(endTurn);
   if (end.kind === 'reread') return execute(slot, id);
   if (end.kind === 'stuck') {
     if (inherited !== undefined && entries.at(-1)?.kind !== 'stuck') reporter.stuck(id, end);
@@ -73,10 +87,12 @@ async function runSteps<Tx, I, R>(
   id: string,
   entries: readonly SagaRecord<I, R>[],
   findings: StepFindings,
+  endTurn: () => void,
 ): Promise<SagaResult<R> | { readonly kind: 'superseded' } | { readonly kind: 'reread' }> {
   const { env, shutdown } = definition.context;
   const [log, begun] = [definition.keys.log(id), entries[0] as BegunEntry<I>];
-  const endTurn = await definition.crashIsolation.waitForTurn(entries, lease.signal);
+  const active = definition.context.state(ActiveSagas);
+  const wait = (ms: number): Promise<void> => active.exceptDuring(findings, sleepUnlessAborted(env, ms, lease.signal));
   let last = entries.at(-1);
   let mustReread = false;
   findings.wasInterrupted = isInterruption(last) || last?.kind === 'started';
@@ -102,14 +118,14 @@ async function runSteps<Tx, I, R>(
 
   // The kernel does not back off after an interruption, so a delay that the step asked for is observed here.
   if (isInterruption(last) && 'retryAfterMs' in last!) {
-    await sleepUnlessAborted(env, requestedDelayMs(last, DELAY_MAX_MS), lease.signal);
+    await wait(requestedDelayMs(last));
     last = undefined;
   }
   const delayMs = (starts: number): number =>
-    Math.max(backoffSeconds(env, starts, DELAY_MAX_MS), requestedDelayMs(last, DELAY_MAX_MS));
+    Math.max(backoffSeconds(env, starts, DELAY_MAX_MS), requestedDelayMs(last));
   const kernelContext = {
     log: { read: async () => entries, append },
-    pause: (starts: number) => sleepUnlessAborted(env, delayMs(starts), lease.signal),
+    pause: (starts: number) => wait(delayMs(starts)),
     isStopping: () => lease.signal.aborted && shutdown.closing.aborted,
   };
   const plan = planFor(definition, id, begun, lease, findings);
@@ -122,7 +138,7 @@ const isInterruption = (entry: SagaRecord<unknown, unknown> | undefined): boolea
 
 /** Journals the error's `retryAfterMs`. A process that takes over waits for all of it, since its clock may differ. */
 function withRequestedDelay<I, R>(entry: SagaRecord<I, R>, error: unknown): SagaRecord<I, R> {
-  const retryAfterMs = entry.kind === 'failed' || entry.kind === 'unknown' ? requestedDelayMs(error, DELAY_MAX_MS) : 0;
+  const retryAfterMs = entry.kind === 'failed' || entry.kind === 'unknown' ? requestedDelayMs(error) : 0;
   return retryAfterMs > 0 ? Object.assign({ retryAfterMs }, entry) : entry;
 }
 

@@ -33,7 +33,7 @@ test.each(['a nested rate limit', 'an HTTP client'])(
   'a step refused by %s keeps its key, and is compensated',
   (source) =>
     simulated(async (shared) => {
-      const limit = shared.limit('bank', { max: 1, windowMs: 3_600_000 });
+      const limit = shared.limit('bank', { max: 1, windowMs: 30 * 86_400_000 });
       await limit.acquire();
       const [keys, compensate] = [new Set<string>(), vi.fn()];
       const http429 = Object.assign(new Error('429'), { status: 429, code: 'rate-limited', retryAfterMs: 10 });

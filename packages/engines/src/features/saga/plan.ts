@@ -23,7 +23,11 @@ export function planFor<Tx, I, R>(
   const { context, reporter } = definition;
   const attempt = <T>(step: Step<Tx, I, R>, direction: SagaDirection, call: SagaCall, work: Work<Tx, T>): Promise<T> =>
     reporter.observe(id, step.name, direction, call, async () =>
-      storable(context.warnings, step, await outcomeOf(new StepAttempt(context, lease, call.key, findings), work)),
+      storable(
+        context.warnings,
+        step,
+        await outcomeOf(new StepAttempt(context, lease, call.key, findings), definition.name, work),
+      ),
     );
   return planOf(definition.stepsOf(id, started), {
     run: (step, scope, call) => attempt(step, 'forward', call, (tools) => step.run(copy(scope), { ...call, ...tools })),
@@ -41,9 +45,9 @@ type Work<Tx, T> = (tools: StepTools<Tx>) => T | Promise<T>;
 const copy = <I, R>(scope: SagaScope<I, R>): SagaScope<I, R> => structuredClone(scope);
 
 /** Runs an attempt, and makes sure that the kernel draws the right conclusion from its error. */
-async function outcomeOf<Tx, T>(attempt: StepAttempt<Tx>, work: Work<Tx, T>): Promise<T> {
+async function outcomeOf<Tx, T>(attempt: StepAttempt<Tx>, saga: string, work: Work<Tx, T>): Promise<T> {
   try {
-    return await attempt.run(work);
+    return await attempt.run(saga, work);
   } catch (error) {
     const { signal } = attempt;
     // The error of an interrupted step says nothing about the step, which continues elsewhere.

@@ -6,7 +6,6 @@ import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import type { ConcurrencyLimiter } from '../../runtime/limiter/concurrency-limiter.ts';
 import { checkAbove, checkName, clampDuration } from '../../runtime/validation/arguments.ts';
 import type { LockOptions } from '../lock/lock.ts';
-import { CrashIsolation } from './crash-isolation.ts';
 import type { StepList } from './journal.ts';
 import { SagaKeys } from './saga-keys.ts';
 import { SagaReporter } from './saga-reporter.ts';
@@ -66,7 +65,6 @@ export class SagaDefinition<Tx, I, R> {
   readonly lockOptions: LockOptions;
   /** For all requests about single sagas, since thousands may start at once. */
   readonly limiter: ConcurrencyLimiter;
-  readonly crashIsolation: CrashIsolation;
   readonly reporter: SagaReporter;
   readonly #versions: Map<number, readonly Step<Tx, I, R>[]>;
 
@@ -88,7 +86,6 @@ export class SagaDefinition<Tx, I, R> {
     this.current = { version, steps: steps.map((step) => step.name) };
     this.lockOptions = ttlMs === undefined ? {} : { ttlMs };
     this.limiter = context.limiters.background('saga');
-    this.crashIsolation = new CrashIsolation(context.env);
     this.reporter = new SagaReporter(context, name, this.warnAfterMs);
     this.#reportIfDuplicate(steps);
   }

@@ -74,6 +74,7 @@ export class SagaSlots<Tx, I, R> {
   /** Resumes the unfinished sagas of all slots that no process holds. */
   async takeOverAbandoned(): Promise<void> {
     const { keys, context } = this.#definition;
+    if (context.shutdown.phase !== 'open') return;
     const slots = new Set<number>();
     for (const { key } of await withTimeouts(context.env, context.backend.records).list(keys.openPrefix)) {
       const [slot, id] = numberAndId(key.slice(keys.openPrefix.length));

@@ -1,4 +1,5 @@
 /** One call of a step or compensation, with the `signal` and the `once` that it receives. */
+
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { retry } from '../../runtime/async/retry.ts';
 import { settle } from '../../runtime/async/settled.ts';
@@ -6,6 +7,7 @@ import type { Context } from '../../runtime/context.ts';
 import { isOutage } from '../../runtime/errors/classify.ts';
 import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
+import type { HandlerRun, Invoke } from '../../runtime/handlers/handlers.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { CrashWatch } from '../../runtime/process/crash-watch.ts';
 import { NAME_MAX_BYTES } from '../../runtime/validation/arguments.ts';
@@ -65,7 +67,7 @@ export class StepAttempt<Tx> {
   }
 
   /** Also waits for `once` calls in progress, whose writes must not follow the next attempt or the compensation. */
-  async run<T>(work: (tools: StepTools<Tx>) => T | Promise<T>): Promise<T> {
+  async run<T>(saga: string, work: (tools: StepTools<Tx>) => T | Promise<T>): Promise<T> {
     const [lease, findings] = [this.#lease, this.#findings];
     const crashWatch = new CrashWatch(this.#context.env);
     if (findings.wasInterrupted === true) crashWatch.includeRejections();
@@ -77,13 +79,18 @@ export class StepAttempt<Tx> {
     };
     if (lease.signal.aborted) abort.handleEvent();
     else onAbort(lease.signal, abort);
-    const start = async (): Promise<T> => {
+    const run: HandlerRun = { feature: 'saga', name: saga, isAtLeastOnce: true, asyncContext: 'current' };
+    const start = async (invoke: Invoke): Promise<T> => {
       lease.checkExpiry();
       lease.signal.throwIfAborted();
-      return work({ signal: this.signal, once: (fn) => this.#once(fn) });
+      return invoke(async () => {
+        // A repeated call is like the attempt of another process, whose `once` finds the stored result.
+        this.#onceFunction = undefined;
+        return awaitAll(await work({ signal: this.signal, once: (fn) => this.#once(fn) }));
+      });
     };
     try {
-      return await awaitAll(await this.#context.runCallback(start));
+      return await this.#context.handlers.run(run, start);
     } catch (error) {
       findings.error = error;
       throw error;

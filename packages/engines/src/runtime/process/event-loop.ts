@@ -17,12 +17,18 @@ const IDLE_MAX_MS = 200;
 /** A lock handle or an options object. A handle creates its signal only when it is read. */
 export type Abortable = { readonly signal?: AbortSignal | undefined } | undefined;
 
+/** Decides when a callback of the application starts. */
+export interface Scheduler {
+  /** Calls `work` now, or after timers and sockets have been served. With `callers`, it is foreground work. */
+  run<T>(work: () => T, callers: readonly Abortable[]): T | Promise<Awaited<T>>;
+}
+
 /** Fake timers leave `uptime` alone. It is bound now, because the test of a health route may replace it later. */
 const uptime = globalThis.process?.uptime?.bind(process);
-const realMs = (): number => uptime() * 1000;
+export const realMs = (): number => uptime() * 1000;
 
 /** Foreground work has a caller that awaits it, such as a lock callback. Background work is started by Quorate. */
-class EventLoopBudget {
+class EventLoopBudget implements Scheduler {
   #iterationStartedAt = 0;
   #idleUntil = 0;
   #nextIteration: Promise<void> | undefined;
@@ -36,8 +42,7 @@ class EventLoopBudget {
   /** Foreground work also goes first for as long as the last background callback computed. */
   #foregroundFirstUntil = 0;
 
-  /** Calls `work` now, or after timers and sockets have been served. With `callers`, it is foreground work. */
-  run<T>(work: () => Promise<T>, callers: readonly Abortable[]): Promise<T> {
+  run<T>(work: () => T, callers: readonly Abortable[]): T | Promise<Awaited<T>> {
     const isForeground = callers.length > 0;
     const mustYield = isForeground ? this.#foregroundMs > BUDGET_MS : this.#isExhausted();
     return mustYield ? this.#runLater(work, callers) : this.#measure(work, isForeground);
@@ -47,7 +52,7 @@ class EventLoopBudget {
     return realMs() - this.#iterationStartedAt > BUDGET_MS;
   }
 
-  async #runLater<T>(work: () => Promise<T>, callers: readonly Abortable[]): Promise<T> {
+  async #runLater<T>(work: () => T, callers: readonly Abortable[]): Promise<Awaited<T>> {
     const isForeground = callers.length > 0;
     do {
       this.#nextIteration ??= this.#awaitIteration();
@@ -56,7 +61,7 @@ class EventLoopBudget {
       if (isForeground !== this.#isForegroundFirst) await undefined;
       for (const caller of callers) caller?.signal?.throwIfAborted();
     } while (this.#isExhausted());
-    return this.#measure(work, isForeground);
+    return await this.#measure(work, isForeground);
   }
 
   #measure<T>(work: () => T, isForeground: boolean): T {
@@ -87,4 +92,4 @@ class EventLoopBudget {
 }
 
 /** There is one event loop, whatever the number of coordinators. */
-export const eventLoop: Pick<EventLoopBudget, 'run'> = /* @__PURE__ */ new EventLoopBudget();
+export const eventLoop: Scheduler = /* @__PURE__ */ new EventLoopBudget();

@@ -1,0 +1,59 @@
+/** The one place from which Quorate starts the application's background handlers. See docs/decisions/0032. */
+import type { OwnContext } from '@quorate/patterns/base';
+import { withoutAsyncContext } from '../process/async-context.ts';
+import type { Scheduler } from '../process/event-loop.ts';
+
+/** One run of a handler. */
+export interface HandlerRun {
+  /** Such as `queue`, `cron`, `outbox`, `saga` or `actor`. */
+  readonly feature: string;
+  readonly name: string;
+  /**
+   * Whether a crash may make the handler run again with the same input. A getter may return false once the handler has
+   * committed its own completion, as `job.transaction()` does.
+   */
+  readonly isAtLeastOnce: boolean;
+  /**
+   * The async context that the handler sees. Timers, sockets and batches are shared, so the current one is usually that
+   * of an unrelated request. Pass an `OwnContext` that was created when the application declared the handler, or
+   * `none`. Pass `current` only if a chain of `await`s leads here from the application's call.
+   */
+  readonly asyncContext: OwnContext | 'none' | 'current';
+}
+
+/** Calls the application's function. It may call it again, so `call` must build its own arguments. */
+export type Invoke = <T>(call: () => T) => T | Promise<Awaited<T>>;
+
+/** Surrounds every call of a handler, and settles like the call whose outcome counts. */
+export type HandlerWrapper = (call: () => Promise<unknown>, run: HandlerRun) => Promise<unknown>;
+
+const direct: Invoke = (call) => call();
+
+export class Handlers {
+  /** For `quorate/testing`, which repeats handlers and waits for them. */
+  wrapper: HandlerWrapper | undefined;
+  readonly #scheduler: Scheduler;
+
+  constructor(scheduler: Scheduler) {
+    this.#scheduler = scheduler;
+  }
+
+  /**
+   * Starts `attempt` in the run's async context, after yielding if earlier handlers have used up this event-loop
+   * iteration. `attempt` checks that the work is still wanted, and calls the application's function through `invoke`.
+   * Without a wait or an `OwnContext`, all of this is synchronous.
+   */
+  run<T>(run: HandlerRun, attempt: (invoke: Invoke) => T): T | Promise<Awaited<T>> {
+    const { asyncContext } = run;
+    const invoke = this.#invokerOf(run);
+    const start = (): T => (asyncContext === 'none' ? withoutAsyncContext(attempt, invoke) : attempt(invoke));
+    if (typeof asyncContext === 'string') return this.#scheduler.run(start, []);
+    return asyncContext.run(async () => this.#scheduler.run(start, [])) as Promise<Awaited<T>>;
+  }
+
+  #invokerOf(run: HandlerRun): Invoke {
+    const { wrapper } = this;
+    if (wrapper === undefined) return direct;
+    return <T>(call: () => T) => wrapper(async () => call(), run) as Promise<Awaited<T>>;
+  }
+}

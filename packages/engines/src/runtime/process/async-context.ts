@@ -1,0 +1,22 @@
+/** Leaves the current async context, in which applications keep values such as a tenant or a transaction. */
+import type { AsyncResource } from 'node:async_hooks';
+
+// Undefined where the module is missing, as in a browser. A static import would make the whole package fail to load.
+const hooks = /* @__PURE__ */ globalThis.process?.getBuiltinModule?.('node:async_hooks');
+
+/** It is destroyed at once, because test runners would report it as an open handle. It still holds the context. */
+function capture(): AsyncResource | undefined {
+  const resource = hooks && new hooks.AsyncResource('Quorate', { requireManualDestroy: true });
+  resource?.emitDestroy();
+  return resource;
+}
+
+/** Node.js offers no empty context. That of this module's loading precedes every request. */
+const empty = /* @__PURE__ */ capture();
+
+/** Calls `fn` synchronously, without an async context. */
+export function withoutAsyncContext<A extends unknown[], T>(fn: (...args: A) => T, ...args: A): T {
+  if (empty === undefined) return fn(...args);
+  // Each call gets a copy, so that one that uses `enterWith()` does not change the context of later calls.
+  return empty.runInAsyncScope(capture)!.runInAsyncScope(fn, undefined, ...args);
+}
