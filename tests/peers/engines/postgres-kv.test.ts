@@ -80,6 +80,21 @@ describe.skipIf(programs === undefined)('the key-value store on PostgreSQL', () 
     expect((await kv.get(['once'])).value).toBe(1);
   });
 
+  test('a role that may only read sees no expired keys', async () => {
+    await pool.query('create role reader login; grant select on all tables in schema public to reader');
+    const readOnly = connect({ user: 'reader', database: 'postgres' });
+    onTestFinished(() => readOnly.end());
+    const reader = postgres(readOnly).kv();
+    await kv.atomic().set(['report', 'a'], 1).set(['report', 'b'], 2, { expireIn: 60_000 }).commit();
+    await pool.query('update quorate_kv set expire_at_ms = 1 where expire_at_ms is not null');
+    const seen = await reader.snapshot(async (snapshot) => ({
+      expired: (await snapshot.get(['report', 'b'])).value,
+      count: await snapshot.count({ prefix: ['report'] }),
+      last: (await snapshot.list({ prefix: ['report'] }, { reverse: true, limit: 1 }).next()).value?.value,
+    }));
+    expect(seen).toEqual({ expired: null, count: 1, last: 1 });
+  });
+
   test('old history is removed unless it is pinned, and its snapshots then expire', async () => {
     const sweep = () => postgres(pool).kv().set(['unrelated'], 0);
     await kv.set(['aging'], 'old');

@@ -1,4 +1,6 @@
 /** The audit log's entries: who changed what. They never contain values or secrets. */
+import { formatKey } from '../kv/encoding/key-text.ts';
+import { decodeKey } from '../kv/encoding/keys.ts';
 import { CoreError, type CoreErrorCode } from '../protocol/errors.ts';
 import type { WriteRequest } from '../protocol/requests.ts';
 
@@ -19,8 +21,10 @@ export interface AuditEntry {
   readonly command: string;
   /** The user, role, member or lease concerned. */
   readonly about?: string | undefined;
-  /** The keys that the request writes, at most `AUDITED_KEYS_MAX`. */
+  /** The keys that the request writes, or was not allowed to read. At most `AUDITED_KEYS_MAX`. */
   readonly keys?: readonly AuditedKey[] | undefined;
+  /** For a `kv-commit`, what it does to each of `keys`, such as `set`, `delete` or `sum`. */
+  readonly operations?: readonly string[] | undefined;
   /** The key space's revision after the change. */
   readonly revision?: number | undefined;
   /** Why the request failed or has an unknown outcome. */
@@ -55,6 +59,37 @@ export function auditedKey(key: Uint8Array, rangeEnd?: Uint8Array | undefined): 
   if (rangeEnd === undefined || rangeEnd.length === 0) return shownKey(key);
   const isOpen = rangeEnd.length === 1 && rangeEnd[0] === 0;
   return isOpen ? { from: shownKey(key) } : { from: shownKey(key), to: shownKey(rangeEnd) };
+}
+
+/** Formats a key of the transactional store, or a range of its keys, as the command line does. */
+export function auditedKvKey(start: Uint8Array, end?: Uint8Array | undefined): AuditedKey {
+  const from = shownKvKey(start);
+  const to = end === undefined || end.length === 0 ? from : shownKvKey(end);
+  return to === from ? from : { from, to };
+}
+
+/** The bounds of a range are often a key followed by the lowest or the highest byte. The latter is shown as `…`. */
+function shownKvKey(key: Uint8Array): string {
+  const last = key.at(-1);
+  for (const tuple of last === 0 || last === 0xff ? [key, key.subarray(0, -1)] : [key]) {
+    try {
+      const text = formatKey(decodeKey(tuple));
+      const isCut = text.length > KEY_LENGTH_MAX || (tuple !== key && last === 0xff);
+      return text.slice(0, KEY_LENGTH_MAX) + (isCut ? '…' : '');
+    } catch {
+      // A client of KV Connect can send any bytes.
+    }
+  }
+  return shownKey(key);
+}
+
+/** Describes the mutations of a commit in the transactional store. */
+export function auditedMutations<Mutation extends { readonly kind: string }>(
+  mutations: readonly Mutation[],
+  keyOf: (mutation: Mutation) => Uint8Array,
+): Pick<AuditEntry, 'keys' | 'operations'> {
+  const audited = mutations.slice(0, AUDITED_KEYS_MAX);
+  return { keys: audited.map((each) => auditedKvKey(keyOf(each))), operations: audited.map(({ kind }) => kind) };
 }
 
 type Written = Pick<AuditEntry, 'about' | 'keys'>;

@@ -63,6 +63,8 @@ export {
   type AuditedKey,
   auditedChange,
   auditedKey,
+  auditedKvKey,
+  auditedMutations,
   isAuthError,
 } from './audit.ts';
 export type { Core, CoreMeasurements, CoreUsers, WatchHandle } from './core.ts';

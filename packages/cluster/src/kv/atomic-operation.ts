@@ -1,8 +1,8 @@
 import type { Clock } from '@quorate/env';
 import { shownValue } from '@quorate/patterns/base';
 import { encodeKey, type KvKey } from './encoding/keys.ts';
-import { KvU64 } from './encoding/u64.ts';
-import { checkOptions, invalid } from './errors.ts';
+import { isU64, type KvU64 } from './encoding/u64.ts';
+import { denoOptions, invalid } from './errors.ts';
 import { deleteMutation, numericMutation, SET_OPTIONS, setMutation } from './mutations.ts';
 import type { KvCallOptions, KvCheck, KvCommitResult, KvMutation, KvWrite } from './store.ts';
 import type { KvCommitted, KvSetOptions } from './types.ts';
@@ -24,7 +24,7 @@ export type KvAtomicMutation = { readonly key: KvKey } & (
 
 type Commit = (write: KvWrite, options: KvCallOptions | undefined) => Promise<KvCommitResult>;
 
-const VERSIONSTAMP = /^[0-9a-f]{20}$/;
+const VERSIONSTAMP = /^[0-9a-f]{20}$/i;
 
 /** Collects checks and mutations. `commit` applies all mutations in order if all checks hold, and otherwise none. */
 export class KvAtomicOperation {
@@ -42,18 +42,18 @@ export class KvAtomicOperation {
   /** Requires keys to have the given versionstamps. */
   check(...checks: readonly KvAtomicCheck[]): this {
     for (const check of checks) {
-      const versionstamp = check?.versionstamp;
+      // Deno reads a missing versionstamp as null.
+      const versionstamp = check?.versionstamp ?? null;
       if (versionstamp !== null && !(typeof versionstamp === 'string' && VERSIONSTAMP.test(versionstamp)))
         throw invalid(`a versionstamp must be null or 20 hexadecimal digits, not ${shownValue(versionstamp)}`);
-      this.#checks.push({ key: encodeKey(check.key), versionstamp: versionstamp ?? undefined });
+      this.#checks.push({ key: encodeKey(check?.key), versionstamp: versionstamp?.toLowerCase() });
     }
     return this;
   }
 
   /** Sets a key. */
   set(key: KvKey, value: unknown, options?: KvSetOptions): this {
-    checkOptions('set', options, SET_OPTIONS);
-    return this.#add(setMutation(this.#clock, key, value, options?.expireIn));
+    return this.#add(setMutation(this.#clock, key, value, denoOptions('set', options, SET_OPTIONS).expireIn));
   }
 
   /** Deletes a key, if it exists. */
@@ -83,7 +83,7 @@ export class KvAtomicOperation {
       else if (mutation?.type === 'delete') this.delete(mutation.key);
       else if (!['sum', 'min', 'max'].includes(mutation?.type))
         throw invalid(`the type of a mutation must be set, delete, sum, min or max, not ${shownValue(mutation?.type)}`);
-      else if (mutation.value instanceof KvU64) this[mutation.type](mutation.key, mutation.value.value);
+      else if (isU64(mutation.value)) this[mutation.type](mutation.key, mutation.value.value);
       else throw invalid(`the value of ${mutation.type} must be a KvU64, not ${shownValue(mutation.value)}`);
     }
     return this;
@@ -91,8 +91,8 @@ export class KvAtomicOperation {
 
   /** Applies the operation. Resolves with `{ ok: false }` if a check fails. */
   async commit(options?: KvCallOptions): Promise<KvCommitted | { readonly ok: false }> {
-    checkOptions('commit', options, ['signal']);
-    const result = await this.#commit({ checks: [...this.#checks], mutations: [...this.#mutations] }, options);
+    const { signal } = denoOptions('commit', options, ['signal']);
+    const result = await this.#commit({ checks: [...this.#checks], mutations: [...this.#mutations] }, { signal });
     return result.kind === 'committed' ? { ok: true, versionstamp: result.versionstamp } : { ok: false };
   }
 

@@ -1,4 +1,5 @@
 export type { KvAtomicCheck, KvAtomicMutation, KvAtomicOperation } from './atomic-operation.ts';
+export { formatKey } from './encoding/key-text.ts';
 export { decodeKey, encodeKey, type KvKey, type KvKeyPart } from './encoding/keys.ts';
 export { KV_ENCODINGS, KvU64 } from './encoding/u64.ts';
 export { decodeValue, encodeValue } from './encoding/values.ts';

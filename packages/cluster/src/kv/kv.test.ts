@@ -2,6 +2,7 @@ import type { Env } from '@quorate/env';
 import { checkBank, checkListAppend, explainAnomalies } from '@quorate/sim/check';
 import { World } from '@quorate/sim/world';
 import { describe, expect, test } from 'vitest';
+import { KvU64 } from './encoding/u64.ts';
 import { Kv } from './kv.ts';
 import { KvError, type KvStore, type KvStoreSnapshot } from './store.ts';
 import { MemoryKvStore } from './stores/memory-store.ts';
@@ -214,18 +215,59 @@ test.each<[string, (kv: Kv) => unknown]>([
   ['a null key part', (kv) => kv.get([null as never])],
   ['half a surrogate pair in a key', (kv) => kv.get(['\ud800'])],
   ['a function in a value', (kv) => kv.set(['a'], { f() {} })],
-  ['an unknown option', (kv) => kv.set(['a'], 1, { expiresIn: 1 } as never)],
-  ['a negative expiry', (kv) => kv.set(['a'], 1, { expireIn: -1 })],
+  ['a misspelt option', (kv) => kv.set(['a'], 1, { expiresIn: 1 } as never)],
+  ['an infinite expiry', (kv) => kv.set(['a'], 1, { expireIn: Number.POSITIVE_INFINITY })],
   ['a malformed versionstamp', (kv) => kv.atomic().check({ key: ['a'], versionstamp: '1' })],
   ['a negative operand', (kv) => kv.atomic().sum(['a'], -1n)],
   ['an atomic operation without commit()', (kv) => kv.atomic().set(['a'], 1)],
   ['an empty selector', (kv) => kv.deleteRange({} as never)],
   ['a start outside the prefix', (kv) => kv.list({ prefix: ['a'], start: ['b'] })],
   ['a start after the end', (kv) => kv.list({ start: ['b'], end: ['a'] })],
-  ['a fractional limit', (kv) => kv.list({ prefix: [] }, { limit: 1.5 })],
+  ['a limit of 0', (kv) => kv.list({ prefix: [] }, { limit: 0 })],
   ['a cursor outside the selector', (kv) => kv.list({ prefix: ['a'] }, { cursor: '_w==' })],
 ])('%s is refused', (_, call) =>
   simulate(async (env) => {
     await expect((async () => call(remoteStore(env).kv))()).rejects.toMatchObject({ code: 'invalid-argument' });
   }),
 );
+
+test.each<[string, (kv: Kv) => unknown, unknown]>([
+  ['the options of a library', (kv) => kv.set(['a'], 2, { overwrite: true, strategy: 'merge' } as never), 2],
+  ['null as options', (kv) => kv.set(['a'], 2, null as never), 2],
+  [
+    'null as an expiry',
+    (kv) =>
+      kv
+        .atomic()
+        .set(['a'], 2, { expireIn: null as never })
+        .commit(),
+    2,
+  ],
+  [
+    'a check without a versionstamp',
+    (kv) =>
+      kv
+        .atomic()
+        .check({ key: ['b'] } as never)
+        .set(['a'], 2)
+        .commit(),
+    2,
+  ],
+  ['a Deno.KvU64', (kv) => kv.set(['a'], { value: 2n, [Symbol.toStringTag]: 'Deno.KvU64' }), new KvU64(2n)],
+])('as in Deno, a write accepts %s', (_, write, expected) =>
+  simulate(async (env) => {
+    const { kv } = remoteStore(env);
+    await write(kv);
+    expect((await kv.get(['a'], null as never)).value).toEqual(expected);
+  }),
+);
+
+test('as in Deno, list() accepts null, a fractional limit and the options of a library', () =>
+  simulate(async (env) => {
+    const { kv } = remoteStore(env);
+    for (const n of [1, 2]) await kv.set(['a', n], n);
+    const options = { limit: 1.5, cursor: null, batchSize: null, filter: () => true, take: 1, offset: 0 } as never;
+    const values = [];
+    for await (const { value } of kv.list({ prefix: ['a'] }, options)) values.push(value);
+    expect(values).toEqual([1]);
+  }));

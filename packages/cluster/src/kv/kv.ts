@@ -1,7 +1,7 @@
 import { binaryFromBytes, bytesFromBinary, offAbort, onAbort, shownValue } from '@quorate/patterns/base';
 import { KvAtomicOperation } from './atomic-operation.ts';
 import type { KvKey } from './encoding/keys.ts';
-import { abortError, checkOptions, invalid, unlessAborted } from './errors.ts';
+import { abortError, checkOptions, denoOptions, invalid, unlessAborted } from './errors.ts';
 import { COMMIT_VERSIONSTAMP, checkCommitLimits, deleteMutation, setMutation } from './mutations.ts';
 import { LatestSource } from './reads/latest-source.ts';
 import { entryOf, KvReader, packKeys } from './reads/reader.ts';
@@ -73,17 +73,16 @@ export class Kv extends KvReader implements Disposable {
 
   /** Sets a key to any value that `structuredClone` can copy, or to a {@link KvU64}. */
   async set(key: KvKey, value: unknown, options?: KvSetOptions & KvCallOptions): Promise<KvCommitted> {
-    checkOptions('set', options, ['expireIn', 'signal']);
-    const mutations = [setMutation(this.#context.env.clock, key, value, options?.expireIn)];
-    const result = await this.#commit({ checks: [], mutations }, options);
+    const { expireIn, signal } = denoOptions('set', options, ['expireIn', 'signal']);
+    const mutations = [setMutation(this.#context.env.clock, key, value, expireIn)];
+    const result = await this.#commit({ checks: [], mutations }, { signal });
     // A write without checks either commits or throws.
     return { ok: true, versionstamp: (result as { readonly versionstamp: string }).versionstamp };
   }
 
   /** Deletes a key, if it exists. */
   async delete(key: KvKey, options?: KvCallOptions): Promise<void> {
-    checkOptions('delete', options, ['signal']);
-    await this.#commit({ checks: [], mutations: [deleteMutation(key)] }, options);
+    await this.#commit({ checks: [], mutations: [deleteMutation(key)] }, denoOptions('delete', options, ['signal']));
   }
 
   /**
@@ -166,13 +165,13 @@ export class Kv extends KvReader implements Disposable {
     keys: readonly [...{ [Index in keyof T]: KvKey }],
     options?: KvWatchOptions,
   ): ReadableStream<{ [Index in keyof T]: KvEntryMaybe<T[Index]> }> {
-    checkOptions('watch', options, ['raw', 'signal']);
+    const { signal: stopSignal } = denoOptions('watch', options, ['raw', 'signal']);
     const encoded = packKeys(keys, KV_LIMITS.watchedKeys).map(bytesFromBinary);
     if (encoded.length === 0) throw invalid('watch() needs at least one key');
     const tuples: readonly KvKey[] = [...keys];
     const stop = new AbortController();
     const listener = { handleEvent: () => stop.abort() };
-    const signals = [this.#closed.signal, options?.signal];
+    const signals = [this.#closed.signal, stopSignal];
     const states = watchStore(this.#context.store(), this.#context.env, encoded, stop.signal);
     // The listeners exist only while a read is pending, so an abandoned stream can be collected.
     const pull = async (controller: ReadableStreamDefaultController): Promise<void> => {

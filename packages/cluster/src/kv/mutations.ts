@@ -17,9 +17,10 @@ const OPERAND_BYTES = 8;
 export function setMutation(clock: Clock, key: KvKey, value: unknown, expireIn: number | undefined): KvMutation {
   let expireAtMs: number | undefined;
   if (expireIn !== undefined) {
-    expireAtMs = typeof expireIn === 'number' && expireIn >= 0 ? Math.ceil(clock.wall() + expireIn) : Number.NaN;
+    // A negative time, such as `expiresAt - Date.now()`, has already passed.
+    expireAtMs = Number.isFinite(expireIn) ? Math.ceil(clock.wall() + Math.max(0, expireIn)) : Number.NaN;
     if (!Number.isSafeInteger(expireAtMs))
-      throw invalid(`expireIn must be a finite number of milliseconds, at least 0, not ${shownValue(expireIn)}`);
+      throw invalid(`expireIn must be a finite number of milliseconds, not ${shownValue(expireIn)}`);
   }
   if (!Array.isArray(key) || key.at(-1) !== COMMIT_VERSIONSTAMP)
     return { kind: 'set', key: encodeKey(key), value: encodeValue(value), expireAtMs };

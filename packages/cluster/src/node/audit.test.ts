@@ -58,3 +58,35 @@ test('audit events include the user, target, node and outcome, but no values or 
     expect(since()).toContainEqual({ command: 'open-session', error: 'etcdserver: user name is empty' });
   });
 });
+
+test('audit events of the transactional store name its keys and operations, and leave out what changed nothing', async () => {
+  const entries: AuditEntry[] = [];
+  const audit = (entry: AuditEntry): void => void entries.push(entry);
+  const cluster = new SimCluster({ nodes: 1, config: { passwords: openPasswords, audit } });
+  await cluster.run(async (app) => {
+    const client = await app.connect();
+    const kv = client.kv();
+    await kv.atomic().set(['orders', 42], 'a value').delete(['carts', 'ann']).sum(['count', 1n], 1n).commit();
+    await kv
+      .atomic()
+      .check({ key: ['orders', 42], versionstamp: null })
+      .delete(['orders', 42])
+      .commit();
+    await client.ranges.split(['m']);
+    await client.cluster.changeUsers({ action: 'add-user', user: 'root', password: 'a secret' });
+    await client.cluster.changeUsers({ action: 'grant-role', user: 'root', role: 'root' });
+    await client.cluster.changeUsers({ action: 'enable' });
+    await expect(kv.get(['secrets', 'plan'])).rejects.toThrow();
+    await expect(kv.list({ prefix: ['secrets'] }).next()).rejects.toThrow();
+  });
+  expect(entries.filter(({ command }) => command.startsWith('kv-'))).toMatchObject([
+    {
+      command: 'kv-commit',
+      keys: ['["orders",42]', 'carts/ann', '["count",{"$bigint":"1"}]'],
+      operations: ['set', 'delete', 'sum'],
+    },
+    { command: 'kv-read', keys: ['secrets/plan'], error: expect.any(String) },
+    { command: 'kv-read', keys: [{ from: 'secrets', to: 'secrets…' }], error: expect.any(String) },
+  ]);
+  expect(entries.find(({ command }) => command === 'ranges-split')).toMatchObject({ keys: ['m'] });
+});

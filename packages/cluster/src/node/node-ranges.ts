@@ -4,7 +4,7 @@ import type { ServeKv } from '../core/server/served-client.ts';
 import type { KvStore } from '../kv/store.ts';
 import type { Principal } from '../protocol/users.ts';
 import type { RangeAdministration } from '../ranges/client/range-administration.ts';
-import { clientRequestCodec, replyCodec } from '../ranges/protocol/messages.ts';
+import { clientRequestCodec } from '../ranges/protocol/messages.ts';
 import type { ReplicaSummary } from '../ranges/protocol/status.ts';
 import type { RangeCounters, RangeService } from '../ranges/range-service.ts';
 
@@ -30,6 +30,5 @@ export function nodeRanges(service: RangeService, { users }: { readonly users: P
 }
 
 export function kvServer(service: RangeService): ServeKv {
-  return (request, users) =>
-    service.serve(clientRequestCodec.read(request), users).then((reply) => (writer) => replyCodec.write(writer, reply));
+  return (request, users) => service.serve(clientRequestCodec.read(request), users);
 }

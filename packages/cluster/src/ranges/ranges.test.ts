@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Client } from '../client/index.ts';
-import { KvU64 } from '../kv/index.ts';
+import { encodeKey, KvU64 } from '../kv/index.ts';
 import { collect } from '../kv/testing/case.ts';
 import { kvConformance } from '../kv/testing/index.ts';
 import { type App, addressOf, SimCluster } from '../node/cluster.fixture.ts';
@@ -38,6 +38,27 @@ describe('the cluster’s store', () => {
     await expect(done).resolves.toBeUndefined();
   });
 });
+
+test.each([[], ['c'], ['c', 'e', 'm']].map((splits) => ({ splits })))(
+  'failed checks take precedence over a type mismatch, with boundaries at $splits',
+  ({ splits }) =>
+    clusterWith({}, 1).run(async (app) => {
+      await using client = await app.connect();
+      const kv = client.kv();
+      for (const key of ['a', 'd', 'z']) await kv.set([key], 'text');
+      for (const key of splits) await client.ranges.split([key]);
+      const commit = (checked: string[]) =>
+        kv.store.commit({
+          checks: checked.map((key) => ({ key: encodeKey([key]), versionstamp: undefined })),
+          mutations: ['b', 'z'].map((key) => ({ kind: 'sum', key: encodeKey([key]), operand: 1n })),
+        });
+      expect(await commit(['a'])).toEqual({ kind: 'check-failed', failedChecks: [0] });
+      expect(await commit(['z', 'b', 'd', 'a'])).toEqual({ kind: 'check-failed', failedChecks: [0, 2, 3] });
+      await expect(commit(['b'])).rejects.toMatchObject({ code: 'type-mismatch' });
+      expect(await kv.atomic().sum(['b'], 1n).commit()).toMatchObject({ ok: true });
+      expect((await kv.get(['b'])).value).toEqual(new KvU64(1n));
+    }),
+);
 
 describe('a cluster that does not use the store', () => {
   test('writes nothing for it, even when asked for its status', () =>

@@ -3,7 +3,7 @@ import { createServer, type IncomingMessage } from 'node:http';
 import { createServer as createHttp2Server, type Http2Session } from 'node:http2';
 import type { Socket } from 'node:net';
 import type { Audit, CoreUsers, Principal } from '@quorate/cluster/core';
-import type { KvEnv, KvStore } from '@quorate/cluster/kv';
+import { KV_LIMITS, type KvEnv, type KvStore } from '@quorate/cluster/kv';
 import type { Address, Log } from '@quorate/env';
 import { type Credentials, callerOf } from '@quorate/env/node';
 import { listen } from '../etcd/port.ts';
@@ -45,6 +45,9 @@ export interface KvConnectGateway {
 
 const CONCURRENT_STREAMS_MAX = 1000;
 const SESSION_MEMORY_MEGABYTES = 100;
+/** HTTP/2's default windows allow only 64 KiB per round trip. These hold a whole commit, and several at once. */
+const STREAM_WINDOW_BYTES = KV_LIMITS.commitBytes;
+const SESSION_WINDOW_BYTES = 16 * 1024 * 1024;
 const HEADERS_TIMEOUT_MS = 30_000;
 /** Longer than a commit can take. Deno resends a write whose connection breaks, and it could be applied twice. */
 const CLOSE_GRACE_MS = 6000;
@@ -80,7 +83,10 @@ export async function startKvConnectGateway(
     (request, response) => serve(request, response, request.socket),
   );
   const http2 = createHttp2Server(
-    { settings: { maxConcurrentStreams: CONCURRENT_STREAMS_MAX }, maxSessionMemory: SESSION_MEMORY_MEGABYTES },
+    {
+      settings: { maxConcurrentStreams: CONCURRENT_STREAMS_MAX, initialWindowSize: STREAM_WINDOW_BYTES },
+      maxSessionMemory: SESSION_MEMORY_MEGABYTES,
+    },
     (request, response) => serve(request, response, sessions.get(request.stream.session!)!),
   );
   const adopt = (socket: Socket, head: Buffer): void => {
@@ -100,6 +106,7 @@ export async function startKvConnectGateway(
       // A request exposes only a proxy of its socket, which does not identify the caller.
       const remember = (session: Http2Session): void => {
         sessions.set(session, socket);
+        session.once('connect', () => session.setLocalWindowSize(SESSION_WINDOW_BYTES));
         session.once('close', () => sessions.delete(session));
       };
       http2.once('session', remember).emit('connection', socket);

@@ -1,6 +1,6 @@
 /** The four endpoints of KV Connect. */
 import { once } from 'node:events';
-import { type Audit, auditedKey } from '@quorate/cluster/core';
+import { AUDITED_KEYS_MAX, type Audit, type AuditEntry, auditedKvKey, auditedMutations } from '@quorate/cluster/core';
 import { type KvCommitResult, type KvEnv, KvError, type KvScan, type KvStore, watchStore } from '@quorate/cluster/kv';
 import type { Log } from '@quorate/env';
 import { reasonOf } from '@quorate/patterns/base';
@@ -24,7 +24,6 @@ const METADATA_LIFETIME_MS = 24 * 3_600_000;
 const WATCHES_MAX = 10_000;
 const KEEP_ALIVE_MS = 5000;
 const KEEP_ALIVE_FRAME = Buffer.alloc(4);
-const AUDITED_KEYS_MAX = 100;
 
 export interface ServiceOptions {
   readonly env: KvEnv & { readonly log: Log };
@@ -56,9 +55,10 @@ export class KvConnectService {
       'latin1',
     ).toString();
     let login: Login | undefined;
+    let body: Buffer | undefined;
     try {
       login = await this.#options.logins.authenticate(token, peer);
-      const body = await receiveBody(request);
+      body = await receiveBody(request);
       if (command === 'login') send(response, 200, 'application/json', this.#metadata(body, token));
       else if (command === 'kv-read') send(response, 200, PROTOBUF, await this.#read(body, login.store));
       else if (command === 'kv-commit') send(response, 200, PROTOBUF, await this.#write(body, login, peer));
@@ -67,7 +67,7 @@ export class KvConnectService {
       const status = error instanceof KvError ? (STATUS_OF[error.code] ?? 503) : 500;
       const entry = { protocol: 'kv-connect', address: peer.address, error: reasonOf(error) } as const;
       if (status === 401) this.#options.audit?.({ ...entry, user: login?.user ?? userIn(token), command: 'login' });
-      if (status === 403) this.#options.audit?.({ ...entry, user: login?.user, command });
+      if (status === 403) this.#options.audit?.({ ...entry, user: login?.user, command, ...keysIn(command, body) });
       if (status === 500) this.#options.env.log.error('KV Connect request failed', { command, error: entry.error });
       sendText(response, status, entry.error);
     }
@@ -109,8 +109,8 @@ export class KvConnectService {
     }
     const { audit } = this.#options;
     if (audit !== undefined && result?.kind !== 'check-failed' && write.mutations.length > 0) {
-      const keys = write.mutations.slice(0, AUDITED_KEYS_MAX).map(({ key }) => auditedKey(key));
-      audit({ protocol: 'kv-connect', address, user, command: 'kv-commit', keys, error });
+      const changes = auditedMutations(write.mutations, ({ key }) => key);
+      audit({ protocol: 'kv-connect', address, user, command: 'kv-commit', ...changes, error });
     }
     return this.#encoder.write(result);
   }
@@ -143,6 +143,15 @@ export class KvConnectService {
     }
     response.end();
   }
+}
+
+/** Decodes a refused request again, for the audit log. Permissions are checked only after it has been decoded. */
+function keysIn(command: Command, body: Buffer | undefined): Pick<AuditEntry, 'keys' | 'operations'> {
+  if (body === undefined || command === 'login') return {};
+  if (command === 'kv-commit') return auditedMutations(decodeAtomicWrite(body).mutations, ({ key }) => key);
+  if (command === 'kv-watch') return { keys: decodeWatch(body).map((key) => auditedKvKey(key)) };
+  const scans = decodeSnapshotRead(body).slice(0, AUDITED_KEYS_MAX);
+  return { keys: scans.map(({ start, end }) => auditedKvKey(start, end)) };
 }
 
 /**

@@ -8,11 +8,22 @@ import { readWatchRequest } from '../../protocol/codec/watches.ts';
 import { CoreError, isLeaderError } from '../../protocol/errors.ts';
 import { Operation } from '../../protocol/operations.ts';
 import type { WriteRequest } from '../../protocol/requests.ts';
-import { type ClientRequest, clientRequestCodec } from '../../ranges/protocol/messages.ts';
-import { type Audit, type AuditEntry, auditedChange, auditedKey, isAuthError } from '../audit.ts';
+import { type ClientRequest, clientRequestCodec, type Reply as KvReply } from '../../ranges/protocol/messages.ts';
+import type { Span } from '../../ranges/protocol/spans.ts';
+import {
+  AUDITED_KEYS_MAX,
+  type Audit,
+  type AuditEntry,
+  type AuditedKey,
+  auditedChange,
+  auditedKey,
+  auditedKvKey,
+  auditedMutations,
+  isAuthError,
+} from '../audit.ts';
 import type { Reply } from '../machine/reply.ts';
 
-type Asked = Pick<AuditEntry, 'command' | 'about' | 'keys' | 'user'> & { readonly isChange: boolean };
+type Asked = Pick<AuditEntry, 'command' | 'about' | 'keys' | 'operations' | 'user'> & { readonly isChange: boolean };
 
 const NAMES: ReadonlyMap<number, string> = new Map(
   Object.entries(Operation).map(([name, code]) => [code, name.replace(/[A-Z]/g, (c) => `-${c.toLowerCase()}`)]),
@@ -43,6 +54,15 @@ export class ClientAudit {
     if (asked?.isChange !== true) return;
     const outcome = reply?.outcome;
     this.#record(asked, outcome instanceof CoreError ? { error: outcome.message } : { revision: outcome });
+  }
+
+  /** A commit that was not applied because of a check, a conflict or a moving range has changed nothing. */
+  answeredKv(id: number, reply: KvReply): void {
+    const asked = this.#take(id);
+    if (asked?.isChange !== true) return;
+    if (reply.kind === 'failed') this.#record(asked, { error: reply.message });
+    else if (reply.kind === 'unknown') this.#record(asked, { error: 'the request may have been applied' });
+    else if (reply.kind === 'committed' || asked.command !== 'kv-commit') this.#record(asked, {});
   }
 
   refused(id: number, error: CoreError): void {
@@ -92,11 +112,36 @@ function ofWrite(body: Uint8Array): Asked | undefined {
 }
 
 function ofKv(request: ClientRequest): Asked {
-  if (request.kind === 'administer')
-    return { command: `ranges-${request.request.kind}`, isChange: request.request.kind !== 'status' };
-  if (request.kind !== 'commit') return { command: `kv-${request.kind}`, isChange: false };
-  const keys = request.transaction.mutations.map(({ start }) => auditedKey(bytesFromBinary(start), undefined));
-  return { command: 'kv-commit', isChange: true, keys };
+  const keysOf = (spans: readonly Span[]): AuditedKey[] =>
+    spans
+      .slice(0, AUDITED_KEYS_MAX)
+      .map(({ start, end }) => auditedKvKey(bytesFromBinary(start), bytesFromBinary(end)));
+  const command = `kv-${request.kind}`;
+  switch (request.kind) {
+    case 'administer': {
+      const asked = request.request;
+      return {
+        command: `ranges-${'isDraining' in asked && !asked.isDraining ? 'undrain' : asked.kind}`,
+        isChange: asked.kind !== 'status',
+        about: 'node' in asked ? `member ${asked.node}` : undefined,
+        keys: 'key' in asked ? keysOf([{ start: asked.key, end: '' }]) : undefined,
+      };
+    }
+    case 'commit': {
+      const { mutations } = request.transaction;
+      return {
+        command,
+        isChange: mutations.length > 0,
+        ...auditedMutations(mutations, ({ start }) => bytesFromBinary(start)),
+      };
+    }
+    case 'read':
+      return { command, isChange: false, keys: keysOf(request.scans) };
+    case 'wait':
+      return { command, isChange: false, keys: keysOf(request.checks.map(({ key }) => ({ start: key, end: '' }))) };
+    default:
+      return { command, isChange: false };
+  }
 }
 
 function ofOthers(operation: number, body: ByteReader): Asked | undefined {

@@ -19,6 +19,7 @@ import { LONG_LEASES_SINCE, readLeaseId } from '../../protocol/lease-id.ts';
 import { asCoreError, coreError } from '../../protocol/messages.ts';
 import { ClientFrame, FORWARD, needsLeader, Operation, REQUEST_BYTES_MAX, Status } from '../../protocol/operations.ts';
 import type { RangeRequest } from '../../protocol/requests.ts';
+import { type Reply as KvReply, replyCodec } from '../../ranges/protocol/messages.ts';
 import type { ClientConnection, ClientHandler } from '../../transport/types.ts';
 import { WireError } from '../../wire/index.ts';
 import type { Audit } from '../audit.ts';
@@ -45,7 +46,7 @@ export const CONNECTION_BYTES_MAX: number = 32 * 1024 * 1024;
 const CONNECTION_REQUESTS_HARD_MAX: number = 4 * CONNECTION_REQUESTS_MAX;
 
 /** Serves a request to the transactional key-value store. Throws `CoreError` or `BytesError`, and never rejects. */
-export type ServeKv = (request: ByteReader, users: CoreUsers) => Promise<Body>;
+export type ServeKv = (request: ByteReader, users: CoreUsers) => Promise<KvReply>;
 
 interface ServedClientParts {
   readonly serveKv?: ServeKv | undefined;
@@ -239,7 +240,10 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Respons
       this.#unanswered -= 1;
     } else if (operation === Operation.kv && this.#serveKv !== undefined) {
       const bytes = body.remaining;
-      void this.#serveKv(body, this.#core.users).then((reply) => this.answer(id, reply));
+      void this.#serveKv(body, this.#core.users).then((reply) => {
+        this.#trail?.answeredKv(id, reply);
+        this.answer(id, (writer) => replyCodec.write(writer, reply));
+      });
       this.#unansweredBytes += bytes;
     } else this.#administration.serve(id, operation, body);
   }

@@ -29,6 +29,11 @@ export class KvU64 {
   }
 }
 
+/** Also recognises a `Deno.KvU64`, whose class exists only in Deno. */
+export function isU64(value: unknown): value is KvU64 {
+  return value instanceof KvU64 || Object.prototype.toString.call(value) === '[object Deno.KvU64]';
+}
+
 export function checkU64(value: bigint): bigint {
   if (typeof value === 'bigint' && value === BigInt.asUintN(64, value)) return value;
   throw invalid(`expected a bigint from 0n to 2n ** 64n - 1n, not ${shownValue(value)}`);

@@ -1,14 +1,14 @@
 import { BytesError, isBytes } from '@quorate/patterns/base';
 import { checkLimit } from '../errors.ts';
 import { KV_LIMITS, KvError, type KvValue } from '../store.ts';
-import { KV_ENCODINGS, KvU64, u64Of, u64Value } from './u64.ts';
+import { checkU64, isU64, KV_ENCODINGS, KvU64, u64Of, u64Value } from './u64.ts';
 import { deserialize } from './v8-deserializer.ts';
 import { serialize } from './v8-serializer.ts';
 
 /** Serialises a value as Deno KV does. Throws `invalid-argument` if it cannot be cloned, or `too-large`. */
 export function encodeValue(value: unknown): KvValue {
   if (typeof value === 'object') {
-    if (value instanceof KvU64) return u64Value(value.value);
+    if (isU64(value)) return u64Value(checkU64(value.value));
     if (isBytes(value)) {
       checkLimit('the size of the value in bytes', value.length, KV_LIMITS.valueBytes);
       return { encoding: KV_ENCODINGS.bytes, data: new Uint8Array(value) };

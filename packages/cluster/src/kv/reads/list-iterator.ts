@@ -1,5 +1,5 @@
 import { binaryFromBytes, shownValue } from '@quorate/patterns/base';
-import { checkLimit, checkOptions, checkPositiveInteger, invalid, unlessAborted } from '../errors.ts';
+import { checkLimit, checkPositiveInteger, denoOptions, invalid, unlessAborted } from '../errors.ts';
 import { KV_LIMITS, type KvStoredEntry } from '../store.ts';
 import type { KvListOptions } from '../types.ts';
 import { contains, type KvListSelector, type Page, type ReadSource, type Span, spanAfter, spanOf } from './spans.ts';
@@ -43,8 +43,9 @@ export class ListIterator<Item> implements KvListIterator<Item> {
     keysOnly: boolean,
     convert: (entry: KvStoredEntry) => Item,
   ) {
-    checkOptions(keysOnly ? 'keys' : 'list', options, OPTIONS);
-    const { limit, cursor = '', reverse = false, batchSize, signal } = options ?? {};
+    const read = denoOptions(keysOnly ? 'keys' : 'list', options, OPTIONS);
+    const { cursor = '', reverse = false, signal } = read;
+    const [limit, batchSize] = [read.limit, read.batchSize].map((n) => (typeof n === 'number' ? Math.trunc(n) : n));
     this.#allowance = limit === undefined || limit === Infinity ? Infinity : checkPositiveInteger('limit', limit);
     this.#batchSize = checkPositiveInteger(
       'batchSize',

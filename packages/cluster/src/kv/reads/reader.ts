@@ -1,7 +1,7 @@
 import { shownValue } from '@quorate/patterns/base';
 import { decodeKey, type KvKey, packKey } from '../encoding/keys.ts';
 import { decodeValue } from '../encoding/values.ts';
-import { checkLimit, checkOptions, invalid, unlessAborted } from '../errors.ts';
+import { checkLimit, checkOptions, denoOptions, invalid, unlessAborted } from '../errors.ts';
 import { KV_LIMITS, type KvStoredEntry } from '../store.ts';
 import type { KvEntry, KvEntryMaybe, KvListOptions, KvReadOptions } from '../types.ts';
 import { type KvListIterator, ListIterator } from './list-iterator.ts';
@@ -25,9 +25,9 @@ export class KvReader {
    * const { value, versionstamp } = await kv.get<number>(['accounts', 'ann']);
    */
   async get<T = unknown>(key: KvKey, options?: KvReadOptions): Promise<KvEntryMaybe<T>> {
-    checkOptions('get', options, OPTIONS);
+    const { signal } = denoOptions('get', options, OPTIONS);
     const keys = [packKey(key)];
-    const pages = await unlessAborted(options?.signal, () => this.#source.get(keys));
+    const pages = await unlessAborted(signal, () => this.#source.get(keys));
     return entryOf(key, pages[0]![0]);
   }
 
@@ -36,9 +36,9 @@ export class KvReader {
     keys: readonly [...{ [Index in keyof T]: KvKey }],
     options?: KvReadOptions,
   ): Promise<{ [Index in keyof T]: KvEntryMaybe<T[Index]> }> {
-    checkOptions('getMany', options, OPTIONS);
+    const { signal } = denoOptions('getMany', options, OPTIONS);
     const packed = packKeys(keys, KV_LIMITS.scans);
-    const pages = packed.length === 0 ? [] : await unlessAborted(options?.signal, () => this.#source.get(packed));
+    const pages = packed.length === 0 ? [] : await unlessAborted(signal, () => this.#source.get(packed));
     return pages.map((page, index) => entryOf(keys[index]!, page[0])) as { [Index in keyof T]: KvEntryMaybe<T[Index]> };
   }
 

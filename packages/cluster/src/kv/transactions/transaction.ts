@@ -1,7 +1,7 @@
 import type { Clock } from '@quorate/env';
 import { binaryFromBytes } from '@quorate/patterns/base';
 import type { KvKey } from '../encoding/keys.ts';
-import { checkLimit, checkOptions } from '../errors.ts';
+import { checkLimit, denoOptions } from '../errors.ts';
 import { deleteMutation, numericMutation, SET_OPTIONS, setMutation } from '../mutations.ts';
 import { KvReader } from '../reads/reader.ts';
 import { type KvListSelector, spanAfter, spanOf } from '../reads/spans.ts';
@@ -26,8 +26,7 @@ export class KvTransaction extends KvReader {
 
   /** Sets a key. The value is copied immediately. */
   set(key: KvKey, value: unknown, options?: KvSetOptions): void {
-    checkOptions('set', options, SET_OPTIONS);
-    this.#attempt.write(setMutation(this.#clock, key, value, options?.expireIn));
+    this.#attempt.write(setMutation(this.#clock, key, value, denoOptions('set', options, SET_OPTIONS).expireIn));
   }
 
   /** Deletes a key, if it exists. */

@@ -6,7 +6,7 @@
 import { NO_TIMESTAMP } from '../leader/batcher.ts';
 import { WATCH_MS } from '../leader/range-leader.ts';
 import { DIRECTORY_GROUP } from '../protocol/directory.ts';
-import { type ClientRequest, MOVED, type Page, type Reply, retry, type Scan } from '../protocol/messages.ts';
+import { type ClientRequest, MOVED, type Page, type Reply, type Scan } from '../protocol/messages.ts';
 import { clip, containsSpan, type Span } from '../protocol/spans.ts';
 import {
   ATTEMPT_WINDOW_TICKS,
@@ -19,11 +19,10 @@ import {
 } from '../protocol/transactions.ts';
 import { CALL_TIMEOUT_MS, type Router } from '../routing/router.ts';
 import type { Timestamps } from '../time/timestamps.ts';
+import { isOutrankedBy, refusalOf } from './refusals.ts';
 
 /** Pages beyond this size are left for the client's next request. */
 const RESPONSE_BYTES_SOFT_MAX = 4 * 1024 * 1024;
-
-const NO_ANSWER = retry('a range did not respond');
 
 interface Part extends Transaction {
   readonly reads: Span[];
@@ -95,7 +94,14 @@ export class Coordinator {
     parts.delete(home);
     const participants = Array.from(parts.values(), anchorOf);
 
-    let reply = parts.size === 0 ? undefined : await this.#prepare(id, anchor, parts);
+    const refusals = parts.size === 0 ? [] : await this.#prepare(id, anchor, parts);
+    if (refusals.length > 0 && isOutrankedBy(part, refusalOf(refusals)!)) {
+      // Home has not been asked, and its objection may be the one that a single range would report.
+      const validated = { ...part, mutations: [] };
+      participants.push(anchorOf(validated));
+      refusals.push(...(await this.#prepare(id, anchor, new Map([[home, validated]]))));
+    }
+    let reply = refusalOf(refusals);
     reply ??= await router.call(home, {
       kind: 'propose',
       command: { kind: 'commit', id, settledBelow, anchor, part, participants },
@@ -107,21 +113,14 @@ export class Coordinator {
     return reply;
   }
 
-  /** Returns why the transaction cannot commit, or undefined if every part is prepared. */
-  async #prepare(id: AttemptId, anchor: string, parts: ReadonlyMap<number, Transaction>): Promise<Reply | undefined> {
+  /** Returns the replies of the ranges that have not prepared their parts. */
+  async #prepare(id: AttemptId, anchor: string, parts: ReadonlyMap<number, Transaction>): Promise<Reply[]> {
     const replies = await Promise.all(
       Array.from(parts, ([group, part]) =>
         this.#router.call(group, { kind: 'propose', command: { kind: 'prepare', id, anchor, part } }),
       ),
     );
-    const refusals = replies.filter(({ kind }) => kind !== 'ok');
-    if (refusals.length === 0) return undefined;
-    // The commit is never sent, so even an unknown outcome of a `prepare` is a definite abort.
-    return (
-      refusals.find(({ kind }) => kind !== 'retry' && kind !== 'unknown') ??
-      refusals.find(({ kind }) => kind === 'retry') ??
-      NO_ANSWER
-    );
+    return replies.filter(({ kind }) => kind !== 'ok');
   }
 
   /** Widens each versionstamped key to all keys that it can become: from now until the attempt can no longer commit. */

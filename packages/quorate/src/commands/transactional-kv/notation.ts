@@ -6,6 +6,8 @@ import { inspect } from 'node:util';
 import { type KvKey, KvU64 } from '@quorate/cluster/kv';
 import { InvalidArgumentError } from 'commander';
 
+export { formatKey } from '@quorate/cluster/kv';
+
 interface Tag {
   matches(value: unknown): boolean;
   format(value: never): unknown;
@@ -46,8 +48,6 @@ const TAGS: Readonly<Record<string, Tag>> = {
   },
 };
 
-const PATH_PART = /^[^\s/[\p{C}][^/\p{C}]*$/u;
-
 /**
  * Formats a value as one line of JSON. What cannot be read back, such as an error or a cycle, becomes a description.
  */
@@ -68,9 +68,6 @@ export function formatValue(value: unknown): string {
     return JSON.stringify({ $other: inspect(value, { breakLength: Infinity }) });
   }
 }
-
-export const formatKey = (key: KvKey): string =>
-  key.every((part) => typeof part === 'string' && PATH_PART.test(part)) ? key.join('/') : formatValue(key);
 
 function parseJson(text: string): unknown {
   return JSON.parse(text, (_, value: unknown) => {

@@ -11,18 +11,27 @@ export interface StoreState {
   readonly horizon: bigint;
   /** Whether keys should have expired by now. */
   readonly isOverdue: boolean;
+  /** The server's time, in milliseconds since the Unix epoch. */
+  readonly now: string;
 }
 
-export interface VersionedScan {
-  readonly scan: KvScan;
+/** The state that a read sees. */
+export interface View {
   /** Undefined for the latest version. */
   readonly at: string | undefined;
+  /** Hides the keys that had expired by this time, for a reader that cannot have them deleted. */
+  readonly cutoff?: string | undefined;
+}
+
+export interface VersionedScan extends View {
+  readonly scan: KvScan;
 }
 
 export const stateOf = (row: Row): StoreState => ({
   latest: row['latest'] as string,
   horizon: BigInt(row['horizon'] as string),
   isOverdue: row['overdue'] === true,
+  now: row['now'] as string,
 });
 
 /** A span as the statements expect it. A single key gets its own mode, because equality uses the indexes better. */
@@ -40,9 +49,10 @@ export async function runScans(
   tables: Tables,
   scans: readonly VersionedScan[],
 ): Promise<{ readonly state: StoreState; readonly pages: KvStoredEntry[][] }> {
-  const spans = scans.map(({ scan, at }, i) => ({
+  const spans = scans.map(({ scan, at, cutoff }, i) => ({
     i,
     at,
+    cutoff,
     n: scan.limit,
     bare: scan.keysOnly,
     ...spanParameter(scan, scan.reverse),

@@ -21,16 +21,19 @@ const NOW_MS = '(extract(epoch from statement_timestamp()) * 1000)::bigint';
  * The spans in `$1`. The planner assumes that an unknown limit keeps a tenth of the rows. That keeps the estimated cost
  * below the threshold for JIT compilation, which would take far longer than the statement.
  */
-const SPANS = `(select i, decode(lo, 'hex') as lo, decode(hi, 'hex') as hi, at, mode, n, bare
-  from json_to_recordset($1::text::json) as given (i int, lo text, hi text, at bigint, mode text, n int, bare boolean)
+const SPANS = `(select i, decode(lo, 'hex') as lo, decode(hi, 'hex') as hi, at, cutoff, mode, n, bare
+  from json_to_recordset($1::text::json) as given (i int, lo text, hi text, at bigint, cutoff bigint, mode text, n int, bare boolean)
   limit (select null::int)) s`;
 
 const inSpan = (mode: ScanMode): string =>
   `s.mode = '${mode}' and ${mode === 'point' ? 'key = s.lo' : 'key >= s.lo and key < s.hi'}`;
 
+/** Without a cutoff, expired keys are visible until they are deleted. */
+const isLive = (cutoff: string): string => `coalesce(expire_at_ms > ${cutoff}, true)`;
+
 /** Adds the state of the store to each row of `query`, or returns it alone if there is none. */
 const withState = ({ kv, kvClock }: Tables, query: string): string => `select state.*, result.* from (select
-  coalesce(max(version), 0)::text as latest, coalesce(max(horizon), 0)::text as horizon,
+  coalesce(max(version), 0)::text as latest, coalesce(max(horizon), 0)::text as horizon, ${NOW_MS}::text as now,
   coalesce((select min(expire_at_ms) from ${kv}) < ${NOW_MS} - ${EXPIRY_LAG_MS}, false) as overdue from ${kvClock}
 ) state left join (${query}) result on true`;
 
@@ -39,9 +42,9 @@ export function scanStatement(tables: Tables, modes: readonly ScanMode[]): strin
   const branches = modes.map((mode) => {
     const first = mode === 'point' ? 'limit 1' : `order by key ${mode === 'reverse' ? 'desc' : 'asc'} limit s.n`;
     return `(select * from (
-  (select ${ENTRY_COLUMNS} from ${tables.kv} where ${inSpan(mode)} and (s.at is null or version <= s.at) ${first})
+  (select ${ENTRY_COLUMNS} from ${tables.kv} where ${inSpan(mode)} and ${isLive('s.cutoff')} and (s.at is null or version <= s.at) ${first})
   union all
-  (select ${ENTRY_COLUMNS} from ${tables.kvHistory} where s.at is not null and ${inSpan(mode)} and ended > s.at and version <= s.at ${first})
+  (select ${ENTRY_COLUMNS} from ${tables.kvHistory} where s.at is not null and ${inSpan(mode)} and ${isLive('s.cutoff')} and ended > s.at and version <= s.at ${first})
 ) versions ${first})`;
   });
   const entries = `select i, key, version::text, place, encoding, case when bare then '' else value end as value, expire_at_ms::text
@@ -49,9 +52,9 @@ from ${SPANS} cross join lateral (${branches.join(' union all ')}) entry`;
   return `${withState(tables, entries)} order by i, key`;
 }
 
-/** Counts the keys from `$1` to `$2` at the version `$3`, or at the latest if that is null. */
+/** Counts the keys from `$1` to `$2` at the version `$3`, or at the latest if that is null. `$4` is the cutoff. */
 export function countStatement(tables: Tables): string {
-  const span = `key >= decode($1::text, 'hex') and key < decode($2::text, 'hex')`;
+  const span = `key >= decode($1::text, 'hex') and key < decode($2::text, 'hex') and ${isLive('$4::bigint')}`;
   return withState(
     tables,
     `select ((select count(*) from ${tables.kv} where ${span} and ($3::bigint is null or version <= $3::bigint))

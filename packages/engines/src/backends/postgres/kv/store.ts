@@ -18,7 +18,7 @@ import { hexOf } from '../driver/rows.ts';
 import type { Tables } from '../schema.ts';
 import { BatchQueue } from './batch-queue.ts';
 import { snapshotExpired, toKvError } from './errors.ts';
-import { runScans, type StoreState, stateOf } from './scans.ts';
+import { runScans, type StoreState, stateOf, type View } from './scans.ts';
 import { countStatement, pinStatement, sweepStatement } from './statements.ts';
 import { RETENTION_MS } from './tables.ts';
 import { type CommitRequest, runTurn } from './turn.ts';
@@ -30,15 +30,15 @@ const COUNT_TIMEOUT_MS = 120_000;
 const POLL_MS = 200;
 const SWEEP_INTERVAL_MS = 1000;
 const PIN_INTERVAL_MS = RETENTION_MS / 6;
+const READ_ONLY_MS = 60_000;
 const READS_IN_FLIGHT = 3;
 /** The sizes of batches. */
 const BATCH = { entries: 2000, commits: 1000, bytes: 4_194_304, bytesPerItem: 500 };
 
 type Pages = readonly (readonly KvStoredEntry[])[];
 
-interface ReadRequest {
+interface ReadRequest extends View {
   readonly scans: readonly KvScan[];
-  readonly at: string | undefined;
 }
 
 interface Observed<T> {
@@ -46,8 +46,7 @@ interface Observed<T> {
   readonly result: T;
 }
 
-/** Runs a read at a version, or at the latest one. */
-type Read<T> = (at: string | undefined) => Promise<Observed<T>>;
+type Read<T> = (view: View) => Promise<Observed<T>>;
 
 export interface PostgresKvOptions {
   readonly env: EngineEnv;
@@ -73,13 +72,15 @@ export class PostgresKvStore implements KvStore {
     run: (requests) => this.#commitBatch(requests),
   });
   #nextSweep = 0;
+  /** Until then, reads do not try to delete expired keys. */
+  #readOnlyUntil = Number.NEGATIVE_INFINITY;
 
   constructor(options: PostgresKvOptions) {
     this.#options = options;
   }
 
   async read(scans: readonly KvScan[], options?: KvCallOptions): Promise<Pages> {
-    return (await this.#atLatest((at) => this.#reads.add({ scans, at }, options?.signal))).result;
+    return (await this.#atLatest((view) => this.#reads.add({ scans, ...view }, options?.signal))).result;
   }
 
   commit(write: KvWrite, options?: KvCallOptions): Promise<KvCommitResult> {
@@ -90,6 +91,7 @@ export class PostgresKvStore implements KvStore {
     const { clock } = this.#options.env;
     /** The first read chooses the version. It is undefined again if that read fails. */
     let version: Promise<string | undefined> | undefined;
+    let cutoff: string | undefined;
     let pinnedAt = clock.monotonic();
     const inSnapshot = async <T>(read: Read<T>): Promise<T> => {
       while (version !== undefined) {
@@ -99,20 +101,23 @@ export class PostgresKvStore implements KvStore {
           pinnedAt = clock.monotonic();
           await this.#pin(at);
         }
-        const { state, result } = await read(at);
+        const { state, result } = await read({ at, cutoff });
         if (BigInt(at) < state.horizon) throw snapshotExpired();
         return result;
       }
       const first = this.#atLatest(read);
       version = first.then(
-        ({ state }) => state.latest,
+        (observed) => {
+          cutoff = observed.cutoff;
+          return observed.state.latest;
+        },
         () => (version = undefined),
       );
       return (await first).result;
     };
     return {
-      read: (scans, options) => inSnapshot((at) => this.#reads.add({ scans, at }, options?.signal)),
-      count: (span) => inSnapshot((at) => this.#count(span, at)),
+      read: (scans, options) => inSnapshot((view) => this.#reads.add({ scans, ...view }, options?.signal)),
+      count: (span) => inSnapshot((view) => this.#count(span, view)),
       commit: async (spans, write, options) => {
         const at = await version;
         return this.#commits.add({ write, read: at === undefined ? undefined : { at, spans } }, options?.signal);
@@ -127,23 +132,28 @@ export class PostgresKvStore implements KvStore {
     return sleepUnlessAborted(env, POLL_MS - (env.clock.monotonic() % POLL_MS), options?.signal);
   }
 
-  /** Writers delete expired keys. If none has done so lately, an empty commit does. */
-  async #atLatest<T>(read: Read<T>): Promise<Observed<T>> {
+  /**
+   * Writers delete expired keys. If none has done so lately, an empty commit does. A reader that cannot commit, such as
+   * a read-only role or a standby, hides those keys instead.
+   */
+  async #atLatest<T>(read: Read<T>): Promise<Observed<T> & Pick<View, 'cutoff'>> {
+    const { clock } = this.#options.env;
     for (;;) {
-      const observed = await read(undefined);
+      const observed = await read({ at: undefined });
       if (!observed.state.isOverdue) return observed;
-      await this.commit({ checks: [], mutations: [] }).catch((cause: KvError) => {
-        throw new KvError(cause.code, `cannot delete expired keys: ${cause.message}`, {
-          retryable: cause.retryable,
-          cause,
-        });
+      if (clock.monotonic() < this.#readOnlyUntil) {
+        const cutoff = observed.state.now;
+        return { ...(await read({ at: undefined, cutoff })), cutoff };
+      }
+      await this.commit({ checks: [], mutations: [] }).catch(() => {
+        this.#readOnlyUntil = clock.monotonic() + READ_ONLY_MS;
       });
     }
   }
 
   async #readBatch(requests: readonly ReadRequest[]): Promise<(Observed<Pages> | KvError)[]> {
     const { env, query, tables } = this.#options;
-    const all = requests.flatMap(({ scans, at }) => scans.map((scan) => ({ scan, at })));
+    const all = requests.flatMap(({ scans, at, cutoff }) => scans.map((scan) => ({ scan, at, cutoff })));
     try {
       const { state, pages } = await withTimeout(env, TIMEOUT_MS, 'key-value read', () => runScans(query, tables, all));
       return requests.map(({ scans }) => ({ state, result: pages.splice(0, scans.length) }));
@@ -152,10 +162,10 @@ export class PostgresKvStore implements KvStore {
     }
   }
 
-  async #count({ start, end }: KvSpan, at: string | undefined): Promise<Observed<number>> {
+  async #count({ start, end }: KvSpan, { at, cutoff }: View): Promise<Observed<number>> {
     const { env, query, tables } = this.#options;
     try {
-      const count = () => query(countStatement(tables), [hexOf(start), hexOf(end), at ?? null]);
+      const count = () => query(countStatement(tables), [hexOf(start), hexOf(end), at ?? null, cutoff ?? null]);
       const [row] = await withTimeout(env, COUNT_TIMEOUT_MS, 'key-value count', count);
       return { state: stateOf(row!), result: Number(row!['total']) };
     } catch (error) {
