@@ -71,7 +71,11 @@ async function compareWithMemory(store: Store, seed: number): Promise<void> {
     ids.push(idOf(++lastId));
     return {
       ...{ id: idOf(lastId), data: JSON.stringify(`${lastId}${ODD}\0`), options: pick(undefined, '{"a":1}') },
-      ...{ priority: pick(0, 0, -3, 7), delayMs: pick(0, 0, 0, 0, HOUR_MS), runAtMs: pick(undefined, undefined, 1) },
+      ...{
+        priority: key === 'wide' ? 0 : pick(0, 0, -3, 7),
+        delayMs: pick(0, 0, 0, 0, HOUR_MS),
+        runAtMs: pick(undefined, undefined, 1),
+      },
       ...{ key, keyConcurrentMax: key === 'wide' ? 3 : 1, dedupeKey, replaces: !!dedupeKey && pick(true, false) },
     };
   };

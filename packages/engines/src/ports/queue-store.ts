@@ -24,8 +24,10 @@ export const PRIORITY_MAX = 1000;
 
 /** A job to be stored by {@link QueueStore.add}. */
 export interface NewQueueJob {
-  /** 24 random hexadecimal digits, chosen by the sender. */
+  /** 24 hexadecimal digits, chosen by the sender. They are unique across all queues. */
   readonly id: string;
+  /** True if `id` is derived from a name instead of being random, so that other senders may add the same job. */
+  readonly isNamed?: boolean | undefined;
   /** The payload as JSON text. */
   readonly data: string;
   /** JSON text for the worker, such as the job's own timeout. The store does not interpret it. */
@@ -42,8 +44,8 @@ export interface NewQueueJob {
    * The number of slots of the key. If its jobs disagree, the value of the next job in line applies.
    *
    * With 1, jobs get the slot in the order in which they were added, even if they are delayed, and keep it until they
-   * finish. With more, a job gets a slot only once it is due, and gives it up for a `retry`. A job that gets a slot
-   * goes behind the waiting jobs of its priority, so that keys take turns.
+   * finish. With more, the due jobs get slots by priority, and give them up for a `retry`. A job that gets a slot goes
+   * behind the waiting jobs of its priority, so that keys take turns.
    */
   readonly keyConcurrentMax: number;
   /** The job is not added if one with this value exists and has never been claimed or cancelled. */
@@ -60,6 +62,10 @@ export interface QueueClaim {
   readonly claimId: string;
   /** The progress to store, as JSON text. If undefined, the stored progress stays. */
   readonly progress?: string | undefined;
+  /** Replaces the job's `options`, in which workers also keep its log and its errors. At most 48 KiB. */
+  readonly options?: string | undefined;
+  /** True once {@link QueueStore.pin} has returned true for this claim. */
+  readonly isPinned?: boolean | undefined;
 }
 
 /**
@@ -74,7 +80,14 @@ export type QueueOutcome =
   | { readonly kind: 'complete'; readonly result: string | undefined }
   | { readonly kind: 'retry'; readonly error: string; readonly delayMs: number }
   | { readonly kind: 'fail'; readonly error: string }
-  | { readonly kind: 'release'; readonly delayMs: number };
+  | {
+      readonly kind: 'release';
+      readonly delayMs: number;
+      /** With a delay: the job gives up its slot if its key has several, as it would for a `retry`. */
+      readonly yieldsSlot?: boolean | undefined;
+      /** The job has never started, so it gets this dedupe key back, unless another job has it by now. */
+      readonly dedupeKey?: string | undefined;
+    };
 
 /** The end of one claim. It has no effect unless the job is still running under that claim. */
 export type QueueSettlement = QueueClaim & QueueOutcome;
@@ -91,6 +104,8 @@ export interface QueueClaimRequest {
   readonly ttlMs: number;
   /** Whether the first job may be a suspect, one with two crashes or more. No other job may ever be one. */
   readonly acceptsSuspect: boolean;
+  /** No job is claimed while this many of the queue are running. Set only for stores with `limitsRunning`. */
+  readonly runningMax?: number | undefined;
 }
 
 /** A job as a worker receives it. */
@@ -119,19 +134,44 @@ export interface QueueExtension {
   readonly cancelled: readonly string[];
 }
 
-/** How long finished jobs are kept, in milliseconds. */
+/** Which finished jobs are kept. Times are in milliseconds. */
 export interface QueueRetention {
   /** For completed and cancelled jobs. */
   readonly keepMs: number;
   /** For dead letters. */
   readonly keepDeadMs: number;
+  /** Only this many of the latest completed jobs are kept, and as many cancelled ones. */
+  readonly keepMax?: number | undefined;
+  /** Only this many of the latest dead letters are kept. */
+  readonly keepDeadMax?: number | undefined;
+}
+
+/** A change to a job that is waiting or delayed. What is undefined stays as it is. */
+export interface QueueJobChange {
+  /** The new priority. */
+  readonly priority?: number | undefined;
+  /**
+   * When the job is due, as for a new job. One that was due and still is keeps its place. One that is put off gives up
+   * its slot if its key has several.
+   */
+  readonly due?: Pick<NewQueueJob, 'delayMs' | 'runAtMs'> | undefined;
+}
+
+/** The terms of {@link QueueStore.pin}. Times are in milliseconds. */
+export interface QueuePin {
+  /** The claim expires after this time, unless it is extended. */
+  readonly ttlMs: number;
+  /** The longest time for which it can be extended. */
+  readonly maxMs: number;
+  /** Pins the claim even if the database's default isolation level does not need it. */
+  readonly isForced: boolean;
 }
 
 /** A job as it is stored. Times are in milliseconds since the Unix epoch, on the server's clock. */
 export interface StoredQueueJob extends ClaimedQueueJob {
   /** The current state. */
   readonly state: QueueJobState;
-  /** The priority that it was added with. */
+  /** Its priority. */
   readonly priority: number;
   /** When it was added. */
   readonly addedAtMs: number;
@@ -147,6 +187,8 @@ export interface StoredQueueJob extends ClaimedQueueJob {
   readonly result: string | undefined;
   /** The error of the last failed attempt. */
   readonly error: string | undefined;
+  /** True if the payload or the result exceeds `valueMaxBytes`. Then `data` is `null`, and `result` is undefined. */
+  readonly isAbridged?: boolean | undefined;
 }
 
 /** The number of jobs in each state, and whether the queue is paused. */
@@ -157,9 +199,11 @@ export type QueueCounts = Readonly<Record<QueueJobState, number>> & { readonly i
  * job is atomic. Only `add` must also be atomic as a whole.
  */
 export interface QueueStore<Tx = never> {
+  /** True if claims respect `runningMax`. */
+  readonly limitsRunning?: boolean;
   /**
-   * Stores all jobs in order, or none. A job whose id exists is skipped, so the call can be repeated. The dedupe keys
-   * of one call are distinct. Returns for each job its id, or that of the job that made it a duplicate.
+   * Stores all jobs in order, or none. A job whose id exists is skipped, so the call can be repeated. The ids and
+   * dedupe keys of one call are distinct. Returns for each job its id, or that of the job that made it a duplicate.
    *
    * @param tx A transaction of the application. It is passed only to stores that have `completeWithin`.
    */
@@ -182,6 +226,11 @@ export interface QueueStore<Tx = never> {
     idleMaxMs?: number,
   ): Promise<boolean>;
   /**
+   * Prepares a claim for a transaction that has not begun yet. It is for stores in which a transaction cannot complete
+   * a job that was extended after its snapshot. Returns true if `extend` must leave the job itself unchanged from now on.
+   */
+  pin?(queue: string, claim: QueueClaim, pin: QueuePin): Promise<boolean>;
+  /**
    * Does a bounded amount of the work that has become due. It promotes delayed jobs, assigns free key slots, deletes
    * old finished jobs, and ends expired claims like a `release`, except that they count as an attempt and a crash.
    * Returns true if old jobs remain to be deleted. Workers call it concurrently.
@@ -201,23 +250,36 @@ export interface QueueStore<Tx = never> {
   redrive(queue: string, which: readonly string[] | number): Promise<number>;
   /** Deletes up to `limit` of the oldest jobs in a state, and returns their number. */
   purge(queue: string, state: FinishedJobState, limit: number): Promise<number>;
+  /** Changes those of the jobs that are waiting or delayed, and returns their number. */
+  update?(queue: string, ids: readonly string[], change: QueueJobChange): Promise<number>;
+  /** Deletes those of the jobs that have finished, and returns their number. */
+  delete?(queue: string, ids: readonly string[]): Promise<number>;
   /** Stops or resumes claims for all workers. */
   setPaused(queue: string, isPaused: boolean): Promise<void>;
-  /** Reads the jobs that exist, in any order. */
-  get(queue: string, ids: readonly string[]): Promise<readonly StoredQueueJob[]>;
   /**
-   * Reads one page of the jobs in a state. Finished jobs come latest first, and others in any stable order.
+   * Reads the jobs that exist, in any order.
+   *
+   * @param valueMaxBytes A job with a larger payload or result may be returned without either, as `isAbridged`.
+   */
+  get(queue: string, ids: readonly string[], valueMaxBytes?: number): Promise<readonly StoredQueueJob[]>;
+  /**
+   * Reads one page of the jobs in a state. Finished jobs come latest first. A job that stays in the state appears on
+   * at least one page. Large jobs make a page shorter.
    *
    * @param cursor The `next` of the previous page.
+   * @param valueMaxBytes As for `get`.
    */
   list(
     queue: string,
     state: QueueJobState,
     limit: number,
     cursor?: string,
+    valueMaxBytes?: number,
   ): Promise<{ readonly jobs: readonly StoredQueueJob[]; readonly next: string | undefined }>;
   /** Counts the jobs in each state, stopping at `limit`. */
   counts(queue: string, limit: number): Promise<QueueCounts>;
+  /** Returns for how many milliseconds the longest-waiting job has been due, or 0 if no job is waiting. */
+  waitingMs?(queue: string): Promise<number>;
   /** Lists the queues that contain jobs or are paused, in any order. */
   names(): Promise<readonly string[]>;
   /**
@@ -225,4 +287,9 @@ export interface QueueStore<Tx = never> {
    * keeps the stream open for as long as it runs, so the store may set resources aside for it.
    */
   wakeups?(queue: string, signal: AbortSignal): AsyncIterable<void>;
+  /**
+   * Yields once it is listening, and then when jobs may have finished, until `signal` aborts. These are hints. If the
+   * store cannot listen, it never yields.
+   */
+  endings?(queue: string, signal: AbortSignal): AsyncIterable<void>;
 }

@@ -71,7 +71,7 @@ export class LossyLink {
       get: (_target, name) => {
         const method = Reflect.get(port, name) as unknown;
         if (typeof method !== 'function') return method;
-        if (name === 'watch' || name === 'wakeups') return undefined;
+        if (name === 'watch' || name === 'wakeups' || name === 'endings') return undefined;
         return (...parameters: unknown[]) => this.ask(() => method.apply(port, parameters));
       },
     });

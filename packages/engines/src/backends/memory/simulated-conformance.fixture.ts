@@ -93,7 +93,7 @@ function carried(engine: MemoryBackend, carry: Carry, hasHints: boolean): Backen
       get(_target, name) {
         const method = Reflect.get(port, name) as unknown;
         if (typeof method !== 'function') return method;
-        if (name === 'released' || name === 'watch' || name === 'wakeups')
+        if (name === 'released' || name === 'watch' || name === 'wakeups' || name === 'endings')
           return hasHints ? method.bind(port) : undefined;
         return (...parameters: unknown[]) => carry(String(name), parameters, () => method.apply(port, parameters));
       },

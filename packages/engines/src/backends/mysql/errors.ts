@@ -55,6 +55,7 @@ const LOGIN_REJECTED = new Set<unknown>([1044, 1045, 1129, 1130, 1184, 1698, 186
 
 const NO_DATABASE_SELECTED = 1046;
 const UNKNOWN_DATABASE = 1049;
+const DUPLICATE_INDEX = 1061;
 const DUPLICATE_ENTRY = 1062;
 const SYNTAX_ERROR = 1064;
 const GENERAL_ERROR = 1105;
@@ -62,9 +63,11 @@ const TABLE_ACCESS_DENIED = 1142;
 const NO_SUCH_TABLE = 1146;
 const PACKET_TOO_LARGE = 1153;
 const NO_SUCH_INDEX = 1176;
+const LOCK_WAIT_TIMEOUT = 1205;
 const NO_SUCH_SAVEPOINT = 1305;
 const OUT_OF_RANGE = 1690;
 const PASSWORD_EXPIRED = 1820;
+const LOCK_NOWAIT = 3572;
 
 /** MySQL can report this as a general error if a multi-table update is killed, as happens at shutdown. */
 const KILLED_UPDATE = /multi-table update/;
@@ -73,6 +76,11 @@ const KILLED_UPDATE = /multi-table update/;
 export const isConflict = (error: unknown): boolean => CONFLICTS.has(errnoOf(error));
 export const isReadOnly = (error: unknown): boolean => READ_ONLY.has(errnoOf(error));
 export const isDuplicateKey = (error: unknown): boolean => errnoOf(error) === DUPLICATE_ENTRY;
+export const isDuplicateIndex = (error: unknown): boolean => errnoOf(error) === DUPLICATE_INDEX;
+export const isMissingIndex = (error: unknown): boolean => errnoOf(error) === NO_SUCH_INDEX;
+/** Whether a read with `nowait` has met a lock. */
+export const isLocked = (error: unknown): boolean =>
+  errnoOf(error) === LOCK_WAIT_TIMEOUT || errnoOf(error) === LOCK_NOWAIT;
 export const isMissingSavepoint = (error: unknown): boolean => errnoOf(error) === NO_SUCH_SAVEPOINT;
 export const isOutOfRange = (error: unknown): boolean => errnoOf(error) === OUT_OF_RANGE;
 

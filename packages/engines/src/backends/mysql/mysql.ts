@@ -112,7 +112,14 @@ export class MysqlBackend implements Backend<MysqlClient> {
       expectPool: () => poolOf(client),
       check: (under) => checkHeld(query, tables, under),
     });
-    this.queues = new MysqlQueues({ env, tables, connection, query: poolQuery, queryIn });
+    this.queues = new MysqlQueues({
+      env,
+      tables,
+      connection,
+      query: poolQuery,
+      queryIn,
+      transactions: this.transactions,
+    });
     this.joined = {
       guard: (tx, name, token) => guard(queryWithin(tx), tables, { name, token }),
       records: (tx) => new MysqlRecords(queryWithin(tx), tables, expiry, true),

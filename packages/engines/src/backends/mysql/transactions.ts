@@ -24,7 +24,7 @@ import { queryWithin } from './driver/in-transaction.ts';
 import { watchOpenTransactions } from './driver/open-transactions.ts';
 import { abortedBy, isMissingSavepoint, isReadOnly, translatingErrors } from './errors.ts';
 import type { MysqlExpiry } from './expiry.ts';
-import { bytes, either, INSERT, NEXT_VERSION } from './expressions.ts';
+import { bytes, INSERT, NEXT_VERSION, sharedLock } from './expressions.ts';
 import { recordIn } from './records.ts';
 import { CLAIMS, type Tables } from './schema.ts';
 
@@ -196,6 +196,3 @@ export class MysqlTransactions implements Transactions<MysqlClient> {
     return { add, drop };
   }
 }
-
-const sharedLock = (waits: boolean): string =>
-  waits ? 'lock in share mode' : `${either('lock in share mode', 'for share')} skip locked`;

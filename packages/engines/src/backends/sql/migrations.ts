@@ -8,6 +8,8 @@ export interface MigrationStep {
   readonly creates?: string;
   /** For a table: a column of its primary key. `prepare()` rejects a table that has lost this key. */
   readonly keyColumn?: string;
+  /** Replaces `sql` in `shared.migration`, if only `prepare()` can repeat `sql` safely. */
+  readonly script?: readonly string[];
 }
 
 /**

@@ -11,8 +11,11 @@ export type JobStage = 'ready' | 'suspect' | 'blocked' | 'delayed' | 'running' |
 
 export const FINISHED_STATES: readonly FinishedJobState[] = ['completed', 'dead', 'cancelled'];
 
-/** The stages of `waiting` jobs. Of `delayed`, only the jobs that are due belong to them. */
-export const WAITING_STAGES: readonly JobStage[] = ['ready', 'suspect', 'blocked', 'delayed'];
+/**
+ * The stages of `waiting` jobs. Of `delayed`, only the jobs that are due belong to them. A job moves through them in
+ * this order, so a listing that follows it skips none.
+ */
+export const WAITING_STAGES: readonly JobStage[] = ['delayed', 'blocked', 'suspect', 'ready'];
 
 export const isFinished = (stage: string): stage is FinishedJobState =>
   stage === 'completed' || stage === 'dead' || stage === 'cancelled';

@@ -11,6 +11,26 @@ const table = (name: string, columns: string): MigrationStep => ({
   keyColumn: firstColumn(columns),
 });
 
+/** MySQL has no `create index if not exists`. So `prepare()` ignores the error, and the script reads the catalog. */
+function index(onTable: string, name: string, columns: string): MigrationStep {
+  const sql = `create index ${name} on ${onTable} (${columns})`;
+  const database = onTable.slice(0, -unqualified(onTable).length - 1);
+  const schema = database === '' ? 'database()' : quoteLiteral(database.slice(1, -1).replaceAll('``', '`'));
+  const exists = `exists (select 1 from information_schema.statistics
+  where table_schema = ${schema} and table_name = '${unqualified(onTable)}' and index_name = '${name}')`;
+  const script = [
+    `set @quorate_step = if(${exists}, 'do 0', ${quoteLiteral(sql)})`,
+    'prepare quorate_step from @quorate_step',
+    'execute quorate_step',
+    'deallocate prepare quorate_step',
+  ];
+  return { sql, script };
+}
+
+/** Whether a backslash escapes depends on `sql_mode`, so text that has one is written in hexadecimal. */
+const quoteLiteral = (text: string): string =>
+  text.includes('\\') ? `_utf8mb4 x'${Buffer.from(text).toString('hex')}'` : `'${text.replaceAll("'", "''")}'`;
+
 /**
  * Name a new table in `Tables` first. DDL is not transactional in MySQL, so every step must be safe to repeat and to
  * run concurrently. Prefer a new table to a new column, because MySQL has no `add column if not exists`.
@@ -86,4 +106,5 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
     ],
   },
   { version: 5, steps: [table(tables.actor, ACTOR_COLUMNS)] },
+  { version: 6, steps: [index(tables.queueJob, 'by_line', 'queue, job_key, turn, priority desc')] },
 ];

@@ -19,7 +19,7 @@ export function migrationScript(database: string | undefined): string {
   const tables = tablesIn(database);
   const statements = [
     ...(database === undefined ? [] : [createDatabase(database)]),
-    ...migrationsFor(tables).flatMap(({ steps }) => steps.map(({ sql }) => sql)),
+    ...migrationsFor(tables).flatMap(({ steps }) => steps.flatMap(({ sql, script }) => script ?? sql)),
     recordVersions(tables),
     // `insert ignore` locks the rows that exist, which `once()` would mistake for keys in progress.
     `select count(*) into @quorate_claims from ${tables.claim}`,

@@ -1,11 +1,11 @@
-/**
- * Adds jobs with one `insert`, which locks no key. A duplicate locks its twin, so that it cannot start before a commit.
- */
+/** Adds jobs with `insert`, which locks no key. A debounce locks its twin, so that it cannot start before a commit. */
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
+import { inLockOrder, mayCollide } from '../../support/lock-order.ts';
 import { ZERO_IF_WITHIN } from '../driver/in-transaction.ts';
-import { ALL, bytes, INSERT, microseconds, NOW } from '../expressions.ts';
+import { ALL, bytes, INSERT, NOW } from '../expressions.ts';
+import { bytesIn, inStatements } from '../statement-size.ts';
 import { type Given, type JobTable, parametersOf, tableOf } from './job-table.ts';
-import { IN_LINE, scheduled } from './transitions.ts';
+import { dueAfter, IN_LINE, scheduled } from './transitions.ts';
 
 const COLUMNS = `id, queue, priority, job_key, key_limit, dedupe_key, dedupe_open, replaces, size, data, options,
 attempt, added_at, due_at, stage, place, turn, hint`;
@@ -26,22 +26,44 @@ const NO_DEDUPE_KEY = Buffer.of(0xff);
 const optionalBytes = (text: string | undefined): Buffer | null => (text === undefined ? null : bytes(text));
 
 /** The values from `due_at` to `turn`. A value can refer to the columns before it. */
-function placement({ delayMs, runAtMs = 0, key, keyConcurrentMax }: NewQueueJob): string {
+function placement(job: NewQueueJob, offsetUs: number): string {
+  const { delayMs, runAtMs = 0, key, keyConcurrentMax } = job;
   const [stage, place, turn] = key === undefined ? [`'ready'`, '-priority', 'null'] : [`'blocked'`, '0', `${IN_LINE}`];
-  if (delayMs === 0 && runAtMs === 0) return `added_at, ${stage}, ${place}, ${turn}`;
+  if (delayMs === 0 && runAtMs === 0)
+    return `added_at + ${key === undefined ? offsetUs : 0}, ${stage}, ${place}, ${turn}`;
   const ifDue = (value: string, otherwise: string): string => `if(due_at > added_at, ${otherwise}, ${value})`;
-  return `greatest(added_at + ${microseconds(delayMs)}, ${Math.ceil(runAtMs)} * 1000), ${ifDue(stage, `'delayed'`)},
+  return `${dueAfter('added_at', job)}, ${ifDue(stage, `'delayed'`)},
 ${ifDue(place, '0')}, ${keyConcurrentMax === 1 ? turn : ifDue(turn, 'null')}`;
 }
 
-/** Returns the statement and its parameters. If `isWithin`, the server rejects it outside a transaction. */
-export function insertion(table: JobTable, jobs: readonly NewQueueJob[], isWithin: boolean): [string, unknown[]] {
+/** An upper bound for the SQL of a job apart from its strings, counted like bytes that are sent as hexadecimal. */
+const ROW_BYTES = 250;
+
+export const sizeOfJob = (table: JobTable, { data, options, key, dedupeKey }: NewQueueJob): number =>
+  ROW_BYTES + table.queue.length + bytesIn([data, options, key, dedupeKey]);
+
+/**
+ * Returns statements of at most `maxBytes` of values each, with their parameters. If `isWithin`, the server rejects
+ * them outside a transaction.
+ */
+export function insertions(
+  table: JobTable,
+  jobs: readonly NewQueueJob[],
+  isWithin: boolean,
+  maxBytes: number,
+): [string, unknown[]][] {
+  const parts = inStatements(inLockOrder(jobs), ({ job }) => sizeOfJob(table, job), maxBytes);
+  return parts.map((part) => insertion(table, part, isWithin));
+}
+
+function insertion(table: JobTable, part: ReturnType<typeof inLockOrder>, isWithin: boolean): [string, unknown[]] {
+  const jobs = part.map(({ job }) => job);
   const hinted = new Set<string>();
-  const rows = jobs.map((job, index) => {
+  const rows = part.map(({ job, offsetUs }, index) => {
     const needsHint = job.key !== undefined && !hinted.has(job.key);
     // One hint for each key is enough, but a duplicate is not inserted.
-    if (needsHint && job.dedupeKey === undefined) hinted.add(job.key!);
-    return `(?, ${isWithin && index === 0 ? ZERO_IF_WITHIN : 0}, ${NOW}, ${placement(job)}, ${needsHint ? 'added_at' : 'null'})`;
+    if (needsHint && !mayCollide(job)) hinted.add(job.key!);
+    return `(?, ${isWithin && index === 0 ? ZERO_IF_WITHIN : 0}, ${NOW}, ${placement(job, offsetUs)}, ${needsHint ? 'added_at' : 'null'})`;
   });
   const values = jobs.map((job) => {
     const data = bytes(job.data);
@@ -55,19 +77,22 @@ export function insertion(table: JobTable, jobs: readonly NewQueueJob[], isWithi
   return [sql, values];
 }
 
-/** Returns for each job that was just added its id, or that of its twin. The twin may have started meanwhile. */
-export async function idsAfterInsertion(table: JobTable, jobs: readonly NewQueueJob[]): Promise<string[]> {
+/** Returns, by the id of each job with a dedupe key that was just added, its id or that of its twin. */
+export async function idsAfterInsertion(table: JobTable, jobs: readonly NewQueueJob[]): Promise<[string, string][]> {
   const { query, queue, tables } = table;
-  const candidates = jobs.filter(({ dedupeKey }) => dedupeKey !== undefined);
-  if (candidates.length === 0) return jobs.map(({ id }) => id);
+  const candidates = jobs.flatMap(({ id, dedupeKey }) => (dedupeKey === undefined ? [] : [[id, dedupeKey]]));
+  // The twin may have started meanwhile.
   const twin = (open: string): string => `(select id from ${tables.queueJob} force index (by_dedupe)
 where queue = ? and dedupe_key = dedupe and dedupe_open ${open} order by seq desc limit 1)`;
-  const given: Given = { by: 'id', columns: ['dedupe'], rows: candidates.map(({ id, dedupeKey }) => [id, dedupeKey]) };
   const own = `(select id from ${tables.queueJob} where id = wanted)`;
-  const { rows } = await query(
-    `select wanted, coalesce(${own}, ${twin('= 1')}, ${twin('is null')}, wanted) as kept from ${tableOf(given)} ${ALL}`,
-    [queue, queue, ...parametersOf(given)],
-  );
-  const kept = new Map(rows.map(({ wanted, kept }) => [String(wanted), String(kept)]));
-  return jobs.map(({ id }) => kept.get(id) ?? id);
+  const ids: [string, string][] = [];
+  for (const rows of inStatements(candidates, bytesIn)) {
+    const given: Given = { by: 'id', columns: ['dedupe'], rows };
+    const found = await query(
+      `select wanted, coalesce(${own}, ${twin('= 1')}, ${twin('is null')}, wanted) as kept from ${tableOf(given)} ${ALL}`,
+      [queue, queue, ...parametersOf(given)],
+    );
+    for (const { wanted, kept } of found.rows) ids.push([String(wanted), String(kept)]);
+  }
+  return ids;
 }

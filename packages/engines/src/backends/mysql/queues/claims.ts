@@ -9,24 +9,43 @@ import type {
 } from '../../../ports/queue-store.ts';
 import { CLAIM_MAX, CLAIM_MAX_BYTES } from '../../support/queue-limits.ts';
 import type { Row } from '../client.ts';
+import { isDuplicateKey } from '../errors.ts';
 import { ALL, bytes, microseconds, NOW, SELECT_BY_KEYS } from '../expressions.ts';
-import { bySeq, type Given, type JobTable } from './job-table.ts';
+import { bytesIn, inStatements } from '../statement-size.ts';
+import { lockTwins } from './duplicates.ts';
+import { byId, bySeq, GIVEN_MAX_BYTES, type Given, type JobTable, type Selection } from './job-table.ts';
 import { CLAIMED, claimedOf } from './reading.ts';
-import { claimed, renewed, SETTLED } from './transitions.ts';
+import { claimed, IS_QUEUED, renewed, SETTLED } from './transitions.ts';
 
 const FENCED = `stage = 'running' and claim_id = claim`;
-const CLAIM_COLUMNS = ['claim', 'new_progress'];
-const SETTLEMENT_COLUMNS = [...CLAIM_COLUMNS, 'kind', 'delay', 'new_result', 'new_error', 'request'];
+const CLAIM_COLUMNS = ['claim', 'new_progress', 'new_options'];
+const SETTLEMENT_COLUMNS = [...CLAIM_COLUMNS, 'kind', 'delay', 'keeps_slot', 'new_error', 'request', 'new_result'];
 
 /** The candidates that a claim reads in each of its tries, as a multiple of its limit. Other workers take some. */
 const WINDOWS: readonly number[] = [2, 4, 8];
 const WINDOW_MIN = 16;
 
-const givenClaims = (claims: readonly QueueClaim[]): Given => ({
-  by: 'id',
-  columns: CLAIM_COLUMNS,
-  rows: claims.map(({ id, claimId, progress }) => [id, claimId, progress]),
-});
+const rowOf = ({ id, claimId, progress, options }: QueueClaim): Given['rows'][number] => [
+  id,
+  claimId,
+  progress,
+  options,
+];
+
+const resultOf = (settlement: QueueSettlement): string | undefined =>
+  'result' in settlement ? settlement.result : undefined;
+
+/** Returns the given claims that meet a condition. */
+function selectClaims(
+  table: JobTable,
+  columns: string,
+  claims: readonly QueueClaim[],
+  where: string,
+  values?: readonly unknown[],
+): Promise<readonly Row[]> {
+  const rows = claims.map(({ id, claimId }) => [id, claimId]);
+  return select(table, columns, { by: 'id', columns: ['claim'], rows }, where, values);
+}
 
 /**
  * Returns the ids of the rejected settlements.
@@ -38,27 +57,56 @@ export async function settle(
   settlements: readonly QueueSettlement[],
   request: string,
 ): Promise<string[]> {
-  const rows = settlements.map((each) => [
-    ...[each.id, each.claimId, each.progress, each.kind],
+  const fullRowOf = (each: QueueSettlement, result?: string): Given['rows'][number] => [
+    ...rowOf(each),
+    each.kind,
     'delayMs' in each ? microseconds(each.delayMs) : 0,
-    'result' in each ? each.result : undefined,
+    Number(each.kind === 'release' && !(each.yieldsSlot === true && each.delayMs > 0)),
     // As JSON text, because UTF-8 cannot encode the lone surrogates that a message can contain.
     'error' in each ? JSON.stringify(each.error) : undefined,
     request,
-  ]);
-  const given: Given = { by: 'id', columns: SETTLEMENT_COLUMNS, rows };
-  const count = await table.update({ given, where: FENCED }, SETTLED);
+    result,
+  ];
+  const selection = (rows: Given['rows']): Selection => ({
+    given: { by: 'id', columns: SETTLEMENT_COLUMNS, rows },
+    where: FENCED,
+  });
+  const small: Given['rows'][number][] = [];
+  let count = 0;
+  for (const each of settlements) {
+    const result = resultOf(each);
+    if (result === undefined || Buffer.byteLength(result) <= GIVEN_MAX_BYTES) small.push(fullRowOf(each, result));
+    else count += await table.update(selection([fullRowOf(each)]), SETTLED, { result });
+  }
+  for (const rows of inStatements(small, bytesIn))
+    count += await table.update(selection(rows), { ...SETTLED, result: 'new_result' });
+  await restoreDedupeKeys(table, settlements);
   if (count === settlements.length) return [];
-  const applied = count === 0 ? [] : await select(table, 'id', given, 'settled_by = request');
+  const applied = count === 0 ? [] : await selectClaims(table, 'id', settlements, 'settled_by = ?', [bytes(request)]);
   const ids = new Set(applied.map(({ id }) => String(id)));
   return settlements.map(({ id }) => id).filter((id) => !ids.has(id));
 }
 
+/** A job stays without its key if another job has it, or if an open transaction is adding one. */
+async function restoreDedupeKeys(table: JobTable, settlements: readonly QueueSettlement[]): Promise<void> {
+  for (const each of settlements) {
+    if (each.kind !== 'release' || each.dedupeKey === undefined) continue;
+    if ((await lockTwins(table, [each.dedupeKey])) !== 0) continue;
+    const selection = { given: byId([each.id]), where: `${IS_QUEUED} and attempt = 0`, skipsLocked: true };
+    await table.update(selection, { dedupe_open: '1' }).catch((error: unknown) => {
+      if (!isDuplicateKey(error)) throw error;
+    });
+  }
+}
+
 /** Skips locked rows, so that one handler's open transaction cannot block the renewal of the other jobs. */
 export async function extend(table: JobTable, claims: readonly QueueClaim[], ttlMs: number): Promise<QueueExtension> {
-  const given = givenClaims(claims);
-  await table.update({ given, where: FENCED, skipsLocked: true }, renewed(microseconds(ttlMs)));
-  const held = await select(table, 'id, cancelling + 0 as is_cancelling', given, FENCED);
+  for (const rows of inStatements(claims.map(rowOf), bytesIn))
+    await table.update(
+      { given: { by: 'id', columns: CLAIM_COLUMNS, rows }, where: FENCED, skipsLocked: true },
+      renewed(microseconds(ttlMs)),
+    );
+  const held = await selectClaims(table, 'id, cancelling + 0 as is_cancelling', claims, FENCED);
   const ids = new Set(held.map(({ id }) => String(id)));
   return {
     lost: claims.map(({ id }) => id).filter((id) => !ids.has(id)),
@@ -81,24 +129,44 @@ export async function reclaim(table: JobTable, { claimId, ttlMs }: QueueClaimReq
 
 /** Claims the next jobs, if a claim is given, and reports when `maintain` is due. */
 export async function claimNext(table: JobTable, claim?: QueueClaimRequest): Promise<Omit<QueueExchange, 'rejected'>> {
-  const limit = Math.min(claim?.limit ?? 0, CLAIM_MAX);
   for (const factor of WINDOWS) {
-    const window = claim === undefined ? 0 : factor * Math.max(limit, WINDOW_MIN);
+    const { room, epoch } = await roomFor(table, claim?.runningMax);
+    const limit = Math.min(claim?.limit ?? 0, room);
+    const window = limit === 0 ? 0 : factor * Math.max(limit, WINDOW_MIN);
     const { suspect, seqs, dueInMs } = await survey(table, window, claim?.acceptsSuspect === true);
-    if (claim === undefined || seqs.length === 0) return { jobs: [], dueInMs };
+    if (claim === undefined || limit === 0 || seqs.length === 0) return { jobs: [], dueInMs };
     const given = bySeq(seqs);
     const where = `(stage = 'ready' or (stage = 'suspect' and seq = ${suspect ?? 0}))`;
-    const claimId = bytes(claim.claimId);
-    const count = await table.update({ given, where, skipsLocked: true, limit }, claimed(microseconds(claim.ttlMs)), [
-      claimId,
-    ]);
+    const change = [
+      { given, where, skipsLocked: true, limit },
+      claimed(microseconds(claim.ttlMs)),
+      { claim_id: claim.claimId },
+    ] as const;
+    const count = await (epoch === undefined ? table.update(...change) : table.updateInEpoch(epoch, ...change));
     if (count === 0) continue;
-    const rows = await select(table, `seq, ${CLAIMED}`, given, `stage = 'running' and claim_id = ?`, [claimId], count);
+    const rows = await select(
+      table,
+      `seq, ${CLAIMED}`,
+      given,
+      `stage = 'running' and claim_id = ?`,
+      [bytes(claim.claimId)],
+      count,
+    );
     const jobs = new Map(rows.map((row) => [Number(row['seq']), claimedOf(row)]));
     return { jobs: seqs.flatMap((seq) => jobs.get(seq) ?? []), dueInMs: Math.min(dueInMs ?? claim.ttlMs, claim.ttlMs) };
   }
   // All candidates were locked. This makes the worker come back soon.
   return { jobs: [], dueInMs: 0 };
+}
+
+/** The running jobs are counted after the epoch is read, so the count is not too low while the epoch is unchanged. */
+async function roomFor(table: JobTable, runningMax: number | undefined): Promise<{ room: number; epoch?: number }> {
+  if (runningMax === undefined) return { room: CLAIM_MAX };
+  const epoch = await table.currentEpoch();
+  const { rows } = await table.query(`select count(*) as running from ${table.inStage('running')} limit 1`, [
+    table.queue,
+  ]);
+  return { room: Math.max(0, Math.min(CLAIM_MAX, runningMax - Number(rows[0]?.['running']))), epoch };
 }
 
 interface Survey {
@@ -111,7 +179,7 @@ interface Survey {
 async function survey(table: JobTable, window: number, acceptsSuspect: boolean): Promise<Survey> {
   const { queue, queueJob } = table.tables;
   const claimable = (stage: 'suspect' | 'ready', limit: number): string =>
-    `(select '${stage}' as kind, seq, size as amount, place, due_at from ${table.inStage(stage)}
+    `(select '${stage}' as kind, seq, size + ifnull(length(options), 0) as amount, place, due_at from ${table.inStage(stage)}
 and not exists (select 1 from ${queue} where name = ? and paused) order by place, due_at, seq limit ${limit})`;
   const earliest = (stage: 'delayed' | 'running'): string =>
     `(select 'due', seq, due_at - ${NOW}, 0, 0 from ${table.inStage(stage)} order by due_at limit 1)`;

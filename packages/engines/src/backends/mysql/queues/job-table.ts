@@ -5,11 +5,20 @@
  * Jobs are found by a read that takes no locks. A statement then reaches each of them by a unique key, and checks again
  * that it qualifies. A locking search would lock gaps, which block and deadlock the application's transactions.
  */
+import { assert } from '@quorate/patterns/base';
 import type { JobStage } from '../../support/queue-stages.ts';
 import type { Query } from '../client.ts';
-import { bytes, withoutSafeUpdates } from '../expressions.ts';
+import { bytes, INSERT, withoutSafeUpdates } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 import type { Assignments } from './transitions.ts';
+
+/**
+ * MariaDB gives a column of literals a 16-bit length. It cuts a longer value silently, or crashes. So a value of
+ * `given` must stay below this size.
+ */
+export const GIVEN_MAX_BYTES = 65_000;
+
+export type Constants = Readonly<Record<string, string>>;
 
 /** The table `given`, with a row for each job. Its first column, `wanted`, identifies the job. */
 export interface Given {
@@ -37,6 +46,8 @@ export function parametersOf({ rows }: Given): unknown[] {
   const [first = [], ...others] = rows.map((row) =>
     row.map((value) => (typeof value === 'string' ? bytes(value) : (value ?? null))),
   );
+  const fits = (value: unknown): boolean => !Buffer.isBuffer(value) || value.length <= GIVEN_MAX_BYTES;
+  assert(first.every(fits) && others.every((row) => row.every(fits)), 'a value is too large for a derived table');
   return [...first, ...others];
 }
 
@@ -88,11 +99,45 @@ limit ${limit} for update${skipsLocked ? ' skip locked' : ''}) picked
 straight_join ${this.tables.queueJob} force index (primary) on seq = picked_seq`;
   }
 
-  /** Returns the number of changed jobs. `values` are the parameters in `set`. */
-  async update(selection: Selection, set: Assignments, values: readonly unknown[] = []): Promise<number> {
+  /**
+   * Returns the number of changed jobs.
+   *
+   * @param constants Columns that get the same value in all jobs. These values may be of any size.
+   */
+  async update(selection: Selection, set: Assignments, constants: Constants = {}): Promise<number> {
     if (selection.given.rows.length === 0) return 0;
-    const sql = `update ${this.picked(selection, set)} set ${fromPicked(set)}`;
-    return (await this.query(withoutSafeUpdates(sql), [...values, ...this.parameters(selection.given)])).count;
+    const sql = `update ${this.picked(selection, set)} set ${assignments(set, constants)}`;
+    return (await this.query(withoutSafeUpdates(sql), this.#parametersWith(selection, constants))).count;
+  }
+
+  #parametersWith({ given }: Selection, constants: Constants): unknown[] {
+    return [...this.parameters(given), ...Object.values(constants).map(bytes)];
+  }
+
+  /** Like `update`, but only if the queue's epoch is unchanged. It advances the epoch, so one such call succeeds. */
+  async updateInEpoch(
+    epoch: number,
+    selection: Selection,
+    set: Assignments,
+    constants: Constants = {},
+  ): Promise<number> {
+    const { queue } = this.tables;
+    // The queue's row is joined last. If it comes before the list, MySQL updates only the first job.
+    const sql = `update (select name as seen from ${queue} where name = ? and epoch = ${epoch} limit 1 for update) unchanged
+straight_join ${this.picked(selection, set)}
+straight_join ${queue} force index (primary) on name = seen set epoch = ${epoch + 1}, ${assignments(set, constants)}`;
+    const { count } = await this.query(withoutSafeUpdates(sql), [
+      this.queue,
+      ...this.#parametersWith(selection, constants),
+    ]);
+    return Math.max(0, count - 1);
+  }
+
+  async currentEpoch(): Promise<number> {
+    const { query, tables, queue } = this;
+    const [row] = (await query(`select epoch from ${tables.queue} where name = ? limit 1`, [queue])).rows;
+    if (row === undefined) await query(`${INSERT} ignore into ${tables.queue} (name) values (?)`, [queue]);
+    return Number(row?.['epoch'] ?? 0);
   }
 
   async delete(selection: Selection): Promise<number> {
@@ -102,7 +147,8 @@ straight_join ${this.tables.queueJob} force index (primary) on seq = picked_seq`
   }
 }
 
-export const fromPicked = (set: Assignments): string =>
-  Object.keys(set)
-    .map((column) => `${column} = next_${column}`)
-    .join(', ');
+const assignments = (set: Assignments, constants: Constants): string =>
+  [
+    ...Object.keys(set).map((column) => `${column} = next_${column}`),
+    ...Object.keys(constants).map((column) => `${column} = ?`),
+  ].join(', ');

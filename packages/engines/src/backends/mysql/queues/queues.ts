@@ -9,6 +9,7 @@ import type {
   QueueCounts,
   QueueExchange,
   QueueExtension,
+  QueueJobChange,
   QueueJobState,
   QueueRetention,
   QueueSettlement,
@@ -16,37 +17,33 @@ import type {
   StoredQueueJob,
 } from '../../../ports/queue-store.ts';
 import { Notifier } from '../../../runtime/async/notifier.ts';
-import { type EngineEnv, sleepUnlessAborted } from '../../../runtime/async/time.ts';
+import { sleepUnlessAborted } from '../../../runtime/async/time.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
 import type { Lane } from '../../sql/reserved-connection.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
 import type { MysqlClient, Query } from '../client.ts';
-import { queryWithin, writeWithin } from '../driver/in-transaction.ts';
 import { ALL, INSERT } from '../expressions.ts';
-import type { Tables } from '../schema.ts';
-import { idsAfterInsertion, insertion } from './adding.ts';
 import { claimNext, extend, reclaim, settle } from './claims.ts';
 import { byId, bySeq, JobTable } from './job-table.ts';
-import { maintain, purge } from './maintenance.ts';
-import { countJobs, getJobs, listJobs } from './reading.ts';
-import { CANCELLED, REDRIVEN } from './transitions.ts';
+import { deleteFinished, maintain, purge } from './maintenance.ts';
+import { Producer, type ProducerOptions } from './producer.ts';
+import { countJobs, getJobs, listJobs, waitingMs } from './reading.ts';
+import { CANCELLED, IS_QUEUED, REDRIVEN, updated } from './transitions.ts';
 
 /** A worker renews its hold on the reserved connection at this interval. It lasts three times as long. */
 const HOLD_MS = 30_000;
 
-export interface MysqlQueueOptions {
-  readonly env: EngineEnv;
-  readonly tables: Tables;
+export interface MysqlQueueOptions extends ProducerOptions {
   readonly connection: LeaseConnection<MysqlClient>;
-  /** For the application's calls. */
-  readonly query: Query;
   /** For workers. These can use the reserved connection. */
   queryIn(lane: Lane): Query;
 }
 
 export class MysqlQueues implements QueueStore<MysqlClient> {
+  readonly limitsRunning: boolean = true;
   readonly #options: MysqlQueueOptions;
+  readonly #producer: Producer;
   readonly #workerQuery: Query;
   readonly #renewalQuery: Query;
   readonly #batcher: AddBatcher;
@@ -55,6 +52,7 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
 
   constructor(options: MysqlQueueOptions) {
     this.#options = options;
+    this.#producer = new Producer(options);
     this.#workerQuery = options.queryIn('other');
     this.#batcher = new AddBatcher(options.env, (queue, jobs) => this.#add(queue, jobs));
     this.#renewalQuery = options.queryIn('renewal');
@@ -65,17 +63,12 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
   }
 
   add(queue: string, jobs: readonly NewQueueJob[], tx?: MysqlClient): Promise<readonly string[]> {
-    return tx === undefined ? this.#batcher.add(queue, jobs) : this.#add(queue, jobs, tx);
+    return tx === undefined ? this.#batcher.add(queue, jobs) : this.#producer.addWithin(tx, queue, jobs);
   }
 
-  async #add(queue: string, jobs: readonly NewQueueJob[], tx?: MysqlClient): Promise<readonly string[]> {
-    if (jobs.length === 0) return [];
-    const table = this.#table(queue, tx === undefined ? undefined : queryWithin(tx));
-    const [sql, values] = insertion(table, jobs, tx !== undefined);
-    if (tx === undefined) await table.query(sql, values);
-    else await writeWithin(tx, sql, values);
-    const ids = await idsAfterInsertion(table, jobs);
-    if (tx === undefined) this.#local.notify(queue);
+  async #add(queue: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
+    const ids = await this.#producer.add(queue, jobs);
+    this.#local.notify(queue);
     return ids;
   }
 
@@ -103,7 +96,7 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     claim: QueueClaim,
     result: string | undefined,
   ): Promise<boolean> {
-    const table = this.#table(queue, queryWithin(tx));
+    const table = await this.#producer.tableWithin(tx, queue);
     return (await settle(table, [{ ...claim, kind: 'complete', result }], randomId(this.#options.env))).length === 0;
   }
 
@@ -134,6 +127,16 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     return purge(this.#table(queue), state, limit);
   }
 
+  async update(queue: string, ids: readonly string[], change: QueueJobChange): Promise<number> {
+    const count = await this.#table(queue).update({ given: byId(ids), where: IS_QUEUED }, updated(change));
+    this.#local.notify(queue);
+    return count;
+  }
+
+  delete(queue: string, ids: readonly string[]): Promise<number> {
+    return deleteFinished(this.#table(queue), ids);
+  }
+
   async setPaused(queue: string, isPaused: boolean): Promise<void> {
     const { query, tables, queue: name } = this.#table(queue);
     const sql = `${INSERT} into ${tables.queue} (name, paused) values (?, ?) on duplicate key update paused = ?`;
@@ -141,16 +144,26 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     this.#local.notify(queue);
   }
 
-  get(queue: string, ids: readonly string[]): Promise<readonly StoredQueueJob[]> {
-    return getJobs(this.#table(queue), ids);
+  get(queue: string, ids: readonly string[], valueMaxBytes?: number): Promise<readonly StoredQueueJob[]> {
+    return getJobs(this.#table(queue), ids, valueMaxBytes);
   }
 
-  list(queue: string, state: QueueJobState, limit: number, cursor?: string): ReturnType<QueueStore['list']> {
-    return listJobs(this.#table(queue), state, limit, cursor);
+  list(
+    queue: string,
+    state: QueueJobState,
+    limit: number,
+    cursor?: string,
+    valueMaxBytes?: number,
+  ): ReturnType<QueueStore['list']> {
+    return listJobs(this.#table(queue), state, limit, cursor, valueMaxBytes);
   }
 
   counts(queue: string, limit: number): Promise<QueueCounts> {
     return countJobs(this.#table(queue), limit);
+  }
+
+  waitingMs(queue: string): Promise<number> {
+    return waitingMs(this.#table(queue));
   }
 
   /** The server jumps through the index from one name to the next. */

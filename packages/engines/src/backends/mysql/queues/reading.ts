@@ -6,15 +6,26 @@ import type {
   QueueStore,
   StoredQueueJob,
 } from '../../../ports/queue-store.ts';
-import { invalidCursor } from '../../support/queue-limits.ts';
+import { CLAIM_MAX_BYTES, invalidCursor } from '../../support/queue-limits.ts';
 import { isFinished, type JobStage, publicState, WAITING_STAGES } from '../../support/queue-stages.ts';
 import type { Row } from '../client.ts';
 import { ALL, NOW, SELECT_BY_KEYS } from '../expressions.ts';
 import { byId, type JobTable } from './job-table.ts';
 
 export const CLAIMED = 'id, data, options, job_key, attempt, crashes';
-const STORED = `${CLAIMED}, stage, priority, progress, result, error, due_at <= ${NOW} as is_due,
-added_at div 1000 as added_ms, started_at div 1000 as started_ms, due_at div 1000 as due_ms`;
+/** The server knows the length of a value without reading it. */
+const exceeds = (valueMaxBytes: number | undefined): string =>
+  valueMaxBytes === undefined ? 'false' : `(greatest(size, ifnull(length(result), 0)) > ${valueMaxBytes})`;
+
+const stored = (
+  isAbridged: string,
+): string => `id, options, job_key, attempt, crashes, stage, priority, progress, error,
+if(${isAbridged}, 'null', data) as data, if(${isAbridged}, null, result) as result, ${isAbridged} as is_abridged,
+due_at <= ${NOW} as is_due, added_at div 1000 as added_ms, started_at div 1000 as started_ms, due_at div 1000 as due_ms`;
+
+const lengthOf = (column: string): string => `ifnull(length(${column}), 0)`;
+const weight = (isAbridged: string): string =>
+  `if(${isAbridged}, 0, size + ${lengthOf('result')}) + ${['options', 'progress', 'error'].map(lengthOf).join(' + ')}`;
 
 const CURSOR = /^([a-z]+) (-?\d{1,4}) (\d{1,18}) (\d{1,18})$/;
 const STATES: readonly QueueJobState[] = ['waiting', 'delayed', 'running', 'completed', 'dead', 'cancelled'];
@@ -43,6 +54,7 @@ function storedOf(row: Row): StoredQueueJob {
     progress: textIn(row['progress']),
     result: textIn(row['result']),
     error: row['error'] === null ? undefined : JSON.parse(String(row['error'])),
+    ...(Number(row['is_abridged']) === 1 && { isAbridged: true }),
   };
 }
 
@@ -52,10 +64,14 @@ const stagesOf = (state: QueueJobState): readonly JobStage[] => (state === 'wait
 const range = (table: JobTable, stage: JobStage, state: QueueJobState): string =>
   table.inStage(stage) + (stage === 'delayed' ? ` and due_at ${state === 'delayed' ? '>' : '<='} ${NOW}` : '');
 
-export async function getJobs(table: JobTable, ids: readonly string[]): Promise<StoredQueueJob[]> {
+export async function getJobs(
+  table: JobTable,
+  ids: readonly string[],
+  valueMaxBytes?: number,
+): Promise<StoredQueueJob[]> {
   if (ids.length === 0) return [];
   const given = byId(ids);
-  const sql = `${SELECT_BY_KEYS} ${STORED} from ${table.joined(given)} ${ALL}`;
+  const sql = `${SELECT_BY_KEYS} ${stored(exceeds(valueMaxBytes))} from ${table.joined(given)} ${ALL}`;
   return (await table.query(sql, table.parameters(given))).rows.map(storedOf);
 }
 
@@ -64,6 +80,7 @@ export async function listJobs(
   state: QueueJobState,
   limit: number,
   cursor: string | undefined,
+  valueMaxBytes: number | undefined,
 ): ReturnType<QueueStore['list']> {
   const stages = stagesOf(state);
   const [, cursorStage, place, dueAt, seq] = CURSOR.exec(cursor ?? '') ?? [];
@@ -77,12 +94,31 @@ export async function listJobs(
   for (const stage of stages.slice(first)) {
     if (found.length > limit) break;
     const order = `${stage === 'ready' ? 'place, ' : ''}due_at ${direction}, seq ${direction}`;
-    const sql = `select ${STORED}, concat_ws(' ', stage, place, due_at, seq) as next_cursor
+    const sql = `select id, ${weight(exceeds(valueMaxBytes))} as weight, concat_ws(' ', stage, place, due_at, seq) as next_cursor
 from ${range(table, stage, state)} ${stage === cursorStage ? afterCursor : ''} order by ${order} limit ?`;
     found.push(...(await table.query(sql, [table.queue, limit + 1 - found.length])).rows);
   }
-  const next = found.length > limit ? String(found[limit - 1]!['next_cursor']) : undefined;
-  return { jobs: found.slice(0, limit).map(storedOf), next };
+  let sizeBytes = 0;
+  const page = found.slice(0, limit).filter((row, index) => {
+    sizeBytes += Number(row['weight']);
+    return index === 0 || sizeBytes <= CLAIM_MAX_BYTES;
+  });
+  const ids = page.map(({ id }) => String(id));
+  const jobs = new Map((await getJobs(table, ids, valueMaxBytes)).map((job) => [job.id, job]));
+  return {
+    jobs: [...new Set(ids)].flatMap((id) => jobs.get(id) ?? []).filter((job) => job.state === state),
+    next: found.length > page.length ? String(page.at(-1)!['next_cursor']) : undefined,
+  };
+}
+
+/** The server jumps through the index from one priority to the next. */
+export async function waitingMs({ query, tables, queue }: JobTable): Promise<number> {
+  const { rows } = await query(
+    `select ${NOW} - min(due_at) as waited from ${tables.queueJob} force index (by_stage)
+where queue = ? and stage in (${WAITING_STAGES.map((stage) => `'${stage}'`)}) group by queue, stage, place ${ALL}`,
+    [queue],
+  );
+  return Math.floor(Math.max(0, ...rows.map(({ waited }) => Number(waited))) / 1000);
 }
 
 export async function countJobs(table: JobTable, limit: number): Promise<QueueCounts> {

@@ -8,8 +8,8 @@
  * - `hint` is set if the slots of the job's key must be reassigned. Such a row is not deleted.
  * - `dedupe_open` is 1 until the job starts, and then null, which takes it out of the unique index.
  */
-import { SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
-import { NOW } from '../expressions.ts';
+import { type NewQueueJob, type QueueJobChange, SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
+import { microseconds, NOW } from '../expressions.ts';
 
 export const IN_LINE = 1;
 export const HAS_SLOT = 2;
@@ -32,13 +32,14 @@ export function scheduled(
   dueAt: string,
   hasSlot: string = `turn <=> ${HAS_SLOT}`,
   crashes: string = 'crashes',
+  priority: string = 'priority',
 ): Assignments {
   const needsSlot = `(job_key is not null and not (${hasSlot}))`;
   const isDelayed = `(${dueAt} > ${NOW})`;
   const isSuspect = `${crashes} >= ${SUSPECT_CRASHES}`;
   return {
     stage: `case when ${isDelayed} then 'delayed' when ${needsSlot} then 'blocked' when ${isSuspect} then 'suspect' else 'ready' end`,
-    place: `if(${isDelayed} or ${needsSlot} or ${isSuspect}, 0, -priority)`,
+    place: `if(${isDelayed} or ${needsSlot} or ${isSuspect}, 0, -${priority})`,
     hint: `if(${needsSlot}, ${NEW_HINT}, hint)`,
     due_at: dueAt,
     turn: `case when job_key is null then null when ${hasSlot} then ${HAS_SLOT} when key_limit = 1 or not ${isDelayed} then ${IN_LINE} end`,
@@ -54,31 +55,31 @@ const finished = (stage: string): Assignments => ({
   dedupe_open: 'null',
 });
 
-/** Reads the columns of a settlement from the table `given`. */
+const REPORTED: Assignments = { progress: 'ifnull(new_progress, progress)', options: 'ifnull(new_options, options)' };
+
+/** Reads the columns of a settlement from the table `given`. The caller adds the result. */
 export const SETTLED: Assignments = {
   ...choose(
     `kind in ('complete', 'fail') or cancelling`,
     finished(`case when kind = 'complete' then 'completed' when cancelling then 'cancelled' else 'dead' end`),
-    scheduled(`if(kind = 'release' and delay = 0, added_at, ${NOW} + delay)`, `(kind = 'release' or key_limit = 1)`),
+    scheduled(`if(kind = 'release' and delay = 0, added_at, ${NOW} + delay)`, `(keeps_slot or key_limit = 1)`),
   ),
   attempt: `attempt - (kind = 'release')`,
   settled_by: 'request',
-  result: 'new_result',
   error: 'ifnull(new_error, error)',
-  progress: 'ifnull(new_progress, progress)',
+  ...REPORTED,
 };
 
 export const renewed = (ttlUs: number): Assignments => ({
   due_at: `${NOW} + ${ttlUs}`,
-  progress: 'ifnull(new_progress, progress)',
+  ...REPORTED,
 });
 
-/** Its parameter is the id of the claim. */
+/** The caller adds `claim_id`. */
 export const claimed = (ttlUs: number): Assignments => ({
   stage: `'running'`,
   place: '0',
   due_at: `${NOW} + ${ttlUs}`,
-  claim_id: '?',
   started_at: NOW,
   attempt: 'attempt + 1',
   dedupe_open: 'null',
@@ -92,6 +93,20 @@ export const EXPIRED: Assignments = {
 };
 
 export const GIVEN_SLOT: Assignments = scheduled(`greatest(due_at, ${NOW})`, 'true');
+
+/** The jobs that are waiting or delayed. */
+export const IS_QUEUED = `stage in ('ready', 'suspect', 'blocked', 'delayed')`;
+
+export const dueAfter = (time: string, { delayMs, runAtMs = 0 }: Pick<NewQueueJob, 'delayMs' | 'runAtMs'>): string =>
+  `greatest(${time} + ${microseconds(delayMs)}, ${Math.ceil(runAtMs)} * 1000)`;
+
+export function updated({ priority, due }: QueueJobChange): Assignments {
+  const wanted = due && dueAfter(NOW, due);
+  const dueAt = wanted === undefined ? 'due_at' : `if(${wanted} > ${NOW}, ${wanted}, least(due_at, ${NOW}))`;
+  const keepsSlot = wanted === undefined ? 'true' : `(key_limit = 1 or ${wanted} <= ${NOW})`;
+  const rank = priority === undefined ? 'priority' : `(${priority})`;
+  return { ...scheduled(dueAt, `(turn <=> ${HAS_SLOT} and ${keepsSlot})`, 'crashes', rank), priority: rank };
+}
 
 export const CANCELLED: Assignments = choose(`stage = 'running'`, { cancelling: '1' }, finished(`'cancelled'`));
 

@@ -7,11 +7,13 @@
  */
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
 import { asUnknown, EngineError } from '../../../runtime/errors/engine-error.ts';
+import { fingerprintOf } from '../../../runtime/fingerprint.ts';
+import type { Job } from '../../support/queue-model/job.ts';
+import { created, debounced } from '../../support/queue-model/transitions.ts';
 import { type Reply, text } from '../client.ts';
 import { type Change, change, inRequests } from './directory.ts';
 import { CONFLICTS_MAX, contended, type JobTable } from './job-table.ts';
-import { BACKLOG, dedupeKey, type Job, positionOf } from './layout.ts';
-import { created, debounced } from './transitions.ts';
+import { BACKLOG, dedupeKey, positionOf } from './layout.ts';
 
 /** A batch is left to its process for this long. */
 const BATCH_MS = 10_000;
@@ -22,7 +24,7 @@ interface Addition {
   readonly replaces: boolean;
 }
 
-/** The value of `batch/<id>`. The id is that of the first job, so a repeated call continues the same batch. */
+/** The value of `batch/<id>`. The id is derived from those of its jobs, so a repeated call continues the same batch. */
 interface Batch {
   /** The revision in the positions of its jobs. */
   readonly revision: number;
@@ -54,7 +56,7 @@ export async function addJobs(
   backlogMax: number,
 ): Promise<readonly string[]> {
   const { directory, now } = table;
-  const batchId = specs[0]?.id ?? '';
+  const batchId = specs.length > 1 ? fingerprintOf([specs.map(({ id }) => id).join()]) : '';
   const [backlog, earlier] = await Promise.all([
     directory.scan(BACKLOG, { limit: 0 }),
     specs.length > 1 ? directory.get(`batch/${batchId}`) : undefined,

@@ -1,11 +1,12 @@
 /** The jobs of one queue. A job is changed by compare-and-set, together with its index keys. */
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import type { JobStage } from '../../support/queue-stages.ts';
-import type { Operation } from '../client.ts';
+import { type Job, timeKey } from '../../support/queue-model/job.ts';
+import type { Moment } from '../../support/queue-model/transitions.ts';
+import { isFinished, type JobStage } from '../../support/queue-stages.ts';
+import type { Compare, Operation } from '../client.ts';
 import { type Change, change, type Directory, inRequests } from './directory.ts';
-import { idIn, indexOf, type Job, positionOf, stagePrefix, timeKey } from './layout.ts';
-import type { Moment } from './transitions.ts';
+import { idIn, indexOf, positionOf, stagePrefix } from './layout.ts';
 
 /** How often a call starts over because other processes have changed its jobs. */
 export const CONFLICTS_MAX = 20;
@@ -25,6 +26,10 @@ export interface UpdateOptions {
   readonly wakes: boolean;
   /** Further writes that belong to the change of a job. */
   readonly also?: (job: Job) => readonly Operation[];
+  /** Conditions for the change of each job, besides that it is unchanged. */
+  readonly onlyIf?: readonly Compare[];
+  /** A key that must still be at this revision, and that the change writes. Only one of concurrent changes succeeds. */
+  readonly epoch?: { readonly key: string; readonly revision: number } | undefined;
 }
 
 /** Returns the next state of a job, or undefined to leave it alone. */
@@ -80,35 +85,51 @@ export class JobTable {
   async tryUpdate(
     jobs: readonly LoadedJob[],
     transition: Transition,
-    { wakes, also }: UpdateOptions,
+    { wakes, also, onlyIf, epoch }: UpdateOptions,
   ): Promise<{ readonly won: Job[]; readonly lost: Job[] }> {
     const planned = jobs.flatMap((loaded) => {
       const next = transition(loaded.job, loaded.at);
-      return next === undefined ? [] : { next, change: this.replace(loaded, next, also?.(next)) };
+      return next === undefined ? [] : { next, change: this.replace(loaded, next, also?.(next), onlyIf) };
     });
+    const { directory } = this;
+    const signals = [
+      ...(wakes ? [this.wakeUp] : []),
+      ...(planned.some(({ next }) => isFinished(next.stage)) ? [directory.put('ended', '')] : []),
+      ...(epoch === undefined ? [] : [directory.put(epoch.key, '')]),
+    ];
+    const guard = epoch === undefined ? [] : [directory.isAt(epoch.key, epoch.revision)];
     const applied = await this.#commitEach(
       planned.map(({ change }) => change),
-      wakes,
+      signals,
+      guard,
     );
     const having = (isApplied: boolean): Job[] =>
       planned.filter((_, index) => applied[index] === isApplied).map(({ next }) => next);
     return { won: having(true), lost: having(false) };
   }
 
-  /** Deletes the jobs that are still in a stage, and returns their number. */
-  async delete(stage: JobStage, ids: readonly string[]): Promise<number> {
+  /** Deletes the jobs that are still in one of the stages, and returns their number. */
+  async delete(stages: readonly JobStage[], ids: readonly string[]): Promise<number> {
     const { directory } = this;
-    const jobs = (await this.load(ids)).filter(({ job }) => job.stage === stage);
+    const jobs = (await this.load(ids)).filter(({ job }) => stages.includes(job.stage));
     const changes = jobs.map(({ job, revision }) => {
       const keys = [`job/${job.id}`, `data/${job.id}`, `result/${job.id}`, ...indexOf(job).keys()];
       const deletions = keys.map((key) => directory.delete(key));
       return change([directory.isAt(`job/${job.id}`, revision)], deletions);
     });
-    return (await this.#commitEach(changes, false)).filter(Boolean).length;
+    return (await this.#commitEach(changes)).filter(Boolean).length;
   }
 
-  replace({ job, revision, at }: LoadedJob, next: Job, also: readonly Operation[] = []): Change {
-    return change([this.directory.isAt(`job/${job.id}`, revision)], [...this.writes(job, next, at.position), ...also]);
+  replace(
+    { job, revision, at }: LoadedJob,
+    next: Job,
+    also: readonly Operation[] = [],
+    onlyIf: readonly Compare[] = [],
+  ): Change {
+    return change(
+      [this.directory.isAt(`job/${job.id}`, revision), ...onlyIf],
+      [...this.writes(job, next, at.position), ...also],
+    );
   }
 
   /** A job that enters, leaves or changes in its key's line, or frees a slot, also writes a hint. */
@@ -128,11 +149,15 @@ export class JobTable {
   }
 
   /** Returns whether each change was applied. */
-  async #commitEach(changes: readonly Change[], wakes: boolean): Promise<boolean[]> {
+  async #commitEach(
+    changes: readonly Change[],
+    also: readonly Operation[] = [],
+    guard: readonly Compare[] = [],
+  ): Promise<boolean[]> {
     const applied: boolean[] = [];
     for (const request of inRequests(changes)) {
-      const replies = await this.directory.commit([], request, wakes ? [this.wakeUp] : []);
-      applied.push(...replies!.map(({ succeeded }) => succeeded === true));
+      const replies = await this.directory.commit(guard, request, also);
+      applied.push(...request.map((_, index) => replies?.[index]?.succeeded === true));
     }
     return applied;
   }

@@ -6,55 +6,24 @@
  * - The index keys of {@link indexOf}. They change in the same transaction as their job.
  * - `hint/<position><id>`: asks for the slots of the key in its value to be reassigned.
  * - `epoch`: written with each assignment of slots, so that only one succeeds at a time.
+ * - `claims`: written with each claim that has a `runningMax`, for the same reason.
+ * - `ended`: written when jobs may have finished. Callers that wait for a result watch it.
  * - `wake`: written when jobs may have become claimable. Idle workers watch it.
  * - `paused`: exists while the queue is paused.
  * - `batch/<id>`, `chunk/<id>/<position>`: an `add` that needs several requests.
  */
-import { PRIORITY_MAX } from '../../../ports/queue-store.ts';
+import { hex, type Job, rankKey, TIME_DIGITS, timeKey } from '../../support/queue-model/job.ts';
 import type { JobStage } from '../../support/queue-stages.ts';
 
 export const FORMAT = 1;
 
-export interface Job {
-  readonly id: string;
-  /** The position at which it was added. */
-  readonly seq: string;
-  /** Its position among the claimable jobs of its priority. */
-  readonly place: string;
-  readonly stage: JobStage;
-  readonly added: number;
-  /** When it may run, when its claim expires, or when it finished. */
-  readonly due: number;
-  /** The length of the payload. */
-  readonly size: number;
-  readonly priority: number;
-  readonly attempt: number;
-  readonly crashes: number;
-  readonly options?: string | undefined;
-  readonly key?: string | undefined;
-  /** The number of slots of its key. */
-  readonly limit: number;
-  /** Whether it is in the line of its key, or has a slot. */
-  readonly turn?: 'line' | 'slot' | undefined;
-  readonly dedupe?: string | undefined;
-  readonly claim?: string | undefined;
-  readonly cancelling?: true | undefined;
-  readonly started?: number | undefined;
-  readonly progress?: string | undefined;
-  readonly error?: string | undefined;
-}
-
 const ID_LENGTH = 24;
-const hex = (value: number, digits: number): string => value.toString(16).padStart(digits, '0');
 
 /**
  * Orders events without a counter, on which all writers would conflict. `revision` comes from a read that precedes the
  * write, so it is greater than that of any write that had been acknowledged by then.
  */
 export const positionOf = (revision: number, index: number): string => hex(revision, 14) + hex(index, 4);
-
-const TIME_DIGITS = 14;
-export const timeKey = (ms: number): string => hex(Math.max(0, Math.floor(ms)), TIME_DIGITS);
 
 /** Returns the time in an index key of a stage that is ordered by time. */
 export const timeIn = (key: string): number =>
@@ -69,11 +38,16 @@ export const stagePrefix = (stage: JobStage): string =>
   `${stage === 'completed' || stage === 'cancelled' ? 'done/' : BACKLOG}${stage}/`;
 
 export const linePrefix = (key: string): string => `line/${encodeURIComponent(key)}/`;
+/**
+ * The line of an unordered key again, by priority. Earlier releases do not maintain these keys, so a job may lack one,
+ * and one may outlive its job's place in the line.
+ */
+export const rankPrefix = (key: string): string => `rank/${encodeURIComponent(key)}/`;
 export const slotPrefix = (key: string): string => `slot/${encodeURIComponent(key)}/`;
 export const dedupeKey = (key: string): string => `dedupe/${encodeURIComponent(key)}`;
 
 function orderOf({ stage, priority, place, seq, due }: Job): string {
-  if (stage === 'ready' || stage === 'suspect') return hex(PRIORITY_MAX - priority, 3) + place;
+  if (stage === 'ready' || stage === 'suspect') return rankKey(priority) + place;
   return stage === 'blocked' ? seq : timeKey(due) + seq;
 }
 
@@ -82,6 +56,7 @@ export function indexOf(job: Job): Map<string, string> {
   const { id, key, turn, dedupe } = job;
   const index = new Map([[stagePrefix(job.stage) + orderOf(job) + id, job.claim ?? '']]);
   if (turn === 'line') index.set(linePrefix(key!) + job.seq + id, String(job.limit));
+  if (turn === 'line' && job.limit > 1) index.set(rankPrefix(key!) + rankKey(job.priority) + job.seq + id, '');
   if (turn === 'slot') index.set(slotPrefix(key!) + id, '');
   if (dedupe !== undefined) index.set(dedupeKey(dedupe), id);
   return index;

@@ -4,17 +4,19 @@
  */
 import type { FinishedJobState, QueueRetention } from '../../../ports/queue-store.ts';
 import { MAINTAIN_MAX } from '../../support/queue-limits.ts';
+import { lineOrder } from '../../support/queue-model/job.ts';
+import { advanced, givenSlot } from '../../support/queue-model/transitions.ts';
 import { recoverBatches } from './adding.ts';
-import { change, inRequests } from './directory.ts';
-import type { JobTable } from './job-table.ts';
-import { idIn, linePrefix, slotPrefix, stagePrefix, timeIn } from './layout.ts';
-import { advanced, givenSlot } from './transitions.ts';
+import { change, type Entry, inRequests } from './directory.ts';
+import type { JobTable, LoadedJob } from './job-table.ts';
+import { idIn, indexOf, linePrefix, rankPrefix, slotPrefix, stagePrefix, timeIn } from './layout.ts';
 
 /** The hints of one step. Their deletion and one assignment for each fit into one request. */
 const HINTS_MAX = 250;
 
 /** Returns whether work remains that `dueInMs` does not report. */
 export async function maintain(table: JobTable, retention: QueueRetention, finishedMax: number): Promise<boolean> {
+  const keepMax = Math.min(finishedMax, retention.keepMax ?? finishedMax);
   const advance = async (): Promise<void> => {
     const due = await Promise.all([
       table.first('running', MAINTAIN_MAX, table.now),
@@ -26,9 +28,9 @@ export async function maintain(table: JobTable, retention: QueueRetention, finis
   const remains = await Promise.all([
     advance(),
     recoverBatches(table),
-    deleteOld(table, 'completed', retention.keepMs, finishedMax),
-    deleteOld(table, 'cancelled', retention.keepMs, finishedMax),
-    deleteOld(table, 'dead', retention.keepDeadMs, Number.POSITIVE_INFINITY),
+    deleteOld(table, 'completed', retention.keepMs, keepMax),
+    deleteOld(table, 'cancelled', retention.keepMs, keepMax),
+    deleteOld(table, 'dead', retention.keepDeadMs, retention.keepDeadMax ?? Number.POSITIVE_INFINITY),
   ]);
   return remains.includes(true);
 }
@@ -65,16 +67,41 @@ async function assignSlots(table: JobTable): Promise<void> {
   await directory.commit([directory.isAt('epoch', epoch?.revision ?? 0)], request!, also);
 }
 
-/** Returns the ids of the jobs that get the free slots of a key. */
-async function nextInLine({ directory }: JobTable, key: string): Promise<string[]> {
+/** Returns the jobs that get the free slots of a key. */
+async function nextInLine(table: JobTable, key: string): Promise<string[]> {
+  const { directory } = table;
   const [slots, head] = await Promise.all([
     directory.scan(slotPrefix(key), { limit: 0 }),
     directory.scan(linePrefix(key), { limit: 1 }),
   ]);
-  const free = Number(head.entries[0]?.value ?? 0) - slots.count;
-  const { entries } = free > 1 ? await directory.scan(linePrefix(key), { limit: free }) : head;
-  const end = entries.findIndex(({ value }, index) => Number(value) <= slots.count + index);
-  return entries.slice(0, end < 0 ? undefined : end).map((entry) => idIn(entry.key));
+  const limit = Number(head.entries[0]?.value ?? 0);
+  const free = limit - slots.count;
+  if (free <= 0) return [];
+  if (limit === 1) return [idIn(head.entries[0]!.key)];
+  for (;;) {
+    const [oldest, ranked] = await Promise.all(
+      [linePrefix(key), rankPrefix(key)].map(async (prefix) => (await directory.scan(prefix, { limit: free })).entries),
+    );
+    const found = await table.load([...new Set([...oldest!, ...ranked!].map((entry) => idIn(entry.key)))]);
+    if (await deleteStaleRanks(table, ranked!, found)) continue;
+    const line = found.map(({ job }) => job).filter(({ turn }) => turn === 'line');
+    line.sort((a, b) => (lineOrder(a) < lineOrder(b) ? -1 : 1));
+    const end = line.findIndex((job, index) => index === free || job.limit <= slots.count + index);
+    return line.slice(0, end < 0 ? undefined : end).map(({ id }) => id);
+  }
+}
+
+/** Deletes the keys that an earlier release has left behind. Returns whether there were any. */
+async function deleteStaleRanks(
+  { directory }: JobTable,
+  ranked: readonly Entry[],
+  jobs: readonly LoadedJob[],
+): Promise<boolean> {
+  const current = new Set(jobs.flatMap(({ job }) => [...indexOf(job).keys()]));
+  const stale = ranked.filter(({ key }) => !current.has(key));
+  const deletions = stale.map(({ key, revision }) => change([directory.isAt(key, revision)], [directory.delete(key)]));
+  for (const request of inRequests(deletions)) await directory.commit([], request);
+  return stale.length > 0;
 }
 
 /** Deletes the jobs that are too old or too many. Returns whether such jobs remain. */
@@ -85,6 +112,6 @@ async function deleteOld(table: JobTable, state: FinishedJobState, keepMs: numbe
   ]);
   const excess = Math.min(count - countMax, MAINTAIN_MAX);
   const ids = excess > old.length ? await table.first(state, excess) : old;
-  await table.delete(state, ids);
+  await table.delete([state], ids);
   return ids.length === MAINTAIN_MAX;
 }

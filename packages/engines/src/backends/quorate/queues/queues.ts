@@ -1,7 +1,6 @@
 /**
- * Job queues in a Quorate cluster. A call reads its jobs, computes their next state, and writes up to 500 of them in
- * one
- * request, each on the condition that it is unchanged. `layout.ts` has the stored format.
+ * Job queues in a Quorate cluster. A call reads its jobs, runs the transitions of the queue model, and writes up to 500
+ * jobs in one request, each on the condition that it is unchanged. `layout.ts` has the stored format.
  *
  * The cluster has no clock that a client can read, so delays and claims use the wall clocks of the callers. A wrong
  * clock can end a claim early. It cannot break the fence.
@@ -14,6 +13,7 @@ import type {
   QueueCounts,
   QueueExchange,
   QueueExtension,
+  QueueJobChange,
   QueueJobState,
   QueueRetention,
   QueueSettlement,
@@ -22,15 +22,26 @@ import type {
 } from '../../../ports/queue-store.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
-import { CLAIM_MAX, CLAIM_MAX_BYTES } from '../../support/queue-limits.ts';
+import { CLAIM_MAX } from '../../support/queue-limits.ts';
+import type { Job } from '../../support/queue-model/job.ts';
+import { fitting } from '../../support/queue-model/reading.ts';
+import {
+  cancelled,
+  claimed,
+  redriven,
+  renewed,
+  settled,
+  updated,
+  withDedupeKey,
+} from '../../support/queue-model/transitions.ts';
+import { FINISHED_STATES } from '../../support/queue-stages.ts';
 import type { Operation, QuorateClient } from '../client.ts';
 import { addJobs } from './adding.ts';
 import { Directory } from './directory.ts';
-import { CONFLICTS_MAX, contended, JobTable } from './job-table.ts';
-import { FORMAT, idIn, type Job, stagePrefix } from './layout.ts';
+import { CONFLICTS_MAX, contended, JobTable, type UpdateOptions } from './job-table.ts';
+import { dedupeKey, FORMAT, idIn, stagePrefix } from './layout.ts';
 import { dueInMs, maintain } from './maintenance.ts';
-import { countJobs, getJobs, listJobs } from './reading.ts';
-import { cancelled, claimed, redriven, renewed, settled } from './transitions.ts';
+import { countJobs, getJobs, listJobs, waitingMs } from './reading.ts';
 
 /** The running jobs that are read at a time to find those of a repeated claim. */
 const RUNNING_PAGE = 5000;
@@ -43,6 +54,7 @@ function without(all: readonly QueueClaim[], jobs: readonly Job[]): string[] {
 }
 
 export class QuorateQueues implements QueueStore {
+  readonly limitsRunning: boolean = true;
   readonly #env: EngineEnv;
   readonly #client: QuorateClient;
   readonly #root: string;
@@ -108,7 +120,15 @@ export class QuorateQueues implements QueueStore {
 
   async purge(queue: string, state: FinishedJobState, limit: number): Promise<number> {
     const table = this.#table(queue);
-    return table.delete(state, await table.first(state, limit));
+    return table.delete([state], await table.first(state, limit));
+  }
+
+  async update(queue: string, ids: readonly string[], change: QueueJobChange): Promise<number> {
+    return (await this.#table(queue).update(ids, (job, at) => updated(job, change, at), { wakes: true })).length;
+  }
+
+  delete(queue: string, ids: readonly string[]): Promise<number> {
+    return this.#table(queue).delete(FINISHED_STATES, [...new Set(ids)]);
   }
 
   async setPaused(queue: string, isPaused: boolean): Promise<void> {
@@ -116,16 +136,26 @@ export class QuorateQueues implements QueueStore {
     await directory.commit([], [], isPaused ? [directory.put('paused', '')] : [directory.delete('paused'), wakeUp]);
   }
 
-  get(queue: string, ids: readonly string[]): Promise<readonly StoredQueueJob[]> {
-    return getJobs(this.#table(queue), ids);
+  get(queue: string, ids: readonly string[], valueMaxBytes?: number): Promise<readonly StoredQueueJob[]> {
+    return getJobs(this.#table(queue), ids, valueMaxBytes);
   }
 
-  list(queue: string, state: QueueJobState, limit: number, cursor?: string): ReturnType<QueueStore['list']> {
-    return listJobs(this.#table(queue), state, limit, cursor);
+  list(
+    queue: string,
+    state: QueueJobState,
+    limit: number,
+    cursor?: string,
+    valueMaxBytes?: number,
+  ): ReturnType<QueueStore['list']> {
+    return listJobs(this.#table(queue), state, limit, cursor, valueMaxBytes);
   }
 
   counts(queue: string, limit: number): Promise<QueueCounts> {
     return countJobs(this.#table(queue), limit);
+  }
+
+  waitingMs(queue: string): Promise<number> {
+    return waitingMs(this.#table(queue));
   }
 
   /** Jumps from one name to the next. */
@@ -143,12 +173,20 @@ export class QuorateQueues implements QueueStore {
     }
   }
 
-  async *wakeups(queue: string, signal: AbortSignal): AsyncGenerator<void, void> {
+  wakeups(queue: string, signal: AbortSignal): AsyncIterable<void> {
+    return this.#watch(queue, 'wake', signal);
+  }
+
+  endings(queue: string, signal: AbortSignal): AsyncIterable<void> {
+    return this.#watch(queue, 'ended', signal);
+  }
+
+  async *#watch(queue: string, key: string, signal: AbortSignal): AsyncGenerator<void, void> {
     const { directory } = this.#table(queue);
-    const { revision } = await directory.scan('wake', { limit: 0 });
-    // Jobs may have been added before this revision.
+    const { revision } = await directory.scan(key, { limit: 0 });
+    // The key may have been written before this revision.
     yield;
-    yield* directory.changes('wake', revision, signal);
+    yield* directory.changes(key, revision, signal);
   }
 }
 
@@ -165,7 +203,16 @@ async function settle(table: JobTable, settlements: readonly QueueSettlement[], 
     wakes: isLast,
     also: result,
   });
+  await Promise.all(done.map(({ id }) => restoreDedupeKey(table, byId.get(id)!)));
   return without(settlements, done);
+}
+
+/** If this loses a conflict, the job has started or another job has the key. */
+async function restoreDedupeKey(table: JobTable, settlement: QueueSettlement): Promise<void> {
+  const key = settlement.kind === 'release' ? settlement.dedupeKey : undefined;
+  if (key === undefined) return;
+  const onlyIf = [table.directory.isAt(dedupeKey(key), 0)];
+  await table.tryUpdate(await table.load([settlement.id]), (job) => withDedupeKey(job, key), { wakes: false, onlyIf });
 }
 
 async function reclaim(table: JobTable, { claimId, ttlMs }: QueueClaimRequest): Promise<Job[]> {
@@ -179,10 +226,22 @@ async function reclaim(table: JobTable, { claimId, ttlMs }: QueueClaimRequest): 
   return table.update(ids, (job, at) => renewed(job, { id: job.id, claimId }, ttlMs, at), { wakes: false });
 }
 
+/** The running jobs are counted after the epoch is read, so the count is not too low while the epoch is unchanged. */
+async function roomFor(
+  { directory }: JobTable,
+  { runningMax }: QueueClaimRequest,
+): Promise<Pick<UpdateOptions, 'epoch'> & { readonly room: number }> {
+  if (runningMax === undefined) return { room: CLAIM_MAX };
+  const epoch = { key: 'claims', revision: (await directory.get('claims'))?.revision ?? 0 };
+  return { room: runningMax - (await directory.scan(stagePrefix('running'), { limit: 0 })).count, epoch };
+}
+
 /** Workers compete for the first jobs. One that gets none of them tries the next ones. */
 async function claimNext(table: JobTable, claim: QueueClaimRequest): Promise<Job[]> {
-  const limit = Math.min(claim.limit, CLAIM_MAX);
   for (let conflicts = 0; conflicts < CONFLICTS_MAX; conflicts++) {
+    const { room, epoch } = await roomFor(table, claim);
+    const limit = Math.min(claim.limit, CLAIM_MAX, room);
+    if (limit <= 0) return [];
     const [paused, suspects, ready] = await Promise.all([
       table.directory.get('paused'),
       table.first('suspect', claim.acceptsSuspect ? 1 : 0),
@@ -190,12 +249,9 @@ async function claimNext(table: JobTable, claim: QueueClaimRequest): Promise<Job
     ]);
     const ids = [...new Set([...suspects, ...ready])].slice(0, limit);
     if (paused !== undefined || ids.length === 0) return [];
-    let size = 0;
-    const jobs = (await table.load(ids)).filter(({ job }, index) => {
-      size += job.size;
-      return (job.stage === 'ready' || job.id === suspects[0]) && (index === 0 || size <= CLAIM_MAX_BYTES);
-    });
-    const { won } = await table.tryUpdate(jobs, (job, at) => claimed(job, claim, at), { wakes: false });
+    const found = (await table.load(ids)).filter(({ job }) => job.stage === 'ready' || job.id === suspects[0]);
+    const jobs = found.slice(0, fitting(found.map(({ job }) => job)).length);
+    const { won } = await table.tryUpdate(jobs, (job, at) => claimed(job, claim, at), { wakes: false, epoch });
     if (won.length > 0) return won;
   }
   throw contended();

@@ -1,30 +1,52 @@
 /** Counts and lists the jobs of a queue. The cluster counts a range of keys in logarithmic time. */
 import type { QueueCounts, QueueJobState, QueueStore, StoredQueueJob } from '../../../ports/queue-store.ts';
 import { invalidCursor } from '../../support/queue-limits.ts';
-import { isFinished, type JobStage, publicState, WAITING_STAGES } from '../../support/queue-stages.ts';
-import type { JobTable } from './job-table.ts';
-import { BACKLOG, idIn, stagePrefix, timeKey } from './layout.ts';
+import { exceeds, rankKey, storedOf, timeKey } from '../../support/queue-model/job.ts';
+import { fitting } from '../../support/queue-model/reading.ts';
+import { isFinished, type JobStage, WAITING_STAGES } from '../../support/queue-stages.ts';
+import type { JobTable, LoadedJob } from './job-table.ts';
+import { BACKLOG, idIn, stagePrefix } from './layout.ts';
 
 const CURSOR = /^([a-z]+)\/([\da-f]+)$/;
 
-export async function getJobs(table: JobTable, ids: readonly string[]): Promise<StoredQueueJob[]> {
+export async function getJobs(
+  table: JobTable,
+  ids: readonly string[],
+  valueMaxBytes?: number,
+): Promise<StoredQueueJob[]> {
+  return withValues(table, await table.load([...new Set(ids)]), valueMaxBytes);
+}
+
+async function withValues(
+  table: JobTable,
+  jobs: readonly LoadedJob[],
+  valueMaxBytes?: number,
+): Promise<StoredQueueJob[]> {
   const textOf = async (key: string): Promise<string | undefined> => (await table.directory.get(key))?.value;
-  const jobs = (await table.load(ids)).map(async ({ job, at }): Promise<StoredQueueJob[]> => {
-    const { id, options, key, attempt, crashes, priority, progress, error } = job;
-    const state = publicState(job.stage, job.due <= at.now);
+  const stored = jobs.map(async ({ job, at }): Promise<StoredQueueJob[]> => {
+    if (exceeds(job, valueMaxBytes)) return [storedOf(job, undefined, at.now)];
     // In this order, a result is missing only if the payload is too, because the job has been deleted.
-    const result = state === 'completed' ? await textOf(`result/${id}`) : undefined;
-    const data = await textOf(`data/${id}`);
-    if (data === undefined) return [];
-    const times = {
-      addedAtMs: job.added,
-      runAtMs: state === 'delayed' ? job.due : undefined,
-      startedAtMs: job.started,
-      finishedAtMs: isFinished(state) ? job.due : undefined,
-    };
-    return [{ id, data, options, key, attempt, crashes, state, priority, progress, result, error, ...times }];
+    const result = job.stage === 'completed' ? await textOf(`result/${job.id}`) : undefined;
+    const data = await textOf(`data/${job.id}`);
+    return data === undefined ? [] : [storedOf(job, { data, result }, at.now)];
   });
-  return (await Promise.all(jobs)).flat();
+  return (await Promise.all(stored)).flat();
+}
+
+/** Looks at the first job of each stage and priority. */
+export async function waitingMs(table: JobTable): Promise<number> {
+  const dueTimes = WAITING_STAGES.map(async (stage) => {
+    let since = Number.POSITIVE_INFINITY;
+    for (let from = ''; ; ) {
+      const { entries } = await table.directory.scan(stagePrefix(stage), { limit: 1, from });
+      const [first] = await table.load(entries.map(({ key }) => idIn(key)));
+      if (first?.job.stage === stage) since = Math.min(since, first.job.due);
+      if (entries.length === 0 || stage === 'delayed' || stage === 'blocked') return since;
+      from = `${entries[0]!.key.slice(stagePrefix(stage).length).slice(0, rankKey(0).length)}~`;
+    }
+  });
+  const since = Math.min(...(await Promise.all(dueTimes)));
+  return Math.max(0, table.now - since);
 }
 
 export async function listJobs(
@@ -32,6 +54,7 @@ export async function listJobs(
   state: QueueJobState,
   limit: number,
   cursor: string | undefined,
+  valueMaxBytes: number | undefined,
 ): ReturnType<QueueStore['list']> {
   const stages = state === 'waiting' ? WAITING_STAGES : [state];
   const [, cursorStage, after] = CURSOR.exec(cursor ?? '') ?? [];
@@ -52,8 +75,17 @@ export async function listJobs(
     const { entries } = await table.directory.scan(stagePrefix(stage), { limit: limit + 1 - keys.length, ...bounds });
     keys.push(...entries.map(({ key }) => key.slice(key.indexOf('/') + 1)));
   }
-  const jobs = await getJobs(table, keys.slice(0, limit).map(idIn));
-  return { jobs: jobs.filter((job) => job.state === state), next: keys.length > limit ? keys[limit - 1] : undefined };
+  const found = await table.load([...new Set(keys.slice(0, limit).map(idIn))]);
+  const page = found.slice(
+    0,
+    fitting(
+      found.map(({ job }) => job),
+      valueMaxBytes,
+    ).length,
+  );
+  const length = page.length < found.length ? keys.findIndex((key) => idIn(key) === page.at(-1)!.job.id) + 1 : limit;
+  const jobs = await withValues(table, page, valueMaxBytes);
+  return { jobs: jobs.filter((job) => job.state === state), next: keys.length > length ? keys[length - 1] : undefined };
 }
 
 export async function countJobs({ directory, now }: JobTable, limit: number): Promise<QueueCounts> {

@@ -1,0 +1,81 @@
+/**
+ * Finds the jobs that need no `insert`. An insert locks the row that it collides with until its transaction ends, and
+ * other adds would wait for that row, each on a connection of its own.
+ */
+import type { NewQueueJob } from '../../../ports/queue-store.ts';
+import { isLocked } from '../errors.ts';
+import { ALL, bytes, SELECT_BY_KEYS, sharedLock } from '../expressions.ts';
+import { inStatements } from '../statement-size.ts';
+import { byId, bySeq, type JobTable } from './job-table.ts';
+
+const twinsOf = ({ tables }: JobTable): string =>
+  `${tables.queueJob} force index (by_dedupe) where dedupe_key in (?) and queue = ? and dedupe_open = 1`;
+
+const inLists = (keys: readonly string[]): Buffer[][] => inStatements(keys.map(bytes), ({ length }) => length);
+
+const orLocked = (error: unknown): 'locked' => {
+  if (isLocked(error)) return 'locked';
+  throw error;
+};
+
+/** Counts the jobs that have these dedupe keys, unless a transaction has locked one or is adding one. Does not wait. */
+export async function lockTwins(table: JobTable, keys: readonly string[]): Promise<number | 'locked'> {
+  let count = 0;
+  for (const list of inLists(keys)) {
+    const found = await table
+      .query(`select seq from ${twinsOf(table)} ${ALL} for update nowait`, [list, table.queue])
+      .catch(orLocked);
+    if (found === 'locked') return found;
+    count += found.count;
+  }
+  return count;
+}
+
+/** Whether an insert of these jobs would wait for a transaction. Call it outside transactions. */
+export async function wouldWait(table: JobTable, jobs: readonly NewQueueJob[]): Promise<boolean> {
+  if (
+    (await lockTwins(
+      table,
+      jobs.flatMap(({ dedupeKey }) => dedupeKey ?? []),
+    )) === 'locked'
+  )
+    return true;
+  const ids = jobs.filter(({ isNamed }) => isNamed).map(({ id }) => bytes(id));
+  const sql = `select seq from ${table.tables.queueJob} force index (by_id) where id in (?) ${ALL} for update nowait`;
+  return ids.length > 0 && (await table.query(sql, [ids]).catch(orLocked)) === 'locked';
+}
+
+/**
+ * Returns, by the id of each job that exists or is a plain duplicate, the id that stands for it.
+ *
+ * @param isWithin In a transaction, twins get a shared lock, so that they cannot start before it commits.
+ */
+export async function findExisting(
+  table: JobTable,
+  jobs: readonly NewQueueJob[],
+  isWithin: boolean,
+): Promise<Map<string, string>> {
+  const kept = new Map<string, string>();
+  const given = byId(jobs.filter(({ isNamed }) => isNamed).map(({ id }) => id));
+  if (given.rows.length > 0)
+    for (const { id } of (
+      await table.query(`${SELECT_BY_KEYS} id from ${table.joined(given)} ${ALL}`, table.parameters(given))
+    ).rows)
+      kept.set(String(id), String(id));
+  const plain = new Map(
+    jobs.flatMap(({ id, dedupeKey, replaces }) =>
+      dedupeKey === undefined || replaces || kept.has(id) ? [] : [[dedupeKey, id]],
+    ),
+  );
+  for (const list of inLists([...plain.keys()])) {
+    let { rows } = await table.query(`select seq, id, dedupe_key from ${twinsOf(table)} ${ALL}`, [list, table.queue]);
+    if (isWithin && rows.length > 0) {
+      // The snapshot may show a twin that has started since.
+      const twins = bySeq(rows.map(({ seq }) => Number(seq)));
+      const sql = `${SELECT_BY_KEYS} id, dedupe_key from ${table.joined(twins)} and dedupe_open = 1 ${ALL} ${sharedLock(true)}`;
+      ({ rows } = await table.query(sql, table.parameters(twins)));
+    }
+    for (const row of rows) kept.set(plain.get(String(row['dedupe_key']))!, String(row['id']));
+  }
+  return kept;
+}

@@ -1,0 +1,107 @@
+/** Decides which jobs of an `add` are inserted, when, and in how many statements. */
+import type { NewQueueJob } from '../../../ports/queue-store.ts';
+import type { Transactions } from '../../../ports/transactions.ts';
+import { backoff } from '../../../runtime/async/retry.ts';
+import { type EngineEnv, sleep } from '../../../runtime/async/time.ts';
+import { mayCollide } from '../../support/lock-order.ts';
+import { heldByTransaction, LOCK_WAIT_MAX_MS } from '../../support/queue-limits.ts';
+import type { MysqlClient, Query } from '../client.ts';
+import { queryWithin, writeWithin } from '../driver/in-transaction.ts';
+import type { Tables } from '../schema.ts';
+import { ServerSettings, withLatestRows } from '../server-settings.ts';
+import { VALUES_MAX_BYTES } from '../statement-size.ts';
+import { idsAfterInsertion, insertions, sizeOfJob } from './adding.ts';
+import { findExisting, wouldWait } from './duplicates.ts';
+import { JobTable } from './job-table.ts';
+
+/** The part of a packet that is left for the statement itself. */
+const STATEMENT_BYTES = 65_536;
+
+export interface ProducerOptions {
+  readonly env: EngineEnv;
+  readonly tables: Tables;
+  /** For the application's calls. */
+  readonly query: Query;
+  readonly transactions: Transactions<MysqlClient>;
+}
+
+export class Producer {
+  readonly #options: ProducerOptions;
+  readonly #settings = new ServerSettings();
+
+  constructor(options: ProducerOptions) {
+    this.#options = options;
+  }
+
+  /** Returns the jobs of a queue as they are now, even if `tx` has an older snapshot. */
+  async tableWithin(tx: MysqlClient, queue: string): Promise<JobTable> {
+    const query = queryWithin(tx);
+    const settings = await this.#settings.read(query);
+    return new JobTable((sql, values) => query(withLatestRows(sql, settings), values), this.#options.tables, queue);
+  }
+
+  async add(queue: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
+    const { query, tables, transactions } = this.#options;
+    const table = new JobTable(query, tables, queue);
+    const kept = jobs.some(mayCollide) ? await this.#awaitLocks(table, jobs) : new Map<string, string>();
+    const fresh = jobs.filter(({ id }) => !kept.has(id));
+    const statements = insertions(table, fresh, false, await this.#maxBytes(table, fresh));
+    if (statements.length === 1) await query(...statements[0]!);
+    else if (statements.length > 1)
+      await transactions.run(async (tx) => {
+        for (const statement of statements) await queryWithin(tx)(...statement);
+      });
+    return idsOf(table, jobs, kept);
+  }
+
+  async addWithin(tx: MysqlClient, queue: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
+    const collides = jobs.some(mayCollide);
+    const table = collides
+      ? await this.tableWithin(tx, queue)
+      : new JobTable(queryWithin(tx), this.#options.tables, queue);
+    const kept = await findExisting(table, jobs, true);
+    const fresh = jobs.filter(({ id }) => !kept.has(id));
+    for (const [sql, values] of insertions(table, fresh, true, await this.#maxBytes(table, fresh)))
+      await writeWithin(tx, collides ? withLatestRows(sql, await this.#settings.read(table.query)) : sql, values);
+    return idsOf(table, jobs, kept);
+  }
+
+  /** Waits without a connection until no transaction is in the way. Returns the jobs that need no insert. */
+  async #awaitLocks(table: JobTable, jobs: readonly NewQueueJob[]): Promise<Map<string, string>> {
+    const { env } = this.#options;
+    const startedAt = env.clock.monotonic();
+    const delayMs = backoff(env, { baseMs: 5, capMs: 100, jitter: { kind: 'equal' } });
+    for (let tries = 1; ; tries++) {
+      const kept = await findExisting(table, jobs, false);
+      if (
+        !(await wouldWait(
+          table,
+          jobs.filter(({ id }) => !kept.has(id)),
+        ))
+      )
+        return kept;
+      if (env.clock.monotonic() - startedAt >= LOCK_WAIT_MAX_MS) throw heldByTransaction('MySQL');
+      await sleep(env, delayMs(tries));
+    }
+  }
+
+  /** One statement is atomic by itself, so a large batch is split only if the server needs that. */
+  async #maxBytes(table: JobTable, jobs: readonly NewQueueJob[]): Promise<number> {
+    if (jobs.reduce((sum, job) => sum + sizeOfJob(table, job), 0) <= VALUES_MAX_BYTES) return VALUES_MAX_BYTES;
+    return ((await this.#settings.read(table.query)).packetMaxBytes - STATEMENT_BYTES) / 2;
+  }
+}
+
+async function idsOf(
+  table: JobTable,
+  jobs: readonly NewQueueJob[],
+  kept: ReadonlyMap<string, string>,
+): Promise<string[]> {
+  const inserted = new Map(
+    await idsAfterInsertion(
+      table,
+      jobs.filter(({ id }) => !kept.has(id)),
+    ),
+  );
+  return jobs.map(({ id }) => kept.get(id) ?? inserted.get(id) ?? id);
+}
