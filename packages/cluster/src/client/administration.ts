@@ -1,12 +1,19 @@
 import type { ByteReader } from '@quorate/patterns/base';
-import { writeMember } from '../protocol/codec/admin-requests.ts';
-import { decodeStatus, readLeaseStatus, readMemberStatus, writeMemberStatus } from '../protocol/codec/statuses.ts';
+import { writeMember, writeRemoval } from '../protocol/codec/admin-requests.ts';
+import {
+  decodeReport,
+  decodeStatus,
+  readLeaseStatus,
+  readMemberStatus,
+  writeMemberStatus,
+} from '../protocol/codec/statuses.ts';
 import { readAuthInfo, writeUserChange } from '../protocol/codec/users.ts';
-import type { CoreError } from '../protocol/errors.ts';
+import { CoreError } from '../protocol/errors.ts';
+import { coreHealthOf, type NodeHealth, nodeHealthOf, type StopAdvice } from '../protocol/health.ts';
 import { readLeaseId, writeLeaseId } from '../protocol/lease-id.ts';
 import { Operation } from '../protocol/operations.ts';
 import type { Alarm, AlarmRequest, AlarmResponse, MemberRecord } from '../protocol/requests.ts';
-import type { CallOptions, CoreStatus, LeaseStatus, MemberStatus } from '../protocol/statuses.ts';
+import type { CallOptions, CoreStatus, LeaseStatus, MemberStatus, RemoveMemberOptions } from '../protocol/statuses.ts';
 import type { AuthInfo, UserChange, UserSubject } from '../protocol/users.ts';
 import { leaseId, list, text, wholeNumber } from './arguments.ts';
 import { type AskOptions, decodeMembers, type Requester } from './requester.ts';
@@ -35,6 +42,33 @@ export class ClusterAdministration {
     return this.#requester.ask('status', Operation.status, decodeStatus, options);
   }
 
+  /** Returns the health of each store on the connected member. A member of an earlier release reports only its core. */
+  async health(options?: CallOptions): Promise<NodeHealth> {
+    const health = await this.#report<NodeHealth>('health', Operation.health, options);
+    if (health !== undefined) return health;
+    const status = await this.status(options);
+    return nodeHealthOf(status.memberId, [coreHealthOf(status)]);
+  }
+
+  /** Says whether the connected member may be stopped now. That member asks the replicas that would remain. */
+  async stopAdvice(options?: CallOptions): Promise<StopAdvice> {
+    const advice = await this.#report<StopAdvice>('stop advice', Operation.stopAdvice, options);
+    if (advice !== undefined) return advice;
+    const { memberId, name } = await this.status(options);
+    return { memberId, isSafe: false, cost: 'unknown', reason: `${name} runs an earlier release, which cannot tell` };
+  }
+
+  /** Resolves with undefined if the member does not know the operation. */
+  async #report<T>(what: string, operation: number, options: CallOptions | undefined): Promise<T | undefined> {
+    try {
+      return await this.#requester.ask<T>(what, operation, decodeReport, options);
+    } catch (error) {
+      // An earlier release checks for a login before it looks at the operation.
+      if (error instanceof CoreError && ['invalid-request', 'user-empty'].includes(error.code)) return undefined;
+      throw error;
+    }
+  }
+
   /** Lists the cluster's members, as the connected member knows them. */
   members(options?: CallOptions): Promise<readonly MemberStatus[]> {
     return this.#requester.ask('list the members', Operation.members, decodeMembers, options);
@@ -60,10 +94,13 @@ export class ClusterAdministration {
     );
   }
 
-  /** Removes a member permanently. Rejects with `member-not-found` for an unknown id. */
-  removeMember(id: number, options?: CallOptions): Promise<void> {
+  /**
+   * Removes a member permanently. Rejects with `member-not-found` for an unknown id, and with `unhealthy-cluster` and
+   * the reason if the core or a range would lose its majority.
+   */
+  removeMember(id: number, options?: RemoveMemberOptions): Promise<void> {
     return this.#once('remove a member', Operation.removeMember, nothing, options, (w) =>
-      w.uint(wholeNumber('id', id, 0)),
+      writeRemoval(w, { id: wholeNumber('id', id, 0), force: options?.force === true }),
     );
   }
 

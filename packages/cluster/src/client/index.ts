@@ -1,5 +1,6 @@
 export { findAddress, formatAddress, isLoopback, parseAddress } from '../protocol/addresses.ts';
 export { CompactedError, CoreError, type CoreErrorCode, type Outcome } from '../protocol/errors.ts';
+export type { HealthProblem, NodeHealth, StopAdvice, StoreHealth, StoreName } from '../protocol/health.ts';
 export { exactLeaseId, leaseIdOf } from '../protocol/lease-id.ts';
 export type {
   AddResponse,
@@ -13,7 +14,7 @@ export type {
   TxnResponse,
   WatchEvent,
 } from '../protocol/requests.ts';
-export type { CallOptions, CoreStatus, MemberStatus } from '../protocol/statuses.ts';
+export type { CallOptions, CoreStatus, MemberStatus, RemoveMemberOptions } from '../protocol/statuses.ts';
 export type {
   Access,
   AuthInfo,

@@ -1,6 +1,7 @@
 import type { Histogram } from '@quorate/env';
 import type { EpochRecord } from '../protocol/epoch-records.ts';
 import type { CoreError } from '../protocol/errors.ts';
+import type { NodeHealth, StopAdvice } from '../protocol/health.ts';
 import type {
   LeaseGrantRequest,
   LeaseGrantResponse,
@@ -12,7 +13,7 @@ import type {
   WriteRequest,
   WriteResponseOf,
 } from '../protocol/requests.ts';
-import type { CallOptions, CoreStatus, LeaseStatus, MemberStatus } from '../protocol/statuses.ts';
+import type { CallOptions, CoreStatus, LeaseStatus, MemberStatus, RemoveMemberOptions } from '../protocol/statuses.ts';
 import type { AuthInfo, Caller, Principal, UserChange, UserSubject } from '../protocol/users.ts';
 import type { StateView } from './state-view.ts';
 
@@ -71,9 +72,11 @@ export interface Core {
   ): Promise<{ readonly hash: number; readonly revision: number; readonly compactRevision: number }>;
   addMember(member: Omit<MemberRecord, 'id'>, options: CallOptions & { learner: boolean }): Promise<MemberStatus>;
   promoteMember(id: number, options?: CallOptions): Promise<void>;
-  removeMember(id: number, options?: CallOptions): Promise<void>;
+  removeMember(id: number, options?: RemoveMemberOptions): Promise<void>;
   updateMember(member: MemberRecord, options?: CallOptions): Promise<void>;
   moveLeader(to: number, options?: CallOptions): Promise<void>;
+  /** The node as a whole, with all its stores. Absent if there is no node behind this core. */
+  readonly node?: WholeNode | undefined;
   /** Users and permissions. Absent if this core does not support authentication. */
   readonly users?: CoreUsers;
   /** Disk and peer latency measurements, if available. */
@@ -98,6 +101,14 @@ export interface Core {
   snapshot(options?: { readonly serializable?: boolean }): AsyncIterable<Uint8Array>;
   /** Returns a consistent view of this node's current state. Absent if the state is not in this process. */
   freeze?(): StateView;
+}
+
+/** What concerns all of a node's stores together. */
+export interface WholeNode {
+  /** Returns the health of each store, from what this node knows. */
+  health(): NodeHealth;
+  /** Asks the other members whether they can do without this node. It takes up to two seconds, and never rejects. */
+  stopAdvice(): Promise<StopAdvice>;
 }
 
 /** Latency measurements of a node's disk and peer connections. */

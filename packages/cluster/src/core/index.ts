@@ -1,4 +1,14 @@
 export { CompactedError, CoreError, type CoreErrorCode, type Outcome } from '../protocol/errors.ts';
+export {
+  coreHealthOf,
+  type HealthProblem,
+  type HealthSource,
+  type LossCost,
+  type NodeHealth,
+  type StopAdvice,
+  type StoreHealth,
+  type StoreName,
+} from '../protocol/health.ts';
 export { learnerNameAt } from '../protocol/learner-name.ts';
 export { exactLeaseId, isLeaseId, leaseIdOf, NONEXISTENT_LEASE } from '../protocol/lease-id.ts';
 export { coreError, errorText } from '../protocol/messages.ts';
@@ -42,7 +52,7 @@ export type {
   WriteResponseOf,
 } from '../protocol/requests.ts';
 export { RETRY_HINTS, type RetryReason, retryReason } from '../protocol/retry-hints.ts';
-export type { CallOptions, CoreStatus, LeaseStatus, MemberStatus } from '../protocol/statuses.ts';
+export type { CallOptions, CoreStatus, LeaseStatus, MemberStatus, RemoveMemberOptions } from '../protocol/statuses.ts';
 export type {
   Access,
   AuthInfo,
@@ -67,7 +77,7 @@ export {
   auditedMutations,
   isAuthError,
 } from './audit.ts';
-export type { Core, CoreMeasurements, CoreUsers, WatchHandle } from './core.ts';
+export type { Core, CoreMeasurements, CoreUsers, WatchHandle, WholeNode } from './core.ts';
 export {
   isAboutRights,
   isPlace,

@@ -3,9 +3,18 @@ import type { Audit } from '../core/audit.ts';
 import type { HistoryLimits } from '../core/service/compactor.ts';
 import type { Passwords } from '../core/users/passwords.ts';
 import { parseAddress } from '../protocol/addresses.ts';
+import type { HealthSource } from '../protocol/health.ts';
 import type { CreateKernel, GroupOptions } from '../raft/index.ts';
 import { objectionToRangesConfig, type RangesConfig } from '../ranges/settings.ts';
 import type { LogStoreOptions } from '../storage/index.ts';
+
+/** What a node needs from the CRDT stores in its process. `DataNode` implements it. */
+export interface CrdtStores {
+  /** The addresses of the live processes that share the stores, including this one. */
+  readonly members: readonly string[];
+  /** Their part of the node's health. */
+  readonly health: HealthSource;
+}
 
 /** The configuration of one node of the consistent core. */
 export interface CoreNodeConfig {
@@ -68,6 +77,8 @@ export interface CoreNodeConfig {
   readonly pagesUrl?: string | undefined;
   /** Whether other components of the process are still starting. Reported in `status`. */
   readonly isStarting?: (() => boolean) | undefined;
+  /** Set it if the process hosts CRDT stores, to include them in health and backups. Returns undefined until they run. */
+  readonly crdt?: (() => CrdtStores | undefined) | undefined;
 }
 
 /** An invalid configuration. `key` names the option, and the message gives its value and what is expected. */

@@ -5,20 +5,23 @@
  *
  * If a step fails, the earlier ones are stopped before the error is thrown.
  */
+
 import { type Address, type Env, Histogram } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import { Client } from '../client/client.ts';
 import { leasesOf } from '../client/client-leases.ts';
 import type { ClientOptions } from '../client/options.ts';
-import type { Core } from '../core/core.ts';
+import type { Core, WholeNode } from '../core/core.ts';
 import { NativeServer } from '../core/server/native-server.ts';
 import { CoreService } from '../core/service/core-service.ts';
 import { ServedMachine } from '../core/service/served-machine.ts';
 import { formatAddress } from '../protocol/addresses.ts';
 import { CoreError } from '../protocol/errors.ts';
+import type { NodeHealth, StopAdvice } from '../protocol/health.ts';
 import type { MemberRecord } from '../protocol/requests.ts';
 import type { CoreStatus } from '../protocol/statuses.ts';
 import { type RaftGroup, RaftHost } from '../raft/index.ts';
+import { RollCall } from '../raft/roll-call.ts';
 import { RangeService } from '../ranges/range-service.ts';
 import {
   type DataDirectory,
@@ -42,6 +45,7 @@ import { identify, type NodeIdentity, ownRecord } from './identity.ts';
 import { waitsForPromotion } from './learner-mark.ts';
 import { MemberRegistration } from './member-registration.ts';
 import { MembersFile } from './members-file.ts';
+import { CORE, coreSource, crdtSource, HealthMonitor } from './node-health.ts';
 import { kvServer, type NodeRanges, nodeRanges } from './node-ranges.ts';
 import { RemovalWatch } from './removal-watch.ts';
 import { logRoles } from './role-log.ts';
@@ -57,7 +61,7 @@ const DRAIN_LOOK_MS = 10;
 const VERSION = '0.1.0';
 
 /** A running node of the consistent core. */
-export interface CoreNode extends AsyncDisposable {
+export interface CoreNode extends AsyncDisposable, WholeNode {
   /** Direct access to the key space from this process, without permission checks. */
   readonly core: Core;
   /** Direct access to the transactional key-value store from this process. */
@@ -128,6 +132,8 @@ class RunningNode implements CoreNode {
   #transport!: NodeTransport;
   #service!: CoreService;
   #ranges!: RangeService;
+  #rollCall!: RollCall;
+  #monitor!: HealthMonitor;
   #server: NativeServer | undefined;
   /** Open clients from `client()`, which close with the node. */
   readonly #clients: Set<Client> = new Set();
@@ -163,6 +169,7 @@ class RunningNode implements CoreNode {
       if (this.#identity.initial.voters.length > 0) await directory.disclaim();
       throw error;
     }
+    this.#rollCall = this.#answerRollCalls();
     const { host, group } = await this.#startRaft(directory, machine);
     this.#service = this.#serve(group, machine, { membersFile, remembered, usersFile });
     this.#started.push(async () => {
@@ -171,6 +178,12 @@ class RunningNode implements CoreNode {
     });
     this.#ranges = this.#createRanges(directory, machine);
     this.#started.push(() => this.#ranges.close());
+    const { crdt } = this.#config;
+    this.#monitor = new HealthMonitor(this.#env.tasks, this.#identity.nodeId, [
+      coreSource(this.#service, this.#rollCall),
+      this.#ranges.health,
+      ...(crdt === undefined ? [] : [crdtSource(this.#service, crdt)]),
+    ]);
     this.#server = new NativeServer(this.#env, this.#service, this.#config.audit, kvServer(this.#ranges));
     this.#started.push(async () => this.#server?.stop());
     this.#startMembershipTasks(machine, group, remembered, this.#config.joinAs !== 'learner' && !waits);
@@ -213,6 +226,20 @@ class RunningNode implements CoreNode {
     });
     this.#started.push(() => transport.close());
     return transport;
+  }
+
+  /** Answers from the first moment, because a node that does not know the request passes for an earlier release. */
+  #answerRollCalls(): RollCall {
+    return new RollCall({
+      transport: this.#transport,
+      replicas: () => (this.#server === undefined ? [] : [[CORE, this.status.raft], ...this.#ranges.statuses()]),
+      nameOf: (node) => this.#service.members.find(({ id }) => id === node)?.name || `member ${node}`,
+    });
+  }
+
+  async #confirmQuorum(voters: readonly number[]): Promise<string | undefined> {
+    const shortfall = (await this.#rollCall.call(voters)).shortfallOf(CORE, voters);
+    return shortfall && `the core would lose its majority: ${shortfall.absences.join(', and ')}`;
   }
 
   async #startRaft(
@@ -280,7 +307,9 @@ class RunningNode implements CoreNode {
       areUsersBehind: () => usersFile.isAheadOf(machine.machine.users),
       areUsersUnknown: () => usersFile.isUnknown,
       onCurrent: () => usersFile.caughtUp(machine.machine.users),
-      beforeRemoval: (member) => this.#ranges.drain(member),
+      node: () => this,
+      confirmQuorum: (voters) => this.#confirmQuorum(voters),
+      beforeRemoval: (member) => this.#ranges.release(member),
       onMembers: (members) => membersFile.save(members),
       ...(pagesUrl === undefined ? {} : { pagesUrl }),
       isStarting,
@@ -297,6 +326,8 @@ class RunningNode implements CoreNode {
       owner: { clusterId: this.#identity.clusterId, nodeId: this.#identity.nodeId },
       transport: this.#transport,
       core: this.#service,
+      rollCall: this.#rollCall,
+      isCoreCurrent: () => this.#service.isCurrent,
       epochRecord: (name) => machine.epochRecord(name),
       config: this.#config.ranges ?? {},
       logOptions: this.#config.storage,
@@ -374,6 +405,14 @@ class RunningNode implements CoreNode {
 
   get status(): CoreStatus {
     return this.#service.status;
+  }
+
+  health(): NodeHealth {
+    return this.#monitor.health();
+  }
+
+  stopAdvice(): Promise<StopAdvice> {
+    return this.#monitor.stopAdvice();
   }
 
   async client(given: Parameters<CoreNode['client']>[0] = {}): Promise<Client> {

@@ -56,6 +56,8 @@ export const Operation = {
   showUsers: 28,
   /** A request to the transactional key-value store, which has its own leaders. */
   kv: 29,
+  health: 30,
+  stopAdvice: 31,
 } as const;
 export type Operation = (typeof Operation)[keyof typeof Operation];
 
@@ -69,6 +71,8 @@ const ANY_SERVER: ReadonlySet<number> = new Set([
   Operation.serializableSnapshot,
   Operation.authenticate,
   Operation.kv,
+  Operation.health,
+  Operation.stopAdvice,
 ]);
 const KNOWN: ReadonlySet<number> = new Set(Object.values(Operation));
 const NEEDS_LEADER: readonly boolean[] = Array.from(

@@ -12,6 +12,15 @@ export interface CallOptions {
   readonly timeoutMs?: number;
 }
 
+/** Options for removing a member. */
+export interface RemoveMemberOptions extends CallOptions {
+  /**
+   * Removes the member although that costs the core or a range its majority, and without moving its ranges first. Data
+   * can be lost. Default: false.
+   */
+  readonly force?: boolean | undefined;
+}
+
 /** A lease's granted and remaining time, and its keys if they were requested. */
 export interface LeaseStatus {
   readonly id: number;

@@ -1,4 +1,4 @@
-export type { RangeAdministration, RangeCallOptions } from './client/range-administration.ts';
+export type { DrainOptions, RangeAdministration, RangeCallOptions } from './client/range-administration.ts';
 export type { EngineChange, EngineEntry, RangeEngine } from './machine/engine.ts';
 export type { RangeNodeStatus, RangeStatus, RangesStatus, ReplicaSummary } from './protocol/status.ts';
 export type { RangeCounters } from './range-service.ts';

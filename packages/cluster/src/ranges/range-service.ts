@@ -7,22 +7,27 @@
  *
  * The service is dormant, with no timer and no file, until a client uses the store or the directory's leader calls.
  */
+
 import type { Env } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import type { CoreUsers } from '../core/core.ts';
-import type { KvStore } from '../kv/store.ts';
+import { KvError, type KvStore } from '../kv/store.ts';
 import { CoreError } from '../protocol/errors.ts';
+import type { HealthSource } from '../protocol/health.ts';
 import { coreError } from '../protocol/messages.ts';
-import type { RaftCounters } from '../raft/index.ts';
+import type { GroupStatus, RaftCounters } from '../raft/index.ts';
+import type { RollCall } from '../raft/roll-call.ts';
 import type { PeerTransport } from '../transport/types.ts';
 import { LocalCalls } from './client/local-calls.ts';
 import { RangeAdministration } from './client/range-administration.ts';
 import { RangeStore } from './client/range-store.ts';
 import { objectionToCaller, objectionToRequest } from './coordinator/admission.ts';
 import { Coordinator } from './coordinator/coordinator.ts';
+import { objectionToDeparture } from './directory/departure.ts';
 import { type CoreAccess, FoundingRecord } from './founding-record.ts';
-import { DIRECTORY_GROUP } from './protocol/directory.ts';
+import { RangeHealth } from './health.ts';
+import { DIRECTORY_GROUP, groupName } from './protocol/directory.ts';
 import {
   type ClientRequest,
   failed,
@@ -62,6 +67,8 @@ export interface RangeCounters extends RaftCounters {
 
 export interface RangeServiceParts extends ReplicaStorageParts, CoreAccess {
   readonly transport: PeerTransport & { isReachable(peer: NodeId): boolean };
+  readonly rollCall: RollCall;
+  readonly isCoreCurrent: () => boolean;
 }
 
 export class RangeService {
@@ -77,6 +84,7 @@ export class RangeService {
   readonly #commitWait: CommitWait;
   readonly #foundings: Rounds<Reply>;
   readonly #localCalls: LocalCalls;
+  readonly #health: RangeHealth;
   readonly #closed: AbortController = new AbortController();
   #oracleRequests = 0;
   #ticker: Disposable | undefined;
@@ -109,6 +117,24 @@ export class RangeService {
         markFounded: () => this.#record.markFounded(),
       },
     });
+    this.#health = new RangeHealth({
+      ...parts,
+      clock: env.clock,
+      self: transport.self,
+      settings: this.#settings,
+      record: this.#record,
+      router: this.#router,
+      replicas: this.#replicas,
+    });
+  }
+
+  get health(): HealthSource {
+    return this.#health;
+  }
+
+  /** This node's replicas, for a roll call. */
+  statuses(): readonly (readonly [string, GroupStatus])[] {
+    return Array.from(this.#replicas.statuses(), ([id, status]) => [groupName(id), status]);
   }
 
   /** Undefined if this node has never had a replica. */
@@ -128,9 +154,12 @@ export class RangeService {
     if (this.#replicas.isOpen) this.#wake();
   }
 
-  /** Serves a client. Throws a `CoreError` if `users` denies the request. The promise never rejects. */
-  serve(request: ClientRequest, users: CoreUsers): Promise<Reply> {
-    const denial = objectionToCaller(users, request);
+  /**
+   * Serves a client. Throws a `CoreError` if `users` denies the request. The promise never rejects. The node
+   * itself passes no `users`.
+   */
+  serve(request: ClientRequest, users: CoreUsers | undefined): Promise<Reply> {
+    const denial = users && objectionToCaller(users, request);
     if (denial !== undefined) throw denial;
     const objection = objectionToRequest(request);
     if (objection !== undefined) return Promise.resolve(objection);
@@ -141,31 +170,39 @@ export class RangeService {
   }
 
   /** Returns the store for callers in this process, with the permissions that `users` enforces. */
-  storeFor(users: CoreUsers): KvStore {
+  storeFor(users: CoreUsers | undefined): KvStore {
     return new RangeStore(this.#env, this.#localCalls.senderFor(users), LOCAL_TIMEOUT_MS, this.#closed.signal);
   }
 
   /** Returns the operator's commands for callers in this process. */
-  administrationFor(users: CoreUsers): RangeAdministration {
+  administrationFor(users: CoreUsers | undefined): RangeAdministration {
     return new RangeAdministration(this.#env, this.#localCalls.senderFor(users), LOCAL_TIMEOUT_MS);
   }
 
-  /** Moves all replicas off a member that is about to be removed. Rejects with a retryable error if some remain. */
-  async drain(member: number): Promise<void> {
-    const { transport } = this.#parts;
+  /**
+   * Prepares the removal of a member. Rejects with `unhealthy-cluster` if the ranges cannot do without it, and with
+   * `configuration-in-progress` while its replicas are moving.
+   */
+  async release(member: number): Promise<void> {
+    const { core, rollCall } = this.#parts;
+    if (!this.#record.exists) return;
+    const members = core.members.map(({ id }) => id);
+    const roll = await rollCall.call(members);
+    const { directory } = this.#router;
+    if (directory === undefined && !this.#record.isFounded && !roll.hasResponded(member)) return;
+    const detail =
+      directory === undefined
+        ? 'the directory of ranges is unavailable, so it is unknown which ranges need the member'
+        : objectionToDeparture(directory, roll, { node: member, members, replicas: this.#settings.replicas });
+    if (detail !== undefined) throw coreError('unhealthy-cluster', { detail });
     // The replicas of an unreachable member are rebuilt after its removal.
-    if (!this.#record.exists || !(member === transport.self || transport.isReachable(member as NodeId))) return;
-    const request = { kind: 'administer', request: { kind: 'drain', node: member, isDraining: true } } as const;
-    const until = Instant.add(this.#env.clock.monotonic(), DRAIN_WAIT_MS);
-    for (;;) {
-      const reply = await this.#router.call(DIRECTORY_GROUP, request, ORACLE_TIMEOUT_MS);
-      if (reply.kind === 'ok') return;
-      if (reply.kind === 'failed' || this.#env.clock.monotonic() >= until || this.#phase === 'stopped') {
-        const why = reply.kind === 'failed' ? reply.message : reply.kind === 'retry' ? reply.reason : 'no response';
-        const detail = `the member still has ranges of the key-value store (${why}): wait with "quorate ranges drain"`;
-        throw coreError('configuration-in-progress', { detail });
-      }
-      await this.#pauses.sleep(TICK_MS);
+    if (!roll.hasResponded(member)) return;
+    try {
+      await this.administrationFor(undefined).drain(member, { force: true, timeoutMs: DRAIN_WAIT_MS });
+    } catch (error) {
+      if (!(error instanceof KvError)) throw error;
+      const detail = `the member still has ranges of the key-value store (${error.message}): wait with "quorate ranges drain"`;
+      throw coreError('configuration-in-progress', { detail });
     }
   }
 
@@ -212,6 +249,7 @@ export class RangeService {
     const version = router.directory?.version ?? 0;
     if (version !== sync.version) return { kind: 'report', version, groups: [] };
     for (const leader of sync.leaders) router.learnLeader(leader);
+    this.#health.synced(sync, router.directory!);
     return { kind: 'report', version, groups: this.#replicas.sync(sync) };
   }
 

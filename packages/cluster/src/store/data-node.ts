@@ -5,6 +5,7 @@ import type { Json } from '@quorate/patterns/crdt';
 import { MemberCountBarrier, Members, type MembersOptions, READY_MS, type ReadyOptions } from '../membership/index.ts';
 import { parseAddress } from '../protocol/addresses.ts';
 import { CoreError } from '../protocol/errors.ts';
+import type { HealthSource } from '../protocol/health.ts';
 import { idOf } from '../protocol/id-of.ts';
 import { NodeTransport, type TransportOptions } from '../transport/index.ts';
 import { CellStore } from './api/cell-store.ts';
@@ -18,6 +19,7 @@ import { Channel, PubSub } from './broadcast/channels.ts';
 import { DISK_TIMEOUT_MS } from './disk/disk-timeout.ts';
 import type { StoreDisk } from './disk/store-disk.ts';
 import { ExpiringStore } from './expiry/expiring-store.ts';
+import { CrdtHealth } from './health.ts';
 import { Host, type HostConfig } from './host.ts';
 import { Inspector } from './inspection/inspector.ts';
 import type { DataMetrics, InspectionRequest, InspectionResponses } from './inspection/protocol.ts';
@@ -75,6 +77,8 @@ const STORES = {
 export class DataNode implements AsyncDisposable {
   /** Requests between protocol gateways in different processes. */
   readonly gatewayLink: GatewayLink;
+  /** Readiness, problems and usage, and what the loss of this process would cost. */
+  readonly health: HealthSource;
   readonly #transport: NodeTransport;
   readonly #members: Members;
   readonly #host: Host;
@@ -98,6 +102,8 @@ export class DataNode implements AsyncDisposable {
     this.#disk = config.disk;
     this.#host = new Host(env, transport, members, (member) => this.#idOf(member), config);
     this.gatewayLink = createGatewayLink(env, transport, this.#host, (member) => this.#idOf(member));
+    const hasSeeds = config.seeds.some((seed) => seed !== members.self);
+    this.health = new CrdtHealth(this.#host, config.disk, hasSeeds);
     this.#presences = new Presences(this.#host, members);
     this.#publications = new PubSub(this.#host, { env, transport, others: () => members.others.size });
     const { replicator } = this.#host;

@@ -178,6 +178,12 @@ export class Host implements StoreHost {
     return this.#partitions?.figures;
   }
 
+  /** Undefined unless this node owns partitions of which it may lack acknowledged writes. */
+  get partitionRecovery(): 'verifying' | 'recovering' | undefined {
+    if (this.#partitions !== undefined) return this.#partitions.recovery;
+    return this.#ongoing.has('\0partitions') && !this.lifecycle.isLeaving ? 'recovering' : undefined;
+  }
+
   /** Explains why this node does not have all the data that it should. Undefined if it has. */
   get obstacle(): string | undefined {
     return this.completeness.isReadable ? this.#partitions?.obstacle : this.completeness.obstacle;

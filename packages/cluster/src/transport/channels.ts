@@ -26,6 +26,8 @@ export const Channels = {
   rangeRaft: 21,
   /** Requests that transfer snapshots of that store's groups. */
   rangeSnapshot: 22,
+  /** Asks a member whether its replicas can vote, in the core and in that store. */
+  rollCall: 23,
   /** Calls between processes that host durable actors. They have a transport of their own. */
   actors: 30,
 } as const;

@@ -1,10 +1,12 @@
 /** A node's HTTP port: liveness, readiness, status, Prometheus metrics and, optionally, the dashboard. */
+
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Audit, Core } from '@quorate/cluster/core';
 import { ConnectionLimiter, type Log } from '@quorate/env';
 import { type Credentials, hasDescriptorFor } from '@quorate/env/node';
 import { answerProbe } from '../etcd/http1/probes.ts';
+import { healthMetrics, messagesOf, storesOf } from './health.ts';
 import { IDLE_TIMEOUT_MS, TCP_KEEP_ALIVE } from './idle.ts';
 import { type LiveOptions, LivePages } from './live/live-pages.ts';
 import { formatMetrics, type Metric } from './metrics.ts';
@@ -64,30 +66,26 @@ const json = (value: unknown, status = 200): Page => ({
   body: `${JSON.stringify(value, null, 2)}\n`,
 });
 
-const paths = ['/health', '/ready', '/status', '/metrics'];
+const paths = ['/health', '/ready', '/status', '/metrics', '/safe-to-stop'];
 
-/**
- * Builds the response of `/ready`. A node is ready if it knows a leader, has an intact log and has caught up. Alarms
- * are only warnings, because they affect the whole cluster.
- */
+/** Builds the response of `/ready`. Alarms are only warnings, because they affect the whole cluster. */
 function readiness(core: Core, { clientUrl, isStarting, objections, warnings: more }: HttpGatewayOptions): Page {
-  const { raft, alarms, removed } = core.status;
-  const reasons = [...(objections?.() ?? [])];
+  const stores = storesOf(core);
+  const reasons = [...(objections?.() ?? []), ...messagesOf(stores, 'not-ready')];
   if (isStarting?.() === true) reasons.push('this node is still starting: its shared data may be catching up');
-  if (removed === true) reasons.push('this node was removed from the cluster');
-  if (raft.leader === undefined) reasons.push('no leader is known');
-  if (raft.damaged) reasons.push('the log is damaged and being repaired from peers');
-  if (raft.leader !== undefined && core.isCurrent === false) reasons.push('catching up with the log');
-  if (raft.leader !== undefined && !isAnnounced(core, clientUrl))
+  if (core.status.raft.leader !== undefined && !isAnnounced(core, clientUrl))
     reasons.push('the etcd client URL is not in the member list yet');
-  const warnings = alarms.map(({ alarm, memberId }) => `alarm ${alarm} is raised by member ${memberId}`);
-  warnings.push(...(more?.() ?? []));
+  const warnings = [...messagesOf(stores, 'alarm', 'warning'), ...(more?.() ?? [])];
   return json({ ready: reasons.length === 0, reasons, warnings }, reasons.length === 0 ? 200 : 503);
 }
 
 /** Formats all metrics. If the additional ones fail, the node's own are still served. */
 function metricsText(core: Core, { metrics, log }: HttpGatewayOptions): string {
-  const own = [...coreMetrics(nodeStatus(core, process.pid)), ...measuredMetrics(core)];
+  const own = [
+    ...coreMetrics(nodeStatus(core, process.pid)),
+    ...measuredMetrics(core),
+    ...healthMetrics(storesOf(core)),
+  ];
   if (metrics === undefined) return formatMetrics(own);
   try {
     return formatMetrics([...own, ...metrics()]);
@@ -104,7 +102,7 @@ function page(path: string, core: Core, options: HttpGatewayOptions): Page {
     case '/ready':
       return readiness(core, options);
     case '/status':
-      return json(nodeStatus(core, process.pid));
+      return json({ ...nodeStatus(core, process.pid), stores: storesOf(core) });
     case '/metrics':
       return { status: 200, type: 'text/plain; version=0.0.4; charset=utf-8', body: metricsText(core, options) };
     default:
@@ -123,7 +121,12 @@ function answer(request: IncomingMessage, response: ServerResponse, core: Core, 
     // Also serve etcd's probe paths, because Kubernetes manifests for etcd probe its metrics port
     // (--listen-metrics-urls).
     if (answerProbe(core, request, response)) return;
-    shown = page(pathOf(request.url ?? '/'), core, options);
+    const path = pathOf(request.url ?? '/');
+    if (path === '/safe-to-stop' && core.node !== undefined) {
+      void core.node.stopAdvice().then((advice) => send(request, response, json(advice, advice.isSafe ? 200 : 503)));
+      return;
+    }
+    shown = page(path, core, options);
   }
   send(request, response, shown);
 }

@@ -1,4 +1,4 @@
-import type { Core, CoreStatus } from '@quorate/cluster/core';
+import type { Core, CoreStatus, StoreHealth } from '@quorate/cluster/core';
 import { histogramMetric, type Metric } from './metrics.ts';
 
 /** The response of `/status`, which `quorate status` displays. */
@@ -23,6 +23,8 @@ export interface NodeStatus {
   readonly sizeBytes: number;
   readonly quotaBytes: number;
   readonly damaged: boolean;
+  /** The health of each store. Absent on a node of an earlier release. */
+  readonly stores?: readonly StoreHealth[];
   readonly alarms: readonly { readonly alarm: string; readonly memberId: number }[];
   readonly members: readonly {
     readonly id: number;

@@ -1,7 +1,14 @@
 /** Starts a cluster node in this process: the Raft core on the real network and disk, and its protocol gateways. */
 
-import { type Client, type CoreStatus, findAddress, formatAddress } from '@quorate/cluster/client';
-import { type CoreNode, startCoreNode } from '@quorate/cluster/node';
+import {
+  type Client,
+  type CoreStatus,
+  findAddress,
+  formatAddress,
+  type NodeHealth,
+  type StopAdvice,
+} from '@quorate/cluster/client';
+import { type CoreNode, logHealth, startCoreNode } from '@quorate/cluster/node';
 import type { DataNode } from '@quorate/cluster/store';
 import type { Coordinator } from '@quorate/engines';
 import { type Env, NetError } from '@quorate/env';
@@ -100,6 +107,10 @@ export interface RunningNode extends AsyncDisposable, Sharing {
   shared(options?: NodeSharedOptions): Promise<Coordinator>;
   /** The current state of this node, including its Raft role, revision and alarms. */
   readonly status: CoreStatus;
+  /** Returns whether the node is ready, and the problems and usage of each of its stores. `/ready` reports the same. */
+  health(): NodeHealth;
+  /** Asks the other members whether they can do without this node now. Takes up to two seconds, and never rejects. */
+  stopAdvice(): Promise<StopAdvice>;
   /**
    * The `host:port` of the HTTP, etcd, Redis, KV Connect, Consul and DNS listeners. Each is undefined if it is
    * disabled.
@@ -164,7 +175,7 @@ export async function startWith(given: StartNodeSettings, listeners: Listeners |
   let sharing: NodeSharing | undefined;
   let discovery: Discovery | undefined;
   let hasStarted = false;
-  const failures: string[] = [];
+
   const isStarting = (): boolean =>
     !hasStarted || sharing?.node.isArriving === true || sharing?.node.isFilling === true;
   try {
@@ -182,6 +193,7 @@ export async function startWith(given: StartNodeSettings, listeners: Listeners |
       clientUrls,
       pagesUrl: pages && `${pages}/`,
       isStarting,
+      crdt: settings.dataPort === undefined ? undefined : () => sharing?.node,
       passwords,
       joinUser: login,
       clusterToken: settings.clusterToken,
@@ -199,6 +211,8 @@ export async function startWith(given: StartNodeSettings, listeners: Listeners |
         snapshotEntries: settings.snapshotEntries,
       },
     });
+    const healthLog = logHealth(env, () => node!.health());
+    started.push({ close: async () => healthLog[Symbol.dispose]() });
     const hasOthers = hasOtherVoters(node.core);
     const addresses: Addresses = { http: undefined, etcd: undefined, redis: undefined };
     // Accept the advertised host as this node's own name, even if the node listens only on loopback.
@@ -226,12 +240,6 @@ export async function startWith(given: StartNodeSettings, listeners: Listeners |
         publicMetrics: settings.publicMetrics,
         live,
         metrics,
-        isStarting,
-        objections: () => (sharing?.node.isDiskSilent === true ? [...failures, SILENT_DISK] : failures),
-        warnings: () => [
-          ...(hasOthers() && sharing?.node.members.length === 1 ? [ALONE] : []),
-          ...(sharing?.node.meetsAnotherCore === true ? [TWO_CORES] : []),
-        ],
       });
       started.push(http);
       addresses.http = formatAddress(http.address);
@@ -251,7 +259,6 @@ export async function startWith(given: StartNodeSettings, listeners: Listeners |
     sharing = await startSharing(plainEnv, settings, { reachable: found, core: node.core });
     if (sharing !== undefined) started.push(sharing);
     const data = sharing?.node;
-    void data?.fatal.then(({ message }) => failures.push(`the disk that stores shared data has failed: ${message}`));
     const { redisPort } = settings;
     if (data !== undefined && redisPort !== undefined) {
       const copies = (): number => (hasOthers() ? 2 : 1);
@@ -298,10 +305,6 @@ export async function startWith(given: StartNodeSettings, listeners: Listeners |
     throw isAddressInUse(error) ? new NetError('address-in-use', error.message, { cause: error }) : error;
   }
 }
-
-const ALONE = 'this node cannot reach any shared data peer, so its shared data may be stale';
-const SILENT_DISK = 'the disk that stores shared data has not responded for 30 seconds';
-const TWO_CORES = 'this node shares data with a node of another cluster, which grants locks independently';
 
 /**
  * Returns a function that checks the current membership for other voters. An empty member list counts as true, because
@@ -376,6 +379,8 @@ function running({ node, listeners, addresses, env, data, auditFile }: Parts): R
     get status() {
       return node.core.status;
     },
+    health: () => node.health(),
+    stopAdvice: () => node.stopAdvice(),
     addresses,
     ...sharingOf(() => {
       if (data !== undefined) return data;

@@ -1,12 +1,12 @@
 import { type ByteReader, ByteWriter } from '@quorate/patterns/base';
-import { readMember } from '../../protocol/codec/admin-requests.ts';
+import { readMember, readRemoval } from '../../protocol/codec/admin-requests.ts';
 import { readMemberStatus, writeMemberStatus } from '../../protocol/codec/statuses.ts';
 import { readUserChange, writeAuthInfo } from '../../protocol/codec/users.ts';
 import { readLeaseId, writeLeaseId } from '../../protocol/lease-id.ts';
 import { asCoreError, coreError } from '../../protocol/messages.ts';
 import { Operation } from '../../protocol/operations.ts';
 import type { LeaseStatus } from '../../protocol/statuses.ts';
-import type { Core } from '../core.ts';
+import type { Core, WholeNode } from '../core.ts';
 import { Cost, type Sliced, WorkMeter } from '../machine/work-meter.ts';
 import type { CoreBackend } from '../service/core-backend.ts';
 import { encodeLeaseStatus } from '../service/lease-status.ts';
@@ -37,6 +37,12 @@ export class Administration {
     switch (operation) {
       case Operation.status:
         return this.#answering.answer(id, (w) => w.text(JSON.stringify(core.status)));
+      case Operation.health: {
+        const health = nodeOf(core).health();
+        return this.#answering.answer(id, (w) => w.text(JSON.stringify(health)));
+      }
+      case Operation.stopAdvice:
+        return this.#answer(id, nodeOf(core).stopAdvice(), (advice) => (w) => w.text(JSON.stringify(advice)));
       case Operation.members:
         return this.#answering.answer(id, (w) => writeMembers(w, core.members));
       case Operation.leaseStatus:
@@ -74,8 +80,10 @@ export class Administration {
       }
       case Operation.promoteMember:
         return this.#answer(id, core.promoteMember(body.uint()), nothing);
-      case Operation.removeMember:
-        return this.#answer(id, core.removeMember(body.uint()), nothing);
+      case Operation.removeMember: {
+        const { id: member, force } = readRemoval(body);
+        return this.#answer(id, core.removeMember(member, { force }), nothing);
+      }
       case Operation.updateMember:
         return this.#answer(id, core.updateMember(readMember(body)), nothing);
       case Operation.moveLeader:
@@ -115,6 +123,11 @@ export class Administration {
   close(): void {
     this.#snapshots.close();
   }
+}
+
+function nodeOf({ node }: Core): WholeNode {
+  if (node === undefined) throw coreError('invalid-request', { detail: 'this server is not a whole node' });
+  return node;
 }
 
 function encodeStatus(status: LeaseStatus): Sliced<Uint8Array> {

@@ -2,13 +2,15 @@ import { Operation } from '../../protocol/operations.ts';
 import type { RangeRequest } from '../../protocol/requests.ts';
 
 /**
- * Operations that anonymous clients may send. Status and the member list reveal no stored data. Range reads check
- * permissions themselves, so that anyone can ask for the current revision.
+ * Operations that anonymous clients may send. Status, health and the member list reveal no stored data. Range reads
+ * check permissions themselves, so that anyone can ask for the current revision.
  */
 const OPEN: readonly number[] = [
   Operation.authenticate,
   Operation.status,
   Operation.members,
+  Operation.health,
+  Operation.stopAdvice,
   Operation.range,
   Operation.serializableRange,
 ];

@@ -3,7 +3,7 @@ import type { NodeId } from '@quorate/patterns/consensus/raft';
 import type { MemberRecord } from '../../protocol/requests.ts';
 import type { RaftGroup } from '../../raft/types.ts';
 import type { PeerTransport } from '../../transport/types.ts';
-import type { CoreMeasurements } from '../core.ts';
+import type { CoreMeasurements, WholeNode } from '../core.ts';
 import type { Passwords } from '../users/passwords.ts';
 import type { HistoryLimits } from './compactor.ts';
 import type { ServedMachine } from './served-machine.ts';
@@ -42,6 +42,9 @@ export interface CoreServiceParts {
   readonly areUsersUnknown?: () => boolean;
   /** Called whenever a read barrier confirms that this node is up to date. */
   readonly onCurrent?: () => void;
+  readonly node?: () => WholeNode;
+  /** Asks these voters whether they can vote. Resolves with the reason if no majority can. */
+  readonly confirmQuorum?: (voters: readonly NodeId[]) => Promise<string | undefined>;
   /** Called on the leader before it removes a member. A rejection refuses the removal. */
   readonly beforeRemoval?: (member: number) => Promise<void>;
   /** Called with the member list whenever it changes. */

@@ -24,9 +24,15 @@ import type {
   WriteRequest,
   WriteResponseOf,
 } from '../../protocol/requests.ts';
-import type { CallOptions, CoreStatus, LeaseStatus, MemberStatus } from '../../protocol/statuses.ts';
+import type {
+  CallOptions,
+  CoreStatus,
+  LeaseStatus,
+  MemberStatus,
+  RemoveMemberOptions,
+} from '../../protocol/statuses.ts';
 import { WaitingList } from '../../protocol/waiting-list.ts';
-import type { Core, CoreMeasurements, WatchHandle } from '../core.ts';
+import type { Core, CoreMeasurements, WatchHandle, WholeNode } from '../core.ts';
 import type { CoreMachine } from '../machine/index.ts';
 import type { StateView } from '../state-view.ts';
 import { type Access, asCluster } from '../users/access.ts';
@@ -151,6 +157,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
       isReachable,
       pause: () => this.#pause(MEMBERS_PAUSE_MS),
       barrier: () => this.#localReads.barrier('change the members'),
+      confirmQuorum: parts.confirmQuorum,
       beforeRemoval: parts.beforeRemoval,
     });
     const catchUp = (): Promise<void> => this.barrier('catch up with the member list', { timeoutMs: CATCH_UP_MS });
@@ -249,6 +256,10 @@ export class CoreService implements UncheckedCore, CoreBackend {
 
   get measured(): CoreMeasurements | undefined {
     return this.#parts.measured?.();
+  }
+
+  get node(): WholeNode | undefined {
+    return this.#parts.node?.();
   }
 
   get isCurrent(): boolean {
@@ -416,7 +427,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
     return this.#memberCalls.promote(id, options);
   }
 
-  removeMember(id: number, options?: CallOptions): Promise<void> {
+  removeMember(id: number, options?: RemoveMemberOptions): Promise<void> {
     return this.#memberCalls.remove(id, options);
   }
 

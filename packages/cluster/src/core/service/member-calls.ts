@@ -1,10 +1,10 @@
 import { type ByteReader, ByteWriter } from '@quorate/patterns/base';
-import { readMember, writeMember } from '../../protocol/codec/admin-requests.ts';
+import { readMember, readRemoval, writeMember, writeRemoval } from '../../protocol/codec/admin-requests.ts';
 import { readMemberStatus, writeMemberStatus } from '../../protocol/codec/statuses.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type { MemberRecord } from '../../protocol/requests.ts';
-import type { CallOptions, MemberStatus } from '../../protocol/statuses.ts';
+import type { CallOptions, MemberStatus, RemoveMemberOptions } from '../../protocol/statuses.ts';
 import type { LeaderCalls } from './leader-calls.ts';
 import { LeaderRequest, type LeaderRpc } from './leader-rpc.ts';
 import type { LeaderView } from './leader-view.ts';
@@ -42,7 +42,10 @@ export class MemberCalls {
       return encode(writeMemberStatus, await membership.add(member, isLearner));
     });
     this.#respond(line, LeaderRequest.promoteMember, (body) => done(membership.promote(body.uint())));
-    this.#respond(line, LeaderRequest.removeMember, (body) => done(membership.remove(body.uint())));
+    this.#respond(line, LeaderRequest.removeMember, (body) => {
+      const { id, force } = readRemoval(body);
+      return done(membership.remove(id, force));
+    });
     this.#respond(line, LeaderRequest.updateMember, (body) => done(membership.update(readMember(body))));
     this.#respond(line, LeaderRequest.moveLeader, (body) => done(membership.moveLeader(body.uint())));
   }
@@ -57,10 +60,11 @@ export class MemberCalls {
   }
 
   /** Removes a member. If it is the leader, leadership is transferred first. */
-  async remove(id: number, options: CallOptions | undefined): Promise<void> {
+  async remove(id: number, options: RemoveMemberOptions | undefined): Promise<void> {
     if (this.#view.leader === id) await this.#handOver(id, options);
     const isLeaving = id === this.#self;
-    return this.#change('remove a member', LeaderRequest.removeMember, number(id), nothing, options, isLeaving);
+    const body = encode(writeRemoval, { id, force: options?.force === true });
+    return this.#change('remove a member', LeaderRequest.removeMember, body, nothing, options, isLeaving);
   }
 
   update(member: MemberRecord, options: CallOptions | undefined): Promise<void> {

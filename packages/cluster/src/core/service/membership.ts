@@ -36,6 +36,8 @@ interface MembershipParts {
   readonly pause: () => Promise<void>;
   /** A read barrier. A new leader may not have applied all member records yet. */
   readonly barrier: () => Promise<void>;
+  /** Asks the voters themselves. Resolves with the reason if no majority of them can vote. */
+  readonly confirmQuorum?: ((voters: readonly NodeId[]) => Promise<string | undefined>) | undefined;
   readonly beforeRemoval?: ((member: number) => Promise<void>) | undefined;
 }
 
@@ -76,12 +78,14 @@ export class Membership {
       if (!learners.includes(NodeId.of(id))) throw coreError('member-not-found');
       if (this.#isUnheard(NodeId.of(id))) await this.#hearFrom(id);
       if (!this.#isCaughtUp(id)) throw coreError('learner-not-ready');
-      await this.#configure(ascending([...voters, NodeId.of(id)]), without(learners, id));
+      const wanted = ascending([...voters, NodeId.of(id)]);
+      await this.#confirmQuorum(wanted);
+      await this.#configure(wanted, without(learners, id));
     });
   }
 
   /** Removes a member. To remove the leader itself, transfer leadership first: see `successor`. */
-  async remove(id: number): Promise<void> {
+  async remove(id: number, isForced: boolean = false): Promise<void> {
     return this.#alone(async () => {
       const { voters, learners } = this.#parts.group.status.configuration;
       const known = this.#parts.records().some((record) => record.id === id);
@@ -90,8 +94,12 @@ export class Membership {
       if (configured) {
         const wanted = without(voters, id);
         if (wanted.length === 0) throw coreError('unhealthy-cluster', { detail: 'the last voter cannot be removed' });
-        await this.#expectQuorum(wanted);
-        await this.#parts.beforeRemoval?.(id);
+        if (!isForced) {
+          await this.#expectQuorum(wanted);
+          await this.#parts.beforeRemoval?.(id);
+          // That can take seconds, in which another member may have failed.
+          await this.#confirmQuorum(wanted);
+        }
         await this.#configure(wanted, without(learners, id));
       }
       if (known) await this.#parts.write({ kind: 'member-remove', id });
@@ -203,7 +211,14 @@ export class Membership {
     for (let paused = 0; paused < PAUSES_MAX && voters.some((voter) => this.#isUnheard(voter)); paused++) await pause();
     const damaged = new Set(group.status.progress.flatMap((peer) => (peer.damaged ? [peer.id] : [])));
     const present = voters.filter((voter) => voter === self || (isReachable(voter) && !damaged.has(voter))).length;
+    await this.#confirmQuorum(voters);
     if (present < majoritySize(voters.length)) throw coreError('unhealthy-cluster');
+  }
+
+  /** A connection stays open for some seconds after its machine has lost power, so being reachable proves little. */
+  async #confirmQuorum(voters: readonly NodeId[]): Promise<void> {
+    const detail = await this.#parts.confirmQuorum?.(voters);
+    if (detail !== undefined) throw coreError('unhealthy-cluster', { detail });
   }
 
   #isUnheard(voter: NodeId): boolean {

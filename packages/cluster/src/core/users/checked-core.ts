@@ -11,9 +11,15 @@ import type {
   WriteRequest,
   WriteResponseOf,
 } from '../../protocol/requests.ts';
-import type { CallOptions, CoreStatus, LeaseStatus, MemberStatus } from '../../protocol/statuses.ts';
+import type {
+  CallOptions,
+  CoreStatus,
+  LeaseStatus,
+  MemberStatus,
+  RemoveMemberOptions,
+} from '../../protocol/statuses.ts';
 import type { UserChange, UserSubject } from '../../protocol/users.ts';
-import type { Core, CoreUsers, WatchHandle } from '../core.ts';
+import type { Core, CoreUsers, WatchHandle, WholeNode } from '../core.ts';
 import type { StateView } from '../state-view.ts';
 import type { Access } from './access.ts';
 import { CheckedWatch } from './checked-watch.ts';
@@ -29,7 +35,7 @@ interface CheckedCoreParts {
 /** The number of keys whose permissions are checked before yielding to the event loop. */
 const CHECKS_PER_TURN = 4096;
 
-/** The core with one caller's permissions enforced. Status and the member list are open to everyone. */
+/** The core with one caller's permissions enforced. Status, health and the member list are open to everyone. */
 export class CheckedCore implements Core {
   readonly #parts: CheckedCoreParts;
   readonly #core: UncheckedCore;
@@ -75,6 +81,10 @@ export class CheckedCore implements Core {
   get members(): readonly MemberStatus[] {
     return this.#core.members;
   }
+  get node(): WholeNode | undefined {
+    return this.#core.node;
+  }
+
   get isCurrent(): boolean {
     return this.#core.isCurrent === true;
   }
@@ -159,7 +169,7 @@ export class CheckedCore implements Core {
     return this.#core.promoteMember(id, options);
   }
 
-  async removeMember(id: number, options?: CallOptions): Promise<void> {
+  async removeMember(id: number, options?: RemoveMemberOptions): Promise<void> {
     await this.#administrate(options);
     return this.#core.removeMember(id, options);
   }

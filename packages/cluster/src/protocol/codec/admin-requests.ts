@@ -41,3 +41,18 @@ export function readMember(reader: ByteReader): MemberRecord {
   for (let left = reader.count(); left > 0; left--) clientUrls.push(reader.text(MEMBER_TEXT_BYTES_MAX));
   return { id, name, peerAddress, clientUrls };
 }
+
+interface Removal {
+  readonly id: number;
+  readonly force: boolean;
+}
+
+/** Earlier releases do not read the flag, and so never force a removal. */
+export function writeRemoval(writer: ByteWriter, { id, force }: Removal): void {
+  writer.uint(id);
+  if (force) writer.boolean(true);
+}
+
+export function readRemoval(reader: ByteReader): Removal {
+  return { id: reader.uint(), force: reader.remaining > 0 && reader.boolean() };
+}

@@ -37,8 +37,13 @@ export function readMemberStatus(reader: ByteReader): MemberStatus {
 const STATUS_BYTES_MAX = 1024 * 1024;
 
 export function decodeStatus(reader: ByteReader): CoreStatus | CoreError {
+  return decodeReport(reader);
+}
+
+/** Decodes a status or another report, which is sent as JSON. */
+export function decodeReport<T>(reader: ByteReader): T | CoreError {
   try {
-    return JSON.parse(reader.text(STATUS_BYTES_MAX)) as CoreStatus;
+    return JSON.parse(reader.text(STATUS_BYTES_MAX)) as T;
   } catch (cause) {
     return new CoreError('wrong-protocol', 'the server sent a status that cannot be read', { cause });
   }

@@ -12,15 +12,18 @@ const CALLS_MAX = 65_536;
  */
 export class LocalCalls {
   readonly #calls: WaitingList;
-  readonly #serve: (request: ClientRequest, users: CoreUsers) => Promise<Reply>;
+  readonly #serve: (request: ClientRequest, users: CoreUsers | undefined) => Promise<Reply>;
 
-  constructor(env: Pick<Env, 'clock' | 'timers'>, serve: (request: ClientRequest, users: CoreUsers) => Promise<Reply>) {
+  constructor(
+    env: Pick<Env, 'clock' | 'timers'>,
+    serve: (request: ClientRequest, users: CoreUsers | undefined) => Promise<Reply>,
+  ) {
     this.#calls = new WaitingList(env, CALLS_MAX);
     this.#serve = serve;
   }
 
   /** Sends requests with the permissions that `users` enforces. */
-  senderFor(users: CoreUsers): SendToRanges {
+  senderFor(users: CoreUsers | undefined): SendToRanges {
     return (request, options) => {
       const call = new Waiter<Reply>(request.kind);
       const refusal = this.#calls.enter(call, options, options.timeoutMs);

@@ -14,7 +14,7 @@ const BUSY = retry('the range is being split or merged');
 
 /** Returns the reply, or the directory to commit first. */
 export function administer(directory: Directory, view: ClusterView, request: Change): Reply | Directory {
-  if (request.kind === 'drain') return drain(directory, view, request.node, request.isDraining);
+  if (request.kind === 'drain') return drain(directory, view, request);
   const { key } = request;
   if (key === '') return failed('invalid-argument', 'the empty key is not a boundary between ranges');
   const ranges = rangesOf(directory);
@@ -31,7 +31,11 @@ export function administer(directory: Directory, view: ClusterView, request: Cha
   return split(directory, view, range, key, true) ?? retry('too few nodes are available for a new range');
 }
 
-function drain(directory: Directory, view: ClusterView, node: number, isDraining: boolean): Reply | Directory {
+function drain(
+  directory: Directory,
+  view: ClusterView,
+  { node, isDraining, start }: Extract<Change, { kind: 'drain' }>,
+): Reply | Directory {
   const others = directory.draining.filter((other) => other !== node);
   if (isDraining && !view.members.includes(node)) return failed('invalid-argument', `no member has the id ${node}`);
   if (isDraining && view.members.every((member) => member === node || others.includes(member))) {
@@ -41,7 +45,7 @@ function drain(directory: Directory, view: ClusterView, node: number, isDraining
     return revise(directory, [], { draining: isDraining ? [...others, node] : others });
   }
   const left = directory.groups.filter(({ hosts }) => hosts.includes(node)).length;
-  return !isDraining || left === 0 ? OK : retry(`${left} of its replicas have yet to move`);
+  return !isDraining || start !== undefined || left === 0 ? OK : retry(`${left} of its replicas have yet to move`);
 }
 
 export function statusOf(

@@ -4,13 +4,16 @@
  * begun
  * is in the directory, so a new leader simply continues.
  */
+
 import type { Env } from '@quorate/env';
 import type { Instant } from '@quorate/patterns/base';
+import type { RollCall } from '../../raft/roll-call.ts';
 import { DIRECTORY_GROUP, type Directory, type Transfer } from '../protocol/directory.ts';
 import {
   type Administration,
   type DirectoryRequest,
   type Founding,
+  failed,
   OK,
   type Reply,
   retry,
@@ -24,6 +27,7 @@ import { Oracle } from '../time/oracle.ts';
 import type { Timestamps } from '../time/timestamps.ts';
 import { administer, statusOf } from './administration.ts';
 import type { ClusterView } from './cluster-view.ts';
+import { objectionToDeparture } from './departure.ts';
 import type { DirectoryMachine } from './directory-machine.ts';
 import { Horizon } from './horizon.ts';
 import { NodeReports } from './node-reports.ts';
@@ -65,6 +69,7 @@ export interface DirectoryLeaderParts {
   readonly machine: DirectoryMachine;
   readonly membership: Membership;
   readonly peers: Peers;
+  readonly rollCall: RollCall;
   readonly router: Router;
   readonly timestamps: Timestamps;
   readonly spawn: Spawn;
@@ -206,8 +211,19 @@ export class DirectoryLeader {
     }
     const answer = administer(directory, view, request);
     if ('kind' in answer) return answer;
-    await this.#commit(answer);
-    return retry('the change has begun');
+    if (request.kind === 'drain' && request.isDraining && request.start !== 'forced') {
+      const { members, settings } = view;
+      const roll = await this.#parts.rollCall.call(members);
+      const objection = objectionToDeparture(directory, roll, {
+        node: request.node,
+        members,
+        replicas: settings.replicas,
+      });
+      if (objection !== undefined) return failed('invalid-argument', `the drain is not safe: ${objection}`);
+    }
+    // The commit fails if the directory has changed meanwhile, and the request is then repeated.
+    const isCommitted = await this.#commit(answer);
+    return isCommitted && request.kind === 'drain' && request.start !== undefined ? OK : retry('the change has begun');
   }
 
   #view({ groups }: Directory): ClusterView {

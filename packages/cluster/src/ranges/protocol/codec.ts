@@ -56,6 +56,16 @@ export function optional<T>(present: Codec<T>): Codec<T | undefined> {
   };
 }
 
+/** A field that a later release has added at the very end of a message. Earlier releases ignore it, and omit it. */
+export function trailing<T>(present: Codec<T>): Codec<T | undefined> {
+  return {
+    write(writer, value) {
+      if (value !== undefined) present.write(writer, value);
+    },
+    read: (reader) => (reader.remaining > 0 ? present.read(reader) : undefined),
+  };
+}
+
 export function oneOf<const T extends string>(...names: readonly T[]): Codec<T> {
   return {
     write: (writer, value) => writer.uint(names.indexOf(value)),

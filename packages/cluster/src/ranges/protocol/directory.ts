@@ -7,6 +7,11 @@ export const DIRECTORY_GROUP = 0;
 /** The range that starts with all keys. */
 export const FIRST_RANGE = 1;
 
+/** Names a group in roll calls and in messages. Nodes compare these names, so they must not change. */
+export function groupName(id: number): string {
+  return id === DIRECTORY_GROUP ? 'range directory' : `range ${id}`;
+}
+
 /** Where timestamps come from. It is fixed when the store is first used, because the two must never be mixed. */
 export type TimestampMode = 'oracle' | 'commit-wait';
 

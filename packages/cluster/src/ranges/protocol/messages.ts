@@ -1,5 +1,5 @@
 /** The requests that clients send to a node and that nodes send to each other, and the replies to both. */
-import { binary, type Codec, flag, list, oneOf, optional, struct, text, uint, union } from './codec.ts';
+import { binary, type Codec, flag, list, oneOf, optional, struct, text, trailing, uint, union } from './codec.ts';
 import { type Command, commandCodec, type Version, versionCodec } from './commands.ts';
 import {
   type Directory,
@@ -44,7 +44,13 @@ export type Administration =
   | { readonly kind: 'split'; readonly key: string }
   /** Merges the range that starts at `key` with its predecessor. */
   | { readonly kind: 'merge'; readonly key: string }
-  | { readonly kind: 'drain'; readonly node: number; readonly isDraining: boolean };
+  | {
+      readonly kind: 'drain';
+      readonly node: number;
+      readonly isDraining: boolean;
+      /** Asks for `ok` as soon as the drain is recorded, instead of when it is complete. */
+      readonly start?: 'if-safe' | 'forced' | undefined;
+    };
 
 export type ClientRequest =
   /** If `at` is 0, the node chooses a new snapshot. */
@@ -191,7 +197,7 @@ const administer = {
     status: {},
     split: { key: binary },
     merge: { key: binary },
-    drain: { node: uint, isDraining: flag },
+    drain: { node: uint, isDraining: flag, start: trailing(oneOf('if-safe', 'forced')) },
   }),
 };
 

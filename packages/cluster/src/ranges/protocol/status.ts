@@ -6,7 +6,7 @@ export interface RangeStatus {
   readonly start: string;
   /** The first key of the next range. Absent for the last range. */
   readonly end?: string | undefined;
-  /** The name of its leader. Absent if no leader has reported recently. */
+  /** The name of its leader. Absent if no leader has reported recently. The figures below are then unknown. */
   readonly leader?: string | undefined;
   /** The names of the nodes that have a replica, or are receiving one. */
   readonly replicas: readonly string[];

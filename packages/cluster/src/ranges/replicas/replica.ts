@@ -1,10 +1,11 @@
 import type { Env } from '@quorate/env';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import type { GroupStatus, RaftGroup } from '../../raft/index.ts';
+import type { RollCall } from '../../raft/roll-call.ts';
 import { DirectoryLeader } from '../directory/directory-leader.ts';
 import { type RangeFigures, RangeLeader } from '../leader/range-leader.ts';
-import { healthyMembers, nextReconfiguration, type Reconfiguration } from '../leader/reconfiguration.ts';
-import type { Group } from '../protocol/directory.ts';
+import { haveSameNodes, healthyMembers, nextReconfiguration, type Reconfiguration } from '../leader/reconfiguration.ts';
+import { type Group, groupName } from '../protocol/directory.ts';
 import {
   type DirectoryRequest,
   failed,
@@ -30,6 +31,7 @@ interface ReplicaParts {
   readonly id: number;
   readonly group: RaftGroup;
   readonly spawn: Spawn;
+  readonly rollCall: RollCall;
   readonly lead: (leadership: Leadership) => Leader;
   readonly onLeader: (node: number, term: number) => void;
 }
@@ -51,7 +53,10 @@ export class Replica {
   readonly #subscription: Disposable;
   #role: Role = { kind: 'follower' };
   #hasLoggedConfiguration = false;
+  #freshness: 'unknown' | 'asking' | 'confirmed' = 'unknown';
   #live: readonly number[] = [];
+  /** The version of the group's latest entry in the directory. */
+  #changedAt = 0;
 
   constructor(parts: ReplicaParts) {
     this.#parts = parts;
@@ -62,6 +67,16 @@ export class Replica {
 
   get status(): GroupStatus {
     return this.#parts.group.status;
+  }
+
+  /** Whether this replica has applied all that was committed before it started. If that is unknown, it finds out. */
+  hasCaughtUp(): boolean {
+    if (this.#freshness !== 'unknown') return this.#freshness === 'confirmed';
+    this.#freshness = 'asking';
+    this.#parts.group.readBarrier((error) => {
+      this.#freshness = error === undefined ? 'confirmed' : 'unknown';
+    });
+    return false;
   }
 
   serve(request: RangeRequest | DirectoryRequest): Reply | Promise<Reply> {
@@ -82,6 +97,7 @@ export class Replica {
   /** Acts on the group's entry in the directory. Returns a report if this node leads it. */
   sync(entry: Group, { live, horizon }: Sync): GroupReport | undefined {
     this.#live = live;
+    this.#changedAt = entry.changedAt;
     if (this.#role.kind !== 'leader') return undefined;
     const { leader } = this.#role;
     const { group, id } = this.#parts;
@@ -93,7 +109,7 @@ export class Replica {
         ? { kind: 'configure', voters: status.configuration.voters, learners: [] }
         : nextReconfiguration(status, entry.replicas as NodeId[], live);
     // A step that fails is tried again at the next sync.
-    if (step !== undefined) this.#jobs.start('reconfigure', () => this.#reconfigure(step).catch(() => {}));
+    if (step !== undefined) this.#jobs.start('reconfigure', () => this.#reconfigure(step, entry).catch(() => {}));
     const { voters, outgoing, learners } = status.configuration;
     const isStable = outgoing.length + learners.length === 0 && !this.#jobs.isRunning('reconfigure');
     const healthy = healthyMembers(status, live);
@@ -121,11 +137,22 @@ export class Replica {
     this.#stepDown();
   }
 
-  async #reconfigure(step: Reconfiguration): Promise<void> {
+  async #reconfigure(step: Reconfiguration, entry: Group): Promise<void> {
     const { group } = this.#parts;
     if (step.kind === 'transfer-leadership') return group.transferLeadership(step.to);
+    const changesVoters = !haveSameNodes(step.voters, group.status.configuration.voters);
+    if (changesVoters && !(await this.#confirm(step.voters, entry))) return;
     await group.configure(step.voters, step.learners);
     this.#hasLoggedConfiguration = true;
+  }
+
+  /** Asks the future voters themselves, because the group is stuck if it changes to a set without a majority. */
+  async #confirm(voters: readonly NodeId[], entry: Group): Promise<boolean> {
+    const { group, id, rollCall } = this.#parts;
+    const { term } = group.status;
+    const roll = await rollCall.call(voters);
+    const isStillWanted = group.status.term === term && this.#changedAt === entry.changedAt;
+    return isStillWanted && roll.shortfallOf(groupName(id), voters) === undefined;
   }
 
   #changed({ role, term, leader }: GroupStatus): void {

@@ -1,4 +1,4 @@
-import type { RaftCounters } from '../../raft/index.ts';
+import type { GroupStatus, RaftCounters } from '../../raft/index.ts';
 import { DirectoryLeader, type DirectoryLeaderParts } from '../directory/directory-leader.ts';
 import { DirectoryMachine } from '../directory/directory-machine.ts';
 import { RangeLeader } from '../leader/range-leader.ts';
@@ -42,6 +42,15 @@ export class Replicas {
 
   get counters(): RaftCounters | undefined {
     return this.#storage?.counters;
+  }
+
+  /** The size of all replicas at the last tick. */
+  get sizeBytes(): number {
+    return this.#sizeBytes;
+  }
+
+  *statuses(): Generator<readonly [number, GroupStatus], void> {
+    for (const [id, { status }] of this.#running) yield [id, status];
   }
 
   summaries(): readonly ReplicaSummary[] {
@@ -159,7 +168,7 @@ export class Replicas {
   }
 
   async #start(storage: ReplicaStorage, record: ReplicaRecord): Promise<void> {
-    const { env, spawn, router, settings } = this.#parts;
+    const { env, spawn, router, settings, rollCall } = this.#parts;
     const id = record.group;
     const machine =
       id === DIRECTORY_GROUP
@@ -172,7 +181,7 @@ export class Replicas {
         ? new RangeLeader({ ...this.#parts, leadership, state: machine.state, isFull })
         : new DirectoryLeader({ ...this.#parts, leadership, machine });
     const onLeader = (node: number, term: number): void => router.learnLeader({ group: id, node, term });
-    this.#running.set(id, new Replica({ env, id, group, spawn, lead, onLeader }));
+    this.#running.set(id, new Replica({ env, id, group, spawn, rollCall, lead, onLeader }));
     if (machine instanceof RangeMachine) this.#ranges.set(id, machine);
   }
 }

@@ -1,10 +1,12 @@
 /** The partitioned data of a node, on which stores with `replicas` are built. This file connects its parts. */
+
 import type { Env } from '@quorate/env';
 import { Instant, reasonOf } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { partitionOf } from '@quorate/patterns/partitioning';
 import type { Members } from '../../membership/index.ts';
 import { CoreError } from '../../protocol/errors.ts';
+import { highestCost, type LossCost, NO_COST } from '../../protocol/health.ts';
 import type { PeerTransport } from '../../transport/index.ts';
 import type { Edit } from '../api/edits.ts';
 import { TIMEOUT_MS } from '../api/store-options.ts';
@@ -21,7 +23,7 @@ import { RestartRecovery } from './lifecycle/restart-recovery.ts';
 import { Retention } from './lifecycle/retention.ts';
 import type { CoreLink } from './placement/core-link.ts';
 import { NodeAvailability } from './placement/node-availability.ts';
-import { type Place, sameNames } from './placement/placement.ts';
+import { majority, type Place, sameNames } from './placement/placement.ts';
 import { Planner } from './placement/planner.ts';
 import { PARTITIONS, Ring } from './placement/ring.ts';
 import { RingView } from './placement/ring-view.ts';
@@ -104,6 +106,8 @@ export class Partitions implements Disposable {
   readonly #follow: (followed: SubscribedStore, follower: Follower) => ChangeSubscription;
   readonly #sweep: ExpirySweep;
   readonly #planner: Planner;
+  readonly #recovery: RestartRecovery;
+  readonly #rpc: PartitionRpc;
   readonly #members: Members;
   readonly #host: DataHost;
   readonly #startupUntil: Instant;
@@ -164,6 +168,8 @@ export class Partitions implements Disposable {
     });
     const planner = new Planner({ env, ring, self, nodes, replicator, recovery, retention });
     this.#planner = planner;
+    this.#recovery = recovery;
+    this.#rpc = rpc;
     this.#decommission = new Decommission({
       ...{ env, host, members, ring, rpc, nodes, planner, retention },
       exchange: this.#exchange,
@@ -259,6 +265,30 @@ export class Partitions implements Disposable {
   /** Explains why this node does not have its share of the partitions yet. Undefined if it has. */
   get obstacle(): string | undefined {
     return this.#planner.obstacle;
+  }
+
+  /** See `Host.partitionRecovery`. */
+  get recovery(): 'verifying' | 'recovering' | undefined {
+    if (!this.#recovery.isRecovering) return undefined;
+    return this.#recovery.isRestarting ? 'verifying' : 'recovering';
+  }
+
+  /** What the sudden loss of this node would cost the partitions. */
+  get lossCost(): LossCost {
+    const rpc = this.#rpc;
+    const isAble = (name: string): boolean => rpc.isUp(name) && !rpc.isSilent(name) && this.#nodes.isUpToDate(name);
+    const costs = this.#ring.heldBy(rpc.self).map((place): LossCost => {
+      const { owners } = this.#ring.at(place)!;
+      const others = owners.filter((name) => name !== rpc.self);
+      const absent = others.filter((name) => !isAble(name));
+      const able = others.length - absent.length;
+      if (others.length === owners.length || able >= majority(owners.length)) return NO_COST;
+      const why = absent.length === 0 ? 'it has too few replicas' : `${absent.join(' and ')} cannot serve it`;
+      const reason = `CRDT stores: partition ${place.partition} would lose its quorum, because ${why}`;
+      return { kind: able === 0 ? 'data' : 'availability', reason };
+    });
+    const hints: LossCost = { kind: 'data', reason: 'CRDT stores: this process holds writes that their replicas lack' };
+    return highestCost([...costs, this.#exchange.hasHints ? hints : NO_COST]);
   }
 
   /** See `Decommission.drain`. */

@@ -1,5 +1,5 @@
 /** Collects the status of all members on one node, because the dashboard may only call the node that serves it. */
-import type { Core, CoreStatus, MemberStatus } from '@quorate/cluster/core';
+import type { Core, CoreStatus, MemberStatus, StopAdvice, StoreHealth } from '@quorate/cluster/core';
 import { nodeStatus } from '../status.ts';
 import { StatusCache } from './status-cache.ts';
 
@@ -25,8 +25,16 @@ export interface MemberView {
   readonly lag: number | null;
   /** The member's last reported status, or null if it has never responded. */
   readonly said: MemberReport | null;
+  /** Null while it is unknown. */
+  readonly health: MemberHealth | null;
   /** Why the member's status is stale, or null if it is current. */
   readonly problem: string | null;
+}
+
+/** The health of a member's stores, and whether it may be stopped. */
+export interface MemberHealth {
+  readonly stores: readonly StoreHealth[];
+  readonly stop: StopAdvice;
 }
 
 /** The status that a member reports about itself. */
@@ -51,23 +59,41 @@ export interface MemberReport {
 /** Requests one member's status. Rejects if the member does not respond. */
 export type AskMember = (member: MemberStatus) => Promise<CoreStatus>;
 
+type AskHealth = (member: MemberStatus) => Promise<MemberHealth>;
+
 export class ClusterView {
   readonly #core: Core;
   readonly #ask: AskMember;
   readonly #answers: StatusCache<number, CoreStatus>;
 
-  constructor(core: Core, ask: AskMember, nowMs: () => number) {
+  readonly #askHealth: AskHealth | undefined;
+  /** Apart from the statuses, because it can take seconds. */
+  readonly #healths: StatusCache<number, MemberHealth>;
+
+  constructor(core: Core, ask: AskMember, nowMs: () => number, askHealth?: AskHealth) {
     this.#core = core;
     this.#ask = ask;
+    this.#askHealth = askHealth;
     this.#answers = new StatusCache(nowMs);
+    this.#healths = new StatusCache(nowMs);
   }
 
   async read(): Promise<ClusterStatus> {
     const { memberId } = this.#core.status;
     const { members } = this.#core;
     const others = members.flatMap(({ id }) => (id === memberId ? [] : [id]));
-    await this.#answers.refresh(others, (id) => this.#ask(members.find((member) => member.id === id)!));
+    const memberOf = (id: number): MemberStatus => members.find((member) => member.id === id)!;
+    await Promise.all([
+      this.#answers.refresh(others, (id) => this.#ask(memberOf(id))),
+      this.#askHealth && this.#healths.refresh([memberId, ...others], (id) => this.#healthOf(id, memberOf(id))),
+    ]);
     return this.#summary();
+  }
+
+  async #healthOf(id: number, member: MemberStatus): Promise<MemberHealth> {
+    const { node, status } = this.#core;
+    if (id !== status.memberId || node === undefined) return this.#askHealth!(member);
+    return { stop: await node.stopAdvice(), stores: node.health().stores };
   }
 
   #summary(): ClusterStatus {
@@ -96,6 +122,7 @@ export class ClusterView {
         isLearner,
         lag: lags.find((one) => one.id === id)?.lag ?? null,
         said: reportOf(said.get(id), members),
+        health: problems.has(id) || this.#healths.hasFailed(id) ? null : (this.#healths.said(id) ?? null),
         problem: problems.get(id) ?? null,
       })),
     };

@@ -87,6 +87,7 @@ export class LivePages implements AsyncDisposable {
       core,
       (member) => this.#members.status(member),
       () => performance.now(),
+      (member) => this.#members.health(member),
     );
     this.#reads = new Map([
       [

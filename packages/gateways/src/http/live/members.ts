@@ -1,8 +1,11 @@
 import { Client, type ClientEnv, type CoreStatus, type MemberStatus } from '@quorate/cluster/client';
+import type { MemberHealth } from './cluster-view.ts';
 
 /** A connection is closed after this long without use, such as after the dashboard was closed. */
 const UNUSED_MS = 10_000;
 const TIMEOUT_MS = 1200;
+/** The member waits for the others, which may be silent. */
+const ADVICE_TIMEOUT_MS = 3000;
 
 interface Connected {
   readonly client: Client;
@@ -21,19 +24,32 @@ export class MemberConnections implements AsyncDisposable {
     this.#clusterId = clusterId;
   }
 
-  async status({ id, peerAddress }: MemberStatus): Promise<CoreStatus> {
+  status(member: MemberStatus): Promise<CoreStatus> {
+    return this.#ask(member, ({ cluster }) => cluster.status({ timeoutMs: TIMEOUT_MS }));
+  }
+
+  async health(member: MemberStatus): Promise<MemberHealth> {
+    const [{ stores }, stop] = await Promise.all([
+      this.#ask(member, ({ cluster }) => cluster.health({ timeoutMs: TIMEOUT_MS })),
+      this.#ask(member, ({ cluster }) => cluster.stopAdvice({ timeoutMs: ADVICE_TIMEOUT_MS })),
+    ]);
+    return { stores, stop };
+  }
+
+  async #ask<T extends { readonly memberId: number }>(
+    { id, peerAddress }: MemberStatus,
+    ask: (client: Client) => Promise<T>,
+  ): Promise<T> {
     const { client } = this.#connected(id, peerAddress);
-    let status: CoreStatus;
     try {
-      status = await client.cluster.status({ timeoutMs: TIMEOUT_MS });
+      const answer = await ask(client);
+      if (answer.memberId === id) return answer;
+      // The client has failed over to another member, so this one is unreachable.
+      throw new Error(`no response from ${peerAddress}`);
     } catch (error) {
-      void this.#close(id);
+      if (this.#open.get(id)?.client === client) void this.#close(id);
       throw error;
     }
-    if (status.memberId === id) return status;
-    // The client has failed over to another member, so this one is unreachable.
-    void this.#close(id);
-    throw new Error(`no response from ${peerAddress}`);
   }
 
   #connected(id: number, address: string): Connected {

@@ -39,6 +39,11 @@ export class StatusCache<K, T> {
     return this.#asked.get(peer)?.said;
   }
 
+  /** Whether the last finished request to a peer has failed. */
+  hasFailed(peer: K): boolean {
+    return this.#asked.get(peer)?.problem !== undefined;
+  }
+
   /** Returns why a peer's status is stale, or undefined if it is current. */
   problem(peer: K): string | undefined {
     const asked = this.#asked.get(peer);

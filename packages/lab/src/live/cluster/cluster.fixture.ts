@@ -10,6 +10,7 @@ export function member(name: string, others: Partial<Member> = {}, said: Partial
     isLearner: false,
     lag: 0,
     problem: null,
+    health: { stores: [], stop: { isSafe: true, cost: 'nothing', reason: 'the other members form a quorum' } },
     said: {
       role: 'follower',
       version: '1.0.0',

@@ -29,6 +29,13 @@ export interface RequestCounters {
   readonly writeMs: number;
 }
 
+export interface StoreHealth {
+  readonly store: string;
+  readonly problems: readonly { readonly code: string; readonly severity: string; readonly message: string }[];
+  readonly usedBytes: number | null;
+  readonly quotaBytes: number | null;
+}
+
 export interface Member {
   readonly id: number;
   readonly name: string;
@@ -50,6 +57,11 @@ export interface Member {
     readonly pagesUrl: string | null;
     /** Null if the member does not report counters. */
     readonly requests: RequestCounters | null;
+  } | null;
+  /** The health of its stores, and whether it may be stopped. Null while that is unknown. */
+  readonly health: {
+    readonly stores: readonly StoreHealth[];
+    readonly stop: { readonly isSafe: boolean; readonly cost: string; readonly reason: string };
   } | null;
   /** Why the member's status is stale, or null if it is current. */
   readonly problem: string | null;

@@ -2,7 +2,7 @@ import type { JSX } from 'preact';
 import type { TimedActivity } from '../cluster/cluster-poll.ts';
 import type { RequestRate } from '../cluster/request-rates.ts';
 import { formatBytes } from '../cluster/sizes.ts';
-import { type ClusterStatus, type Member, nameOf } from '../cluster/status.ts';
+import { type ClusterStatus, type Member, nameOf, type StoreHealth } from '../cluster/status.ts';
 import { Alarms } from './alarms.tsx';
 import { AddMember, MemberActions } from './member-actions.tsx';
 import { type Advice, clusterAdvice, isUnreachable, restartAdvice } from './restart.ts';
@@ -121,6 +121,13 @@ function formatLag(lag: number | null): string {
   return `${lag.toLocaleString('en')} log ${lag === 1 ? 'entry' : 'entries'}`;
 }
 
+const STORE_NAMES: Readonly<Record<string, string>> = { kv: 'Ranges', crdt: 'CRDT stores' };
+
+function formatUsage({ usedBytes, quotaBytes }: StoreHealth): string {
+  if (usedBytes === null) return 'unknown';
+  return quotaBytes === null ? formatBytes(usedBytes) : `${formatBytes(usedBytes)} of ${formatBytes(quotaBytes)}`;
+}
+
 interface CardProps {
   readonly member: Member;
   readonly rate: RequestRate | undefined;
@@ -132,7 +139,9 @@ interface CardProps {
 function MemberCard({ member, rate, status, isStale, mayWrite }: CardProps): JSX.Element {
   const { said } = member;
   const role = roleOf(member, status);
-  const advice = isStale ? undefined : restartAdvice(member.id, status);
+  const advice = isStale ? undefined : restartAdvice(member);
+  const stores = (isStale ? undefined : member.health?.stores) ?? [];
+  const problems = stores.flatMap((store) => store.problems);
   return (
     <li class="card member" data-member={nameOf(member)} data-role={role}>
       <h2>
@@ -145,6 +154,16 @@ function MemberCard({ member, rate, status, isStale, mayWrite }: CardProps): JSX
         <Row name="Write latency">{formatLatency(rate)}</Row>
         <Row name="Storage">
           {said === null ? 'unknown' : `${formatBytes(said.sizeBytes)} of ${formatBytes(said.quotaBytes)}`}
+        </Row>
+        {stores
+          .filter(({ store }) => store !== 'core')
+          .map((store) => (
+            <Row key={store.store} name={STORE_NAMES[store.store] ?? store.store}>
+              {formatUsage(store)}
+            </Row>
+          ))}
+        <Row name="Health">
+          {stores.length === 0 ? 'unknown' : problems.map(({ message }) => message).join('; ') || 'no problems'}
         </Row>
         <Row name="Version">{said?.version ?? 'unknown'}</Row>
         <Row name="Peer address">{member.peerAddress}</Row>

@@ -1,51 +1,48 @@
-import { describe, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { clusterOf, member } from '../cluster/cluster.fixture.ts';
-import type { ClusterStatus } from '../cluster/status.ts';
+import type { Member } from '../cluster/status.ts';
 import { clusterAdvice, restartAdvice } from './restart.ts';
 
 const [n1, n2, n3] = [member('n1'), member('n2'), member('n3')];
-const safe = (cluster: ClusterStatus): boolean[] => cluster.members.map(({ id }) => restartAdvice(id, cluster).isSafe);
+const refusing = (name: string, cost: string, reason: string): Member =>
+  member(name, { health: { stores: [], stop: { isSafe: false, cost, reason } } });
 
-test('any of three healthy members is safe to restart', () => {
-  const cluster = clusterOf([n1, n2, n3]);
-  expect(safe(cluster)).toEqual([true, true, true]);
-  expect(clusterAdvice(cluster).isSafe).toBe(true);
+test('any of three members is safe to restart if each says so', () => {
+  expect([n1, n2, n3].map((each) => restartAdvice(each)?.isSafe)).toEqual([true, true, true]);
+  expect(clusterAdvice(clusterOf([n1, n2, n3])).isSafe).toBe(true);
 });
 
-describe('while one of three members is unhealthy, the other two are not safe to restart', () => {
-  test.each([
-    [member('n3', { problem: 'nothing listens there' }), 'n3 is unreachable'],
-    [member('n3', { said: null }), 'n3 is unreachable'],
-    [member('n3', {}, { damaged: true }), 'n3 is repairing its log'],
-    [member('n3', { lag: 100_000 }), 'n3 is 100000 log entries behind'],
-    [member('n3', {}, { term: 2 }), 'n3 is not in the current term yet'],
-  ])('%#: %s', (weak, reason) => {
-    const cluster = clusterOf([n1, n2, weak]);
-    expect(safe(cluster)).toEqual([false, false, true]);
-    expect(clusterAdvice(cluster)).toMatchObject({ isSafe: false, reason: expect.stringContaining(reason) });
+test('a member whose ranges need it is not safe to restart, although the core is healthy', () => {
+  const needed = refusing('n2', 'availability', 'range 4: n3 has not received its data yet');
+  expect(restartAdvice(needed)?.isSafe).toBe(false);
+  expect(clusterAdvice(clusterOf([n1, needed, n3]))).toEqual({
+    isSafe: false,
+    reason: 'Not every member is safe to restart: range 4: n3 has not received its data yet.',
   });
 });
 
-test('five members tolerate a restart while one is already down', () => {
-  const gone = member('n5', { problem: 'gone' });
-  expect(safe(clusterOf([n1, n2, n3, member('n4'), gone]))).toEqual([true, true, true, true, true]);
+test.each([
+  ['is unreachable', member('n3', { problem: 'gone' })],
+  ['has not reported its health', member('n3', { health: null })],
+  ['cannot tell', refusing('n3', 'unknown', 'n3 runs an earlier release')],
+])('the advice for a member that %s is unknown', (_, unknown) => {
+  expect(restartAdvice(unknown)).toBeUndefined();
 });
 
-test('a cluster of one or two needs all its voters, but never a learner', () => {
-  expect(safe(clusterOf([n1]))).toEqual([false]);
-  expect(safe(clusterOf([n1, n2, member('n3', { isLearner: true })]))).toEqual([false, false, true]);
+test('the cluster is not called safe while the advice for a running member is unknown', () => {
+  expect(clusterAdvice(clusterOf([n1, n2, member('n3', { health: null })])).isSafe).toBe(false);
 });
 
 test('without a leader no restart is safe, and the unreachable members are named', () => {
   const gone = [member('n2', { problem: 'gone' }), member('n3', { said: null })];
   const cluster = clusterOf([n1, ...gone], { leaderId: null });
-  expect(safe(cluster)).toEqual([false, false, false]);
+  expect(clusterAdvice(cluster).isSafe).toBe(false);
   expect(clusterAdvice(cluster).reason).toContain('n2 and n3 cannot be reached');
 });
 
-test('without a leader, the advice is to start stopped members and to consider a partition', () => {
+test('without a leader, the advice is to consider a partition', () => {
   const cluster = clusterOf([n1, member('n2', { problem: 'gone' }), member('n3', { said: null })], { leaderId: null });
-  expect(restartAdvice(2, cluster).reason).toBe('there is no leader; if it is down, start it');
+
   expect(clusterAdvice(cluster).reason).toContain('only this node is partitioned');
   expect(clusterAdvice(clusterOf([n1, n2, n3], { leaderId: null })).reason).not.toContain('partitioned');
 });

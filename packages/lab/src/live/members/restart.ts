@@ -20,27 +20,10 @@ export function healthProblem(member: Member, cluster: ClusterStatus): string | 
   return undefined;
 }
 
-/** Decides whether the cluster keeps its quorum while this member restarts. */
-export function restartAdvice(id: number, cluster: ClusterStatus): Advice {
-  const voters = cluster.members.filter(({ isLearner }) => !isLearner);
-  const member = cluster.members.find((one) => one.id === id)!;
-  if (member.isLearner) return { isSafe: true, reason: 'a learner does not count towards the quorum' };
-  const majority = Math.floor(voters.length / 2) + 1;
-  const others = voters.filter((voter) => voter.id !== id);
-  if (others.length < majority) {
-    const needed = others.length === 0 ? 'the only member is' : 'both members are';
-    return { isSafe: false, reason: `${needed} needed for every write` };
-  }
-  if (cluster.leaderId === null) {
-    const wait = isUnreachable(member) ? 'if it is down, start it' : 'wait for the election';
-    return { isSafe: false, reason: `there is no leader; ${wait}` };
-  }
-  const weak = others.flatMap((other) => healthProblem(other, cluster) ?? []);
-  if (others.length - weak.length < majority) {
-    return { isSafe: false, reason: `${weak.join(', and ')}, so stopping another member would lose the quorum` };
-  }
-  if (id !== cluster.leaderId) return { isSafe: true, reason: 'the other members form a quorum' };
-  return { isSafe: true, reason: 'a new leader is elected, and writes pause briefly' };
+/** Returns the member's own answer, which covers all its stores. Undefined if it has given none. */
+export function restartAdvice(member: Member): Advice | undefined {
+  const stop = isUnreachable(member) ? undefined : member.health?.stop;
+  return stop === undefined || stop.cost === 'unknown' ? undefined : stop;
 }
 
 /** Summarises the restart advice for the whole cluster. */
@@ -60,12 +43,19 @@ export function clusterAdvice(cluster: ClusterStatus): Advice {
     return { isSafe: false, reason: 'The cluster has one voting member, so writes pause while it restarts.' };
   if (voters.length === 2)
     return { isSafe: false, reason: 'The quorum needs both voting members, so writes pause while either restarts.' };
-  const advice = cluster.members.map(({ id }) => restartAdvice(id, cluster));
+  const reachable = cluster.members.filter((member) => !isUnreachable(member));
+  const advice = reachable.map(
+    (member) =>
+      restartAdvice(member) ?? {
+        isSafe: false,
+        reason: member.health?.stop.reason ?? `${nameOf(member)} has not reported its health yet`,
+      },
+  );
   const refused = advice.find(({ isSafe }) => !isSafe);
   if (refused === undefined) {
     return {
       isSafe: true,
-      reason: 'Any one member can be restarted now. Wait until it has rejoined before you restart the next.',
+      reason: 'Any one member can be restarted now. Wait until it is ready before you restart the next.',
     };
   }
   const some = advice.some(({ isSafe }) => isSafe)

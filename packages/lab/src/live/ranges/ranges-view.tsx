@@ -68,8 +68,9 @@ function Ranges({ page: { ranges, timestamps, directoryLeader } }: { readonly pa
     <section class="card" aria-label="Ranges">
       <h2>Ranges</h2>
       <p class="hint">
-        {countOf(ranges.length, 'range', 'ranges')}, {formatCount(total('keys'))} {total('keys') === 1 ? 'key' : 'keys'}
-        , {formatBytes(total('sizeBytes'))}. {directoryLeader} leads the directory
+        {countOf(ranges.length, 'range', 'ranges')}, {ranges.some(({ leader }) => leader === undefined) && 'at least '}
+        {formatCount(total('keys'))} {total('keys') === 1 ? 'key' : 'keys'}, {formatBytes(total('sizeBytes'))}.{' '}
+        {directoryLeader} leads the directory
         {timestamps === 'oracle' ? ' and runs the timestamp oracle.' : '. Timestamps use commit wait.'}
       </p>
       <div class="scrolls">
@@ -130,8 +131,11 @@ function Boundary({
 }
 
 function Nodes({ page: { nodes, ranges } }: { readonly page: RangesPage }): JSX.Element {
-  const sizeOn = (name: string): number =>
-    ranges.reduce((sum, { replicas, sizeBytes }) => sum + (replicas.includes(name) ? sizeBytes : 0), 0);
+  const sizeOn = (name: string): string => {
+    const own = ranges.filter(({ replicas }) => replicas.includes(name));
+    if (own.some(({ leader }) => leader === undefined)) return 'unknown';
+    return formatBytes(own.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
+  };
   return (
     <section class="card" aria-label="Nodes">
       <h2>Nodes</h2>
@@ -146,7 +150,7 @@ function Nodes({ page: { nodes, ranges } }: { readonly page: RangesPage }): JSX.
                   <th scope="row">{node.name}</th>
                   <td class={node.isLive ? undefined : 'trouble'}>{stateOf(node)}</td>
                   <td>{formatCount(node.replicas)}</td>
-                  <td>{formatBytes(sizeOn(node.name))}</td>
+                  <td>{sizeOn(node.name)}</td>
                   <td>
                     {node.leaders} of {ranges.length}{' '}
                     <progress max={ranges.length} value={node.leaders} aria-hidden="true" />

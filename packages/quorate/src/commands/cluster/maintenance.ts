@@ -1,8 +1,10 @@
 /** `compact`, `defrag` and `alarm`: reclaim space and resume writes. */
+
 import type { Client, CoreStatus } from '@quorate/cluster/client';
 import { Command } from 'commander';
 import { wholeNumber } from '../support/arguments.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
+import { healthOfMembers } from './member-health.ts';
 import { formatBytes } from './status.ts';
 
 type Alarm = CoreStatus['alarms'][number];
@@ -71,15 +73,30 @@ async function described(client: Client, alarms: readonly Alarm[], signal: Abort
   return alarms.map(({ alarm, memberId }) => `${alarm} of ${memberName(names, memberId)}`);
 }
 
+/** The alarms of the other stores. Unlike the core's, they are not stored, and end with their cause. */
+async function storeAlarms(client: Client, flags: ClientFlags, signal: AbortSignal) {
+  return (await healthOfMembers(client, flags, signal)).flatMap(({ member, health }) => {
+    if (health === undefined) process.stderr.write(`the alarms of ${member.name} are unknown: it does not respond\n`);
+    return (health?.stores ?? []).flatMap(({ store, problems }) =>
+      problems
+        .filter(({ severity }) => store !== 'core' && severity === 'alarm')
+        .map(({ code, message }) => ({ alarm: code, memberId: member.id, name: member.name, store, message })),
+    );
+  });
+}
+
+const storeAlarmLine = ({ alarm, name, store, message }: Awaited<ReturnType<typeof storeAlarms>>[number]): string =>
+  `${alarm} of ${name} (${store}): ${message}`;
+
 function alarmListCommand(): Command {
-  return clientCommand('list', 'list the active alarms')
+  return clientCommand('list', 'list the active alarms of all stores')
     .option('--json', 'print the result as JSON', false)
     .action(async (flags: ClientFlags & { json: boolean }) => {
       process.exitCode = await withClient(flags, async (client, signal) => {
         const { alarms } = await currentStatus(client, signal);
-        if (flags.json) print(JSON.stringify(alarms, null, 2));
-        else if (alarms.length === 0) print('no alarm');
-        else for (const line of await described(client, alarms, signal)) print(line);
+        const others = await storeAlarms(client, flags, signal);
+        const lines = [...(await described(client, alarms, signal)), ...others.map(storeAlarmLine)];
+        print(flags.json ? JSON.stringify([...alarms, ...others], null, 2) : lines.join('\n') || 'no alarm');
         return 0;
       });
     });
@@ -96,8 +113,11 @@ function alarmDisarmCommand(): Command {
         for (const { alarm, memberId } of (await currentStatus(client, signal)).alarms) {
           disarmed.push(...(await client.cluster.alarm({ action: 'deactivate', alarm, memberId }, { signal })));
         }
+        const others = await storeAlarms(client, flags, signal);
+        for (const other of others) process.stderr.write(`ends only with its cause: ${storeAlarmLine(other)}\n`);
         if (flags.json) print(JSON.stringify(disarmed, null, 2));
-        else if (disarmed.length === 0) print('nothing disarmed: there was no alarm');
+        else if (disarmed.length === 0)
+          print(`nothing disarmed: ${others.length === 0 ? 'there was' : 'the core has'} no alarm`);
         else {
           for (const line of await described(client, disarmed, signal)) print(`disarmed ${line}`);
           print(formatUsage(await currentStatus(client, signal)));

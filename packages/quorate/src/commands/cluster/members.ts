@@ -1,9 +1,18 @@
 /** The `member` commands, which manage cluster membership. */
-import { type CallOptions, type Client, CoreError, isLoopback, type MemberStatus } from '@quorate/cluster/client';
+import {
+  type Client,
+  CoreError,
+  isLoopback,
+  type MemberStatus,
+  type RemoveMemberOptions,
+} from '@quorate/cluster/client';
 import { Command } from 'commander';
 import { address } from '../support/arguments.ts';
 import { tlsOf } from '../support/tls-flags.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
+
+/** A change waits for silent members, and a removal also for its ranges to move. */
+const CHANGE_TIMEOUT_MS = 12_000;
 
 /** Sorts members by name for display. The cluster returns them ordered by ID. */
 export function byName(members: readonly MemberStatus[]): readonly MemberStatus[] {
@@ -110,15 +119,19 @@ function updateCommand(): Command {
 function changeCommand(
   name: string,
   description: string,
-  change: (client: Client, id: number, options: CallOptions) => Promise<void>,
+  change: (client: Client, id: number, options: RemoveMemberOptions) => Promise<void>,
   done: string,
 ): Command {
   return clientCommand(name, description)
     .argument('<member>', 'member name or ID')
-    .action(async (who: string, flags: ClientFlags) => {
+    .action(async (who: string, flags: ClientFlags & { force?: boolean }) => {
       process.exitCode = await withClient(flags, async (client, signal) => {
         const { id } = await findMember(client, who, signal);
-        await change(client, id, { signal });
+        await change(client, id, {
+          signal,
+          force: flags.force,
+          timeoutMs: Math.max(flags.timeout * 1000, CHANGE_TIMEOUT_MS),
+        });
         print(`${who} ${done}`);
         return 0;
       });
@@ -139,10 +152,10 @@ export function memberCommand(): Command {
   member.addCommand(
     changeCommand(
       'remove',
-      'remove a member permanently',
+      'remove a member permanently, unless that would cost the core or a range its majority',
       (client, id, options) => client.cluster.removeMember(id, options),
       'is removed',
-    ),
+    ).option('--force', 'remove it even so, without moving its ranges first; data can be lost', false),
   );
   member.addCommand(
     changeCommand(

@@ -1,4 +1,5 @@
 /** `quorate status`: queries each node over HTTP or the native protocol, and prints one row per node. */
+import type { StoreHealth } from '@quorate/cluster/client';
 import type { NodeStatus } from '@quorate/gateways/http';
 import type { ClientTlsFlags } from '../../config/tls-settings.ts';
 import { columns } from '../support/columns.ts';
@@ -62,9 +63,13 @@ async function askNatively(endpoint: string, { timeoutMs, tls }: StatusOptions):
   try {
     await withClient(flags, async ({ cluster }, signal) => {
       const { nodeStatus } = await import('@quorate/gateways/http');
-      const [status, members] = await Promise.all([cluster.status({ signal }), cluster.members({ signal })]);
+      const [status, members, { stores }] = await Promise.all([
+        cluster.status({ signal }),
+        cluster.members({ signal }),
+        cluster.health({ signal }),
+      ]);
       const { pid: _, ...rest } = nodeStatus({ status, members }, 0);
-      found = rest;
+      found = { ...rest, stores };
       return 0;
     });
     return { endpoint, status: found, problem: found === undefined ? 'interrupted' : undefined };
@@ -119,6 +124,7 @@ function table(asked: readonly NodeResult[], address: string): string {
     const notes = [
       ...(status.damaged ? ['not voting until its data is complete'] : []),
       ...status.alarms.map(({ alarm }) => `alarm ${alarm}`),
+      ...(status.stores ?? []).flatMap(notesOf),
     ];
     return [
       status.name,
@@ -136,6 +142,16 @@ function table(asked: readonly NodeResult[], address: string): string {
     ];
   });
   return columns([head, ...rows]);
+}
+
+/** The other columns describe the core. */
+function notesOf({ store, usedBytes, problems }: StoreHealth): readonly string[] {
+  if (store === 'core') return [];
+  const size = usedBytes === null ? 'size unknown' : formatBytes(usedBytes);
+  const codes = problems.map(({ code, severity }) => (severity === 'alarm' ? `alarm ${code}` : code));
+  return usedBytes === 0 && codes.length === 0
+    ? []
+    : [`${store} ${size}${codes.length === 0 ? '' : ` (${codes.join(', ')})`}`];
 }
 
 /** Formats a size with a binary unit: 1536 becomes `1.5KiB`. */

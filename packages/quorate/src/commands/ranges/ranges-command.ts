@@ -15,6 +15,9 @@ const PROGRESS_EVERY_MS = 500;
 /** Moving a node's replicas takes as long as copying its data. */
 const DRAIN_TIMEOUT_MS = 24 * 3_600_000;
 
+/** The figures of a range come from its leader. */
+const UNKNOWN = { sizeBytes: null, keys: null, locks: null, operationsPerSecond: null };
+
 async function run(flags: ClientFlags, work: (client: Client, signal: AbortSignal) => Promise<void>): Promise<void> {
   process.exitCode = await withClient(flags, (client, signal) => work(client, signal).then(() => 0));
 }
@@ -39,7 +42,9 @@ function formatRanges({ timestamps, directoryLeader, ranges, nodes }: RangesStat
       range.isPinned ? 'pinned' : [],
       range.lagging.map((name) => `${name} lags`),
     ];
-    const figures = [range.keys, formatBytes(range.sizeBytes), range.operationsPerSecond];
+    const figures = [range.keys, formatBytes(range.sizeBytes), range.operationsPerSecond].map((figure) =>
+      range.leader === undefined ? 'unknown' : figure,
+    );
     return [
       range.id,
       startOf(range),
@@ -69,7 +74,8 @@ const listCommand = (): Command =>
     .action((flags: ClientFlags & { json: boolean }) =>
       run(flags, async (client, signal) => {
         const status = await client.ranges.status({ signal });
-        print(flags.json ? JSON.stringify(status, null, 2) : formatRanges(status));
+        const ranges = status.ranges.map((range) => (range.leader === undefined ? { ...range, ...UNKNOWN } : range));
+        print(flags.json ? JSON.stringify({ ...status, ranges }, null, 2) : formatRanges(status));
       }),
     );
 
@@ -108,16 +114,17 @@ const drainCommand = (): Command =>
   clientCommand('drain', 'move all replicas off a member, and wait; the move goes on after Ctrl-C')
     .argument('<member>', 'name or ID of the member')
     .option('--cancel', 'let the member have replicas again', false)
-    .action((who: string, flags: ClientFlags & { cancel: boolean }) =>
+    .option('--force', 'start although it is not safe now; each range waits until it can move', false)
+    .action((who: string, flags: ClientFlags & { cancel: boolean; force: boolean }) =>
       run(flags, async (client, signal) => {
         const { id, name } = await findMember(client, who, signal);
         if (flags.cancel) await client.ranges.undrain(id, { signal });
-        else await drain(client, id, signal);
+        else await drain(client, id, flags.force, signal);
         print(flags.cancel ? `${name} may have replicas again` : `${name} has no replicas, and can be removed`);
       }),
     );
 
-async function drain({ ranges }: Client, member: number, signal: AbortSignal): Promise<void> {
+async function drain({ ranges }: Client, member: number, force: boolean, signal: AbortSignal): Promise<void> {
   using progress = new Progress();
   const show = async (): Promise<void> => {
     const left = (await ranges.status({ signal })).nodes.find(({ id }) => id === member)?.replicas ?? 0;
@@ -125,7 +132,7 @@ async function drain({ ranges }: Client, member: number, signal: AbortSignal): P
   };
   // A failure also ends the drain, which reports it.
   const timer = setInterval(() => show().catch(() => {}), PROGRESS_EVERY_MS);
-  await ranges.drain(member, { signal, timeoutMs: DRAIN_TIMEOUT_MS }).finally(() => clearInterval(timer));
+  await ranges.drain(member, { signal, force, timeoutMs: DRAIN_TIMEOUT_MS }).finally(() => clearInterval(timer));
 }
 
 export function rangesCommand(): Command {
