@@ -5,6 +5,7 @@
 import { EngineError } from '@quorate/engines';
 import { type Context, isOutage, sleepUnlessAborted, withTimeout } from '@quorate/engines/internal';
 import { Instant, reasonOf } from '@quorate/patterns/base';
+import { partitionOf } from '@quorate/patterns/partitioning';
 import type { ActorType } from './api/definition.ts';
 import { Caller } from './calls/caller.ts';
 import { type Network, type NetworkSettings, openNetwork, unreachableError } from './calls/network.ts';
@@ -20,7 +21,9 @@ import { Membership } from './directory/membership.ts';
 import { ProcessLease } from './directory/process-lease.ts';
 import { Handlers } from './host/handlers.ts';
 import { Host } from './host/host.ts';
-import { createScope, type Scope, type Settings } from './runtime/scope.ts';
+import { TURN_MS } from './host/turns/turn.ts';
+import { typeOf } from './runtime/keys.ts';
+import { createScope, type Scope, type Settings, timeoutOf } from './runtime/scope.ts';
 
 /** A start fails if a live process has not connected within this time. */
 const REACH_MS = 5000;
@@ -91,7 +94,7 @@ export class ActorSystem {
     network: Network,
   ) {
     const { peers } = network;
-    const { env, settings } = scope;
+    const { env } = scope;
     this.#scope = scope;
     this.#stop = stop;
     this.#types = versionsOf(types);
@@ -101,7 +104,8 @@ export class ActorSystem {
     this.#lease = new ProcessLease(scope);
     this.#handlers = new Handlers(scope, types.values());
     this.#caller = new Caller(scope, peers, {
-      ownerOf: (shard) => this.#owners[shard],
+      ownerOf: (actor) =>
+        this.#owners.length === 0 ? undefined : this.#owners[partitionOf(actor, this.#owners.length)],
       refresh: () => membership.refresh(),
       submit: (request, deadline, respond) => this.#host.submit(request, deadline, respond),
     });
@@ -113,7 +117,11 @@ export class ActorSystem {
       stubOf: (type, id, options, from) => this.stubs.create(type, id, options, from),
       renew: (id) => void this.#renew(id),
       shardReleased: () => membership.publish(),
-      deliver: (request) => this.#caller.send(request, Instant.add(env.clock.monotonic(), settings.timeoutMs)),
+      deliver: (request) => {
+        // The receiver may be busy with one handler, and then runs this delivery's last one for its whole timeout.
+        const timeoutMs = 2 * timeoutOf(scope, types.get(typeOf(request.actor))) + TURN_MS;
+        return this.#caller.send(request, Instant.add(env.clock.monotonic(), timeoutMs));
+      },
     });
     peers.subscribe({
       request: (request, deadline, respond) => this.#host.submit(request, deadline, respond),

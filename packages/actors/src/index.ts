@@ -1,11 +1,13 @@
 export {
   type ActorCallOptions,
   type ActorDefinition,
+  type ActorRead,
   type ActorReader,
   type ActorSelf,
   type ActorSender,
   type ActorSpec,
   type ActorStub,
+  type AlarmOptions,
   type AlarmTime,
   type AnyActor,
   defineActor,

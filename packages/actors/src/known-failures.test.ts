@@ -90,8 +90,8 @@ describe('known failures of actor systems', () => {
           self.send(counter, 'x').add();
           throw Object.assign(new RangeError('sold out'), { code: 'SOLD_OUT' });
         },
-        items: (self) => self.state.items,
       },
+      reads: { items: (self) => self.state.items },
       alarms: { ring: (self) => self.state.items.push('ring') },
     });
     const a = await new Fleet().start('a', { failing, counter });

@@ -1,4 +1,4 @@
-import { checkFunction, checkKnown, invalid, shown } from '@quorate/engines/internal';
+import { checkAbove, checkFunction, checkKnown, invalid, shown } from '@quorate/engines/internal';
 import { NAME } from '../runtime/keys.ts';
 
 /** Options of one call, or of all calls through one stub. */
@@ -8,9 +8,9 @@ export interface ActorCallOptions {
    * stored result. If its method or arguments differ, it fails with `mismatch`. Reads ignore the key.
    */
   readonly key?: string | undefined;
-  /** How long the call may take, including retries, in milliseconds. Defaults to `timeoutMs` of `startActors`. */
+  /** How long the call may take, including retries, in milliseconds. Defaults to the timeout of the type. */
   readonly timeoutMs?: number | undefined;
-  /** Stops waiting. The call rejects with the signal's reason, and may still be applied. */
+  /** Stops waiting. A call rejects with the signal's reason, and may still be applied. A subscription ends. */
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -27,6 +27,14 @@ export type AlarmTime =
       readonly at: Date | number;
     };
 
+/** The second argument of {@link ActorSelf.alarm}. */
+export type AlarmOptions = AlarmTime & {
+  /** Distinguishes alarms that share a handler, which receives it as its third argument. Up to 256 characters. */
+  readonly id?: string | undefined;
+  /** A plain JSON value, which the handler receives as its second argument. */
+  readonly argument?: unknown;
+};
+
 /** The first argument of a handler in `reads`. */
 export interface ActorReader<State> {
   /** The id of this actor. */
@@ -35,7 +43,11 @@ export interface ActorReader<State> {
   readonly state: State;
   /** Aborts when the call has timed out, or this process has lost the actor. */
   readonly signal: AbortSignal;
-  /** Returns a stub for another actor. Its calls take effect even if this handler fails afterwards. */
+  /**
+   * Returns a stub for another actor. Its calls take effect even if this handler fails afterwards. If this handler runs
+   * again, they return their first results instead of taking effect twice, and fail with `mismatch` if their arguments
+   * have changed.
+   */
   call<D extends AnyActor>(actor: D, id: string, options?: ActorCallOptions): ActorStub<D>;
 }
 
@@ -47,10 +59,15 @@ export interface ActorSelf<State, Alarm extends string = string> extends ActorRe
   state: State;
   /** Stays the same if the handler runs again after a failure. Use it as the idempotency key of outside effects. */
   readonly callId: string;
-  /** Sets an alarm, replacing any with the same name. It is saved with the state. */
-  alarm(name: Alarm, time: AlarmTime): void;
-  /** Cancels an alarm, if it is set. */
-  cancelAlarm(name: Alarm): void;
+  /**
+   * Sets an alarm, replacing any with the same name and id. It is saved with the state. An actor can have 1,000 alarms.
+   *
+   * @example
+   * self.alarm('release', { delayMs: 60_000, id: seat, argument: { customer } });
+   */
+  alarm(name: Alarm, options: AlarmOptions): void;
+  /** Cancels the alarm with this name and id, if it is set. */
+  cancelAlarm(name: Alarm, id?: string): void;
   /**
    * Returns a stub whose methods queue a message for another actor, or for this one. Messages are saved with the state
    * and then delivered exactly once, in order for each receiver. A message whose handler keeps failing is overtaken by
@@ -72,8 +89,15 @@ export interface ActorSpec<State, Calls, Reads, Alarm extends string> {
   readonly calls: Calls & Handlers<ActorSelf<NoInfer<State>, NoInfer<Alarm>>>;
   /** Methods that see the committed state, without waiting for running calls. */
   readonly reads?: Reads & Handlers<ActorReader<NoInfer<State>>>;
-  /** The handlers of alarms, by name. One that throws is retried with backoff. */
-  readonly alarms?: { readonly [Name in Alarm]: (self: ActorSelf<NoInfer<State>, NoInfer<Alarm>>) => unknown };
+  /** The handlers of alarms, by name. Each receives the alarm's argument and id. One that throws is retried. */
+  readonly alarms?: {
+    // biome-ignore lint/suspicious/noExplicitAny: only `any` lets a handler declare the type of its argument
+    readonly [Name in Alarm]: (self: ActorSelf<NoInfer<State>, NoInfer<Alarm>>, argument: any, id: string) => unknown;
+  };
+  /** How long each call, message or alarm may take, in milliseconds. Defaults to `timeoutMs` of `startActors`. */
+  readonly timeoutMs?: number;
+  /** How many actors of this type may run alarms at the same time in one process. Default 256. */
+  readonly alarmsConcurrentMax?: number;
   /** The version of the state's format. Default 1. */
   readonly version?: number;
   /** Converts a state that was stored with an earlier version. Required if `version` is greater than 1. */
@@ -100,8 +124,25 @@ type ArgumentsOf<Handler> = Handler extends (self: never, ...args: infer Argumen
 type ResultOf<Handler> = Handler extends (...args: never) => infer Result ? Awaited<Result> : never;
 type Methods<H> = { readonly [Name in keyof H]: (...args: ArgumentsOf<H[Name]>) => Promise<ResultOf<H[Name]>> };
 
+/** A method in `reads`, as seen by a caller. */
+export interface ActorRead<Arguments extends readonly unknown[], Result> {
+  /** Returns the result for the committed state. */
+  (...args: Arguments): Promise<Result>;
+  /**
+   * Yields the current result, and then the new one after each commit that changes it. A slow subscriber skips to the
+   * latest. It continues through moves, crashes and outages. It ends when the loop is left, the stub's `signal` aborts
+   * or the actors are closed, and throws if the handler does.
+   *
+   * @example
+   * for await (const items of actors.cart('ann', { signal }).items.subscribe()) render(items);
+   */
+  readonly subscribe: (...args: Arguments) => AsyncGenerator<Result, void>;
+}
+
+type ReadMethods<H> = { readonly [Name in keyof H]: ActorRead<ArgumentsOf<H[Name]>, ResultOf<H[Name]>> };
+
 /** The calls and reads of one actor, as seen by a caller. */
-export type ActorStub<D extends AnyActor> = Methods<D['calls']> & Methods<D['reads']>;
+export type ActorStub<D extends AnyActor> = Methods<D['calls']> & ReadMethods<D['reads']>;
 
 /** The calls of one actor, as one-way messages. See {@link ActorSelf.send}. */
 export type ActorSender<D extends AnyActor> = {
@@ -116,9 +157,20 @@ export interface ActorType extends ActorDefinition<HandlerTable, HandlerTable> {
   readonly state: () => unknown;
   readonly alarms: HandlerTable;
   readonly migrate: ((state: unknown, version: number) => unknown) | undefined;
+  readonly timeoutMs: number | undefined;
+  readonly alarmsConcurrentMax: number | undefined;
 }
 
-const SPEC = { state: true, calls: true, reads: true, alarms: true, version: true, migrate: true } as const;
+const SPEC = {
+  state: true,
+  calls: true,
+  reads: true,
+  alarms: true,
+  timeoutMs: true,
+  alarmsConcurrentMax: true,
+  version: true,
+  migrate: true,
+} as const;
 
 /**
  * Defines a type of durable actor. Pass it to `startActors` in every process.
@@ -139,7 +191,10 @@ export function defineActor<State, Calls, Reads = unknown, Alarm extends string 
     throw invalid(`the name of an actor type must be 1 to 64 letters, digits, _ or -, not ${shown(name)}`);
   checkKnown(`defineActor('${name}')`, spec, SPEC);
   checkFunction(`state of ${name}`, spec?.state);
-  const { state, version = 1, migrate } = spec;
+  const { state, version = 1, migrate, timeoutMs, alarmsConcurrentMax } = spec;
+  if (timeoutMs !== undefined) checkAbove(`timeoutMs of ${name}`, timeoutMs, 0);
+  if (alarmsConcurrentMax !== undefined && !(Number.isSafeInteger(alarmsConcurrentMax) && alarmsConcurrentMax >= 1))
+    throw invalid(`alarmsConcurrentMax of ${name} must be an integer >= 1, not ${shown(alarmsConcurrentMax)}`);
   if (!Number.isSafeInteger(version) || version < 1)
     throw invalid(`version of ${name} must be an integer >= 1, not ${shown(version)}`);
   if (version > 1 || migrate !== undefined) checkFunction(`migrate of ${name}`, migrate);
@@ -150,7 +205,17 @@ export function defineActor<State, Calls, Reads = unknown, Alarm extends string 
   if (both !== undefined) throw invalid(`${both} of ${name} is in both calls and reads`);
   if ('then' in calls || 'then' in reads)
     throw invalid(`a method of ${name} is named then, which would make its stubs look like promises`);
-  const type: ActorType = Object.freeze({ name, version, state, migrate, calls, reads, alarms });
+  const type: ActorType = Object.freeze({
+    name,
+    version,
+    state,
+    migrate,
+    calls,
+    reads,
+    alarms,
+    timeoutMs,
+    alarmsConcurrentMax,
+  });
   return type as AnyActor as ActorDefinition<Calls, Reads>;
 }
 
@@ -161,6 +226,10 @@ function tableOf(what: string, handlers: unknown): HandlerTable {
   for (const [name, handler] of Object.entries(handlers)) checkFunction(`${name} in ${what}`, handler);
   return Object.setPrototypeOf({ ...handlers }, null);
 }
+
+/** A type without handlers, for an operator's command to an actor whose code this process does not have. */
+export const unknownType = (name: string): ActorType =>
+  defineActor(name, { state: () => null, calls: {} }) as AnyActor as ActorType;
 
 export function checkType(what: string, definition: unknown): ActorType {
   const { name, state, alarms } = Object(definition) as Partial<ActorType>;

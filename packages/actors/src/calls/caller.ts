@@ -1,6 +1,8 @@
 /**
  * The calling side. Sends each request to the owner of its actor, and retries it until its deadline while the owner
  * changes or is unreachable. A refusal, such as a full mailbox, is never retried.
+ *
+ * The calls to one actor form a queue. If one has to be retried, the later ones wait and are sent again behind it.
  */
 
 import { EngineError } from '@quorate/engines';
@@ -8,10 +10,10 @@ import { PendingSet, randomId } from '@quorate/engines/internal';
 import { atEndOfTurn, KernelDriver } from '@quorate/env/async';
 import { type AskEffect, type AskInput, Asks } from '@quorate/patterns/actors';
 import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
-import { partitionOf } from '@quorate/patterns/partitioning';
 import {
   type CallRequest,
   type DeliverRequest,
+  type Done,
   errorOf,
   isSuccess,
   type ReadRequest,
@@ -27,8 +29,8 @@ import type { Peers } from './peers.ts';
 export type Outgoing = Omit<CallRequest, 'id'> | ReadRequest | DeliverRequest;
 
 export interface Routes {
-  /** The transport id of a shard's owner. */
-  ownerOf(shard: number): number | undefined;
+  /** The transport id of an actor's owner. */
+  ownerOf(actor: string): number | undefined;
   /** Called when a route seems out of date. */
   refresh(): void;
   /** Handles a request in this process. */
@@ -44,10 +46,21 @@ interface Call {
   attempts: number;
   /** Whether an attempt may have been applied, or may still be. */
   mayHaveRun: boolean;
-  isSettled: boolean;
-  retry: Disposable | undefined;
-  /** The next call to the same actor. */
+  phase: 'waiting' | 'sent' | 'settled';
+  readonly queue: Queue;
+  previous: Call | undefined;
+  /** Stays set when the call is settled, so that a walk through the queue can continue. */
   next: Call | undefined;
+}
+
+/** The unsettled calls to one actor, in sequence order. A read or a delivery has a queue to itself. */
+interface Queue {
+  first: Call | undefined;
+  last: Call | undefined;
+  /** Set while calls wait for a retry. */
+  pause: { readonly until: Instant; readonly timer: Disposable; readonly why: string } | undefined;
+  /** The number of pauses since a call has last had its response. */
+  pauses: number;
 }
 
 const PENDING_MAX = 100_000;
@@ -61,8 +74,7 @@ export class Caller {
   readonly #id: string;
   readonly #asks: KernelDriver<AskInput<Request, Response, Call>, AskEffect<Request, Response, Call>>;
   readonly #pending = new PendingSet<Call>();
-  /** The unsettled calls to each actor in sequence order, which give each request its floor. */
-  readonly #byActor = new Map<string, { first: Call; last: Call }>();
+  readonly #queues = new Map<string, Queue>();
   #unsent: Call[] = [];
   readonly #sendSoon: () => void;
   #sequence = 0;
@@ -99,8 +111,9 @@ export class Caller {
         reject: signal === undefined ? reject : (error) => reject(unsubscribed(error)),
         attempts: 0,
         mayHaveRun: false,
-        isSettled: false,
-        retry: undefined,
+        phase: 'waiting',
+        queue: this.#queueOf(request),
+        previous: undefined,
         next: undefined,
       };
       const listener = { handleEvent: (): void => this.#fail(call, signal?.reason) };
@@ -111,6 +124,11 @@ export class Caller {
       onAbort(signal, listener);
       this.#add(call);
     });
+  }
+
+  /** Sends a read with a `poll`, and resolves with the whole response. */
+  poll(request: ReadRequest, deadline: Instant, signal: AbortSignal): Promise<Done> {
+    return this.send(request, deadline, signal) as Promise<Done>;
   }
 
   get isIdle(): boolean {
@@ -143,32 +161,46 @@ export class Caller {
     }
   }
 
+  #queueOf({ kind, actor }: Outgoing): Queue {
+    const known = kind === 'call' ? this.#queues.get(actor) : undefined;
+    const queue = known ?? { first: undefined, last: undefined, pause: undefined, pauses: 0 };
+    if (kind === 'call' && known === undefined) this.#queues.set(actor, queue);
+    return queue;
+  }
+
   #add(call: Call): void {
-    const calls = this.#byActor.get(call.request.actor);
-    if (calls === undefined) this.#byActor.set(call.request.actor, { first: call, last: call });
-    else calls.last = calls.last.next = call;
+    const { queue } = call;
+    call.previous = queue.last;
+    if (queue.last === undefined) queue.first = call;
+    else queue.last.next = call;
+    queue.last = call;
     this.#pending.add(call);
     this.#unsent.push(call);
     this.#sendSoon();
   }
 
   #attempt(call: Call): void {
-    if (call.isSettled) return;
-    const { env, settings, now } = this.#scope;
-    const { request, sequence, deadline, mayHaveRun } = call;
-    const node = this.#routes.ownerOf(partitionOf(request.actor, settings.shards));
-    call.attempts += 1;
+    if (call.phase !== 'waiting') return;
+    const { env, now } = this.#scope;
+    const { request, sequence, deadline, mayHaveRun: isRetry, queue } = call;
+    if (queue.pause !== undefined) return this.#retry(call, queue.pause.why);
+    const node = this.#routes.ownerOf(request.actor);
     if (node === undefined) return this.#retry(call, 'no process owns its shard');
     if (node !== this.#peers.node && (!this.#peers.isConnected(node) || this.#peers.isCongested(node)))
       return this.#retry(call, 'its owner is unreachable');
     const timeoutMs = deadline - env.clock.monotonic();
     let message = request as Request;
     if (request.kind === 'call') {
-      const { actor, method, args, key, chain, trace } = request;
-      const floor = this.#byActor.get(actor)!.first.sequence;
-      const id = { caller: this.#id, sequence, floor, expiresAt: now() + Math.ceil(timeoutMs), isRetry: mayHaveRun };
-      message = { kind: 'call', actor, method, args, key, chain, trace, id };
+      const { actor, method, args, key, outer, chain, trace } = request;
+      const [floor, after] = [queue.first!.sequence, call.previous?.sequence ?? 0];
+      const id = { caller: this.#id, sequence, floor, after, expiresAt: now() + Math.ceil(timeoutMs), isRetry };
+      message = { kind: 'call', actor, method, args, key, outer, chain, trace, id };
+    } else if (request.kind === 'read' && request.poll === undefined) {
+      const { actor, method, args, trace } = request;
+      message = { kind: 'read', actor, method, args, trace, origin: `${this.#id}-${sequence}` };
     }
+    call.attempts += 1;
+    call.phase = 'sent';
     this.#asks.feed({ kind: 'ask', to: String(node), message, tag: call, timeoutMs });
   }
 
@@ -193,25 +225,48 @@ export class Caller {
   }
 
   #answered(call: Call, response: Response): void {
+    const { request, queue } = call;
     if (response.kind === 'retry') {
       call.mayHaveRun ||= response.mayHaveRun;
-      if (call.attempts === 1) this.#routes.refresh();
-      this.#retry(call, response.why);
-    } else if (response.kind === 'refused') this.#fail(call, errorOf(response.outcome, outcomeOf(call)));
-    else if (!isSuccess(response.outcome)) this.#fail(call, errorOf(response.outcome, 'not-applied'));
-    else if (this.#settle(call)) call.resolve(resultOf(response.outcome));
+      if (call.attempts === 1 && call === queue.first) this.#routes.refresh();
+      return this.#retry(call, response.why);
+    }
+    queue.pauses = 0;
+    if (response.kind === 'refused') this.#fail(call, errorOf(response.outcome, outcomeOf(call)));
+    else if (request.kind === 'read' && request.poll !== undefined) this.#succeed(call, response);
+    else if (isSuccess(response.outcome)) this.#succeed(call, resultOf(response.outcome));
+    else this.#fail(call, errorOf(response.outcome, 'not-applied'));
   }
 
+  /** Makes the call wait for the end of its queue's pause, or fails it if that is too late. */
   #retry(call: Call, why: string): void {
-    if (call.isSettled) return;
+    if (call.phase === 'settled') return;
     const { env } = this.#scope;
-    const at = Instant.add(env.clock.monotonic(), Math.min(RETRY_MAX_MS, RETRY_MIN_MS * call.attempts));
-    if (at < call.deadline) call.retry = env.timers.at(at, () => this.#attempt(call));
-    else
-      this.#fail(
-        call,
-        new EngineError('timed-out', `${describe(call)} timed out: ${why}`, { outcome: outcomeOf(call) }),
-      );
+    const { queue } = call;
+    const delayMs = Math.min(RETRY_MAX_MS, RETRY_MIN_MS * (queue.pauses + 1));
+    const until = queue.pause?.until ?? Instant.add(env.clock.monotonic(), delayMs);
+    if (until >= call.deadline) {
+      const message = `${describe(call)} timed out: ${why}`;
+      return this.#fail(call, new EngineError('timed-out', message, { outcome: outcomeOf(call) }));
+    }
+    call.phase = 'waiting';
+    queue.pause ??= { until, why, timer: env.timers.at(until, () => this.#resume(queue)) };
+  }
+
+  /** Sends the waiting calls, up to the first that is still in flight. The owner would send back those behind it. */
+  #resume(queue: Queue): void {
+    queue.pause = undefined;
+    queue.pauses += 1;
+    let isBlocked = false;
+    for (let call = queue.first; call !== undefined; call = call.next) {
+      if (call.phase === 'sent') isBlocked = true;
+      else if (isBlocked) this.#retry(call, 'an earlier call to it has not finished');
+      else this.#attempt(call);
+    }
+  }
+
+  #succeed(call: Call, result: unknown): void {
+    if (this.#settle(call)) call.resolve(result);
   }
 
   #fail(call: Call, error: unknown): void {
@@ -220,12 +275,18 @@ export class Caller {
 
   /** Returns false if the call was settled before. */
   #settle(call: Call): boolean {
-    if (call.isSettled) return false;
-    call.isSettled = true;
-    call.retry?.[Symbol.dispose]();
-    const calls = this.#byActor.get(call.request.actor)!;
-    while (calls.first.isSettled && calls.first.next !== undefined) calls.first = calls.first.next;
-    if (calls.first.isSettled) this.#byActor.delete(call.request.actor);
+    if (call.phase === 'settled') return false;
+    const { queue, previous, next, request } = call;
+    call.phase = 'settled';
+    call.previous = undefined;
+    if (previous === undefined) queue.first = next;
+    else previous.next = next;
+    if (next === undefined) queue.last = previous;
+    else next.previous = previous;
+    if (queue.first === undefined) {
+      queue.pause?.timer[Symbol.dispose]();
+      if (request.kind === 'call') this.#queues.delete(request.actor);
+    }
     this.#pending.delete(call);
     return true;
   }

@@ -38,12 +38,16 @@ const areStrings = (...values: unknown[]): boolean => values.every((value) => ty
 function isRequest(request: Request): boolean {
   if (!areStrings(request.actor) || !ACTOR_KEY.test(request.actor)) return false;
   switch (request.kind) {
-    case 'read':
-      return areStrings(request.method, request.args);
+    case 'read': {
+      const { method, args, origin = '', poll } = request;
+      if (poll === undefined) return areStrings(method, args, origin);
+      return areStrings(method, args, poll.id, poll.digest ?? '', poll.version ?? '') && areNumbers(poll.waitMs);
+    }
     case 'call': {
-      const { method, args, id, key = '', chain = [] } = request;
+      const { method, args, id, key = '', chain = [], outer } = request;
       const isChain = chain.every(({ scheduler, actor, turn }) => areStrings(scheduler, actor) && areNumbers(turn));
-      return isChain && areStrings(method, args, id.caller, key) && areNumbers(id.sequence, id.floor, id.expiresAt);
+      const numbers = [id.sequence, id.floor, id.after ?? 0, id.expiresAt, outer === undefined ? 0 : outer.until];
+      return isChain && areStrings(method, args, id.caller, key) && areNumbers(...numbers);
     }
     case 'deliver':
       return request.messages.every(({ method, args, position }) => areStrings(method, args, position, request.sender));
@@ -59,6 +63,7 @@ const isResponse = (response: Response): boolean =>
 export function sizeOf(message: Request | Response): number {
   if ('args' in message) return ENVELOPE_BYTES + message.args.length;
   if ('outcome' in message) return ENVELOPE_BYTES + message.outcome.length;
-  if ('messages' in message) return message.messages.reduce((sum, { args }) => sum + ENVELOPE_BYTES + args.length, 0);
+  if (message.kind === 'deliver')
+    return message.messages.reduce((sum, { args }) => sum + ENVELOPE_BYTES + args.length, 0);
   return ENVELOPE_BYTES;
 }

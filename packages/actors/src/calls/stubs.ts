@@ -6,10 +6,11 @@ import type { ActorCallOptions, ActorType } from '../api/definition.ts';
 import type { Handlers } from '../host/handlers.ts';
 import type { Invocation } from '../host/invocation.ts';
 import { actorKey } from '../runtime/keys.ts';
-import type { TraceContext } from '../runtime/messages.ts';
-import type { Scope } from '../runtime/scope.ts';
+import type { ReadRequest, TraceContext } from '../runtime/messages.ts';
+import { type Scope, timeoutOf } from '../runtime/scope.ts';
 import { serialiseArguments } from '../runtime/values.ts';
 import type { Caller, Outgoing } from './caller.ts';
+import { Subscriptions } from './subscriptions.ts';
 
 const OPTIONS: Names<ActorCallOptions> = { key: true, timeoutMs: true, signal: true };
 /** Receipts are kept until a call's deadline. */
@@ -30,6 +31,7 @@ export class Stubs {
   readonly #caller: Caller;
   readonly #handlers: Handlers;
   readonly #closing: AbortSignal;
+  readonly #subscriptions: Subscriptions;
 
   /** @param closing Once it has aborted, only handlers can make calls. */
   constructor(scope: Scope, caller: Caller, handlers: Handlers, closing: AbortSignal) {
@@ -37,6 +39,7 @@ export class Stubs {
     this.#caller = caller;
     this.#handlers = handlers;
     this.#closing = closing;
+    this.#subscriptions = new Subscriptions(scope, caller, closing);
   }
 
   /** @param from The handler that makes the calls. By default, the one that is running when a call is made. */
@@ -47,8 +50,23 @@ export class Stubs {
     const target: Target = { type, id, actor: actorKey(type.name, id), options, from };
     const stub: Record<string, unknown> = {};
     for (const method in type.calls) stub[method] = (...args: unknown[]) => this.#invoke(target, method, args);
-    for (const method in type.reads) stub[method] = (...args: unknown[]) => this.#invoke(target, method, args);
+    for (const method in type.reads) {
+      const read = (...args: unknown[]): Promise<unknown> => this.#invoke(target, method, args);
+      read.subscribe = (...args: unknown[]): unknown => this.#subscribe(target, method, args);
+      stub[method] = read;
+    }
     return stub;
+  }
+
+  #subscribe(target: Target, method: string, values: readonly unknown[]): AsyncGenerator<unknown, void> {
+    this.#closing.throwIfAborted();
+    const args = serialiseArguments(values, this.#scope.settings.valueBytesMax, () => `the arguments of ${method}()`);
+    const request: ReadRequest = { kind: 'read', actor: target.actor, method, args };
+    return this.#subscriptions.subscribe(request, this.#timeoutOf(target), target.options?.signal);
+  }
+
+  #timeoutOf({ type, options }: Target): number {
+    return Math.min(options?.timeoutMs ?? timeoutOf(this.#scope, type), TIMEOUT_MAX_MS);
   }
 
   #invoke(target: Target, method: string, args: readonly unknown[]): Promise<unknown> {
@@ -70,22 +88,21 @@ export class Stubs {
     return CALL.trace(call, () => send(call.traceContext));
   }
 
-  #send(
-    { type, actor, options, from }: Target,
-    method: string,
-    values: readonly unknown[],
-    trace?: TraceContext,
-  ): Promise<unknown> {
+  #send(target: Target, method: string, values: readonly unknown[], trace?: TraceContext): Promise<unknown> {
     const { env, settings } = this.#scope;
-    const outer = (from?.isRunning ? from : this.#handlers.current)?.options;
+    const { type, actor, options, from } = target;
+    const invocation = from?.isRunning ? from : this.#handlers.current;
+    const outer = invocation?.options;
     if (outer === undefined) this.#closing.throwIfAborted();
     const args = serialiseArguments(values, settings.valueBytesMax, () => `the arguments of ${method}()`);
-    const request: Outgoing =
-      method in type.reads
-        ? { kind: 'read', actor, method, args, trace }
-        : { kind: 'call', actor, method, args, trace, key: options?.key, chain: outer?.chain };
-    const timeoutMs = Math.min(options?.timeoutMs ?? settings.timeoutMs, TIMEOUT_MAX_MS);
-    const deadline = Instant.add(env.clock.monotonic(), timeoutMs);
+    let request: Outgoing;
+    if (method in type.reads) request = { kind: 'read', actor, method, args, trace };
+    else {
+      const inner = options?.key === undefined ? invocation?.identify(actor, method) : undefined;
+      const key = inner?.key ?? options?.key;
+      request = { kind: 'call', actor, method, args, trace, key, outer: inner?.outer, chain: outer?.chain };
+    }
+    const deadline = Instant.add(env.clock.monotonic(), this.#timeoutOf(target));
     if (outer === undefined) return this.#caller.send(request, deadline, options?.signal);
     // The arguments may reveal state that is not committed yet.
     return new Promise((resolve, reject) =>

@@ -6,9 +6,8 @@
  * that finish during one commit share the next.
  */
 import { type ActorWrite, EngineError } from '@quorate/engines';
-import type { Response } from '../runtime/messages.ts';
+import type { CallId, Outcome, Response } from '../runtime/messages.ts';
 import { toAscii } from '../runtime/values.ts';
-import { withoutExpired } from './receipts.ts';
 import {
   type ActorRecord,
   decodeRecord,
@@ -20,6 +19,8 @@ import {
   type StoredState,
 } from './record.ts';
 import type { OwnedShard } from './shards.ts';
+import { withoutExpired } from './turns/receipts.ts';
+import { UnsavedOutcomes } from './turns/unsaved-outcomes.ts';
 
 /** Receives undefined once the changes are committed, or else the response that replaces whatever has waited. */
 export type Waiter = (failure: Response | undefined) => void;
@@ -58,6 +59,8 @@ export class Activation {
   calls = 0;
   /** The turn in progress, if its handler is awaiting something. */
   waitingTurn: { abandon(): void } | undefined;
+  unsavedOutcomes: UnsavedOutcomes | undefined;
+  #stateCommits = 0;
   #dueAt: number | undefined;
   #unsaved: Changes | undefined;
   #committing: Snapshot | undefined;
@@ -68,6 +71,11 @@ export class Activation {
     this.number = number;
     this.name = `${key}#${number}`;
     this.shard = shard;
+  }
+
+  /** Identifies `committedState` among all states that this actor has had in any process. */
+  get version(): string {
+    return `${this.shard.generation}.${this.number}.${this.#stateCommits}`;
   }
 
   /** The number of rows that the next commit writes. */
@@ -96,6 +104,19 @@ export class Activation {
   /** Notes that `record` has changed. */
   changed(): void {
     this.#unsaved ??= { waiters: [], sideRows: undefined };
+  }
+
+  /** Notes the outcome of a call that has changed nothing, if its caller orders its calls. */
+  noteUnsaved(id: CallId, outcome: Outcome): void {
+    if (id.after === undefined) return;
+    this.unsavedOutcomes ??= new UnsavedOutcomes();
+    this.unsavedOutcomes.add(id, outcome);
+  }
+
+  /** Counts a response. */
+  responded(): void {
+    this.inFlight -= 1;
+    if (this.inFlight === 0 && this.unsavedOutcomes?.isWorthKeeping === false) this.unsavedOutcomes = undefined;
   }
 
   /** @param previous The row as it was last read or set. */
@@ -134,6 +155,7 @@ export class Activation {
   committed(): readonly Waiter[] {
     const { state, outbox, write, waiters } = this.#committing!;
     this.#committing = undefined;
+    if (state !== this.committedState) this.#stateCommits += 1;
     this.committedState = state;
     this.committedOutbox = outbox;
     this.sizeBytes = write.value?.length ?? 0;

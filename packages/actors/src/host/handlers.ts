@@ -18,7 +18,6 @@ export interface Run {
 }
 
 export interface RunOptions extends InvocationOptions {
-  readonly kind: 'calls' | 'reads' | 'alarms';
   readonly call: MethodCall;
   /** False if nobody receives the result, which may then be any value. */
   readonly hasCaller: boolean;

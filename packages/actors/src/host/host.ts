@@ -14,7 +14,7 @@ import {
   type HostRejection,
 } from '@quorate/patterns/actors';
 import { type Instant, reasonOf } from '@quorate/patterns/base';
-import type { ActorType } from '../api/definition.ts';
+import { type ActorType, unknownType } from '../api/definition.ts';
 import type { Load } from '../directory/process-lease.ts';
 import { actorOfRow, typeOf } from '../runtime/keys.ts';
 import {
@@ -36,6 +36,7 @@ import { Loader } from './loader.ts';
 import { NONE } from './record.ts';
 import { Scheduler } from './scheduler.ts';
 import { type OwnedShard, Shards } from './shards.ts';
+import { Subscribers } from './subscribers.ts';
 import { Waker } from './waker.ts';
 
 export interface HostOwner {
@@ -76,6 +77,7 @@ export class Host {
   readonly #scheduler: Scheduler;
   readonly #waker: Waker;
   readonly #courier: Courier;
+  readonly #subscribers: Subscribers;
   readonly #counts: CallCounts;
   readonly #activations = new Map<string, Activation>();
   /** The size of the rows of active actors. */
@@ -106,9 +108,17 @@ export class Host {
     });
     const { handlers, stubOf, name } = owner;
     this.#scheduler = new Scheduler({ scope, handlers, stubOf, committer, loader: this.#loader }, name);
-    this.#waker = new Waker(scope, {
+    this.#waker = new Waker(scope, owner.types.values(), {
       shards: () => this.shards.inPhase('serving').map(({ shard }) => shard),
-      wake: (row, done) => this.submit({ kind: 'wake', actor: actorOfRow(row), row }, undefined, done),
+      wake: (row, done) =>
+        this.submit({ kind: 'wake', actor: actorOfRow(row), row }, undefined, ({ kind }) => done(kind === 'done')),
+    });
+    this.#subscribers = new Subscribers(scope, {
+      read: (request, deadline, respond) => this.#route(request, deadline, respond),
+      versionOf: (actor) => {
+        const activation = this.#activations.get(actor);
+        return activation?.phase === 'active' ? activation.version : undefined;
+      },
     });
     this.#courier = new Courier(scope, {
       outboxOf: (sender) => this.#activations.get(sender)?.committedOutbox ?? NONE,
@@ -147,15 +157,22 @@ export class Host {
   }
 
   submit(request: Request, deadline: Instant | undefined, respond: Respond): void {
-    const type = this.#owner.types.get(typeOf(request.actor));
-    // During a deployment that adds a type, the shard is about to move to a process that has it.
-    if (type === undefined) respond(retryLater('the process that owns it has not passed its type to startActors()'));
-    else this.#kernel.feed({ kind: 'message', actor: request.actor, message: { request, type, respond }, deadline });
+    if (request.kind === 'read' && request.poll !== undefined)
+      this.#subscribers.poll(request, request.poll, deadline, respond);
+    else this.#route(request, deadline, respond);
   }
 
   /** Returns the load since the previous call. */
   takeLoad(): Load {
     return this.#counts.take(this.#activations);
+  }
+
+  #route(request: Request, deadline: Instant | undefined, respond: Respond): void {
+    const name = typeOf(request.actor);
+    const type = this.#owner.types.get(name) ?? (request.kind === 'command' ? unknownType(name) : undefined);
+    // During a deployment that adds a type, the shard is about to move to a process that has it.
+    if (type === undefined) respond(retryLater('the process that owns it has not passed its type to startActors()'));
+    else this.#kernel.feed({ kind: 'message', actor: request.actor, message: { request, type, respond }, deadline });
   }
 
   #execute(effect: HostEffect<Message>): void {
@@ -212,13 +229,13 @@ export class Host {
     if (activation === undefined) return respond(retryLater(WHY.moving));
     const { key: actor, number } = activation;
     const finish = (response: Response): void => {
-      activation.inFlight -= 1;
+      activation.responded();
       respond(response);
       this.#kernel.feed({ kind: 'handled', actor, activation: number });
       this.#evictIfFull();
     };
     activation.inFlight += 1;
-    const isLocalWork = request.kind === 'wake' || request.kind === 'ack';
+    const isLocalWork = request.kind === 'wake' || request.kind === 'ack' || request.kind === 'command';
     if (!isLocalWork) this.#counts.add(activation);
     if (isLocalWork || activation.inFlight <= this.#scope.settings.mailboxMax)
       return this.#scheduler.submit({ activation, type, request, deadline, respond: finish });
@@ -227,18 +244,20 @@ export class Host {
   }
 
   #committed(activation: Activation, writes: readonly ActorWrite[]): void {
-    const previousBytes = activation.sizeBytes;
+    const { sizeBytes: previousBytes, committedState: previousState } = activation;
     const waiters = activation.committed();
     if (activation.phase === 'active') this.#sizeBytes += activation.sizeBytes - previousBytes;
     for (const { key, dueAt, previousDueAt } of writes)
       if ((dueAt ?? previousDueAt) !== undefined) this.#waker.schedule(key, dueAt);
     if (activation.committedOutbox.length > 0) this.#courier.dispatch(activation.key);
     for (const waiter of waiters) waiter(undefined);
+    if (activation.committedState !== previousState) this.#subscribers.changed(activation.key);
   }
 
   #revoke(shard: OwnedShard): void {
     this.#kernel.feed({ kind: 'revoke', partition: shard.shard, generation: shard.generation });
     if (shard.phase === 'lost') for (const actor of shard.activations) this.#end(this.#activations.get(actor)!, LOST);
+    this.#subscribers.revoked(shard.shard);
   }
 
   #deactivate(activation: Activation | undefined, reason: DeactivationReason): void {

@@ -4,16 +4,16 @@
  * rollback, and a timer that outlives the handler cannot change anything.
  */
 import { EngineError } from '@quorate/engines';
-import { checkFrom, clampDuration, currentOptions, invalid, shown } from '@quorate/engines/internal';
+import { checkFrom, checkName, clampDuration, currentOptions, invalid, shown } from '@quorate/engines/internal';
 import type { CallChain } from '@quorate/patterns/actors';
 import type { Instant } from '@quorate/patterns/base';
-import { type ActorCallOptions, type ActorType, type AlarmTime, checkType } from '../api/definition.ts';
-import { actorKey, idOf } from '../runtime/keys.ts';
-import type { TraceContext } from '../runtime/messages.ts';
+import { type ActorCallOptions, type ActorType, type AlarmOptions, checkType } from '../api/definition.ts';
+import { actorKey, digestOf, idOf } from '../runtime/keys.ts';
+import type { CallRequest, Origin, TraceContext } from '../runtime/messages.ts';
 import type { Scope } from '../runtime/scope.ts';
-import { deserialise, serialise, serialiseArguments } from '../runtime/values.ts';
+import { deserialise, serialise, serialiseArguments, sizeInBytes } from '../runtime/values.ts';
 import type { Activation } from './activation.ts';
-import type { ActorRecord, Alarm, OutboxMessage, StoredState } from './record.ts';
+import { type ActorRecord, type Alarm, handlerOf, type OutboxMessage, type StoredState } from './record.ts';
 
 /** Creates the stubs of `self.call`. */
 export type StubFactory = (
@@ -28,8 +28,9 @@ export interface InvocationOptions {
   readonly stubOf: StubFactory;
   readonly activation: Activation;
   readonly type: ActorType;
-  /** Undefined for a read. */
-  readonly callId: (() => string) | undefined;
+  readonly kind: 'calls' | 'reads' | 'alarms';
+  /** Returns undefined for a read without an identity, such as that of a subscription. */
+  readonly origin: () => Origin | undefined;
   readonly chain: CallChain | undefined;
   readonly deadline: Instant;
 }
@@ -38,6 +39,8 @@ export interface InvocationOptions {
 export type Effects = Pick<ActorRecord, 'state' | 'alarms' | 'outbox'>;
 
 const OUTBOX_MAX = 1000;
+const ALARMS_MAX = 1000;
+const ALARM_ID_LENGTH_MAX = 256;
 /** A message is resent after this time unless it has been acknowledged. */
 const FIRST_RESEND_MS = 1000;
 
@@ -55,6 +58,9 @@ export class Invocation {
   #alarms: readonly Alarm[];
   #outbox: readonly OutboxMessage[];
   #state: unknown;
+  #isStateUsed = false;
+  /** How often the handler has called each method of each actor. */
+  #occurrences: Map<string, number> | undefined;
 
   /** Throws if the state cannot be opened. */
   constructor(options: InvocationOptions, { state, alarms, outbox }: Effects) {
@@ -75,11 +81,13 @@ export class Invocation {
   }
 
   get state(): unknown {
+    this.#isStateUsed = true;
     return this.#state;
   }
 
   set state(state: unknown) {
     this.#expectWritable('state');
+    this.#isStateUsed = true;
     this.#state = state;
   }
 
@@ -94,22 +102,47 @@ export class Invocation {
   /** Throws if the state cannot be stored. Unchanged parts are returned as the same objects. */
   effects(): Effects {
     const json = this.#serialiseState();
-    const state = json === this.#unchangedJson ? this.#stored : { version: this.options.type.version, json };
+    // An initial state that the handler has seen is stored too, because `state()` may return another one next time.
+    const isKept = this.#stored === undefined ? !this.#isStateUsed : json === this.#unchangedJson;
+    const state = isKept ? this.#stored : { version: this.options.type.version, json };
     return { state, alarms: this.#alarms, outbox: this.#outbox };
   }
 
-  setAlarm(name: string, time: AlarmTime): void {
-    const { scope, activation, type } = this.options;
-    this.#expectWritable('alarm()');
-    if (type.alarms[name] === undefined) throw invalid(`${type.name} has no handler for the alarm ${shown(name)}`);
-    const alarm = { name, position: activation.shard.nextPosition(), dueAt: dueTimeOf(time, scope.now()), failures: 0 };
-    this.#alarms = this.#alarms.filter((other) => other.name !== name).concat(alarm);
+  /** Returns the identity of the handler's next call of this method, which is the same in each run of the handler. */
+  identify(actor: string, method: string): Pick<CallRequest, 'key' | 'outer'> | undefined {
+    const origin = this.options.origin();
+    if (origin === undefined) return undefined;
+    const target = `${actor}#${method}`;
+    this.#occurrences ??= new Map();
+    const occurrence = (this.#occurrences.get(target) ?? 0) + 1;
+    this.#occurrences.set(target, occurrence);
+    const { id, attempt, until } = origin;
+    return { key: `inner/${digestOf(id, method, String(occurrence))}`, outer: { attempt, until } };
   }
 
-  cancelAlarm(name: string): void {
+  setAlarm(handler: string, options: AlarmOptions): void {
+    const { scope, activation, type } = this.options;
+    const { valueBytesMax } = scope.settings;
+    this.#expectWritable('alarm()');
+    if (type.alarms[handler] === undefined)
+      throw invalid(`${type.name} has no handler for the alarm ${shown(handler)}`);
+    const dueAt = dueTimeOf(options, scope.now());
+    const { id, argument } = options;
+    const others = this.#alarmsWithout(handler, id);
+    const values = id !== undefined ? [argument, id] : argument !== undefined ? [argument] : undefined;
+    const args = values && serialiseArguments(values, valueBytesMax, () => `the argument of the alarm ${handler}`);
+    if (others.length >= ALARMS_MAX || (args !== undefined && !fits(others, args, valueBytesMax))) {
+      const message = `${activation.key} has ${others.length} alarms, and no room for another: the limits are ${ALARMS_MAX} alarms, and valueBytesMax for their ids and arguments`;
+      throw new EngineError('refused', message, { reason: 'too-large' });
+    }
+    const name = id === undefined ? handler : `${handler}#${id}`;
+    this.#alarms = others.concat({ name, id, args, position: activation.shard.nextPosition(), dueAt, failures: 0 });
+  }
+
+  cancelAlarm(handler: string, id: string | undefined): void {
     this.#expectWritable('cancelAlarm()');
-    if (this.#alarms.some((alarm) => alarm.name === name))
-      this.#alarms = this.#alarms.filter((alarm) => alarm.name !== name);
+    const others = this.#alarmsWithout(handler, id);
+    if (others.length < this.#alarms.length) this.#alarms = others;
   }
 
   send(to: string, method: string, values: readonly unknown[]): void {
@@ -117,8 +150,7 @@ export class Invocation {
     const { valueBytesMax } = scope.settings;
     this.#expectWritable('send()');
     const args = serialiseArguments(values, valueBytesMax, () => `the arguments of ${method}()`);
-    const sizeBytes = this.#outbox.reduce((sum, message) => sum + message.args.length, args.length);
-    if (this.#outbox.length >= OUTBOX_MAX || sizeBytes > valueBytesMax) {
+    if (this.#outbox.length >= OUTBOX_MAX || !fits(this.#outbox, args, valueBytesMax)) {
       const message = `${activation.key} has ${this.#outbox.length} undelivered messages, and no room for another`;
       throw new EngineError('unavailable', message, { reason: 'overloaded', outcome: 'not-applied' });
     }
@@ -141,14 +173,21 @@ export class Invocation {
     this.#open(undefined);
   }
 
+  #alarmsWithout(handler: string, id: string | undefined): readonly Alarm[] {
+    if (id !== undefined) checkName(id, 'the id of an alarm');
+    if (id === '' || (id?.length ?? 0) > ALARM_ID_LENGTH_MAX)
+      throw invalid(`the id of an alarm must have 1 to ${ALARM_ID_LENGTH_MAX} characters`);
+    return this.#alarms.filter((alarm) => alarm.id !== id || handlerOf(alarm) !== handler);
+  }
+
   #open(stored: StoredState | undefined): void {
     const { type, activation } = this.options;
     this.#stored = stored;
+    this.#isStateUsed = false;
     if (stored === undefined) {
       // The copy protects an initial state that shares objects with those of other actors.
       this.#state = type.state();
-      this.#unchangedJson = this.#serialiseState();
-      this.#state = deserialise(this.#unchangedJson);
+      this.#state = deserialise(this.#serialiseState());
     } else if (stored.version <= type.version) {
       const isCurrent = stored.version === type.version;
       this.#unchangedJson = isCurrent ? stored.json : undefined;
@@ -166,16 +205,22 @@ export class Invocation {
   }
 
   #expectWritable(member: string): void {
-    if (this.options.callId === undefined)
-      throw invalid(`a handler in reads cannot change the actor with self.${member}`);
+    if (this.options.kind === 'reads') throw invalid(`a handler in reads cannot change the actor with self.${member}`);
     if (!this.isRunning)
       throw invalid(`self.${member} was used after its handler had ended: await the work, or set an alarm`);
   }
 }
 
-function dueTimeOf(time: AlarmTime, now: number): number {
-  const given = time as { readonly delayMs?: number; readonly runAt?: Date | number };
-  const { delayMs, runAt } = currentOptions('alarm', given, { delayMs: true, runAt: true });
+/** Whether `args` and the arguments in `list` have at most `bytesMax` together. The stored size is an upper bound. */
+function fits(list: readonly { readonly args?: string | undefined }[], args: string, bytesMax: number): boolean {
+  const total = (sizeOf: (json: string) => number): number =>
+    list.reduce((sum, each) => sum + sizeOf(each.args ?? ''), sizeOf(args));
+  return total(({ length }) => length) <= bytesMax || total(sizeInBytes) <= bytesMax;
+}
+
+function dueTimeOf(time: AlarmOptions, now: number): number {
+  const given = time as { readonly delayMs?: number; readonly runAt?: Date | number; id?: string; argument?: unknown };
+  const { delayMs, runAt } = currentOptions('alarm', given, { delayMs: true, runAt: true, id: true, argument: true });
   if ((delayMs === undefined) === (runAt === undefined)) throw invalid('alarm: set either delayMs or runAt');
   const waitMs =
     runAt === undefined
@@ -197,7 +242,8 @@ class Self {
   }
 
   get callId(): string | undefined {
-    return this.#invocation.options.callId?.();
+    const { kind, origin } = this.#invocation.options;
+    return kind === 'reads' ? undefined : origin()?.id;
   }
 
   get signal(): AbortSignal {
@@ -212,12 +258,12 @@ class Self {
     this.#invocation.state = state;
   }
 
-  alarm(name: string, time: AlarmTime): void {
-    this.#invocation.setAlarm(name, time);
+  alarm(name: string, options: AlarmOptions): void {
+    this.#invocation.setAlarm(name, options);
   }
 
-  cancelAlarm(name: string): void {
-    this.#invocation.cancelAlarm(name);
+  cancelAlarm(name: string, id?: string): void {
+    this.#invocation.cancelAlarm(name, id);
   }
 
   remove(): void {

@@ -1,16 +1,26 @@
 /** The stored form of an actor: one row with its state, alarms, outgoing messages and receipts. */
-import { EngineError } from '@quorate/engines';
-import type { SentMessage } from '../runtime/messages.ts';
+import { EngineError, type ErrorDetails } from '@quorate/engines';
+import type { Origin, SentMessage } from '../runtime/messages.ts';
 import { toAscii } from '../runtime/values.ts';
-import type { CallerReceipts } from './receipts.ts';
+import type { CallerReceipts } from './turns/receipts.ts';
 
 export interface StoredState {
   readonly version: number;
   readonly json: string;
 }
 
-export interface Alarm {
+/** Why a handler has failed most recently. */
+export interface LastFailure {
+  readonly error?: string | undefined;
+  readonly errorDetails?: ErrorDetails | undefined;
+}
+
+export interface Alarm extends LastFailure {
+  /** The name of the handler, and `#<id>` if there is an id. An earlier release then finds no handler, and keeps it. */
   readonly name: string;
+  readonly id?: string | undefined;
+  /** The handler's arguments, if it has an argument or an id. See `serialiseArguments`. */
+  readonly args?: string | undefined;
   /** Unique for each time that the alarm is set. */
   readonly position: string;
   readonly dueAt: number;
@@ -33,7 +43,7 @@ export interface DeferredMessage extends SentMessage {
 
 /** The lists of alarms and messages are replaced instead of changed, so that a snapshot can share them. */
 export interface ActorRecord {
-  /** Undefined while the actor has its initial state. */
+  /** Undefined until a handler that may change the actor has used its state. */
   state: StoredState | undefined;
   alarms: readonly Alarm[];
   outbox: readonly OutboxMessage[];
@@ -44,13 +54,17 @@ export interface ActorRecord {
  * A row that belongs to an actor and is read only on demand. Some time after `until`, it is deleted or, if it holds a
  * deferred message, that message is retried.
  */
-export interface SideRow {
+export interface SideRow extends LastFailure {
   readonly until: number;
   readonly value: string;
   readonly fingerprint?: string;
   /** The consecutive failures of a sender's messages, or of the deferred message. */
   readonly failures?: number;
+  /** The position of the sender's message that has failed last. */
+  readonly failed?: string;
   readonly deferred?: DeferredMessage;
+  /** Set if the row holds the outcome of a call that a handler has made. */
+  readonly inner?: { readonly attempt: Origin['attempt']; readonly hasEffects: boolean } | undefined;
 }
 
 const FORMAT = 1;
@@ -73,6 +87,8 @@ export function decodeRecord(actor: string, row: string | undefined): ActorRecor
     throw new EngineError('unsupported', `${actor} is stored in format ${format}: upgrade Quorate`);
   return { state: version && { version, json: toAscii(JSON.stringify(state)) }, alarms, outbox, receipts };
 }
+
+export const handlerOf = ({ name, id }: Alarm): string => (id === undefined ? name : name.slice(0, -id.length - 1));
 
 /** The first message to each receiver. */
 export function firstMessages(outbox: readonly OutboxMessage[]): Iterable<OutboxMessage> {

@@ -13,18 +13,25 @@ import {
 import { Instant, reasonOf } from '@quorate/patterns/base';
 import type { ActorType } from '../api/definition.ts';
 import {
-  done,
+  type Origin,
   type ReadRequest,
   type Request,
   type Respond,
   type Response,
   refused,
   retryLater,
+  UNCHANGED,
 } from '../runtime/messages.ts';
+import { timeoutOf } from '../runtime/scope.ts';
 import type { Activation } from './activation.ts';
 import type { Run } from './handlers.ts';
 import { NONE } from './record.ts';
-import { Turn, type TurnServices } from './turn.ts';
+import { handleCall } from './turns/calls.ts';
+import { execute } from './turns/commands.ts';
+import { acknowledge, deliver } from './turns/messages.ts';
+import { keptUntil } from './turns/receipts.ts';
+import { Turn, type TurnServices } from './turns/turn.ts';
+import { wakeActor, wakeSideRow } from './turns/wake.ts';
 
 export interface Job<R extends Request = Request> {
   readonly activation: Activation;
@@ -91,8 +98,8 @@ export class Scheduler {
       this.#turns.feed({ kind: 'finished', turn: number });
     };
     if (activation.phase === 'ended') return finish(retryLater('it has moved'));
-    const turn = new Turn(this.#services, activation, type, chain, deadline);
-    const response = turn.handle(request);
+    const turn = new Turn(this.#services, activation, type, chain);
+    const response = handle(turn, request, deadline);
     if (!(response instanceof Promise)) return finish(response);
     activation.waitingTurn = turn;
     response.then(finish, (error: unknown) =>
@@ -101,26 +108,40 @@ export class Scheduler {
     this.#turns.feed({ kind: 'waits', turn: number });
   }
 
-  #read({ activation, type, request: call, deadline, respond }: Job<ReadRequest>): void {
+  #read({ activation, type, request: call, deadline: given, respond }: Job<ReadRequest>): void {
     const { scope, handlers, stubOf } = this.#services;
+    const version = call.poll && activation.version;
+    if (version !== undefined && version === call.poll?.version)
+      return respond({ kind: 'done', outcome: UNCHANGED, version });
+    const { clock } = scope.env;
+    const deadline = given ?? Instant.add(clock.monotonic(), timeoutOf(scope, type));
+    const origin = (): Origin | undefined => {
+      const expiresAt = scope.now() + Math.ceil(deadline - clock.monotonic());
+      return call.origin === undefined ? undefined : { id: call.origin, attempt: '', until: keptUntil({ expiresAt }) };
+    };
     const run = handlers.run(
-      {
-        scope,
-        stubOf,
-        activation,
-        type,
-        kind: 'reads',
-        call,
-        callId: undefined,
-        chain: undefined,
-        hasCaller: true,
-        deadline: deadline ?? Instant.add(scope.env.clock.monotonic(), scope.settings.timeoutMs),
-      },
+      { scope, stubOf, activation, type, kind: 'reads', call, origin, chain: undefined, hasCaller: true, deadline },
       { state: activation.committedState, alarms: NONE, outbox: NONE },
     );
-    const finish = ({ outcome }: Run): void => respond(done(outcome));
+    const finish = ({ outcome }: Run): void => respond({ kind: 'done', outcome, version });
     if (run instanceof Promise) void run.then(finish);
     else finish(run);
+  }
+}
+
+/** Returns a promise only if the turn has to wait. It rejects if a side row cannot be read. */
+function handle(turn: Turn, request: TurnJob['request'], deadline: Instant | undefined): Response | Promise<Response> {
+  switch (request.kind) {
+    case 'call':
+      return handleCall(turn, request, deadline!);
+    case 'deliver':
+      return deliver(turn, request);
+    case 'wake':
+      return request.row === request.actor ? wakeActor(turn) : wakeSideRow(turn, request.row);
+    case 'ack':
+      return acknowledge(turn, request.to, request.position);
+    case 'command':
+      return execute(turn, request);
   }
 }
 

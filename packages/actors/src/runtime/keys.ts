@@ -1,5 +1,5 @@
 /** The keys of rows. An actor's key is `<type>/<id>`, and the key of each of its side rows is `<actor>#<name>`. */
-import { checkName, invalid } from '@quorate/engines/internal';
+import { checkName, fingerprintOf, invalid } from '@quorate/engines/internal';
 
 const ID_BYTES_MAX = 256;
 
@@ -26,3 +26,14 @@ export const sideKey = (actor: string, name: string): string => `${actor}#${name
 
 /** Returns the key of the actor that a row belongs to. */
 export const actorOfRow = (row: string): string => row.split('#', 1)[0]!;
+
+/** 128 bits of a SHA-256 digest. */
+export const digestOf = (...parts: string[]): string => fingerprintOf([JSON.stringify(parts)]).slice(0, 32);
+
+export const messageId = (sender: string, position: string): string => digestOf(sender, position);
+
+/** The row in which an actor notes the last message of a sender. */
+export const senderKey = (actor: string, sender: string): string => sideKey(actor, `s${digestOf(sender)}`);
+
+/** The row of a message that its receiver has deferred. With an empty id, the prefix of all such rows. */
+export const deferredKey = (actor: string, id: string): string => sideKey(actor, `m${id}`);

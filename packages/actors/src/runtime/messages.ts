@@ -14,30 +14,60 @@ export interface MethodCall {
   readonly trace?: TraceContext | undefined;
 }
 
-/** Identifies a call across its retries. See `host/receipts.ts`. */
+/** Identifies a call across its retries. See `host/turns/receipts.ts`. */
 export interface CallId {
   readonly caller: string;
   readonly sequence: number;
   /** The lowest sequence number for which the caller still awaits a response from this actor. */
   readonly floor: number;
+  /** The latest earlier call that the caller still awaits from this actor, or 0. Earlier releases do not send it. */
+  readonly after?: number | undefined;
   /** The caller's deadline on the server's clock. */
   readonly expiresAt: number;
   /** Whether an earlier attempt may have arrived, or may still arrive. */
   readonly isRetry: boolean;
 }
 
+/** Identifies a call, an alarm or a message across the runs of its handler, and so the calls that the handler makes. */
+export interface Origin {
+  readonly id: string;
+  /**
+   * Changes only after a failure that was reported or stored. An alarm or a message counts its failures. A call that
+   * the application repeats with its key has another string each time.
+   */
+  readonly attempt: number | string;
+  /** The server's time until which the handler may run again. */
+  readonly until: number;
+}
+
 export interface CallRequest extends MethodCall {
   readonly kind: 'call';
   readonly actor: string;
   readonly id: CallId;
-  /** The application's idempotency key. */
+  /** The application's idempotency key, or the one that is derived for a handler's call. */
   readonly key: string | undefined;
+  /** Set if the key is a derived one. */
+  readonly outer?: Omit<Origin, 'id'> | undefined;
   readonly chain: CallChain | undefined;
+}
+
+/** Makes a read wait until its result changes. An earlier release ignores it, and responds immediately. */
+export interface Poll {
+  /** A later poll with the same id replaces this one. */
+  readonly id: string;
+  /** The digest of the outcome that the subscriber has, if any. */
+  readonly digest: string | undefined;
+  /** The `version` of the response that had this outcome. */
+  readonly version: string | undefined;
+  readonly waitMs: number;
 }
 
 export interface ReadRequest extends MethodCall {
   readonly kind: 'read';
   readonly actor: string;
+  /** The same in each retry. */
+  readonly origin?: string | undefined;
+  readonly poll?: Poll | undefined;
 }
 
 /** A message from `self.send`. Positions of one sender increase in string order. */
@@ -53,10 +83,21 @@ export interface DeliverRequest {
   readonly messages: readonly SentMessage[];
 }
 
+/** An operator's command. Sent only within a process. */
+export interface CommandRequest {
+  readonly kind: 'command';
+  readonly actor: string;
+  readonly id: CallId;
+  readonly action: 'delete' | 'drop';
+  /** The ids of the messages to drop. */
+  readonly messages: readonly string[];
+}
+
 export type Request =
   | CallRequest
   | ReadRequest
   | DeliverRequest
+  | CommandRequest
   /** A row of the actor is due. Sent only within a process. */
   | { readonly kind: 'wake'; readonly actor: string; readonly row: string }
   /** The actor's messages to `to` have been handled up to `position`. Sent only within a process. */
@@ -65,9 +106,19 @@ export type Request =
 /** How a handler ended: `=` and the JSON of its result, or `!` and the JSON of its error. */
 export type Outcome = string;
 
+/** The outcome of a poll whose result has not changed. */
+export const UNCHANGED: Outcome = '';
+
+/** The outcome is final, whatever has become of earlier attempts. */
+export interface Done {
+  readonly kind: 'done';
+  readonly outcome: Outcome;
+  /** For a poll: identifies the state that was read. Undefined if the owner does not hold polls. */
+  readonly version?: string | undefined;
+}
+
 export type Response =
-  /** The outcome is final, whatever has become of earlier attempts. */
-  | { readonly kind: 'done'; readonly outcome: Outcome }
+  | Done
   /** This attempt has had no effect, and the caller must not retry. */
   | { readonly kind: 'refused'; readonly outcome: Outcome }
   /** The caller should look up the owner and try again. */
@@ -102,6 +153,8 @@ export function failure(error: unknown): Outcome {
 }
 
 export const done = (outcome: Outcome): Response => ({ kind: 'done', outcome });
+
+export const OK: Response = done(success(''));
 
 export const refused = (error: unknown): Response => ({ kind: 'refused', outcome: failure(error) });
 

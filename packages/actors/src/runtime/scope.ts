@@ -43,6 +43,10 @@ export interface Scope {
   warn(code: WarningCode, topic: string, message: string, error?: unknown): void;
 }
 
+/** The time for a call, a message or an alarm of this type. */
+export const timeoutOf = ({ settings }: Scope, type: { readonly timeoutMs: number | undefined } | undefined): number =>
+  type?.timeoutMs ?? settings.timeoutMs;
+
 const WARNING_INTERVAL_MS = 60_000;
 const TOPICS_MAX = 1000;
 

@@ -47,11 +47,21 @@ export function serialise(value: unknown, bytesMax: number, what: () => string):
       `${where} is ${fault[1]}, which JSON does not preserve: use plain objects, arrays, strings and finite numbers`,
     );
   }
-  const json = toAscii(JSON.stringify(value));
-  if (json.length <= bytesMax) return json;
-  const message = `${what()} has ${json.length} bytes, but valueBytesMax is ${bytesMax}: store large data elsewhere`;
+  const text = JSON.stringify(value);
+  const json = toAscii(text);
+  const sizeBytes = json.length <= bytesMax ? 0 : sizeOf(text, json);
+  if (sizeBytes <= bytesMax) return json;
+  const message = `${what()} has ${sizeBytes} bytes, but valueBytesMax is ${bytesMax}: store large data elsewhere`;
   throw new EngineError('refused', message, { reason: 'too-large' });
 }
+
+/** The size of a result of `serialise` as UTF-8, without the escapes that it is stored with. */
+export const sizeInBytes = (json: string): number =>
+  json.includes('\\u') ? sizeOf(JSON.stringify(JSON.parse(json)), json) : json.length;
+
+/** The limit of a frame allows for escapes that triple the size. Only those of U+007F do more. */
+const sizeOf = (text: string, escaped: string): number =>
+  Math.max(new TextEncoder().encode(text).length, Math.ceil(escaped.length / 3));
 
 export const deserialise = (json: string): unknown => (json === '' ? undefined : JSON.parse(json));
 

@@ -5,12 +5,14 @@
  * Each request says which of its caller's calls are still pending. The receipts of the others are dropped, and late
  * copies of them are refused. A caller's last receipts are dropped after its deadline, which then refuses late copies.
  */
-import type { CallId, Outcome } from '../runtime/messages.ts';
+import type { CallId, Outcome } from '../../runtime/messages.ts';
 
 export interface CallerReceipts {
   readonly caller: string;
   floor: number;
   until: number;
+  /** The latest call that was applied in order. All earlier ones have finished, or the caller has given them up. */
+  last?: number | undefined;
   /** In sequence order. An outcome is `IN_SIDE_ROW` if it was too large. */
   outcomes: [sequence: number, outcome: Outcome][];
 }
@@ -24,7 +26,7 @@ const SMALL_BYTES = 64;
 /** Larger ones are, up to this total. */
 const INLINE_BYTES_MAX = 128 * 1024;
 
-export const keptUntil = ({ expiresAt }: CallId): number => expiresAt + 2 * SKEW_MAX_MS;
+export const keptUntil = ({ expiresAt }: Pick<CallId, 'expiresAt'>): number => expiresAt + 2 * SKEW_MAX_MS;
 
 /** Whether the caller has stopped waiting, so that the call's receipt may be gone. */
 export function isObsolete(receipts: readonly CallerReceipts[], id: CallId, now: number): boolean {
@@ -44,22 +46,28 @@ export function fitsInline(receipts: readonly CallerReceipts[], outcome: Outcome
   return sizeBytes <= INLINE_BYTES_MAX;
 }
 
-export function withOutcome(
+export const lastSequence = (receipts: readonly CallerReceipts[], id: CallId): number =>
+  receiptsOf(receipts, id)?.last ?? 0;
+
+/** @param outcome Undefined for a call with a key, whose outcome has a row of its own. */
+export function withReceipt(
   receipts: readonly CallerReceipts[],
   id: CallId,
-  outcome: Outcome,
+  outcome: Outcome | undefined,
 ): readonly CallerReceipts[] {
   const { caller, sequence, floor } = id;
-  const own = receiptsOf(receipts, id);
-  if (own === undefined)
-    return receipts.concat({ caller, floor, until: keptUntil(id), outcomes: [[sequence, outcome]] });
-  const isInOrder = sequence > (own.outcomes.at(-1)?.[0] ?? 0);
-  own.outcomes.push([sequence, outcome]);
-  if (!isInOrder) own.outcomes.sort(([a], [b]) => a - b);
-  if (floor > own.floor) own.outcomes = own.outcomes.slice(own.outcomes.findIndex(([other]) => other >= floor));
+  const known = receiptsOf(receipts, id);
+  const own = known ?? { caller, floor, until: 0, last: undefined, outcomes: [] };
+  if (floor > own.floor) own.outcomes = own.outcomes.filter(([other]) => other >= floor);
+  if (outcome !== undefined) {
+    const isInOrder = sequence > (own.outcomes.at(-1)?.[0] ?? 0);
+    own.outcomes.push([sequence, outcome]);
+    if (!isInOrder) own.outcomes.sort(([a], [b]) => a - b);
+  }
+  if (id.after !== undefined) own.last = Math.max(own.last ?? 0, sequence);
   own.floor = Math.max(own.floor, floor);
   own.until = Math.max(own.until, keptUntil(id));
-  return receipts;
+  return known === undefined ? receipts.concat(own) : receipts;
 }
 
 export const withoutExpired = (receipts: readonly CallerReceipts[], now: number): readonly CallerReceipts[] =>
