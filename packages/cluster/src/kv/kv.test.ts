@@ -254,6 +254,7 @@ test.each<[string, (kv: Kv) => unknown, unknown]>([
     2,
   ],
   ['a Deno.KvU64', (kv) => kv.set(['a'], { value: 2n, [Symbol.toStringTag]: 'Deno.KvU64' }), new KvU64(2n)],
+  ['a nested Deno.KvU64', (kv) => kv.set(['a'], [{ value: 2n, [Symbol.toStringTag]: 'Deno.KvU64' }]), [{ value: 2n }]],
 ])('as in Deno, a write accepts %s', (_, write, expected) =>
   simulate(async (env) => {
     const { kv } = remoteStore(env);

@@ -1,6 +1,7 @@
 import type { Env } from '@quorate/env';
 import type { Backend } from '../ports/backend.ts';
 import type { EngineEnv } from './async/time.ts';
+import type { CrashDetector } from './crash-detector.ts';
 import { Handlers } from './handlers/handlers.ts';
 import { Suspects } from './handlers/suspects.ts';
 import { HealthMonitor } from './health/health-monitor.ts';
@@ -30,6 +31,8 @@ export class Context<Tx> {
   readonly suspects: Suspects;
   /** The locks that are held now. */
   readonly holdings: Holdings;
+  /** Set only by `quorate/testing`. */
+  crashDetector: CrashDetector | undefined;
   readonly #states = new Map<unknown, unknown>();
   readonly #scheduler: Scheduler;
 

@@ -19,7 +19,8 @@ export interface BackendOptions extends CoordinatorOptions {
   readonly env?: EngineEnv;
 }
 
-export const BACKEND_OPTIONS: Names<BackendOptions> = { env: true, logger: true, onWarning: true, handleSignals: true };
+export const COORDINATOR_OPTIONS: Names<CoordinatorOptions> = { logger: true, onWarning: true, handleSignals: true };
+export const BACKEND_OPTIONS: Names<BackendOptions> = { env: true, ...COORDINATOR_OPTIONS };
 
 export function checkCoordinatorOptions({ logger, onWarning, handleSignals }: CoordinatorOptions): void {
   if (logger !== undefined) checkFunction('logger.warn', logger?.warn);

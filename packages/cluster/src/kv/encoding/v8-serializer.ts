@@ -123,6 +123,8 @@ class Serializer {
   /** Dispatches on the type's name, because `instanceof` fails for objects of another realm. */
   #instance(object: object, type: string): void {
     switch (type) {
+      // Inside another value, Deno stores this as a plain object too.
+      case 'Deno.KvU64':
       case 'Object':
         this.#out.u8(Tag.beginObject);
         this.#tagged(Tag.endObject, this.#properties(object, Object.keys(object)));

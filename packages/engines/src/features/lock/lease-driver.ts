@@ -101,7 +101,8 @@ export class LeaseDriver {
   #unknownOutcomes = 0;
 
   constructor(context: Context<unknown>, request: LeaseRequest, events: LeaseEvents) {
-    const { ttlMs, timeoutMs } = request;
+    const { timeoutMs } = request;
+    const ttlMs = context.crashDetector?.leaseMs ?? request.ttlMs;
     this.#env = context.env;
     this.#leases = context.backend.leases;
     this.#limiter = context.limiters.leases;
