@@ -6,10 +6,28 @@ export type Tier = (typeof TIERS)[number];
 /** Folders whose tests all need real servers, real processes under faults, a browser or a package registry. */
 const INTEGRATION_FOLDERS = /^tests\/(adapters|chaos|examples|lab|packages|peers)\//;
 
+/** Simulated clusters and exhaustive checks of production code. They need no server, but each takes seconds. */
+const LARGER_SIMULATIONS = [
+  /^packages\/cluster\/src\/store\/(disk|expiry|inspection|partitions|recovery)\//,
+  /^packages\/cluster\/src\/raft\/(many-groups|snapshots)\.test/,
+  /^packages\/patterns\/src\/(consensus\/raft\/cluster\.prop|crdt\/laws|quorum\/quorum\.prop)\.test/,
+  /^packages\/patterns\/src\/detection\/\w+-time\.test/,
+];
+
+/**
+ * Model checks and simulations of kernels that no feature uses. They are not named `*.long.test.ts`, because mutation
+ * testing leaves such files out.
+ */
+const CATALOGUE_SIMULATIONS = [
+  /^packages\/patterns\/src\/consensus\/paxos\/.*\/(model|simulation\.prop)\.test/,
+  /^packages\/patterns\/src\/(election\/converge|replication\/log-cluster|transactions\/commit-explore)\.test/,
+];
+
 /** Returns the tier of a test file, given its path from the repository root. */
 export function tierOf(path: string): Tier {
-  if (/\.(long|soak)\.test\.ts$/.test(path)) return 'long';
-  if (path.endsWith('.integration.test.ts') || INTEGRATION_FOLDERS.test(path)) return 'integration';
+  const isIn = (patterns: readonly RegExp[]): boolean => patterns.some((pattern) => pattern.test(path));
+  if (isIn([/\.(long|soak)\.test\.ts$/, ...CATALOGUE_SIMULATIONS])) return 'long';
+  if (isIn([/\.integration\.test\.ts$/, INTEGRATION_FOLDERS, ...LARGER_SIMULATIONS])) return 'integration';
   return 'unit';
 }
 
