@@ -49,13 +49,14 @@ async function listAll(
 
 const byId = (jobs: readonly object[]): object => Object.fromEntries(jobs.map((job) => [Object(job).id, job]));
 
-async function compareWithMemory(store: Store, seed: number): Promise<void> {
+/** Applies the same random operations to a store and to the queue model, which the memory store runs. */
+export async function compareWithModel(store: Store, seed: number): Promise<void> {
   const reference = memory().backend.queues!;
   const queue = `model ${seed} ${ODD}`;
   let state = seed;
   const pick = <T>(...choices: readonly T[]): T => {
     state = (state * 48_271) % 0x7fff_ffff;
-    return choices[state % choices.length]!;
+    return choices[Math.floor(state / 256) % choices.length]!;
   };
   const both = async <T>(what: string, call: (store: Store) => Promise<T>): Promise<T> => {
     const expected = await call(reference);
@@ -64,15 +65,16 @@ async function compareWithMemory(store: Store, seed: number): Promise<void> {
   };
   let lastId = seed * 10_000;
   const ids = [idOf(0)];
-  const claims: { id: string; claimId: string; key: string | undefined }[] = [];
-  const newJob = (dedupeKey: string | undefined): NewJob => {
-    // Stores may order the line of an unordered key by due time, so its jobs are not debounced or redriven.
-    const key = dedupeKey === undefined ? pick(undefined, 'a', ODD, 'wide') : pick(undefined, 'a');
+  const claims: { id: string; claimId: string; key: string | undefined; crashes: number }[] = [];
+  const specs = new Map<string, NewJob>();
+  const newJob = (dedupeKey: string | undefined, isAlone: boolean): NewJob => {
+    // Within one batch, SQL stores may reorder the jobs of an unordered key that have a dedupe key.
+    const key = dedupeKey === undefined || isAlone ? pick(undefined, 'a', ODD, 'wide', 'wide') : pick(undefined, 'a');
     ids.push(idOf(++lastId));
     return {
       ...{ id: idOf(lastId), data: JSON.stringify(`${lastId}${ODD}\0`), options: pick(undefined, '{"a":1}') },
       ...{
-        priority: key === 'wide' ? 0 : pick(0, 0, -3, 7),
+        priority: pick(0, 0, -3, 7),
         delayMs: pick(0, 0, 0, 0, HOUR_MS),
         runAtMs: pick(undefined, undefined, 1),
       },
@@ -80,18 +82,36 @@ async function compareWithMemory(store: Store, seed: number): Promise<void> {
     };
   };
   const add = (): Promise<unknown> => {
-    const jobs = pick([undefined], [ODD], [undefined, 'd', undefined, ODD]).map(newJob);
+    const dedupeKeys = pick([undefined], [ODD], ['d'], [undefined, 'd', undefined, ODD], Array(4).fill(undefined));
+    const jobs = dedupeKeys.map((dedupeKey) => newJob(dedupeKey, dedupeKeys.length === 1));
+    // A named job may exist, may have finished, or may have been deleted.
+    const named = { ...newJob(undefined, true), id: idOf(seed * 10_000 + 9_990 + pick(0, 1, 2)), isNamed: true };
+    if (pick(true, false, false)) jobs.splice(0, jobs.length, named);
+    for (const job of jobs) specs.set(job.id, job);
+    ids.push(named.id);
     return both('add', (each) => each.add(queue, jobs));
   };
   const claim = async (): Promise<void> => {
     const request = { claimId: idOf(++lastId), isRepeat: false, limit: 100, ttlMs: HOUR_MS, acceptsSuspect: true };
     const claimed = await both('claim', async (each) => {
       const { jobs } = await each.exchange(queue, [], request);
-      return jobs
-        .map(({ id, data, key, attempt }) => ({ id, data, key, attempt }))
-        .sort((a, b) => a.id.localeCompare(b.id));
+      const priorities = new Map(
+        (
+          await each.get(
+            queue,
+            jobs.map(({ id }) => id),
+          )
+        ).map((job) => [job.id, job.priority]),
+      );
+      // Stores differ in which of several keys gets its slot first, so jobs of equal priority are compared as a set.
+      return {
+        order: jobs.map(({ id }) => priorities.get(id)),
+        jobs: jobs
+          .map(({ id, data, options, key, attempt, crashes }) => ({ id, data, options, key, attempt, crashes }))
+          .sort((a, b) => a.id.localeCompare(b.id)),
+      };
     });
-    claims.push(...claimed.map(({ id, key }) => ({ id, key, claimId: request.claimId })));
+    claims.push(...claimed.jobs.map(({ id, key, crashes }) => ({ id, key, crashes, claimId: request.claimId })));
   };
   const settle = async (): Promise<unknown> => {
     const chosen = pick(...claims, ...claims.slice(-3));
@@ -101,31 +121,46 @@ async function compareWithMemory(store: Store, seed: number): Promise<void> {
     const [error, delayMs] = [`${ODD}\0\ud800`, pick(0, 0, HOUR_MS)];
     const outcomes = [
       { kind: 'complete', result: pick(undefined, JSON.stringify(ODD)) },
-      { kind: 'release', delayMs },
-      { kind: 'retry', error, delayMs: chosen.key === 'wide' ? HOUR_MS : delayMs },
-      ...(chosen.key === 'wide' ? [] : [{ kind: 'fail', error } as const]),
+      { kind: 'release', delayMs, yieldsSlot: pick(true, false), dedupeKey: specs.get(chosen.id)!.dedupeKey },
+      { kind: 'retry', error, delayMs },
+      { kind: 'fail', error },
     ] as const;
     const { id, claimId } = chosen;
     const settlement: Settlement = {
       id,
       claimId,
       progress: pick(undefined, '1'),
+      options: pick(undefined, '{"b":2}'),
       ...pick<(typeof outcomes)[number]>(...outcomes),
     };
     return both(settlement.kind, async (each) => (await each.exchange(queue, [settlement])).rejected);
   };
   const manage = (): Promise<unknown> => {
     const id = pick(...ids);
-    const extended = claims.slice(-1).map(({ id, claimId }) => ({ id, claimId, progress: '2' }));
+    const extended = claims.slice(-1).map(({ id, claimId }) => ({ id, claimId, progress: '2', options: '{"c":3}' }));
+    // A second crash would make a suspect, and stores differ in their order.
+    const expiring = claims
+      .filter(({ crashes }) => crashes === 0)
+      .slice(0, 1)
+      .map(({ id, claimId }) => ({ id, claimId }));
+    const recent = pick(...ids.slice(-8));
+    const change = {
+      priority: pick(undefined, 0, 9),
+      due: pick(undefined, { delayMs: pick(0, 0, HOUR_MS), runAtMs: pick(undefined, 1) }),
+    };
     return pick<() => Promise<unknown>>(
       () => both('cancel', (each) => each.cancel(queue, [id])),
       () => both('redrive', (each) => each.redrive(queue, 100)),
       () => both('purge', (each) => each.purge(queue, 'cancelled', 100)),
+      () => both('update', (each) => each.update!(queue, [id, recent], change)),
+      () => both('update', (each) => each.update!(queue, [recent], change)),
+      () => both('delete', (each) => each.delete!(queue, [id])),
+      () => both('expire', (each) => each.extend(queue, expiring, 0)),
       () => both('extend', (each) => each.extend(queue, extended, HOUR_MS)),
     )();
   };
   for (let step = 1; step <= STEPS; step++) {
-    await pick(add, claim, settle, settle, settle, manage)();
+    await pick(add, claim, settle, settle, settle, manage, manage)();
     await both('maintain', (each) => each.maintain(queue, KEEP));
     await both(`the counts after step ${step}`, (each) => each.counts(queue, 1000));
   }
@@ -134,8 +169,8 @@ async function compareWithMemory(store: Store, seed: number): Promise<void> {
 }
 
 export function testQueueStore(open: Open): void {
-  test('random queue operations have the same results as in memory', async () => {
-    await compareWithMemory((await open()).backend.queues!, Number(process.env['QUORATE_SEED'] ?? 1));
+  test('random queue operations have the same results as in the model', async () => {
+    await compareWithModel((await open()).backend.queues!, Number(process.env['QUORATE_SEED'] ?? 1));
   });
 
   test('a large batch with large payloads is added, and runs in the order of each key', async () => {

@@ -9,6 +9,7 @@ import { guardCases, lockCases } from './locks.ts';
 import { expiryCases, onceCases, onceTransactionCases } from './once.ts';
 import { outboxCases } from './outboxes.ts';
 import { queueFailureCases } from './queue-failures.ts';
+import { queueManagementCases } from './queue-management.ts';
 import { queueStoreCases } from './queue-store.ts';
 import { queueCases } from './queues.ts';
 import { registryCases } from './registry.ts';
@@ -34,7 +35,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
   ],
   expiry: expiryCases,
   'rate-limits': limitCases,
-  queues: [...queueStoreCases, ...queueFailureCases, ...queueCases],
+  queues: [...queueStoreCases, ...queueFailureCases, ...queueManagementCases, ...queueCases],
   outboxes: outboxCases,
   actors: actorStoreCases,
   kv: kvCases,

@@ -3,6 +3,7 @@ import type {
   ClaimedQueueJob,
   QueueClaim,
   QueueClaimRequest,
+  QueueJobState,
   QueueOutcome,
   QueueRetention,
   QueueStore,
@@ -57,6 +58,23 @@ export class ManualWorker {
       return (await queue.counts()).running === 0;
     });
   }
+}
+
+/** Returns the payloads on all pages of a state, calling `betweenPages` after each. */
+export async function listAll(
+  queue: QueueWorld['queue'],
+  state: QueueJobState,
+  limit: number,
+  betweenPages?: () => Promise<unknown>,
+): Promise<string[]> {
+  const payloads: string[] = [];
+  for (let cursor: string | undefined, isFirst = true; isFirst || cursor !== undefined; isFirst = false) {
+    const { jobs, next } = await queue.list(state, { limit, cursor });
+    payloads.push(...jobs.map(({ data }) => data));
+    cursor = next;
+    await betweenPages?.();
+  }
+  return payloads;
 }
 
 export const storeCase = (name: string, run: (worker: ManualWorker, world: QueueWorld) => Promise<void>): EngineCase =>

@@ -19,6 +19,9 @@ export type FinishedJobState = 'completed' | 'dead' | 'cancelled';
 /** A job whose claim has expired this often is a suspect: it may be crashing its workers. */
 export const SUSPECT_CRASHES = 2;
 
+/** The prefix of the rate limits that workers use. A full server must still count them, or it could not be drained. */
+export const QUEUE_LIMIT_PREFIX = 'queue/';
+
 /** The greatest priority. The smallest is its negative. */
 export const PRIORITY_MAX = 1000;
 

@@ -28,12 +28,14 @@ const DEADLOCK = '40P01';
 const UNKNOWN_PREPARED_STATEMENT = '26000';
 const IN_FAILED_TRANSACTION = '25P02';
 const UNIQUE_VIOLATION = '23505';
+const LOCK_NOT_AVAILABLE = '55P03';
 const UNTRANSLATABLE_CHARACTER = '22P05';
 
 // These predicates accept the driver's error or its translation.
 export const isServerError = (error: unknown): boolean => sqlStateOf(error) !== undefined;
 export const isInFailedTransaction = (error: unknown): boolean => codeOf(error) === IN_FAILED_TRANSACTION;
 export const isUnknownStatement = (error: unknown): boolean => codeOf(error) === UNKNOWN_PREPARED_STATEMENT;
+export const isLockTimeout = (error: unknown): boolean => codeOf(error) === LOCK_NOT_AVAILABLE;
 export const isUntranslatable = (error: unknown): boolean => codeOf(error) === UNTRANSLATABLE_CHARACTER;
 /** postgres.js refuses a transaction on a connection that it has not set aside. */
 export const isUnsafeTransaction = (error: unknown): boolean => codeOf(error) === 'UNSAFE_TRANSACTION';

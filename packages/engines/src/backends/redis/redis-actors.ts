@@ -18,8 +18,11 @@ import { type Run, scriptOf } from './client.ts';
 /** Part of the stored format. */
 const TAGS = 16;
 
+/** A full server never refuses this write, which deletes nothing, nor any that follows it in the same script. */
+const ALLOW_WHEN_FULL = `redis.call('hdel', KEYS[1], '')`;
+
 /** KEYS: fences. ARGV: the shard and generation of each claim. */
-const CLAIM = scriptOf(`
+const CLAIM = scriptOf(`${ALLOW_WHEN_FULL}
 local results = {}
 for i = 1, #ARGV, 2 do
   local stored = tonumber(string.match(redis.call('hget', KEYS[1], ARGV[i]) or '0', '^%d+'))
@@ -61,6 +64,9 @@ for commit = 1, #KEYS - 2 do
   at = following
 end
 return results`);
+
+/** For commits that only read or delete. A full server must accept them, or it could not be drained. */
+const COMMIT_WHEN_FULL = scriptOf(ALLOW_WHEN_FULL + COMMIT.text);
 
 /** KEYS: the due times of each shard. ARGV: until, limit, from. Returns a list of keys and times for each shard. */
 const DUE = scriptOf(`
@@ -115,7 +121,8 @@ export class RedisActors implements ActorStore {
   async commit(group: string, commits: readonly ActorCommit[]): Promise<readonly boolean[]> {
     const results = await this.#byTag(group, commits, (tag, part) => {
       const keys = [`${tag}:fences`, `${tag}:rows`, ...part.map(({ shard }) => `${tag}:due:${shard}`)];
-      return this.#run(COMMIT, keys, part.flatMap(argumentsOf));
+      const storesNothing = part.every(({ writes }) => writes.every(({ value }) => value === undefined));
+      return this.#run(storesNothing ? COMMIT_WHEN_FULL : COMMIT, keys, part.flatMap(argumentsOf));
     });
     return results.map(isTrue);
   }

@@ -3,6 +3,7 @@
  * microseconds. If ioredis resends a script after a lost response, the call is counted twice.
  */
 import type { ConsumeResult, Quota, RateLimitStore, TokenBucket } from '../../ports/backend.ts';
+import { QUEUE_LIMIT_PREFIX } from '../../ports/queue-store.ts';
 import { SLOTS, tokenBucketUsage, type WindowResult } from '../support/bucketed-window.ts';
 import { type Run, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';
@@ -42,10 +43,12 @@ return {math.ceil(wait / 1000), 0, debt}`);
 /**
  * An exact sliding window: a list with the time of each unit that still counts, oldest first.
  *
- * KEYS: quota. ARGV: amount, max, window. Returns {waitMs, remaining, resetMs}.
+ * KEYS: quota. ARGV: amount, max, window, and '1' if a full server must accept it. Returns {waitMs, remaining, resetMs}.
  */
 const CONSUME_EXACT = scriptOf(`${NOW}
 local amount, max, window = tonumber(ARGV[1]), tonumber(ARGV[2]), tonumber(ARGV[3])
+-- A full server refuses a script only until its first write, and never refuses this one, which removes nothing.
+if ARGV[4] then redis.call('ltrim', KEYS[1], 0, -1) end
 local first = redis.call('lindex', KEYS[1], 0)
 while first and tonumber(first) + window <= now do
   redis.call('lpop', KEYS[1])
@@ -153,7 +156,8 @@ export class RedisMeters implements RateLimitStore {
     _again?: () => void,
     withUsage: boolean = false,
   ): Promise<ConsumeResult> {
-    const result = resultOf(await this.#run(CONSUME_EXACT, [this.#keys.quota(name)], argumentsOf(amount, quota)));
+    const args = [...argumentsOf(amount, quota), ...(name.startsWith(QUEUE_LIMIT_PREFIX) ? ['1'] : [])];
+    const result = resultOf(await this.#run(CONSUME_EXACT, [this.#keys.quota(name)], args));
     return withUsage ? result : { waitMs: result.waitMs };
   }
 

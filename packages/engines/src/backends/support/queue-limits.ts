@@ -1,5 +1,5 @@
 /** The bounds that all queue stores put on one request. */
-import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { type EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 
 /** The most jobs in one claim. */
 export const CLAIM_MAX = 1000;
@@ -7,16 +7,6 @@ export const CLAIM_MAX = 1000;
 export const CLAIM_MAX_BYTES: number = 16 * 2 ** 20;
 /** The most jobs that `maintain` handles for each of its tasks. */
 export const MAINTAIN_MAX = 1000;
-
-/** How long an `add` waits for an open transaction that has written the same job. It is below the default timeout. */
-export const LOCK_WAIT_MAX_MS = 4000;
-
-export const heldByTransaction = (server: string, cause?: unknown): EngineError =>
-  new EngineError(
-    'unavailable',
-    `${server}: an open transaction has added or debounced a job with the same id or dedupeKey: try again when it has ended`,
-    { outcome: 'not-applied', cause },
-  );
 
 export const invalidCursor = (cursor: string | undefined): EngineError =>
   invalid(`cursor must be the "next" value that list() returned, not ${shown(cursor)}`);

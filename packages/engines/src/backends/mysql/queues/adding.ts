@@ -1,6 +1,6 @@
 /** Adds jobs with `insert`, which locks no key. A debounce locks its twin, so that it cannot start before a commit. */
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
-import { inLockOrder, mayCollide } from '../../support/lock-order.ts';
+import { inLockOrder, mayCollide } from '../../sql/colliding-jobs.ts';
 import { ZERO_IF_WITHIN } from '../driver/in-transaction.ts';
 import { ALL, bytes, INSERT, NOW } from '../expressions.ts';
 import { bytesIn, inStatements } from '../statement-size.ts';

@@ -1,10 +1,8 @@
 /** Decides which jobs of an `add` are inserted, when, and in how many statements. */
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
 import type { Transactions } from '../../../ports/transactions.ts';
-import { backoff } from '../../../runtime/async/retry.ts';
-import { type EngineEnv, sleep } from '../../../runtime/async/time.ts';
-import { mayCollide } from '../../support/lock-order.ts';
-import { heldByTransaction, LOCK_WAIT_MAX_MS } from '../../support/queue-limits.ts';
+import type { EngineEnv } from '../../../runtime/async/time.ts';
+import { mayCollide, untilUnlocked } from '../../sql/colliding-jobs.ts';
 import type { MysqlClient, Query } from '../client.ts';
 import { queryWithin, writeWithin } from '../driver/in-transaction.ts';
 import type { Tables } from '../schema.ts';
@@ -66,23 +64,13 @@ export class Producer {
     return idsOf(table, jobs, kept);
   }
 
-  /** Waits without a connection until no transaction is in the way. Returns the jobs that need no insert. */
-  async #awaitLocks(table: JobTable, jobs: readonly NewQueueJob[]): Promise<Map<string, string>> {
-    const { env } = this.#options;
-    const startedAt = env.clock.monotonic();
-    const delayMs = backoff(env, { baseMs: 5, capMs: 100, jitter: { kind: 'equal' } });
-    for (let tries = 1; ; tries++) {
+  /** Waits until no transaction is in the way. Returns the jobs that need no insert. */
+  #awaitLocks(table: JobTable, jobs: readonly NewQueueJob[]): Promise<Map<string, string>> {
+    return untilUnlocked(this.#options.env, 'MySQL', async () => {
       const kept = await findExisting(table, jobs, false);
-      if (
-        !(await wouldWait(
-          table,
-          jobs.filter(({ id }) => !kept.has(id)),
-        ))
-      )
-        return kept;
-      if (env.clock.monotonic() - startedAt >= LOCK_WAIT_MAX_MS) throw heldByTransaction('MySQL');
-      await sleep(env, delayMs(tries));
-    }
+      const fresh = jobs.filter(({ id }) => !kept.has(id));
+      return (await wouldWait(table, fresh)) ? 'locked' : kept;
+    });
   }
 
   /** One statement is atomic by itself, so a large batch is split only if the server needs that. */

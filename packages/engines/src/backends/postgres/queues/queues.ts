@@ -8,7 +8,9 @@ import type {
   QueueCounts,
   QueueExchange,
   QueueExtension,
+  QueueJobChange,
   QueueJobState,
+  QueuePin,
   QueueRetention,
   QueueSettlement,
   QueueStore,
@@ -16,6 +18,7 @@ import type {
 } from '../../../ports/queue-store.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
+import { inLockOrder, mayCollide, untilUnlocked } from '../../sql/colliding-jobs.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
 import { CLAIM_MAX, invalidCursor } from '../../support/queue-limits.ts';
@@ -23,10 +26,13 @@ import { isFinished } from '../../support/queue-stages.ts';
 import { type PostgresClient, type Query, queryOf } from '../client.ts';
 import { queryWithin } from '../driver/in-transaction.ts';
 import { isNull } from '../driver/rows.ts';
+import { isLockTimeout } from '../errors.ts';
 import type { Tables } from '../schema.ts';
 import type { Wakeups } from '../wakeups.ts';
 import { ScanFloors } from './floors.ts';
-import { QueueStatements, STORED_STATES } from './statements.ts';
+import { pinExpiry, pinStatement } from './pins.ts';
+import { ReadingStatements, STORED_STATES } from './reading.ts';
+import { ENDINGS, QueueStatements } from './statements.ts';
 
 export interface PostgresQueueOptions {
   readonly env: EngineEnv;
@@ -36,6 +42,10 @@ export interface PostgresQueueOptions {
   readonly tables: Tables;
   readonly wakeups: Wakeups;
 }
+
+/** How long a statement waits for a row lock before it gives its connection back. Batches also wait for each other. */
+const LOCK_TIMEOUT_MS = 50;
+const BATCH_LOCK_TIMEOUT_MS = 2000;
 
 const CURSOR = /^([a-z-]+) (-?\d{1,7}) (\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{1,18})$/;
 
@@ -48,13 +58,14 @@ interface StoredRow extends ClaimedRow, Record<'progress' | 'result' | 'error', 
   readonly added: number;
   readonly started: number | null;
   readonly due: number;
+  readonly abridged: boolean;
   readonly cursor?: string;
 }
 
 const listIn = <T>(column: unknown): T[] => (isNull(column) ? [] : JSON.parse(column as string));
 
-const isPlain = ({ key, dedupeKey, delayMs, runAtMs }: NewQueueJob): boolean =>
-  delayMs === 0 && (key ?? dedupeKey ?? runAtMs) === undefined;
+const isPlain = ({ key, dedupeKey, delayMs, runAtMs, isNamed }: NewQueueJob): boolean =>
+  delayMs === 0 && isNamed !== true && (key ?? dedupeKey ?? runAtMs) === undefined;
 
 const claimedOf = ({ id, data, attempt, crashes, key, options }: ClaimedRow): ClaimedQueueJob => ({
   id,
@@ -76,6 +87,7 @@ const storedOf = (row: StoredRow): StoredQueueJob => ({
   progress: row.progress ?? undefined,
   result: row.result ?? undefined,
   error: row.error === null ? undefined : JSON.parse(row.error),
+  ...(row.abridged && { isAbridged: true }),
 });
 
 /** Escapes JSON text to ASCII. A character that the database's encoding lacks would fail a whole batch, forever. */
@@ -88,6 +100,9 @@ function byId(claims: readonly (QueueClaim | QueueSettlement)[]): string {
     const entry = {
       claimId: each.claimId,
       progress: ascii(each.progress),
+      options: ascii(each.options),
+      isPinned: each.isPinned || undefined,
+      yields: 'yieldsSlot' in each ? each.yieldsSlot : undefined,
       kind: 'kind' in each ? each.kind : undefined,
       delay: 'delayMs' in each ? each.delayMs : undefined,
       result: 'result' in each ? ascii(each.result) : undefined,
@@ -99,7 +114,11 @@ function byId(claims: readonly (QueueClaim | QueueSettlement)[]): string {
 }
 
 export class PostgresQueues implements QueueStore<PostgresClient> {
+  readonly limitsRunning: boolean = true;
+  readonly #env: EngineEnv;
+  readonly #tables: Tables;
   readonly #sql: QueueStatements;
+  readonly #reading: ReadingStatements;
   readonly #floors: ScanFloors;
   readonly #warnings: Warnings;
   /** For the application's calls. No statement is prepared, because the table's size changes faster than its plans. */
@@ -109,8 +128,13 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   readonly #renewalQuery: Query;
   readonly #batcher: AddBatcher;
   readonly #wakeups: Wakeups;
+  /** False once the default isolation level is known to be `read committed`. */
+  #needsPins = true;
 
   constructor({ env, warnings, client, connection, tables, wakeups }: PostgresQueueOptions) {
+    this.#env = env;
+    this.#tables = tables;
+    this.#reading = new ReadingStatements(tables);
     this.#sql = new QueueStatements(tables);
     this.#warnings = warnings;
     this.#query = queryOf(client, 'client', { warnings });
@@ -126,8 +150,8 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   }
 
   async #add(queue: string, jobs: readonly NewQueueJob[], tx?: PostgresClient): Promise<readonly string[]> {
-    const query = tx === undefined ? this.#query : queryWithin(tx, this.#warnings);
-    const [row] = await query(...this.#insertion(queue, jobs));
+    const insertion = this.#insertion(queue, jobs, tx !== undefined);
+    const [row] = await (tx === undefined ? this.#insert(insertion) : queryWithin(tx, this.#warnings)(...insertion));
     if (tx === undefined) this.#wakeups.notify(queue);
     else this.#wakeups.notifyAfterTransaction(queue);
     const kept = listIn<{ dedupe_key: string; id: string }>(row?.['kept']);
@@ -135,11 +159,18 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     return jobs.map(({ id, dedupeKey }) => ids.get(dedupeKey) ?? id);
   }
 
-  #insertion(queue: string, jobs: readonly NewQueueJob[]): Parameters<Query> {
+  #insert(insertion: Parameters<Query>): ReturnType<Query> {
+    return untilUnlocked(this.#env, 'PostgreSQL', () =>
+      this.#query(...insertion).catch((error: unknown) => (isLockTimeout(error) ? 'locked' : Promise.reject(error))),
+    );
+  }
+
+  #insertion(queue: string, jobs: readonly NewQueueJob[], isWithin: boolean): Parameters<Query> {
     const [first] = jobs;
     if (jobs.length === 1 && isPlain(first!))
       return [this.#sql.addPlain(), [queue, first!.id, first!.priority, first!.data, first!.options ?? null]];
-    const rows = jobs.map((job) => ({
+    const sorted = inLockOrder(jobs);
+    const rows = sorted.map(({ job, offsetUs }) => ({
       id: job.id,
       key: job.key,
       key_limit: job.keyConcurrentMax,
@@ -149,9 +180,14 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
       delay: job.delayMs,
       run_at: job.runAtMs,
       options: job.options,
+      offset_us: offsetUs,
     }));
-    const statement = this.#sql.add(jobs.some(({ dedupeKey }) => dedupeKey !== undefined));
-    return [statement, [queue, JSON.stringify(rows), `[${jobs.map(({ data }) => data)}]`]];
+    const timeoutMs = jobs.length === 1 ? LOCK_TIMEOUT_MS : BATCH_LOCK_TIMEOUT_MS;
+    const statement = this.#sql.add({
+      mayCollide: jobs.some(mayCollide),
+      lockTimeoutMs: isWithin ? undefined : timeoutMs,
+    });
+    return [statement, [queue, JSON.stringify(rows), `[${sorted.map(({ job }) => job.data)}]`]];
   }
 
   async exchange(
@@ -170,11 +206,16 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
       Math.min(claim.limit, CLAIM_MAX),
       claim.acceptsSuspect ? 1 : 0,
     ];
-    const statement = this.#sql.exchange(settlements.length > 0, claim !== undefined, this.#floors.of(queue));
+    const statement = this.#sql.exchange(settlements.length > 0, claim, this.#floors.of(queue));
     const [row = {}] = await this.#workerQuery(statement, [queue, byId(settlements), ...(wanted ?? [])]);
     // This worker will not take the jobs that it has returned or unblocked.
     if (claim === undefined && settlements.length > 0) this.#wakeups.notify(queue);
     const settled = new Set(listIn<string>(row['settled']));
+    if (row['awaited'] === true) this.#wakeups.notify(ENDINGS + queue);
+    await this.#restoreDedupeKeys(
+      queue,
+      settlements.filter(({ id }) => settled.has(id)),
+    );
     const claimed = new Map(listIn<ClaimedRow>(row['jobs']).map((job) => [job.id, job]));
     this.#floors.exchanged(queue, claimed.size);
     return {
@@ -184,8 +225,29 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     };
   }
 
+  /** It is a statement of its own, because a conflict over a key must not fail the exchange. */
+  async #restoreDedupeKeys(queue: string, settled: readonly QueueSettlement[]): Promise<void> {
+    const ids = new Map<string, string>();
+    for (const each of settled)
+      if (each.kind === 'release' && each.dedupeKey !== undefined) ids.set(each.dedupeKey, each.id);
+    if (ids.size === 0) return;
+    const keys = JSON.stringify(Object.fromEntries([...ids].map(([key, id]) => [id, key])));
+    await this.#workerQuery(this.#sql.restoreDedupeKeys(LOCK_TIMEOUT_MS), [queue, keys]).catch(() => {});
+  }
+
+  async pin(queue: string, claim: QueueClaim, { ttlMs, maxMs, isForced }: QueuePin): Promise<boolean> {
+    if (!this.#needsPins && !isForced) return false;
+    const [row] = await this.#workerQuery(pinStatement(this.#tables), [queue, byId([claim]), ttlMs, maxMs, isForced]);
+    this.#needsPins = row?.['needed'] === true;
+    return row?.['pinned'] === true;
+  }
+
   async extend(queue: string, claims: readonly QueueClaim[], ttlMs: number): Promise<QueueExtension> {
-    const [row] = await this.#renewalQuery(this.#sql.extend(), [queue, byId(claims), ttlMs]);
+    const [row] = await this.#renewalQuery(this.#sql.extend(claims.some(({ isPinned }) => isPinned)), [
+      queue,
+      byId(claims),
+      ttlMs,
+    ]);
     const held = listIn<{ id: string; cancelling: boolean }>(row?.['held']);
     const ids = new Set(held.map(({ id }) => id));
     return {
@@ -205,27 +267,40 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     return (await queryWithin(tx, this.#warnings)(this.#sql.settle(idleMaxMs), [queue, given])).length > 0;
   }
 
-  async maintain(queue: string, { keepMs, keepDeadMs }: QueueRetention): Promise<boolean> {
-    const [row] = await this.#workerQuery(this.#sql.maintain(this.#floors.of(queue)), [queue, keepMs, keepDeadMs]);
+  async maintain(queue: string, retention: QueueRetention): Promise<boolean> {
+    const statement = this.#sql.maintain(retention, this.#floors.of(queue));
+    const [row] = await this.#workerQuery(statement, [queue, retention.keepMs, retention.keepDeadMs]);
+    if (row?.['pins'] === true) await this.#workerQuery(pinExpiry(this.#tables), [queue]);
     return row?.['more'] === true;
   }
 
-  cancel(queue: string, ids: readonly string[]): Promise<number> {
-    return this.#change(this.#sql.cancel(), queue, JSON.stringify(ids));
+  async cancel(queue: string, ids: readonly string[]): Promise<number> {
+    const count = await this.#change(this.#sql.cancel(), queue, JSON.stringify(ids));
+    if (count > 0) this.#wakeups.notify(ENDINGS + queue);
+    return count;
   }
 
   redrive(queue: string, which: readonly string[] | number): Promise<number> {
     return this.#change(this.#sql.redrive(typeof which !== 'number'), queue, JSON.stringify(which));
   }
 
-  async #change(statement: string, queue: string, which: string): Promise<number> {
-    const count = Number((await this.#query(statement, [queue, which]))[0]?.['count']);
+  update(queue: string, ids: readonly string[], { priority, due }: QueueJobChange): Promise<number> {
+    const values = [priority, due?.delayMs, due?.runAtMs].map((value) => value ?? null);
+    return this.#change(this.#sql.update(), queue, JSON.stringify(ids), ...values);
+  }
+
+  async #change(statement: string, queue: string, ...parameters: unknown[]): Promise<number> {
+    const count = Number((await this.#query(statement, [queue, ...parameters]))[0]?.['count']);
     if (count > 0) this.#wakeups.notify(queue);
     return count;
   }
 
   async purge(queue: string, state: FinishedJobState, limit: number): Promise<number> {
-    return Number((await this.#query(this.#sql.purge(state), [queue, limit]))[0]?.['count']);
+    return Number((await this.#query(this.#sql.delete(state), [queue, limit]))[0]?.['count']);
+  }
+
+  async delete(queue: string, ids: readonly string[]): Promise<number> {
+    return Number((await this.#query(this.#sql.delete(), [queue, JSON.stringify(ids)]))[0]?.['count']);
   }
 
   async setPaused(queue: string, isPaused: boolean): Promise<void> {
@@ -233,25 +308,32 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     if (!isPaused) this.#wakeups.notify(queue);
   }
 
-  async get(queue: string, ids: readonly string[]): Promise<readonly StoredQueueJob[]> {
-    const [row] = await this.#query(this.#sql.get(), [queue, JSON.stringify(ids)]);
+  async get(queue: string, ids: readonly string[], valueMaxBytes?: number): Promise<readonly StoredQueueJob[]> {
+    const [row] = await this.#query(this.#reading.get(valueMaxBytes), [queue, JSON.stringify(ids)]);
     return listIn<StoredRow>(row?.['jobs']).map(storedOf);
   }
 
-  async list(queue: string, state: QueueJobState, limit: number, cursor?: string): ReturnType<QueueStore['list']> {
+  async list(
+    queue: string,
+    state: QueueJobState,
+    limit: number,
+    cursor?: string,
+    valueMaxBytes?: number,
+  ): ReturnType<QueueStore['list']> {
     const [, stored, ...position] = CURSOR.exec(cursor ?? '') ?? [];
     if (cursor !== undefined && !STORED_STATES[state].includes(stored!)) throw invalidCursor(cursor);
-    const statement = this.#sql.list(state, isFinished(state), stored);
-    const [row] = await this.#query(statement, [queue, limit + 1, ...position]);
+    const statement = this.#reading.list(state, stored, valueMaxBytes);
+    const [row] = await this.#query(statement, [queue, limit, ...position]);
     const found = listIn<StoredRow>(row?.['jobs']);
-    return {
-      jobs: found.slice(0, limit).map(storedOf),
-      next: found.length > limit ? found[limit - 1]!.cursor : undefined,
-    };
+    return { jobs: found.map(storedOf), next: row?.['more'] === true ? found.at(-1)!.cursor : undefined };
+  }
+
+  async waitingMs(queue: string): Promise<number> {
+    return Number((await this.#query(this.#reading.waitingMs(), [queue]))[0]?.['ms']);
   }
 
   async counts(queue: string, limit: number): Promise<QueueCounts> {
-    const [row = {}] = await this.#query(this.#sql.counts(), [queue, limit]);
+    const [row = {}] = await this.#query(this.#reading.counts(), [queue, limit]);
     const count = (state: QueueJobState): number => Number(row[state]);
     return {
       waiting: count('waiting'),
@@ -265,10 +347,14 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   }
 
   async names(): Promise<readonly string[]> {
-    return (await this.#query(this.#sql.names())).map((row) => row['name'] as string);
+    return (await this.#query(this.#reading.names())).map((row) => row['name'] as string);
   }
 
   wakeups(queue: string, signal: AbortSignal): AsyncIterable<void> {
     return this.#wakeups.listen(queue, signal);
+  }
+
+  endings(queue: string, signal: AbortSignal): AsyncIterable<void> {
+    return this.#wakeups.listen(ENDINGS + queue, signal);
   }
 }

@@ -93,3 +93,11 @@ export const queueSchema = (tables: Tables): MigrationStep[] => [
     { isUnlogged: true },
   ),
 ];
+
+/** Finds the most urgent jobs that wait for an unordered key. Without it, the server sorts the key's whole line. */
+export const queuePriorityIndex = (tables: Tables): MigrationStep =>
+  index(
+    'quorate_queue_job_urgent',
+    tables.queueJob,
+    `(key, ${QUEUE_NAME}, priority desc, seq, due_at) where state = 'waiting-key' and key_limit > 1`,
+  );

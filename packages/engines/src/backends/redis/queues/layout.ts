@@ -21,9 +21,11 @@ export const HASHES = ['meta', 'jobs', 'data', 'results', 'dedupe', 'slots'] as 
  * Sorted sets that are searched by prefix.
  *
  * - `lines`: the jobs that may get a slot of their key, as `<length of key>:<key><ref><number of slots>`.
+ * - `ranks`: those of unordered keys again, as `<length of key>:<key><rank of priority><ref>`. Earlier releases do not
+ *   maintain it, so a job may lack its member, and a member may outlive its job's place in the line.
  * - `claims`: the running jobs, as `<claim id><ref>`.
  */
-export const INDEXES = ['lines', 'claims'] as const;
+export const INDEXES = ['lines', 'ranks', 'claims'] as const;
 
 /**
  * Each job is in exactly one of these sorted sets.

@@ -4,13 +4,16 @@
  * A call of `redis.call` costs more than the command itself. So writes are buffered, and `flush` sends one command for
  * each Redis key, whatever the number of jobs.
  */
-import { SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
+import { PRIORITY_MAX, SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
 import { FORMAT, HASHES, INDEXES, SEQ_DIGITS, STAGES } from './layout.ts';
 
 /** A priority outweighs any difference of positions. */
-const PRIORITY_WEIGHT = 2 ** 40;
+export const PRIORITY_WEIGHT: number = 2 ** 40;
 /** Lua can pass about 8,000 arguments. This is even, so that no pair is split. */
 const ARGUMENTS_MAX = 4000;
+
+/** Appended to the wake-up channel, it names the channel on which finished jobs are announced. */
+export const ENDINGS = ':ended';
 
 const NAMED = [...HASHES, ...INDEXES].map((name) => name.toUpperCase());
 
@@ -32,6 +35,8 @@ local loaded, changed, writes = {}, {}, {}
 
 local function idOf(ref) return string.sub(ref, ${SEQ_DIGITS + 1}) end
 local function seqOf(job) return tonumber(string.sub(job.ref, 1, ${SEQ_DIGITS}), 16) end
+
+local function isFinished(job) return job.stage == 'completed' or job.stage == 'dead' or job.stage == 'cancelled' end
 
 -- Sets a field of a hash or the score of a member. False removes it.
 local function write(key, field, value)
@@ -111,6 +116,7 @@ const TRANSITIONS = `
 local touched, slotChanges = {}, {}
 -- Whether to wake idle workers, whether they may have been idle, and the earliest time that was scheduled.
 local wakes, hadNoneReady, earliest = false, nil, nil
+local hasFinished = false
 
 local function nextPosition()
   position = position + 1
@@ -128,13 +134,21 @@ end
 
 local function lineOf(key) return #key .. ':' .. key end
 
+local function orderOf(job)
+  return string.format('%03x', ${PRIORITY_MAX} - (job.limit > 1 and job.priority or 0)) .. job.ref
+end
+
+-- Adds a job to the line of its key, or removes it.
+local function writeLine(job, isInLine)
+  write(LINES, lineOf(job.key) .. job.ref .. job.limit, isInLine and '0')
+  if job.limit > 1 then write(RANKS, lineOf(job.key) .. orderOf(job), isInLine and '0') end
+end
+
 local function setTurn(job, turn)
   if job.turn == turn then return end
   if not slotChanges[job.key] then touched[#touched + 1] = job.key end
   slotChanges[job.key] = (slotChanges[job.key] or 0) - (job.turn == 'slot' and 1 or 0)
-  if turn == 'line' or job.turn == 'line' then
-    write(LINES, lineOf(job.key) .. job.ref .. job.limit, turn == 'line' and '0')
-  end
+  if turn == 'line' or job.turn == 'line' then writeLine(job, turn == 'line') end
   job.turn = turn
 end
 
@@ -160,11 +174,36 @@ local function freeDedupeKey(job)
 end
 
 local function finish(job, stage)
-  job.due = now
+  job.due, hasFinished = now, true
   move(job, stage, now)
   job.claim = nil
   freeDedupeKey(job)
   setTurn(job, nil)
+end
+
+local function firstIn(index, line, count)
+  return redis.call('zrangebylex', index, '[' .. line, '(' .. line .. 'g', 'limit', '0', count)
+end
+
+local function idInLine(line, member) return string.sub(member, #line + ${SEQ_DIGITS + 1}, #line + ${SEQ_DIGITS + 24}) end
+
+-- Returns the first jobs in the line of an unordered key, by priority. It drops the members that are out of date.
+local function mostUrgent(line, count)
+  local jobs, isListed, isStale = {}, {}, false
+  local function consider(index, members, ids)
+    for i, job in ipairs(load(ids)) do
+      if not job or job.turn ~= 'line' or (index == RANKS and members[i] ~= line .. orderOf(job)) then
+        isStale = true
+        redis.call('zrem', index, members[i])
+      elseif not isListed[job] then jobs[#jobs + 1], isListed[job] = job, orderOf(job) end
+    end
+  end
+  local oldest, ranked = firstIn(LINES, line, count), firstIn(RANKS, line, count)
+  consider(LINES, oldest, map(oldest, function(member) return idInLine(line, member) end))
+  consider(RANKS, ranked, map(ranked, function(member) return string.sub(member, -24) end))
+  if isStale then return mostUrgent(line, count) end
+  table.sort(jobs, function(a, b) return isListed[a] < isListed[b] end)
+  return jobs
 end
 
 -- Gives the free slots of the touched keys to the next jobs in line, and writes all changes.
@@ -175,16 +214,16 @@ local function assignSlots()
   for i, stored in ipairs(readFields(SLOTS, touched)) do
     local key = touched[i]
     local line, used = lineOf(key), math.max(0, (tonumber(stored) or 0) + slotChanges[key])
-    local from, count = '[' .. line, 1
-    while count > 0 do
-      local members = redis.call('zrangebylex', LINES, from, '(' .. line .. 'g', 'limit', '0', count)
-      count = 0
-      for _, member in ipairs(members) do
-        count = tonumber(string.sub(member, #line + ${SEQ_DIGITS + 25})) - used - 1
-        if count < 0 then break end
-        used, from = used + 1, '(' .. member
-        ids[#ids + 1] = string.sub(member, #line + ${SEQ_DIGITS + 1}, #line + ${SEQ_DIGITS + 24})
-        write(LINES, member, false)
+    local head = firstIn(LINES, line, 1)[1]
+    local limit = head and tonumber(string.sub(head, #line + ${SEQ_DIGITS + 25})) or 0
+    if limit == 1 and used == 0 then
+      used, ids[#ids + 1] = 1, idInLine(line, head)
+      write(LINES, head, false)
+    elseif limit > used then
+      for _, job in ipairs(mostUrgent(line, limit - used)) do
+        if used >= math.min(limit, job.limit) then break end
+        used, ids[#ids + 1] = used + 1, idOf(job.ref)
+        writeLine(job, false)
       end
     end
     if used ~= (tonumber(stored) or 0) then write(SLOTS, key, used > 0 and used) end
@@ -206,6 +245,7 @@ local function commit()
     -- If this user may not publish, workers poll.
     redis.pcall('publish', ARGV[1], ARGV[2])
   end
+  if hasFinished then redis.pcall('publish', ARGV[1] .. '${ENDINGS}', ARGV[2]) end
 end
 `;
 

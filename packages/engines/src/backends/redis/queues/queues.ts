@@ -7,6 +7,7 @@ import type {
   QueueCounts,
   QueueExchange,
   QueueExtension,
+  QueueJobChange,
   QueueJobState,
   QueueRetention,
   QueueSettlement,
@@ -23,18 +24,24 @@ import type { Run, Script } from '../client.ts';
 import { type RedisSubscriber, turnsOn } from '../subscriber.ts';
 import { QueueDirectory } from './directory.ts';
 import { type JobRecord, queueKeys, SEQ_DIGITS } from './layout.ts';
+import { ENDINGS } from './library.ts';
 import * as scripts from './scripts.ts';
 
 const CURSOR = /^([a-z]+) (-?\d{1,17}(?:\.\d+)?(?:e\+?\d{1,2})?) ([\da-f]{36})$/;
 
 interface Found {
   readonly now: number;
-  readonly found?: readonly { readonly job: JobRecord; readonly data: string; readonly result?: string }[];
+  readonly found?: readonly {
+    readonly job: JobRecord;
+    readonly data: string;
+    readonly result?: string;
+    readonly isAbridged?: true;
+  }[];
   readonly next?: string;
 }
 
 const storedOf = ({ now, found = [] }: Found): StoredQueueJob[] =>
-  found.map(({ job, data, result }) => {
+  found.map(({ job, data, result, isAbridged }) => {
     const state = publicState(job.stage, job.due <= now);
     return {
       id: job.ref.slice(SEQ_DIGITS),
@@ -52,6 +59,7 @@ const storedOf = ({ now, found = [] }: Found): StoredQueueJob[] =>
       progress: job.progress,
       result,
       error: job.error === undefined ? undefined : JSON.parse(job.error),
+      ...(isAbridged && { isAbridged }),
     };
   });
 
@@ -78,6 +86,7 @@ function inputOfSettlement(settlement: QueueSettlement): object {
 }
 
 export class RedisQueues implements QueueStore {
+  readonly limitsRunning: boolean = true;
   readonly #run: Run;
   readonly #prefix: string;
   readonly #channel: string;
@@ -85,6 +94,7 @@ export class RedisQueues implements QueueStore {
   readonly #batcher: AddBatcher;
   readonly #subscriber: RedisSubscriber | undefined;
   #subscription: ReleaseSubscription | undefined;
+  #endings: ReleaseSubscription | undefined;
   /** Without a subscriber, this wakes at least the workers of this coordinator. */
   readonly #local = new Notifier();
 
@@ -139,9 +149,9 @@ export class RedisQueues implements QueueStore {
     return { lost: reply.lost ?? [], cancelled: reply.cancelled ?? [] };
   }
 
-  async maintain(queue: string, { keepMs, keepDeadMs }: QueueRetention): Promise<boolean> {
+  async maintain(queue: string, retention: QueueRetention): Promise<boolean> {
     type Reply = Readonly<Record<'hasMore' | 'exists', boolean>>;
-    const { hasMore, exists } = await this.#call<Reply>(scripts.MAINTAIN, queue, { keepMs, keepDeadMs });
+    const { hasMore, exists } = await this.#call<Reply>(scripts.MAINTAIN, queue, retention);
     if (exists) await this.#directory.register(queue, false);
     return hasMore;
   }
@@ -159,16 +169,31 @@ export class RedisQueues implements QueueStore {
     return this.#call(scripts.PURGE, queue, { state, limit });
   }
 
+  update(queue: string, ids: readonly string[], { priority, due }: QueueJobChange): Promise<number> {
+    const input = { ids: [...new Set(ids)], priority, due: due && { ...due, delayMs: Math.ceil(due.delayMs) } };
+    return this.#change(scripts.UPDATE, queue, input);
+  }
+
+  delete(queue: string, ids: readonly string[]): Promise<number> {
+    return this.#call(scripts.DELETE, queue, [...new Set(ids)]);
+  }
+
   async setPaused(queue: string, isPaused: boolean): Promise<void> {
     await this.#change(scripts.SET_PAUSED, queue, { isPaused });
     if (isPaused) await this.#directory.register(queue, true);
   }
 
-  async get(queue: string, ids: readonly string[]): Promise<readonly StoredQueueJob[]> {
-    return storedOf(await this.#call<Found>(scripts.GET, queue, ids));
+  async get(queue: string, ids: readonly string[], valueMaxBytes?: number): Promise<readonly StoredQueueJob[]> {
+    return storedOf(await this.#call<Found>(scripts.GET, queue, { ids: [...new Set(ids)], valueMaxBytes }));
   }
 
-  async list(queue: string, state: QueueJobState, limit: number, cursor?: string): ReturnType<QueueStore['list']> {
+  async list(
+    queue: string,
+    state: QueueJobState,
+    limit: number,
+    cursor?: string,
+    valueMaxBytes?: number,
+  ): ReturnType<QueueStore['list']> {
     const stages = state === 'waiting' ? WAITING_STAGES : [state];
     const [, stage, score, ref] = CURSOR.exec(cursor ?? '') ?? [];
     const first = cursor === undefined ? 0 : stages.indexOf(stage as JobStage);
@@ -178,6 +203,7 @@ export class RedisQueues implements QueueStore {
       isDue: state === 'waiting',
       isLatestFirst: isFinished(state),
       limit,
+      valueMaxBytes,
       after: cursor && { score, ref },
     });
     return { jobs: storedOf(reply), next: reply.next };
@@ -197,6 +223,10 @@ export class RedisQueues implements QueueStore {
     };
   }
 
+  waitingMs(queue: string): Promise<number> {
+    return this.#call(scripts.WAITING_MS, queue, {});
+  }
+
   names(): Promise<readonly string[]> {
     return this.#directory.names();
   }
@@ -208,5 +238,13 @@ export class RedisQueues implements QueueStore {
     // Jobs may have been added before the subscription.
     yield;
     yield* this.#subscription.of(queue, signal);
+  }
+
+  async *endings(queue: string, signal: AbortSignal): AsyncGenerator<void, void> {
+    if (this.#subscriber === undefined) return;
+    this.#endings ??= turnsOn(this.#subscriber, this.#channel + ENDINGS);
+    await this.#endings.start();
+    yield;
+    yield* this.#endings.of(queue, signal);
   }
 }

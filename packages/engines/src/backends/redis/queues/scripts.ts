@@ -4,7 +4,7 @@
 import { CLAIM_MAX_BYTES, MAINTAIN_MAX } from '../../support/queue-limits.ts';
 import { type Script, scriptOf } from '../client.ts';
 import { FORMAT, SEQ_DIGITS } from './layout.ts';
-import { LIBRARY } from './library.ts';
+import { LIBRARY, PRIORITY_WEIGHT } from './library.ts';
 
 const queueScript = (body: string): Script => scriptOf(LIBRARY + body);
 
@@ -39,10 +39,10 @@ return cjson.encode({isNew = not format, twins = next(twins) and twins})`);
 const CLAIMS = `
 local function idOfClaim(claim) return claim.id end
 
--- Returns whether the job is running under this claim, and if so stores its progress.
+-- Returns whether the job is running under this claim, and if so stores what the worker reports.
 local function fence(job, claim)
   if not job or job.stage ~= 'running' or job.claim ~= claim.claimId then return false end
-  job.progress = claim.progress or job.progress
+  job.progress, job.options = claim.progress or job.progress, claim.options or job.options
   return true
 end
 
@@ -63,8 +63,12 @@ local function settle(job, outcome)
   if kind == 'complete' then return finish(job, 'completed') end
   if job.cancelling then return finish(job, 'cancelled') end
   if kind == 'fail' then return finish(job, 'dead') end
-  if kind == 'retry' and job.key and job.limit > 1 then setTurn(job, nil) end
+  local yieldsSlot = kind == 'retry' or (outcome.yieldsSlot and outcome.delayMs > 0)
+  if yieldsSlot and job.key and job.limit > 1 then setTurn(job, nil) end
   schedule(job, now + outcome.delayMs, kind == 'release' and outcome.delayMs == 0 and seqOf(job))
+  if outcome.dedupeKey and job.attempt == 0 and redis.call('hsetnx', DEDUPE, outcome.dedupeKey, outcome.id) == 1 then
+    job.dedupe = outcome.dedupeKey
+  end
 end
 
 local function reclaim(claim)
@@ -75,11 +79,14 @@ local function reclaim(claim)
 end
 
 local function claimNext(claim)
+  local limit = claim.limit
+  if claim.runningMax then limit = math.min(limit, claim.runningMax - redis.call('zcard', STAGE.running)) end
+  if limit <= 0 then return {} end
   local found = claim.acceptsSuspect and firstUpTo('suspect', '+inf', 1) or {}
-  for _, job in ipairs(firstUpTo('ready', '+inf', claim.limit - #found)) do found[#found + 1] = job end
+  for _, job in ipairs(firstUpTo('ready', '+inf', limit - #found)) do found[#found + 1] = job end
   local jobs, size = {}, 0
   for i, job in ipairs(found) do
-    size = size + job.size
+    size = size + job.size + #(job.options or '')
     if i > 1 and size > ${CLAIM_MAX_BYTES} then break end
     freeDedupeKey(job)
     job.attempt, job.claim, job.started, job.due = (job.attempt or 0) + 1, claim.claimId, now, now + claim.ttlMs
@@ -130,12 +137,15 @@ flush()
 return cjson.encode({lost = lost[1] and lost, cancelled = cancelled[1] and cancelled})`);
 
 const DELETION = `
-local function deleteOldest(stage, upTo, limit)
-  local refs = redis.call('zrangebyscore', STAGE[stage], '-inf', upTo, 'limit', 0, limit)
+local function delete(stage, refs)
   local ids = map(refs, idOf)
   callInParts('zrem', STAGE[stage], refs)
   for _, key in ipairs({JOBS, DATA, RESULTS}) do callInParts('hdel', key, ids) end
   return #ids
+end
+
+local function deleteOldest(stage, limit)
+  return limit > 0 and delete(stage, redis.call('zrange', STAGE[stage], 0, limit - 1)) or 0
 end
 
 local function deleteIfUnused()
@@ -152,17 +162,56 @@ for _, job in ipairs(firstUpTo('running', now, ${MAINTAIN_MAX})) do
 end
 for _, job in ipairs(firstUpTo('delayed', now, ${MAINTAIN_MAX})) do schedule(job, job.due) end
 commit()
+local function deleteOld(stage, keepMs, keepMax)
+  local old = redis.call('zcount', STAGE[stage], '-inf', now - keepMs)
+  local excess = keepMax and redis.call('zcard', STAGE[stage]) - keepMax or 0
+  return deleteOldest(stage, math.min(math.max(old, excess), ${MAINTAIN_MAX}))
+end
 local most = math.max(
-  deleteOldest('completed', now - input.keepMs, ${MAINTAIN_MAX}),
-  deleteOldest('cancelled', now - input.keepMs, ${MAINTAIN_MAX}),
-  deleteOldest('dead', now - input.keepDeadMs, ${MAINTAIN_MAX}))
+  deleteOld('completed', input.keepMs, input.keepMax),
+  deleteOld('cancelled', input.keepMs, input.keepMax),
+  deleteOld('dead', input.keepDeadMs, input.keepDeadMax))
 deleteIfUnused()
 return cjson.encode({hasMore = most == ${MAINTAIN_MAX}, exists = redis.call('exists', META) == 1})`);
 
 /** Input: `state` and `limit`. */
 export const PURGE: Script = queueScript(`${DELETION}
-local count = deleteOldest(input.state, '+inf', input.limit)
+local count = deleteOldest(input.state, input.limit)
 deleteIfUnused()
+return count`);
+
+/** Input: the ids. */
+export const DELETE: Script = queueScript(`${DELETION}
+local count = 0
+for _, job in ipairs(load(input)) do
+  if job and isFinished(job) then count = count + delete(job.stage, {job.ref}) end
+end
+deleteIfUnused()
+return count`);
+
+/** Input: `ids`, and optionally a `priority` and when the jobs are `due`. */
+export const UPDATE: Script = queueScript(`
+local function setPriority(job, priority)
+  local raised, isInLine = priority - (job.priority or 0), job.turn == 'line'
+  if isInLine then writeLine(job, false) end
+  job.priority, changed[job] = priority, true
+  if isInLine then writeLine(job, true) end
+  if job.stage == 'ready' or job.stage == 'suspect' then
+    write(STAGE[job.stage], job.ref, redis.call('zscore', STAGE[job.stage], job.ref) - raised * ${PRIORITY_WEIGHT})
+  end
+end
+
+allowWhenFull()
+local count, due = 0, input.due and math.max(now + input.due.delayMs, input.due.runAtMs or 0)
+for _, job in ipairs(load(input.ids)) do
+  if job and job.stage ~= 'running' and not isFinished(job) then
+    count = count + 1
+    if input.priority then setPriority(job, input.priority) end
+    if due and due > now and job.key and job.limit > 1 then setTurn(job, nil) end
+    if due and math.max(due, job.due) > now then schedule(job, due) end
+  end
+end
+commit()
 return count`);
 
 /** Input: whether to pause. */
@@ -180,7 +229,7 @@ export const CANCEL: Script = queueScript(`
 allowWhenFull()
 local count = 0
 for _, job in ipairs(load(input)) do
-  if job and job.stage ~= 'completed' and job.stage ~= 'dead' and job.stage ~= 'cancelled' then
+  if job and not isFinished(job) then
     count = count + 1
     if job.stage == 'running' then job.cancelling, changed[job] = true, true else finish(job, 'cancelled') end
   end
@@ -190,6 +239,7 @@ return count`);
 
 /** Input: `ids` or a `limit`. */
 export const REDRIVE: Script = queueScript(`
+allowWhenFull()
 local jobs = {}
 for _, job in ipairs(input.ids and load(input.ids) or firstUpTo('dead', '+inf', input.limit)) do
   if job and job.stage == 'dead' then jobs[#jobs + 1] = job end
@@ -205,20 +255,22 @@ return #jobs`);
 const DESCRIBE = `
 local function describe(job)
   local id = idOf(job.ref)
+  if input.valueMaxBytes and math.max(job.size, redis.call('hstrlen', RESULTS, id)) > input.valueMaxBytes then
+    return {job = job, data = 'null', isAbridged = true}
+  end
   return {job = job, data = redis.call('hget', DATA, id) or 'null', result = redis.call('hget', RESULTS, id) or nil}
 end
 `;
 
-/** Input: the ids. Returns `now` and `found`. */
+/** Input: `ids` and `valueMaxBytes`. Returns `now` and `found`. */
 export const GET: Script = queueScript(`${DESCRIBE}
 local found = {}
-for _, job in ipairs(load(input)) do found[#found + 1] = job and describe(job) or nil end
+for _, job in ipairs(load(input.ids)) do found[#found + 1] = job and describe(job) or nil end
 return cjson.encode({now = now, found = found[1] and found})`);
 
 /**
- * Input: the `stages` to read in turn, `isDue` to select a part of `delayed`, `isLatestFirst`, `limit`, and the
- * position
- * `after` which to start. Returns `now`, `found` and the position `next`. Large payloads make the page shorter.
+ * Input: the `stages` to read in turn, `isDue` to select a part of `delayed`, `isLatestFirst`, `limit`,
+ * `valueMaxBytes`, and the position `after` which to start. Returns `now`, `found` and the position `next`.
  */
 export const LIST: Script = queueScript(`${DESCRIBE}
 -- The number of members up to a position, which need not exist any more.
@@ -249,12 +301,27 @@ for _, stage in ipairs(input.stages) do
     local job = load({idOf(page[i])})[1]
     if job then
       local entry = describe(job)
-      found[#found + 1], size = entry, size + #entry.data + #(entry.result or '')
+      found[#found + 1], size = entry, size + #entry.data + #(entry.result or '') + #(job.options or '') + #(job.progress or '')
       last = stage .. ' ' .. page[i + 1] .. ' ' .. page[i]
     end
   end
 end
 return cjson.encode({now = now, found = found[1] and found})`);
+
+/** Looks at the first job of each stage and priority. */
+export const WAITING_MS: Script = queueScript(`
+local since = math.min(now, firstScore('delayed') or now)
+for _, stage in ipairs({'blocked', 'suspect', 'ready'}) do
+  local from = '-inf'
+  while true do
+    local ref, score = unpack(redis.call('zrangebyscore', STAGE[stage], from, '+inf', 'withscores', 'limit', 0, 1))
+    if not ref then break end
+    local job = load({idOf(ref)})[1]
+    if job then since = math.min(since, job.due) end
+    from = (math.floor(score / ${PRIORITY_WEIGHT}) + 1) * ${PRIORITY_WEIGHT}
+  end
+end
+return now - since`);
 
 /** Takes logarithmic time. */
 export const COUNTS: Script = queueScript(`

@@ -1,0 +1,31 @@
+/** The pieces of SQL that the statements of job queues share. */
+import { QUEUE_NAME, RANK } from './tables.ts';
+
+/** Unlike `clock_timestamp()`, it can bound an index scan. Unlike `now()`, it advances within a transaction. */
+export const NOW = 'statement_timestamp()';
+export const after = (ms: string): string => `${NOW} + ${ms}::float8 * interval '1 millisecond'`;
+export const epochMs = (time: string): string => `floor(extract(epoch from ${time}) * 1000)::bigint`;
+
+/** A limit that the planner cannot see makes it follow the index, even if it expects few rows. */
+export const limit = (count: string | number): string => `limit (select ${count}::bigint)`;
+/** Finds rows by primary key. A join could be planned as a quadratic loop. */
+export const idIn = (source: string): string => `id = any (array(select id from ${source}))`;
+export const asJson = (source: string): string => `(select coalesce(json_agg(each), '[]') from ${source} each)::text`;
+export const stateAt = (dueAt: string): string => `case when ${dueAt} > ${NOW} then 'waiting-time' else 'waiting' end`;
+export const inState = (state: string): string => `queue = $1 and state = '${state}' and ${RANK} = 0`;
+
+export const IN_QUEUE: string = `${QUEUE_NAME} = $1`;
+export const IDS: string = `id = any (array(select json_array_elements_text($2::text::json))) and ${IN_QUEUE}`;
+/** `$2` is an object with an entry for each job id. */
+export const GIVEN = '(select $2::text::jsonb)';
+export const FENCED: string = `id = any (array(select jsonb_object_keys(${GIVEN}))) and ${IN_QUEUE}
+  and state = 'running' and claim_id = ${GIVEN} -> id ->> 'claimId'`;
+export const CHANGED = 'returning id, key, key_limit, state, due_at';
+export const CLAIMED = 'id, key, attempt, crashes, data::text as data, options::text as options';
+
+/** The length of a nullable JSON column. */
+export const lengthOf = (column: string): string => `coalesce(octet_length(${column}::text), 0)`;
+
+/** When a job is due, given expressions for its delay and for its earliest time since the Unix epoch. */
+export const dueAt = (delayMs: string, runAtMs: string): string =>
+  `greatest(${after(delayMs)}, to_timestamp(${runAtMs}::float8 / 1000))`;

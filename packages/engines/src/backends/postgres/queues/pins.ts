@@ -1,0 +1,43 @@
+/**
+ * At `repeatable read` and above, a transaction cannot complete a job whose row has changed since its snapshot. So the
+ * row of a pinned claim is not renewed. It gets its latest possible deadline once, and the renewals go to a hint. When
+ * that hint is due, the worker has failed, and the deadline is brought forward.
+ *
+ * Earlier releases delete such a hint when it is due. They then recover the job at its deadline, but never too early.
+ */
+import type { Tables } from '../schema.ts';
+import { after, FENCED, GIVEN, IN_QUEUE, NOW } from './fragments.ts';
+
+/** The key of such a hint has this prefix, followed by the ids of the job and of the claim. */
+const PREFIX = '\u0001pin ';
+const PIN_KEY = `'${PREFIX}' || id || claim_id`;
+
+export const IS_PIN: string = `starts_with(key, '${PREFIX}')`;
+export const IS_PINNED: string = `(${GIVEN} -> id -> 'isPinned' is not null)`;
+
+const USES_SNAPSHOTS = `current_setting('default_transaction_isolation') not like 'read%'`;
+
+/** `$2` has the claim, `$3` is its TTL, `$4` its longest time, and `$5` whether to ignore the isolation level. */
+export const pinStatement = ({ queueJob, queueHint }: Tables): string => `with pinned as (
+  update ${queueJob} set due_at = ${after('$4')} where ${FENCED} and ($5::boolean or ${USES_SNAPSHOTS}) returning id, claim_id
+), hints as (
+  insert into ${queueHint} (queue, key, due_at) select $1::text, ${PIN_KEY}, ${after('$3')} from pinned
+) select exists (select from pinned) as pinned, ${USES_SNAPSHOTS} as needed`;
+
+/** A part of `extend`. */
+export const pinRenewal = ({ queueJob, queueHint }: Tables): string => `pins as (
+  update ${queueHint} set due_at = ${after('$3')}
+  where queue = $1 and key = any (array(select ${PIN_KEY} from ${queueJob} where ${FENCED} and ${IS_PINNED}))
+)`;
+
+/** Keeps the hint of a job that is locked. */
+export function pinExpiry({ queueJob, queueHint }: Tables): string {
+  const held = `${queueJob} where id = any (array(select substr(key, ${PREFIX.length + 1}, 24) from due)) and ${IN_QUEUE}
+    and state = 'running' and ${PIN_KEY} = any (array(select key from due))`;
+  return `with due as materialized (
+  select seq, key from ${queueHint} where queue = $1 and due_at <= ${NOW} and ${IS_PIN} for update skip locked
+), expired as (
+  update ${queueJob} set due_at = ${NOW} where id = any (array(select id from ${held} for update skip locked)) returning id
+) delete from ${queueHint} where seq = any (array(select seq from due))
+  and key <> all (array(select ${PIN_KEY} from ${held} and id not in (select id from expired)))`;
+}

@@ -1,0 +1,113 @@
+/** The statements that read job queues, in the conventions of `statements.ts`. */
+import type { QueueJobState } from '../../../ports/queue-store.ts';
+import { CLAIM_MAX_BYTES } from '../../support/queue-limits.ts';
+import { isFinished } from '../../support/queue-stages.ts';
+import type { Tables } from '../schema.ts';
+import { asJson, epochMs, IDS, inState, lengthOf, limit, NOW } from './fragments.ts';
+import { RANK } from './tables.ts';
+
+const exceeds = (valueMaxBytes: number | undefined): string =>
+  valueMaxBytes === undefined ? 'false' : `(size > ${valueMaxBytes} or ${lengthOf('result')} > ${valueMaxBytes})`;
+
+/** Needs the column `abridged`. */
+const STORED = `id, key, attempt, crashes, priority, options::text as options, progress::text as progress, error::text as error,
+  abridged, case when abridged then 'null' else data::text end as data, case when not abridged then result::text end as result,
+  case when state < 'waiting' then state when due_at > ${NOW} then 'delayed' else 'waiting' end as state,
+  ${epochMs('added_at')} as added, ${epochMs('started_at')} as started, ${epochMs('due_at')} as due`;
+const WEIGHT = `case when abridged then 0 else size + ${lengthOf('result')} end + ${['options', 'progress', 'error'].map(lengthOf).join(' + ')}`;
+const POSITION = ['state', RANK, 'due_at', 'seq'];
+
+/** The stored states of each public one, in the order in which a job moves through them. */
+export const STORED_STATES: Readonly<Record<QueueJobState, readonly string[]>> = {
+  waiting: ['waiting-key', 'waiting-time', 'waiting'],
+  delayed: ['waiting-key', 'waiting-time'],
+  running: ['running'],
+  completed: ['completed'],
+  dead: ['dead'],
+  cancelled: ['cancelled'],
+};
+
+/** The jobs of a stored state that are in a public one. They are one range of the index. */
+function range(stored: string, state: QueueJobState): string {
+  if (stored === 'waiting') return `queue = $1 and state = 'waiting'`;
+  if (stored === state) return inState(stored);
+  return `${inState(stored)} and due_at ${state === 'delayed' ? '>' : '<='} ${NOW}`;
+}
+
+export class ReadingStatements {
+  readonly #tables: Tables;
+
+  constructor(tables: Tables) {
+    this.#tables = tables;
+  }
+
+  get(valueMaxBytes: number | undefined): string {
+    const found = `select *, ${exceeds(valueMaxBytes)} as abridged from ${this.#tables.queueJob} where ${IDS} offset 0`;
+    return `select ${asJson(`(select ${STORED} from (${found}) found)`)} as jobs`;
+  }
+
+  /**
+   * `$2` is the limit. With a cursor, the page starts in its stored state, and `$3` to `$5` are its other parts. `more`
+   * says whether jobs follow the page.
+   */
+  list(state: QueueJobState, cursorState: string | undefined, valueMaxBytes: number | undefined): string {
+    const beyond = isFinished(state) ? '<' : '>';
+    const position = '$4::text::timestamptz, $5::bigint';
+    // The comparison bounds the scan only if it starts at the first column that is not fixed.
+    const afterCursor =
+      cursorState === 'waiting'
+        ? `and (${RANK}, due_at, seq) ${beyond} ($3::int, ${position})`
+        : `and $3::int = 0 and (due_at, seq) ${beyond} (${position})`;
+    const order = POSITION.map((column) => (isFinished(state) ? `${column} desc` : column));
+    const states = STORED_STATES[state];
+    const count = limit('$2::bigint + 1');
+    const parts = states.slice(cursorState === undefined ? 0 : states.indexOf(cursorState)).map(
+      (stored, part) => `(select *, ${part} as part from ${this.#tables.queueJob}
+  where ${range(stored, state)} ${stored === cursorState ? afterCursor : ''} order by ${order} ${count})`,
+    );
+    // The cursor is made before `state` gets its public meaning.
+    return `with found as materialized (
+  select *, ${exceeds(valueMaxBytes)} as abridged, concat_ws(' ', state, ${RANK}, to_json(due_at) #>> '{}', seq) as cursor
+  from (select * from (${parts.join(' union all ')}) parts order by part, ${order} ${count}) first
+), page as materialized (
+  select * from (
+    select *, row_number() over line as n, sum(${WEIGHT}) over line as total from found
+    window line as (order by part, ${order} rows unbounded preceding)
+  ) sized where n = 1 or (n <= $2::bigint and total <= ${CLAIM_MAX_BYTES})
+) select ${asJson(`(select ${STORED}, cursor from page order by n)`)} as jobs,
+  (select count(*) from found) > (select count(*) from page) as more`;
+  }
+
+  /** Jumps through the index from one priority to the next. */
+  waitingMs(): string {
+    const job = this.#tables.queueJob;
+    const head = (condition: string): string =>
+      `select ${RANK} as rank, due_at from ${job} where queue = $1 and state = 'waiting' ${condition} order by ${RANK}, due_at limit 1`;
+    const first = (state: string): string =>
+      `(select due_at from ${job} where ${inState(state)} order by due_at limit 1)`;
+    return `with recursive heads as (
+  (${head('')}) union all select next.* from heads, lateral (${head(`and ${RANK} > heads.rank`)}) next
+) select floor(extract(epoch from ${NOW} - least(${NOW}, (select min(due_at) from heads), ${first('waiting-key')}, ${first('waiting-time')})) * 1000)::text as ms`;
+  }
+
+  /** The order keeps the planner from scanning the table in the hope of reaching the limit early. */
+  counts(): string {
+    const { queue, queueJob: job } = this.#tables;
+    const counts = Object.entries(STORED_STATES).map(([state, stored]) => {
+      const terms = stored.map(
+        (each) => `(select count(*) from (select from ${job} where ${range(each, state as QueueJobState)}
+    order by ${POSITION} ${limit('$2')}) found)`,
+      );
+      return `least($2::bigint, ${terms.join(' + ')})::text as ${state}`;
+    });
+    return `select ${counts.join(',\n  ')}, exists (select from ${queue} where name = $1 and paused) as paused`;
+  }
+
+  /** Jumps through the index from one name to the next. */
+  names(): string {
+    const { queue, queueJob: job } = this.#tables;
+    return `with recursive names (name) as (
+  select min(queue) from ${job} union all select (select min(queue) from ${job} where queue > name) from names where name is not null
+) select name from names where name is not null union select name from ${queue} where paused`;
+  }
+}
