@@ -143,6 +143,7 @@ export type {
   Taken,
   TakeRequest,
 } from './ports/deprecated.ts';
+export type { DueAnswer, DueQuery, DueWork } from './ports/due-work.ts';
 export type { AsideMessage, NumberedMessage, OutboxMessage, OutboxStatus, OutboxStore } from './ports/outbox-store.ts';
 export type {
   ClaimedQueueJob,

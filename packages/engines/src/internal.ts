@@ -4,6 +4,7 @@ export { listRegistered, pingRegistry, type RegistryEntry } from './features/reg
 export { PendingSet } from './runtime/async/pending-set.ts';
 export { backoff, backoffSeconds, retry } from './runtime/async/retry.ts';
 export { sleep, sleepUnlessAborted, withTimeout } from './runtime/async/time.ts';
+export { IDLE_POLL_MS, type WaitLoop } from './runtime/async/wait-loop.ts';
 export type { Context } from './runtime/context.ts';
 export { isOutage, isTransient } from './runtime/errors/classify.ts';
 export { invalid, messageOf, shown } from './runtime/errors/engine-error.ts';

@@ -3,7 +3,7 @@
  * reads the directory, ends expired leases, and stores whatever differs from the desired state.
  */
 import { type ActorShardFence, EngineError } from '@quorate/engines';
-import { isOutage, randomId, sleepUnlessAborted } from '@quorate/engines/internal';
+import { IDLE_POLL_MS, isOutage, randomId, sleepUnlessAborted } from '@quorate/engines/internal';
 import { makeSharedKey } from '@quorate/env/node';
 import { reasonOf } from '@quorate/patterns/base';
 import type { Scope } from '../runtime/scope.ts';
@@ -31,6 +31,14 @@ const POLL_MAX_MS = 500;
 /** Requests for a refresh can arrive with every call. */
 const GAP_MIN_MS = 10;
 
+/** A group with more records than this lists them by itself. */
+const LISTED_MAX = 1000;
+
+type Listing = readonly { readonly key: string; readonly revision: bigint }[];
+
+const isSame = (a: Listing, b: Listing): boolean =>
+  a.length === b.length && a.every(({ key, revision }, at) => key === b[at]!.key && revision === b[at]!.revision);
+
 /** Only a simulation, which has no encryption, takes it from its seed. */
 const newSecret = ({ env }: Scope): string => ('secured' in env ? makeSharedKey() : randomId(env));
 
@@ -39,6 +47,7 @@ export class Membership {
   readonly #observer: LeaseObserver;
   #directory: Directory;
   #revision = 0n;
+  #listed: Listing = [];
   /** Aborted to end the pause between two rounds. */
   #refresh = new AbortController();
   /** Aborted to end the minimum gap as well. */
@@ -82,11 +91,12 @@ export class Membership {
   async run(owner: MembershipOwner): Promise<void> {
     const { env, settings, stopped, warn } = this.#scope;
     const pollMs = Math.min(POLL_MAX_MS, settings.leaseMs / 8);
+    let listing: Listing | undefined;
     while (!stopped.aborted) {
       if (this.#refresh.signal.aborted) this.#refresh = new AbortController();
       if (this.#hurry.signal.aborted) this.#hurry = new AbortController();
       try {
-        await this.#round(owner);
+        await this.#round(owner, listing);
         this.lastError = undefined;
       } catch (error) {
         this.lastError = error;
@@ -96,8 +106,39 @@ export class Membership {
       }
       if (this.lastError === undefined) await sleepUnlessAborted(env, GAP_MIN_MS, stopped, this.#hurry.signal);
       else await sleepUnlessAborted(env, pollMs / 2, stopped);
-      await sleepUnlessAborted(env, pollMs, stopped, this.#refresh.signal);
+      listing = undefined;
+      if (this.#isSettled(owner)) listing = await this.#waitForListing(pollMs);
+      else await sleepUnlessAborted(env, pollMs, stopped, this.#refresh.signal);
     }
+  }
+
+  /** Whether no process is joining or leaving, so that the wait loop can list the records along with its other work. */
+  #isSettled(owner: MembershipOwner): boolean {
+    const { members } = this.#directory;
+    const id = owner.self()?.id;
+    if (!this.#scope.waitLoop.isShared || this.lastError !== undefined) return false;
+    return (
+      members.some((member) => member.id === id) &&
+      members.every(({ status }) => status === 'active' || status === 'client')
+    );
+  }
+
+  /** Returns undefined if the next round must list the records itself. */
+  async #waitForListing(minMs: number): Promise<Listing | undefined> {
+    const { env, settings, stopped, waitLoop, isInProcess } = this.#scope;
+    const { members } = this.#directory;
+    const expiries = members.map(({ id, leaseMs }) => (this.#observer.leases.get(id)?.since ?? 0) + leaseMs);
+    const answer = await waitLoop.wait(
+      { kind: 'records', prefix: groupPrefix(settings.group), limit: LISTED_MAX },
+      {
+        pollMs: Math.min(IDLE_POLL_MS, settings.leaseMs / 8),
+        maxMs: members.length > 1 ? Math.max(minMs, Math.min(...expiries) - env.clock.monotonic()) : Infinity,
+        // A round also checks the connections to other machines, which change without a write.
+        isDue: ({ records = [] }) => !isInProcess || !isSame(records, this.#listed),
+        signals: [stopped, this.#refresh.signal],
+      },
+    );
+    return this.#refresh.signal.aborted || answer?.records?.length === LISTED_MAX ? undefined : answer?.records;
   }
 
   /** Removes a member that has stopped serving. Call it after `run` has ended. */
@@ -113,11 +154,12 @@ export class Membership {
     }
   }
 
-  async #round(owner: MembershipOwner): Promise<void> {
+  async #round(owner: MembershipOwner, listing: Listing | undefined): Promise<void> {
     const { env, records, settings, request, stopped } = this.#scope;
-    const listed = await request('listing the processes of the actors', () =>
-      records.list(groupPrefix(settings.group)),
-    );
+    const listed =
+      listing ??
+      (await request('listing the processes of the actors', () => records.list(groupPrefix(settings.group))));
+    this.#listed = listed;
     const prefix = leaseKey(settings.group, '');
     const leases = listed.filter(({ key }) => key.startsWith(prefix));
     this.#observer.observe(

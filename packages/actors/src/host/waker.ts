@@ -113,7 +113,7 @@ export class Waker {
 
   /** Runs until the scope is stopped. */
   async run(): Promise<void> {
-    const { env, stopped, warn } = this.#scope;
+    const { env, settings, stopped, waitLoop, warn } = this.#scope;
     while (!stopped.aborted) {
       if (this.#rescan.signal.aborted) this.#rescan = new AbortController();
       const pauseMs = await this.#scan().catch((error: unknown) => {
@@ -122,7 +122,15 @@ export class Waker {
         return SCAN_INTERVAL_MS / 4;
       });
       await sleepUnlessAborted(env, SCAN_GAP_MIN_MS, stopped);
-      await sleepUnlessAborted(env, pauseMs, stopped, this.#rescan.signal);
+      const signals = [stopped, this.#rescan.signal];
+      const query = {
+        kind: 'alarms',
+        group: settings.group,
+        shards: this.#owner.shards(),
+        withinMs: HORIZON_MS,
+      } as const;
+      if (pauseMs < SCAN_INTERVAL_MS) await sleepUnlessAborted(env, pauseMs, ...signals);
+      else await waitLoop.wait(query, { pollMs: SCAN_INTERVAL_MS, signals });
     }
     for (const { timers } of this.#lanes) for (const timer of timers.values()) timer[Symbol.dispose]();
   }

@@ -1,4 +1,5 @@
 import { type ActorStore, EngineError, type RecordStore, type WarningCode } from '@quorate/engines';
+import type { WaitLoop } from '@quorate/engines/internal';
 import { type Context, type Handlers, invalid, withTimeout } from '@quorate/engines/internal';
 import type { Env } from '@quorate/env';
 
@@ -28,6 +29,9 @@ export interface Scope {
   readonly engine: string;
   readonly store: ActorStore;
   readonly records: RecordStore;
+  readonly waitLoop: WaitLoop;
+  /** Whether the backend lives in this process. */
+  readonly isInProcess: boolean;
   readonly handlers: Handlers;
   /** Aborts when the hand-over has ended, and all background work must stop. */
   readonly stopped: AbortSignal;
@@ -71,6 +75,8 @@ export function createScope(context: Context<unknown>, settings: Settings, stopp
     handlers: context.handlers,
     stopped,
     now: () => Math.floor(serverClock.now()),
+    waitLoop: context.waitLoop,
+    isInProcess: backend.isInProcess === true,
     refreshClock: () => void serverClock.refresh(),
     request: (what, send, attempt = 1) => withTimeout(env, requestMs * Math.min(attempt, 4), what, send),
     throttleRefusal: () => context.shutdown.throttleRefusal(),

@@ -1,5 +1,6 @@
 import type { Capability } from '../ports/capabilities.ts';
 import { actorStoreCases } from './actor-store.ts';
+import { dueCases } from './due-work.ts';
 import { failureCases } from './failures.ts';
 import { jobCases } from './jobs.ts';
 import { kvCases } from './kv.ts';
@@ -32,6 +33,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...registryCases,
     ...jobCases,
     ...listCases,
+    ...dueCases,
   ],
   expiry: expiryCases,
   'rate-limits': limitCases,

@@ -1,6 +1,8 @@
 /** The interfaces that a backend implements: leases, records, logs and rate limit counters. See {@link Backend}. */
+
 import type { Kv, KvEnv } from '@quorate/cluster/kv';
 import type { ActorStore } from './actor-store.ts';
+import type { DueWork } from './due-work.ts';
 import type { OutboxStore } from './outbox-store.ts';
 import type { QueueStore } from './queue-store.ts';
 import type { LogStore, RecordStore } from './record-store.ts';
@@ -240,7 +242,7 @@ export interface TransactionalStore<Tx> {
  * well-formed strings without NUL, of up to 600 UTF-8 bytes. Distinct strings, including `''` and `'.'`, must stay
  * distinct.
  */
-export interface Backend<Tx = never> {
+export interface Backend<Tx = never> extends DueWork {
   /** A short name for messages, metrics and traces, such as `postgres` or `redis`. */
   readonly name: string;
   /** What this backend guarantees. */

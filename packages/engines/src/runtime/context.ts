@@ -1,6 +1,7 @@
 import type { Env } from '@quorate/env';
 import type { Backend } from '../ports/backend.ts';
 import type { EngineEnv } from './async/time.ts';
+import { WaitLoop } from './async/wait-loop.ts';
 import type { CrashDetector } from './crash-detector.ts';
 import { Handlers } from './handlers/handlers.ts';
 import { Suspects } from './handlers/suspects.ts';
@@ -26,6 +27,7 @@ export class Context<Tx> {
   readonly health: HealthMonitor;
   readonly limiters: RequestLimiters;
   readonly serverClock: ServerClock;
+  readonly waitLoop: WaitLoop;
   readonly shutdown: Shutdown;
   readonly handlers: Handlers;
   readonly suspects: Suspects;
@@ -48,6 +50,7 @@ export class Context<Tx> {
     this.shutdown = handlesSignals ? new Shutdown(env, sigterm, sigint) : new Shutdown(env);
     this.holdings = this.shutdown.holdings;
     this.limiters = new RequestLimiters(env, backend, this.shutdown.closing);
+    this.waitLoop = new WaitLoop(env, backend);
     this.serverClock = new ServerClock(env, this.backend);
     this.#scheduler = schedulerFor(env, backend);
     this.handlers = new Handlers(this.#scheduler);

@@ -2,14 +2,17 @@ import { Kv, type KvEnv, MemoryKvStore } from '@quorate/cluster/kv';
 import type { Clock } from '@quorate/env';
 import type { ActorStore } from '../../ports/actor-store.ts';
 import type { Backend, Fence, Guarantees, LogStore, RateLimitStore, RecordStore } from '../../ports/backend.ts';
+import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import type { OutboxStore } from '../../ports/outbox-store.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
+import { dueThroughStores } from '../support/due-through-stores.ts';
 import { MemoryActors } from './memory-actors.ts';
 import { MemoryLeases } from './memory-leases.ts';
 import { MemoryMeters } from './memory-meters.ts';
 import { MemoryOutboxes } from './memory-outboxes.ts';
 import { MemoryQueues } from './memory-queues.ts';
 import { MemoryRecords } from './memory-records.ts';
+import { MemoryWrites } from './memory-writes.ts';
 
 class MemoryLogs implements LogStore {
   readonly #leases: MemoryLeases;
@@ -59,23 +62,32 @@ export class MemoryBackend implements Backend {
   readonly queues: QueueStore;
 
   readonly #clock: Clock;
+  readonly #writes = new MemoryWrites();
   #kvStore: MemoryKvStore | undefined;
 
   constructor(env: { readonly clock: Clock }) {
     this.#clock = env.clock;
-    this.leases = new MemoryLeases(env.clock);
-    this.records = new MemoryRecords(env.clock, this.leases);
+    this.leases = this.#writes.observe(new MemoryLeases(env.clock));
+    this.records = this.#writes.observe(new MemoryRecords(env.clock, this.leases));
     this.logs = new MemoryLogs(this.leases);
-    this.actors = new MemoryActors();
+    this.actors = this.#writes.observe(new MemoryActors());
     this.meters = new MemoryMeters(env.clock);
-    this.queues = new MemoryQueues(env.clock);
-    this.outboxes = new MemoryOutboxes(this.leases);
+    this.queues = this.#writes.observe(new MemoryQueues(env.clock));
+    this.outboxes = this.#writes.observe(new MemoryOutboxes(this.leases));
   }
 
   /** Opens the transactional key-value API. */
   kv({ env, signal }: { readonly env: KvEnv; readonly signal: AbortSignal }): Kv {
     this.#kvStore ??= new MemoryKvStore(env);
     return new Kv(this.#kvStore, env, { signal });
+  }
+
+  due(queries: readonly DueQuery[]): Promise<(DueAnswer | undefined)[]> {
+    return this.#writes.reading(() => dueThroughStores(this, this.#clock.wall(), queries));
+  }
+
+  onWrite(listener: () => void): Disposable {
+    return this.#writes.subscribe(listener);
   }
 
   async now(): Promise<number> {

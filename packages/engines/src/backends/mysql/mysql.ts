@@ -10,6 +10,7 @@ import type {
   RecordStore,
   TransactionalStore,
 } from '../../ports/backend.ts';
+import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import type { OutboxStore } from '../../ports/outbox-store.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
 import type { Transactions } from '../../ports/transactions.ts';
@@ -27,6 +28,7 @@ import { type MysqlClient, type MysqlPool, type MysqlPromiseClient, type Query, 
 import { queryWithin, writeWithin } from './driver/in-transaction.ts';
 import { watchOpenTransactions } from './driver/open-transactions.ts';
 import { adaptMysqlPool } from './driver/pool-adapter.ts';
+import { MysqlDue } from './due.ts';
 import { MysqlExpiry } from './expiry.ts';
 import { NOW } from './expressions.ts';
 import { checkHeld, guard } from './fencing.ts';
@@ -72,6 +74,7 @@ export class MysqlBackend implements Backend<MysqlClient> {
   readonly queues: QueueStore<MysqlClient>;
   readonly migration: string;
   readonly #query: Query;
+  readonly #due: MysqlDue;
   readonly #connection: LeaseConnection<MysqlClient>;
   readonly #prepare: () => Promise<void>;
 
@@ -120,11 +123,16 @@ export class MysqlBackend implements Backend<MysqlClient> {
       queryIn,
       transactions: this.transactions,
     });
+    this.#due = new MysqlDue(query, tables);
     this.joined = {
       guard: (tx, name, token) => guard(queryWithin(tx), tables, { name, token }),
       records: (tx) => new MysqlRecords(queryWithin(tx), tables, expiry, true),
       logs: (tx) => new MysqlLogs(queryWithin(tx), tables),
     };
+  }
+
+  due(queries: readonly DueQuery[]): Promise<(DueAnswer | undefined)[]> {
+    return this.#due.answer(queries);
   }
 
   async now(): Promise<number> {

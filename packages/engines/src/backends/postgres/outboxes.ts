@@ -23,7 +23,7 @@ import type { Tables } from './schema.ts';
 import type { Wakeups } from './wakeups.ts';
 
 /** A queue with this name shares the topic, which only causes needless wake-ups. */
-const topicOf = (outbox: string): string => `outbox/${outbox}`;
+export const topicOf = (outbox: string): string => `outbox/${outbox}`;
 
 const messageOf = (row: Row): OutboxMessage => ({
   id: row['id'] as string,
@@ -225,6 +225,7 @@ select count(*)::int as count from aside`;
 
   async unpark(outbox: string, key: string, drops: boolean): Promise<number> {
     const [row] = await this.#query(this.#unpark, [outbox, key, drops]);
+    this.#wakeups.notify(topicOf(outbox));
     return Number(row?.['count'] ?? 0);
   }
 }

@@ -10,6 +10,7 @@ import type {
   RecordStore,
   TransactionalStore,
 } from '../../ports/backend.ts';
+import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import type { OutboxStore } from '../../ports/outbox-store.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
 import type { Transactions } from '../../ports/transactions.ts';
@@ -38,6 +39,7 @@ import { type QueryWithin, queryWithin } from './driver/in-transaction.ts';
 import { adaptPgPool } from './driver/pg-pool-adapter.ts';
 import { adaptPostgresJs } from './driver/postgres-js-pool-adapter.ts';
 import { warnOfBinary, watchOpenTransactions } from './driver/unsafe-clients.ts';
+import { PostgresDue } from './due.ts';
 import { MICROSECONDS } from './expressions.ts';
 import { PostgresKvStore } from './kv/store.ts';
 import { PostgresLeases } from './leases/leases.ts';
@@ -100,6 +102,7 @@ export class PostgresBackend implements Backend<PostgresClient> {
   readonly #wakeups: Wakeups;
   readonly #kvStore: PostgresKvStore;
   readonly #query: Query;
+  readonly #due: PostgresDue;
   readonly #connection: LeaseConnection<PostgresClient>;
   readonly #prepare: () => Promise<void>;
 
@@ -151,6 +154,7 @@ export class PostgresBackend implements Backend<PostgresClient> {
     // These statements are never prepared, because the table can grow from empty to millions between two analyses.
     this.outboxes = new PostgresOutboxes(queryOf(client, 'client', { warnings, route }), within, tables, wakeups);
     this.queues = new PostgresQueues({ env, warnings, client, connection, tables, wakeups });
+    this.#due = new PostgresDue(queryOf(client, 'client', { warnings, route }), tables, wakeups);
     this.#kvStore = new PostgresKvStore({
       env,
       query: queryOf(client, 'client', { warnings }),
@@ -168,6 +172,10 @@ export class PostgresBackend implements Backend<PostgresClient> {
   /** Opens the transactional key-value API. */
   kv({ env, signal }: { readonly env: KvEnv; readonly signal: AbortSignal }): Kv {
     return new Kv(this.#kvStore, env, { signal });
+  }
+
+  due(queries: readonly DueQuery[]): Promise<(DueAnswer | undefined)[]> {
+    return this.#due.answer(queries);
   }
 
   async now(): Promise<number> {

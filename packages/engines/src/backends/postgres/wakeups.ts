@@ -5,16 +5,18 @@
  * A transaction that notifies holds a server-wide lock while it commits. So notifications are separate statements,
  * are throttled, and are not sent at all to a topic without listeners.
  */
+import { Batcher, nextMicrotask, repeat } from '@quorate/env/async';
 import { type EngineEnv, sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import type { LeaseConnection } from '../sql/lease-connection.ts';
+import { ChannelProof, ECHO, ECHO_MS } from '../support/channel-proof.ts';
 import type { PostgresClient, Query } from './client.ts';
 import type { Listener } from './leases/subscriber.ts';
 import type { Tables } from './schema.ts';
 
-/** A worker renews its registration at this interval. It lasts three times as long. */
-const REGISTER_MS = 30_000;
+/** One statement renews all registrations at this interval, and sends an echo. They last three times as long. */
+const REGISTER_MS = ECHO_MS;
 const RETRY_MS = 1000;
 /** The minimum time between two notifications from this process to one topic. */
 const THROTTLE_MS = 10;
@@ -42,9 +44,29 @@ export class Wakeups {
   #connected = new AbortController();
   /** Nothing is sent until then. An outbox also works with an older schema, which lacks the table of listeners. */
   #refusedUntil: number = Number.NEGATIVE_INFINITY;
+  /** The open streams. */
+  readonly #streams = new Set<{ readonly topic: string }>();
+  /** Ends the renewals of the registrations, when the last stream closes. */
+  #listening: AbortController | undefined;
+  readonly #registrations: Batcher<string, undefined>;
+  /** The topics whose latest registration has succeeded. */
+  readonly #registered = new Set<string>();
+  #subscription: Listener['subscription'] | undefined;
+  readonly #proof: ChannelProof;
 
   constructor(options: WakeupOptions) {
     this.#options = options;
+    this.#proof = new ChannelProof(options.env.clock);
+    const send = async (topics: readonly string[]): Promise<undefined[]> => {
+      await this.#register(topics);
+      return [];
+    };
+    this.#registrations = new Batcher({ send, defer: nextMicrotask });
+  }
+
+  /** Whether the notifications of a topic are known to arrive. */
+  reaches(topic: string): boolean {
+    return this.#registered.has(topic) && this.#proof.holdsFor(this.#subscription);
   }
 
   notify(topic: string): void {
@@ -79,12 +101,13 @@ from ${tables.queueListener} where queue = $1 and until > now()`;
     this.#pending.delete(id);
   }
 
-  /** Does nothing for a while after a refusal, so that the server's log is not flooded. */
-  async #query(statement: string, parameters: string[]): Promise<void> {
+  /** Does nothing for a while after a refusal, so that the server's log is not flooded, and then returns false. */
+  async #query(statement: string, parameters: string[]): Promise<boolean> {
     const { env, query } = this.#options;
-    if (env.clock.monotonic() < this.#refusedUntil) return;
+    if (env.clock.monotonic() < this.#refusedUntil) return false;
     try {
       await query(statement, parameters);
+      return true;
     } catch (error) {
       if (!isTransient(error)) this.#refusedUntil = env.clock.monotonic() + REGISTER_MS;
       throw error;
@@ -93,44 +116,85 @@ from ${tables.queueListener} where queue = $1 and until > now()`;
 
   /** Also keeps the pool's reserved connection, so that handlers cannot starve the renewal of their own claims. */
   async *listen(topic: string, signal: AbortSignal): AsyncGenerator<void, void> {
-    const { env, connection } = this.#options;
-    const id = randomId(env);
-    const release = (): void => connection.drop(id);
-    signal.addEventListener('abort', release);
+    if (signal.aborted) return;
+    const close = this.#open(topic);
+    signal.addEventListener('abort', close);
     try {
       while (!signal.aborted) {
-        connection.hold(id, 3 * REGISTER_MS);
-        const round = new AbortController();
-        void sleepUnlessAborted(env, REGISTER_MS, signal, round.signal).then(() => round.abort());
         try {
-          yield* this.#listenOnce(topic, round.signal);
+          yield* this.#listenOnce(topic, signal);
         } catch {
-          // The worker polls until the next round succeeds.
-        } finally {
-          await sleepUnlessAborted(env, RETRY_MS, round.signal);
-          round.abort();
+          // The worker polls until the next attempt succeeds.
         }
+        await sleepUnlessAborted(this.#options.env, RETRY_MS, signal);
       }
     } finally {
-      signal.removeEventListener('abort', release);
-      release();
+      signal.removeEventListener('abort', close);
+      close();
     }
   }
 
+  /** Returns the function that closes the stream. */
+  #open(topic: string): () => void {
+    const stream = { topic };
+    this.#streams.add(stream);
+    if (this.#listening === undefined) void this.#keepListening();
+    return () => {
+      if (!this.#streams.delete(stream)) return;
+      this.#registered.delete(topic);
+      if (this.#streams.size > 0) return;
+      this.#listening?.abort();
+      this.#listening = undefined;
+    };
+  }
+
+  async #keepListening(): Promise<void> {
+    const { env, connection } = this.#options;
+    const id = randomId(env);
+    this.#listening = new AbortController();
+    const { signal } = this.#listening;
+    signal.addEventListener('abort', () => connection.drop(id));
+    connection.hold(id, 3 * REGISTER_MS);
+    const renew = (): void => {
+      connection.hold(id, 3 * REGISTER_MS);
+      // Workers poll while their registration has lapsed.
+      if (this.#subscription?.isLive === true)
+        this.#register([...this.#streams].map(({ topic }) => topic)).catch(() => {});
+    };
+    await repeat(env, REGISTER_MS, renew, signal);
+  }
+
   async *#listenOnce(topic: string, signal: AbortSignal): AsyncGenerator<void, void> {
-    const { tables } = this.#options;
     const listener = this.#options.listener();
     if (listener === undefined) return;
+    this.#subscription = listener.subscription;
     await listener.subscription.start();
     if (signal.aborted) return;
-    await this.#query(
-      `with expired as (delete from ${tables.queueListener} where until < now() and (queue, channel) <> ($1, $2))
-insert into ${tables.queueListener} (queue, channel, until) values ($1, $2, now() + interval '${3 * REGISTER_MS} milliseconds')
-on conflict (queue, channel) do update set until = excluded.until`,
-      [topic, listener.channel],
-    );
+    await this.#registrations.add(topic);
     // Jobs may have been added before the registration.
     yield;
     yield* listener.subscription.of(payloadOf(topic), signal);
+  }
+
+  async #register(topics: readonly string[]): Promise<void> {
+    const { queueListener, asyncCommit } = this.#options.tables;
+    const channel = this.#options.listener()?.channel;
+    if (channel === undefined) return;
+    const statement = `with topics as (select distinct json_array_elements_text($1::text::json) collate "C" as topic),
+expired as (delete from ${queueListener} where until < now() and not (channel = $2 and queue in (table topics))),
+registered as (
+  insert into ${queueListener} (queue, channel, until)
+  select topic, $2, now() + interval '${3 * REGISTER_MS} milliseconds' from topics order by topic
+  on conflict (queue, channel) do update set until = excluded.until
+) select pg_notify($2, $3)::text as sent, ${asyncCommit} as durable`;
+    let isRegistered = false;
+    try {
+      isRegistered = await this.#query(statement, [JSON.stringify(topics), channel, ECHO]);
+    } finally {
+      for (const topic of topics) {
+        if (isRegistered) this.#registered.add(topic);
+        else this.#registered.delete(topic);
+      }
+    }
   }
 }

@@ -4,11 +4,11 @@
  */
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
-import { type Run, scriptOf } from './client.ts';
+import { type Run, type Script, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';
 
 /** KEYS: any key. */
-const WHO = scriptOf(`return string.match(redis.call('info', 'server'), 'run_id:(%x+)')`);
+export const WHO: Script = scriptOf(`return string.match(redis.call('info', 'server'), 'run_id:(%x+)')`);
 
 /** With two servers, all probes reach the same one for one prefix in 30,000. */
 const PROBES = 16;

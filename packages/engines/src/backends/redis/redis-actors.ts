@@ -93,6 +93,15 @@ function argumentsOf({ shard, generation, sequence, writes }: ActorCommit): stri
   return list;
 }
 
+const tagOf = (prefix: string, group: string, tag: number | string): string => `{${prefix}:actors:${group}:${tag}}`;
+
+/** Returns the keys of the shards' due times, in one list for each hash tag. */
+export function dueKeysByTag(prefix: string, group: string, shards: readonly number[]): string[][] {
+  const keys: string[][] = Array.from({ length: TAGS }, () => []);
+  for (const shard of shards) keys[shard % TAGS]!.push(`${tagOf(prefix, group, shard % TAGS)}:due:${shard}`);
+  return keys.filter((list) => list.length > 0);
+}
+
 export class RedisActors implements ActorStore {
   readonly #run: Run;
   readonly #prefix: string;
@@ -153,14 +162,10 @@ export class RedisActors implements ActorStore {
     const tags = [...new Set(shards.map((shard) => `${shard % TAGS}`))];
     const [tag = tags[0]!, position = '0'] = cursor?.split('/') ?? [];
     const list = [position, `${prefix.replace(/[\\*?[\]]/g, '\\$&')}*`, `${Math.min(limit, SCAN_COUNT_MAX)}`];
-    const page = (await this.#run(SCAN, [`${this.#tagOf(group, tag)}:rows`], list)) as unknown[];
+    const page = (await this.#run(SCAN, [`${tagOf(this.#prefix, group, tag)}:rows`], list)) as unknown[];
     const [next, ...keys] = page.map(String);
     const following = tags[tags.indexOf(tag) + 1];
     return { keys, next: next === '0' ? following && `${following}/0` : `${tag}/${next}` };
-  }
-
-  #tagOf(group: string, tag: number | string): string {
-    return `{${this.#prefix}:actors:${group}:${tag}}`;
   }
 
   /** Runs one script for the items of each hash tag. Each script returns a list with one result per item. */
@@ -174,7 +179,7 @@ export class RedisActors implements ActorStore {
     const results = new Array<unknown>(items.length);
     const sendPart = async (part: readonly number[], tag: number): Promise<void> => {
       const own = part.map((index) => items[index]!);
-      const list = (await send(this.#tagOf(group, tag), own)) as unknown[];
+      const list = (await send(tagOf(this.#prefix, group, tag), own)) as unknown[];
       for (const [at, index] of part.entries()) results[index] = list[at];
     };
     await allParts(indexes.flatMap((part, tag) => (part.length === 0 ? [] : [sendPart(part, tag)])));

@@ -2,6 +2,7 @@ import type { Json } from '@quorate/patterns/crdt';
 import { type CloseOptions, Coordinator } from '../../coordinator.ts';
 import type { ActorStore } from '../../ports/actor-store.ts';
 import type { Backend, Guarantees, LeaseStore, LogStore, RateLimitStore, RecordStore } from '../../ports/backend.ts';
+import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
 import type { SharedChannel, SharedPresence, SharedSession, SharedTypes, Sharing } from '../../ports/sharing.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
@@ -14,6 +15,7 @@ import { Warnings } from '../../runtime/warnings.ts';
 import { routeWarnings } from '../support/client-warnings.ts';
 import { listenForErrors } from '../support/error-listener.ts';
 import { epochOf, type RedisClient, type Run, runOf, scriptOf } from './client.ts';
+import { RedisDue } from './due.ts';
 import { checkEviction, type OnEviction } from './eviction.ts';
 import { type Keys, keysIn } from './keys.ts';
 import { checkOneServer } from './one-server.ts';
@@ -72,6 +74,7 @@ export class RedisBackend implements Backend {
   readonly #check: () => Promise<void>;
   readonly #asksInfo: boolean;
   readonly #run: Run;
+  readonly #due: RedisDue;
   readonly #keys: Keys;
   /** The implementation of shared data, presence and pub/sub. */
   readonly sharing: RedisSharing;
@@ -101,8 +104,14 @@ export class RedisBackend implements Backend {
     this.logs = new RedisLogs(write, keys, draw);
     this.actors = new RedisActors(run, prefix);
     this.meters = new RedisMeters(write, keys);
-    this.queues = new RedisQueues(env, run, prefix, subscriber);
+    const queues = new RedisQueues(env, run, prefix, subscriber);
+    this.queues = queues;
+    this.#due = new RedisDue({ run, prefix, keys, queues, asksInfo: this.#asksInfo });
     this.sharing = new RedisSharing(env, run, prefix, subscriber, epochOf(client), warnings);
+  }
+
+  due(queries: readonly DueQuery[]): Promise<(DueAnswer | undefined)[]> {
+    return this.#due.answer(queries);
   }
 
   async now(): Promise<number> {

@@ -40,6 +40,7 @@ export class ReleaseSubscription {
   readonly #early = new LruMap<true>(EARLY_MAX);
   #subscribed: Promise<unknown> | undefined;
   #isLive = false;
+  #received = 0;
   #hasMissedTurn = false;
   #consecutiveFailures = 0;
   #lastFailure: { readonly error: unknown; readonly at: number } | undefined;
@@ -53,6 +54,11 @@ export class ReleaseSubscription {
   /** Whether a waiter that is refused from now on will be notified, as far as is known. */
   get isLive(): boolean {
     return this.#isLive;
+  }
+
+  /** The number of messages that have arrived. */
+  get received(): number {
+    return this.#received;
   }
 
   /** The longest time between two polls of a waiter. */
@@ -114,6 +120,7 @@ export class ReleaseSubscription {
 
   readonly #notify = (attempt: string): void => {
     this.#hasMissedTurn = false;
+    this.#received += 1;
     if (!this.#notifier.notify(attempt)) this.#early.set(attempt, true);
   };
 }

@@ -6,9 +6,13 @@
  *        ▲            │ not due         │ held elsewhere      │ lease lost  │
  *        └────────────┴─────────────────┴─────────────────────┴─────────────┘
  *
- * A failed request also leads to `sleeping`, with a backoff. Only `sleeping` and failures lead to `stopped`.
+ * A job whose next run is minutes away is `idle` instead of `sleeping`, and leaves its polls to the wait loop.
+ *
+ * A failed request also leads to `sleeping`, with a backoff. Only sleeps and failures lead to `stopped`.
  */
+
 import type { Instant } from '@quorate/patterns/base';
+import type { DueAnswer } from '../../ports/due-work.ts';
 import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
@@ -21,6 +25,7 @@ import {
   type AttemptResult,
   crashesOf,
   dueAt,
+  JOB_PREFIX,
   LATE_MS,
   register,
   reserve,
@@ -34,6 +39,8 @@ import { type ClaimedRun, claimRun, recordResult, type ServerTime } from './job-
 const PREFETCH_MS = 1000;
 /** The longest sleep. Clocks can be adjusted and machines can be suspended, and other processes change the record. */
 const POLL_MS = 60_000;
+/** This long before a run, a job stops relying on the estimate of the server's time. It exceeds one sleep. */
+const IDLE_MARGIN_MS = 2 * POLL_MS;
 /** The bounds of the wait after another instance has got the lease. Its run may fail or be interrupted early. */
 const RECHECK_MIN_MS = 1000;
 const RECHECK_MAX_MS = 10_000;
@@ -73,6 +80,8 @@ interface Due extends ServerTime {
 
 type State<Tx> =
   | { readonly kind: 'sleeping'; readonly ms: number; readonly failures: Failures; readonly prefetched?: Prefetched }
+  /** Sleeping until the server's time is `until`, unless the record changes. */
+  | { readonly kind: 'idle'; readonly until: number; readonly revision: bigint }
   | { readonly kind: 'checking'; readonly pass: Pass; readonly prefetched: Prefetched | undefined }
   /** Waiting for a `concurrentMax` slot, then acquiring the lease and writing the claim. */
   | { readonly kind: 'claiming'; readonly pass: Pass; readonly due: Due }
@@ -126,6 +135,8 @@ export class JobScheduler<Tx> {
     switch (state.kind) {
       case 'sleeping':
         return this.#sleep(state);
+      case 'idle':
+        return this.#idle(state);
       case 'checking':
         return this.#check(state);
       case 'claiming':
@@ -141,6 +152,23 @@ export class JobScheduler<Tx> {
     const { context, stopped } = this.#job;
     await sleepUnlessAborted(context.env, ms, stopped, context.shutdown.closing, this.#wake.signal);
     return this.#startPass(failures, this.#wake.signal.aborted ? undefined : prefetched);
+  }
+
+  /** The wait loop watches the records of all jobs in one request, and they share their reads of the server's clock. */
+  async #idle({ until, revision }: In<Tx, 'idle'>): Promise<State<Tx>> {
+    const { context, name, stopped } = this.#job;
+    const { env, serverClock, shutdown, waitLoop } = context;
+    const signals = [stopped, shutdown.closing, this.#wake.signal];
+    const isDue = ({ records }: DueAnswer): boolean => records?.[0]?.revision !== revision;
+    const query = { kind: 'records', prefix: JOB_PREFIX + name, limit: 1 } as const;
+    const watch = waitLoop.watch(query, { pollMs: POLL_MS, isDue }, () => this.wake());
+    while (serverClock.now() < until) {
+      await sleepUnlessAborted(env, POLL_MS, ...signals);
+      if (signals.some(({ aborted }) => aborted)) break;
+      await serverClock.refresh();
+    }
+    watch[Symbol.dispose]();
+    return this.#startPass(NO_FAILURES);
   }
 
   #startPass(failures: Failures, prefetched?: Prefetched): State<Tx> {
@@ -180,6 +208,8 @@ export class JobScheduler<Tx> {
         return sleeping(Math.min(RECONNECT_MS, job.settings.ttlMs));
       return { kind: 'claiming', pass: { ...pass, queuedMs: 0 }, due: { snapshot, now, at } };
     }
+    if (due - now > 2 * IDLE_MARGIN_MS && job.context.waitLoop.isShared)
+      return { kind: 'idle', until: due - IDLE_MARGIN_MS, revision: snapshot.revision };
     const isImminent = due - now <= 2 * PREFETCH_MS;
     // The calendar caches this, so that the slow cron library is not called between the due time and the start.
     if (isImminent) rules.calendar.next(due);

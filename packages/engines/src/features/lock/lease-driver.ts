@@ -8,10 +8,12 @@
  *        └──timer or────waiting                  (every state can move to over)
  *           notification
  */
+
 import { Instant } from '@quorate/patterns/base';
 import { LeaseElection, type LeaseElectionEffect, type LeaseElectionInput } from '@quorate/patterns/election';
 import type { AcquireResult, LeaseStore } from '../../ports/backend.ts';
 import { type EngineEnv, withTimeout } from '../../runtime/async/time.ts';
+import { IDLE_POLL_MS, type WaitLoop } from '../../runtime/async/wait-loop.ts';
 import type { Context } from '../../runtime/context.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
 import { asUnknown, EngineError } from '../../runtime/errors/engine-error.ts';
@@ -33,6 +35,8 @@ export interface LeaseRequest {
   readonly timeoutMs: number;
   /** See `AcquireRequest.mayOverlap`. */
   readonly mayOverlap: boolean;
+  /** True for background work that can wait for days. It waits in the wait loop instead of the backend's wait queue. */
+  readonly isStandby: boolean;
 }
 
 export interface LeaseEvents {
@@ -85,6 +89,10 @@ export class LeaseDriver {
   readonly #events: LeaseEvents;
   readonly #kernel: LeaseElection;
   readonly #pacing: LeasePacing;
+  /** Set for a standby, if the backend can tell the loop when a lease is free. */
+  readonly #waitLoop: WaitLoop | undefined;
+  /** Whether the backend notifies a waiter that has no position in its wait queue. */
+  readonly #notifiesAll: boolean;
   #state: State = WAITING;
   #attempt: Attempt;
   #timer: Disposable | undefined;
@@ -109,6 +117,8 @@ export class LeaseDriver {
     this.#pendingReleases = context.state(PendingReleases);
     this.#request = request;
     this.#events = events;
+    this.#waitLoop = request.isStandby && context.waitLoop.isShared ? context.waitLoop : undefined;
+    this.#notifiesAll = context.backend.isInProcess === true;
     this.#attempt = this.#newAttempt();
     this.#pacing = new LeasePacing(context.env, ttlMs * MARGIN);
     this.#kernel = new LeaseElection({
@@ -320,7 +330,8 @@ export class LeaseDriver {
 
   /** Keeps running after the request has timed out. */
   async #send(attempt: Attempt): Promise<AcquireResult> {
-    const { name, ttlMs, waits, mayOverlap } = this.#request;
+    const { name, ttlMs, mayOverlap } = this.#request;
+    const waits = this.#request.waits && this.#waitLoop === undefined;
     if (attempt.footprint === 'none') attempt.footprint = 'sent';
     let result: AcquireResult | undefined;
     try {
@@ -371,8 +382,17 @@ export class LeaseDriver {
     this.#events.waiting();
     // A release before the subscription began is found by the next poll.
     const wasSubscribed = attempt.subscription !== undefined;
-    if (!wasSubscribed && this.#leases.released !== undefined) void this.#subscribe(attempt);
-    this.#step({ kind: 'refused', id, retryAfterMs: this.#pacing.afterRefusal(result, wasSubscribed) });
+    const isNotified = this.#leases.released !== undefined && (this.#waitLoop === undefined || this.#notifiesAll);
+    if (!wasSubscribed && isNotified) void this.#subscribe(attempt);
+    const pollMs = Math.min(IDLE_POLL_MS, Math.max(DELAY_MIN_MS, this.#request.ttlMs * MARGIN));
+    if (this.#waitLoop === undefined || result.retryAfterMs <= pollMs)
+      return this.#step({ kind: 'refused', id, retryAfterMs: this.#pacing.afterRefusal(result, wasSubscribed) });
+    this.#step({ kind: 'refused', id, retryAfterMs: result.retryAfterMs });
+    if (this.#state !== WAITING) return;
+    // The watch replaces the kernel's timer.
+    this.#timer?.[Symbol.dispose]();
+    const query = { kind: 'lease', name: this.#request.name } as const;
+    this.#timer = this.#waitLoop.watch(query, { pollMs }, () => this.#wake({ kind: 'free' }));
   }
 
   #onError(id: number, sentAt: Instant, error: unknown, isLatest: boolean): void {

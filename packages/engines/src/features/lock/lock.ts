@@ -49,6 +49,8 @@ export interface LockUse {
   readonly isTraced?: boolean;
   /** True if the application uses the lock directly, so that a loss must be reported. */
   readonly reportsLoss?: boolean;
+  /** See `LeaseRequest.isStandby`. */
+  readonly isStandby?: boolean;
 }
 
 const ACQUIRE = new Operation('lock.take');
@@ -127,10 +129,10 @@ export class Lock<Tx = never> {
 
   #acquire(waits: boolean, signal: AbortSignal | undefined): Promise<LockHandle<Tx> | undefined> {
     const [context, { name }] = [this.#context, this];
-    const { mayOverlap = false, isTraced = true, reportsLoss = false } = this.#use;
+    const { mayOverlap = false, isStandby = false, isTraced = true, reportsLoss = false } = this.#use;
     const acquire = async (): Promise<LockHandle<Tx> | undefined> => {
       refuseDeadlock(context, name);
-      const request = { name, ttlMs: this.#ttlMs, timeoutMs: this.#timeoutMs, waits, mayOverlap };
+      const request = { name, ttlMs: this.#ttlMs, timeoutMs: this.#timeoutMs, waits, mayOverlap, isStandby };
       const handle = await acquireLock(context, request, signal);
       return reportsLoss ? handle?.reportLossAs(name) : handle;
     };

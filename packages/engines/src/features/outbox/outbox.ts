@@ -60,7 +60,10 @@ export interface RelayOptions {
   readonly whenPoisoned?: 'hold-key' | 'skip';
   /** Stops the relay after the deliveries in flight have finished. */
   readonly signal?: AbortSignal | undefined;
-  /** How often an idle relay looks for messages that it was not notified of, in milliseconds. Default 500. */
+  /**
+   * How often an idle relay looks for messages that it was not notified of, in milliseconds. Default 500 for 30 seconds
+   * after a message, and then 1,000, or 5,000 where notifications are known to arrive.
+   */
   readonly pollMs?: number;
   /** How long other instances wait before taking over from a crashed relay, in milliseconds. Default 10,000. */
   readonly ttlMs?: number;
@@ -149,8 +152,17 @@ export class Outbox<Tx = never, M = unknown> {
     if (![undefined, 'hold-key', 'skip'].includes(rest.whenPoisoned))
       throw invalid(`whenPoisoned must be 'hold-key' or 'skip', not ${shown(rest.whenPoisoned)}`);
     const [context, name] = [this.#context, this.name];
-    const lock = new Lock(context, `outbox/${name}`, ttlMs === undefined ? {} : { ttlMs });
-    const config = { context, name, store: this.#store, deliver, pollMs, sendMs, options: rest };
+    const lock = new Lock(context, `outbox/${name}`, ttlMs === undefined ? {} : { ttlMs }, { isStandby: true });
+    const config = {
+      context,
+      name,
+      store: this.#store,
+      deliver,
+      pollMs,
+      backsOff: current.pollMs === undefined,
+      sendMs,
+      options: rest,
+    };
     const { shutdown } = context;
     const leases = new PendingSet<object>();
     const lead = async (lease: LockHandle<Tx>): Promise<void> => {

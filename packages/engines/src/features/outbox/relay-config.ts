@@ -15,6 +15,8 @@ export interface RelayConfig<Tx, M = never> {
   readonly store: OutboxStore<Tx>;
   readonly deliver: Deliver<M>;
   readonly pollMs: number;
+  /** Whether the relay may look less often than `pollMs`. */
+  readonly backsOff: boolean;
   readonly sendMs: number;
   /** The options that the kernel interprets, without defaults. */
   readonly options: Pick<Partial<OutboxRelayOptions>, 'sendingMax' | 'attemptsMax' | 'delayMs' | 'whenPoisoned'>;

@@ -224,9 +224,10 @@ export class Relay<Tx, M> {
 
   /** Messages appear behind the relay when a failover restores them, or when their dead letter is deleted by hand. */
   async #rescan(finished: AbortSignal): Promise<void> {
-    const { context, pollMs } = this.#config;
+    const { context, name } = this.#config;
+    const pollMs = POLLS_PER_RESCAN * Math.max(this.#config.pollMs, POLL_MIN_MS);
     for (;;) {
-      await sleepUnlessAborted(context.env, POLLS_PER_RESCAN * Math.max(pollMs, POLL_MIN_MS), finished);
+      await context.waitLoop.wait({ kind: 'outbox', name }, { pollMs, signals: [finished] });
       if (!this.#isRunning) return;
       const missed = await this.#findMissed();
       // Ask twice, because the first read may have raced with the deletion of that message.

@@ -4,6 +4,7 @@ import type { Quota } from '../../ports/backend.ts';
 import type { QueueJobState, QueueRetention } from '../../ports/queue-store.ts';
 import { backoff } from '../../runtime/async/retry.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
+import { IDLE_POLL_MS } from '../../runtime/async/wait-loop.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { StopOptions } from '../../runtime/stop-signal.ts';
 import {
@@ -91,7 +92,10 @@ export interface QueueWorkOptions extends StopOptions {
   readonly keyRateLimit?: Quota | undefined;
   /** How long after a crash of this worker its jobs run again, in milliseconds. At least 100. Default 10,000. */
   readonly ttlMs?: number | undefined;
-  /** How often an idle worker looks for jobs that it was not notified of, in milliseconds. Default 1,000. */
+  /**
+   * How often an idle worker looks for jobs that it was not notified of, in milliseconds. Default 1,000, or 5,000 after
+   * 30 idle seconds where notifications are known to arrive.
+   */
   readonly pollMs?: number | undefined;
   /** How long completed and cancelled jobs are kept, in milliseconds. At least a minute. Default one hour. */
   readonly keepMs?: number | undefined;
@@ -179,6 +183,8 @@ export interface WorkSettings extends QueueRetention {
   readonly keyRateLimit: Quota | undefined;
   readonly ttlMs: number;
   readonly pollMs: number;
+  /** Whether the worker may look less often than `pollMs`. */
+  readonly backsOff: boolean;
 }
 
 export function workSettings(env: EngineEnv, options: QueueWorkOptions): WorkSettings {
@@ -206,7 +212,8 @@ function commonSettings(env: EngineEnv, options: QueueWorkOptions): WorkSettings
     runMaxMs: checkAbove('runMaxMs', options.runMaxMs ?? HOUR_MS / 4, 0),
     keyRateLimit: options.keyRateLimit === undefined ? undefined : checkQuota(options.keyRateLimit),
     ttlMs: clampDuration(checkFrom('ttlMs', options.ttlMs ?? 10_000, 100)),
-    pollMs: clampDuration(checkAbove('pollMs', options.pollMs ?? 1000, 0)),
+    pollMs: clampDuration(checkAbove('pollMs', options.pollMs ?? IDLE_POLL_MS, 0)),
+    backsOff: options.pollMs === undefined,
     keepMs: clampDuration(checkFrom('keepMs', options.keepMs ?? HOUR_MS, KEEP_MIN_MS)),
     keepDeadMs: clampDuration(checkFrom('keepDeadMs', options.keepDeadMs ?? 14 * 24 * HOUR_MS, KEEP_MIN_MS)),
   };

@@ -1,6 +1,7 @@
 /** The loop that exchanges finished jobs for new ones. It has one request in flight, so batches form by themselves. */
 
-import { Instant, reasonOf } from '@quorate/patterns/base';
+import { WakeableWait } from '@quorate/env/async';
+import { type Instant, reasonOf } from '@quorate/patterns/base';
 import type { QueueClaimRequest, QueueExchange, QueueOutcome } from '../../ports/queue-store.ts';
 import { PendingSet } from '../../runtime/async/pending-set.ts';
 import { backoff, retry } from '../../runtime/async/retry.ts';
@@ -67,12 +68,16 @@ export class Worker<Tx> implements QueueWorker {
   #cleanUpAt: number = Number.NEGATIVE_INFINITY;
   /** True from a `maintain` until the next exchange. */
   #hasJustMaintained = false;
-  /** Ends the loop's current pause. */
-  #wake: (() => void) | undefined;
+  #maintainedAt: number = Number.NEGATIVE_INFINITY;
+  /** While the worker is idle, the wait loop looks for jobs and for old ones on its behalf. */
+  #jobsWatch: Disposable | undefined;
+  #retentionWatch: Disposable | undefined;
+  readonly #pause: WakeableWait;
 
   constructor(config: WorkerConfig<Tx>) {
     this.#config = config;
-    this.#jobs = new ClaimedJobs(config, () => this.#wake?.());
+    this.#pause = new WakeableWait(config.context.env);
+    this.#jobs = new ClaimedJobs(config, () => this.#pause.wake());
     const { context, name } = config;
     // As a holding, the worker is interrupted by `close()` and SIGTERM, and is released when their time is up.
     const holding: Holding = {
@@ -95,6 +100,8 @@ export class Worker<Tx> implements QueueWorker {
       this.#phase = 'stopped';
       this.#jobs.clear();
       this.#stopped.abort();
+      this.#jobsWatch?.[Symbol.dispose]();
+      this.#retentionWatch?.[Symbol.dispose]();
       workers.delete(this);
       context.holdings.delete(holding);
     });
@@ -112,7 +119,7 @@ export class Worker<Tx> implements QueueWorker {
   #drain(): void {
     if (this.#phase === 'working') this.#phase = 'draining';
     this.#jobs.returnPrefetched();
-    this.#wake?.();
+    this.#pause.wake();
   }
 
   get #now(): Instant {
@@ -145,15 +152,7 @@ export class Worker<Tx> implements QueueWorker {
 
   /** @param isOver Whether a wake-up ends the pause. */
   async #pauseUntil(at: number, isOver: () => boolean = () => true): Promise<void> {
-    const now = this.#now;
-    if (at <= now) return;
-    let timer: Disposable | undefined;
-    await new Promise<void>((resolve) => {
-      this.#wake = () => isOver() && resolve();
-      if (Number.isFinite(at)) timer = this.#config.context.env.timers.at(Instant.add(now, at - now), resolve);
-    });
-    this.#wake = undefined;
-    timer?.[Symbol.dispose]();
+    if (at > this.#now) await this.#pause.until(at, isOver);
   }
 
   async #exchange(): Promise<void> {
@@ -166,7 +165,8 @@ export class Worker<Tx> implements QueueWorker {
     const send = (number: number): Promise<QueueExchange> => {
       [sentAt, isRepeat] = [this.#now, number > 1];
       // A wake-up that arrives during the request moves this forward again.
-      this.#claimAt = sentAt + settings.pollMs;
+      this.#claimAt = Number.POSITIVE_INFINITY;
+      this.#jobsWatch?.[Symbol.dispose]();
       return this.#request(() => store.exchange(name, settlements, claim && { ...claim, isRepeat }));
     };
     const response = await retry(context.env, send, {
@@ -181,12 +181,17 @@ export class Worker<Tx> implements QueueWorker {
       results.notify(attempt.job.id);
     }
     if (response === undefined) return;
+    if (ended.length > 0) this.#cleanUpSoon();
     // A repeated settlement is also rejected if the first one was applied.
     if (!isRepeat) this.#warnOfRejected(ended, response.rejected);
     const { jobs, dueInMs = Number.POSITIVE_INFINITY } = response;
     // Settlements can make jobs claimable that the same request did not see.
     const mayHaveMore = jobs.length > 0 || ended.some(([, { kind }]) => kind !== 'complete') || claim === undefined;
     if (mayHaveMore) this.#claimAt = Number.NEGATIVE_INFINITY;
+    else {
+      const options = { pollMs: settings.pollMs, backsOff: settings.backsOff, since: sentAt };
+      this.#jobsWatch = context.waitLoop.watch({ kind: 'queue', name }, options, this.#lookForJobs);
+    }
     const pauseMs = this.#hasJustMaintained && jobs.length + ended.length === 0 ? CONTENDED_MS : 0;
     this.#maintainAt = this.#now + Math.max(dueInMs, pauseMs);
     this.#hasJustMaintained = false;
@@ -230,7 +235,9 @@ export class Worker<Tx> implements QueueWorker {
     const { keepMs, keepDeadMs } = settings;
     try {
       const hasMore = await this.#request(() => store.maintain(name, { keepMs, keepDeadMs }));
-      this.#cleanUpAt = this.#now + (hasMore ? 0 : CLEANUP_MS);
+      this.#maintainedAt = this.#now;
+      this.#cleanUpAt = hasMore ? this.#now : Number.POSITIVE_INFINITY;
+      this.#watchRetention();
       // The next exchange reports when more is due.
       this.#maintainAt = Number.POSITIVE_INFINITY;
       this.#claimAt = Number.NEGATIVE_INFINITY;
@@ -239,6 +246,27 @@ export class Worker<Tx> implements QueueWorker {
       this.#maintainAt = this.#cleanUpAt = this.#now + settings.pollMs;
     }
   }
+
+  /** A busy worker deletes old jobs without asking whether there are any. */
+  #cleanUpSoon(): void {
+    this.#retentionWatch?.[Symbol.dispose]();
+    this.#cleanUpAt = Math.min(this.#cleanUpAt, this.#maintainedAt + CLEANUP_MS);
+  }
+
+  #watchRetention(): void {
+    const { context, name, settings } = this.#config;
+    const query = { kind: 'retention', name, keepMs: settings.keepMs, keepDeadMs: settings.keepDeadMs } as const;
+    this.#retentionWatch?.[Symbol.dispose]();
+    this.#retentionWatch = context.waitLoop.watch(query, { pollMs: CLEANUP_MS }, () => {
+      this.#cleanUpAt = Number.NEGATIVE_INFINITY;
+      this.#pause.wake();
+    });
+  }
+
+  readonly #lookForJobs = (): void => {
+    this.#claimAt = Number.NEGATIVE_INFINITY;
+    this.#pause.wake();
+  };
 
   async #request<T>(send: () => Promise<T>): Promise<T> {
     const { context, name } = this.#config;
@@ -257,10 +285,7 @@ export class Worker<Tx> implements QueueWorker {
     const { signal } = this.#stopped;
     return followWakeups(context.env, {
       open: () => store.wakeups?.(name, signal),
-      onWakeup: () => {
-        this.#claimAt = Number.NEGATIVE_INFINITY;
-        this.#wake?.();
-      },
+      onWakeup: this.#lookForJobs,
       retryMs: settings.pollMs,
       signal,
     });

@@ -5,7 +5,6 @@
  */
 import { reasonOf } from '@quorate/patterns/base';
 import { readEach } from '../../runtime/async/read-each.ts';
-import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
@@ -69,27 +68,27 @@ async function expireRecords<Tx, I, R>(
   return limiter.run(expire).catch(() => false);
 }
 
-/** Carries out the scheduled deletions until the signal of `lease` aborts. Never rejects. */
+export function sweepDelayMs({ keepMs }: { readonly keepMs: number }, sweep: 'first' | 'next'): number {
+  return Math.max(SWEEP_MIN_MS, Math.min(sweep === 'first' ? FIRST_SWEEP_MS : SWEEP_MS, keepMs));
+}
+
+/** Carries out the deletions that are due, unless the signal of `lease` aborts. Never rejects. */
 export async function sweepExpired<Tx, I, R>(
   definition: SagaDefinition<Tx, I, R>,
   lease: LockHandle<Tx>,
 ): Promise<void> {
-  const { context, keys, keepMs, limiter, name } = definition;
+  const { context, keys, limiter, name } = definition;
   const journal = new SagaJournal<Tx, I, R>(context, lease, limiter);
-  for (let delayMs = FIRST_SWEEP_MS; ; delayMs = SWEEP_MS) {
-    await sleepUnlessAborted(context.env, Math.max(SWEEP_MIN_MS, Math.min(delayMs, keepMs)), lease.signal);
-    if (lease.signal.aborted) return;
-    try {
-      await context.serverClock.refresh();
-      const now = context.serverClock.now();
-      const due = (await journal.list(keys.expiryPrefix)).filter((suffix) => numberAndId(suffix)[0] <= now);
-      const deleteOne = async (suffix: string): Promise<undefined> =>
-        void (lease.signal.aborted || (await deleteExpired(definition, journal, suffix)));
-      await readEach(due, deleteOne, CONCURRENT_DELETIONS);
-    } catch (error) {
-      if (lease.signal.aborted || isTransient(error)) continue;
-      context.warnings.once('QUORATE_SAGA', `finished sagas of ${name} cannot be deleted: ${reasonOf(error)}`);
-    }
+  try {
+    await context.serverClock.refresh();
+    const now = context.serverClock.now();
+    const due = (await journal.list(keys.expiryPrefix)).filter((suffix) => numberAndId(suffix)[0] <= now);
+    const deleteOne = async (suffix: string): Promise<undefined> =>
+      void (lease.signal.aborted || (await deleteExpired(definition, journal, suffix)));
+    await readEach(due, deleteOne, CONCURRENT_DELETIONS);
+  } catch (error) {
+    if (lease.signal.aborted || isTransient(error)) return;
+    context.warnings.once('QUORATE_SAGA', `finished sagas of ${name} cannot be deleted: ${reasonOf(error)}`);
   }
 }
 

@@ -3,21 +3,18 @@ import { resumeSaga, type SagaRecord, settleSaga } from '@quorate/patterns/trans
 import { orAborted } from '../../runtime/async/or-aborted.ts';
 import { readEach } from '../../runtime/async/read-each.ts';
 import { backoff } from '../../runtime/async/retry.ts';
-import { sleep, sleepUnlessAborted } from '../../runtime/async/time.ts';
+import { sleep } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { isTooLarge, isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { checkAbove, checkJson, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
-import { Election } from '../lock/election.ts';
-import { Lock } from '../lock/lock.ts';
-import type { LockHandle } from '../lock/lock-handle.ts';
 import { whileAwaited } from '../lock/scopes.ts';
 import type { BegunEntry, Claim } from './journal.ts';
 import { planFor } from './plan.ts';
+import { SagaRecovery } from './recovery.ts';
 import { findResult, findStuck, type SagaResult } from './results.ts';
-import { sweepExpired } from './retention.ts';
 import { checkSagaId, SagaDefinition, type SagaOptions } from './saga-definition.ts';
 import { SagaSlots } from './slots.ts';
 import type { Step } from './steps.ts';
@@ -122,18 +119,9 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     checkKnown('sagas.recover', options, RECOVER_OPTIONS);
     const { signal, pollMs = 5000 } = options;
     checkAbove('pollMs', pollMs, 0);
-    const { env } = this.#context;
-    const { recoveryLock, lockOptions } = this.#definition;
     this.#slots.captureAsyncContext();
-    const lead = async (lease: LockHandle<Tx>): Promise<void> => {
-      void sweepExpired(this.#definition, lease);
-      while (!lease.signal.aborted) {
-        await this.#slots.takeOverAbandoned().catch((error: unknown) => isTransient(error) || Promise.reject(error));
-        await sleepUnlessAborted(env, pollMs, lease.signal);
-      }
-    };
     try {
-      await new Election(new Lock(this.#context, recoveryLock, lockOptions), env).run(lead, { signal });
+      await new SagaRecovery(this.#definition, this.#slots, pollMs).run(signal);
     } catch (error) {
       const isClosed = error instanceof EngineError && error.code === 'closed';
       if (!isClosed && signal?.aborted !== true) throw error;

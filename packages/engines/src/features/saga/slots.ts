@@ -71,12 +71,13 @@ export class SagaSlots<Tx, I, R> {
     this.#asyncContext = outsideAll(() => new OwnContext());
   }
 
-  /** Resumes the unfinished sagas of all slots that no process holds. */
-  async takeOverAbandoned(): Promise<void> {
+  /** Resumes the unfinished sagas of all slots that no process holds. Returns whether any saga is unfinished. */
+  async takeOverAbandoned(): Promise<boolean> {
     const { keys, context } = this.#definition;
-    if (context.shutdown.phase !== 'open') return;
+    if (context.shutdown.phase !== 'open') return true;
     const slots = new Set<number>();
-    for (const { key } of await withTimeouts(context.env, context.backend.records).list(keys.openPrefix)) {
+    const open = await withTimeouts(context.env, context.backend.records).list(keys.openPrefix);
+    for (const { key } of open) {
       const [slot, id] = numberAndId(key.slice(keys.openPrefix.length));
       if (!this.#unsupported.has(id)) slots.add(slot);
     }
@@ -84,6 +85,7 @@ export class SagaSlots<Tx, I, R> {
       const worker = await this.#tryAcquire(slot);
       if (worker !== undefined) void this.#resumeAll(worker).then(() => worker.release());
     }
+    return open.length > 0;
   }
 
   readonly #removeUser = (): void => {

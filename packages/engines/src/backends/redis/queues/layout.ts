@@ -68,5 +68,8 @@ export interface JobRecord {
 const SUFFIXES = [...HASHES, ...INDEXES, ...STAGES];
 
 /** A brace in the name shortens the hash tag, but does so for all keys alike. */
+export const queueKey = (prefix: string, queue: string, suffix: string): string =>
+  `{${prefix}/queue/${queue}}:${suffix}`;
+
 export const queueKeys = (prefix: string, queue: string): string[] =>
-  SUFFIXES.map((suffix) => `{${prefix}/queue/${queue}}:${suffix}`);
+  SUFFIXES.map((suffix) => queueKey(prefix, queue, suffix));

@@ -1,4 +1,5 @@
 /** Job queues in Redis. Each call is one script. `layout.ts` has the stored format. */
+
 import type {
   FinishedJobState,
   NewQueueJob,
@@ -17,6 +18,7 @@ import type {
 import { Notifier } from '../../../runtime/async/notifier.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
+import { ChannelProof, ECHO_MS } from '../../support/channel-proof.ts';
 import { CLAIM_MAX, invalidCursor } from '../../support/queue-limits.ts';
 import { isFinished, type JobStage, publicState, WAITING_STAGES } from '../../support/queue-stages.ts';
 import type { ReleaseSubscription } from '../../support/release-subscription.ts';
@@ -93,6 +95,7 @@ export class RedisQueues implements QueueStore {
   readonly #directory: QueueDirectory;
   readonly #batcher: AddBatcher;
   readonly #subscriber: RedisSubscriber | undefined;
+  readonly #proof: ChannelProof;
   #subscription: ReleaseSubscription | undefined;
   #endings: ReleaseSubscription | undefined;
   /** Without a subscriber, this wakes at least the workers of this coordinator. */
@@ -105,6 +108,18 @@ export class RedisQueues implements QueueStore {
     this.#directory = new QueueDirectory(env, run, prefix);
     this.#batcher = new AddBatcher(env, (queue, jobs) => this.#add(queue, jobs));
     this.#subscriber = subscriber;
+    this.#proof = new ChannelProof(env.clock);
+  }
+
+  /** Whether wake-ups are known to arrive. */
+  get isNotified(): boolean {
+    return this.#proof.holdsFor(this.#subscription);
+  }
+
+  /** Returns the channel of the wake-ups if it has been silent for so long that it needs an echo. */
+  channelToProve(): string | undefined {
+    const subscription = this.#subscription;
+    return subscription?.isLive === true && this.#proof.silentMs(subscription) >= ECHO_MS ? this.#channel : undefined;
   }
 
   async #call<T>(script: Script, queue: string, input: object): Promise<T> {

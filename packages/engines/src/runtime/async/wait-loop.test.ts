@@ -1,0 +1,166 @@
+import type { Env } from '@quorate/env';
+import { describe, expect, test } from 'vitest';
+import { simulated } from '../../api/simulated.fixture.ts';
+import type { MemoryBackend } from '../../backends/memory/index.ts';
+import { Coordinator } from '../../coordinator.ts';
+import type { Backend } from '../../ports/backend.ts';
+import { EngineError } from '../errors/engine-error.ts';
+import { intercept } from '../intercept.ts';
+import { sleep } from './time.ts';
+
+const YEAR_MS = 365 * 86_400_000;
+
+interface Faults {
+  /** Whether the server drops its notifications. */
+  readonly isSilent?: boolean;
+  /** Whether it reports that they arrive. */
+  readonly isNotified?: boolean;
+  readonly due?: Backend['due'];
+}
+
+/** A coordinator that sees the memory backend as a server, and the requests that it has sent. */
+function remote(env: Env, server: MemoryBackend, faults: Faults = {}) {
+  const requests: string[] = [];
+  const counted = <Port extends object>(port: Port): Port => {
+    const view = intercept(port, (method, _, send) => {
+      requests.push(method);
+      return send();
+    });
+    const isHidden = (name: PropertyKey): boolean =>
+      name === 'released' || (name === 'wakeups' && faults.isSilent === true);
+    return new Proxy(view, { get: (_, name) => (isHidden(name) ? undefined : Reflect.get(view, name)) });
+  };
+  const due: Backend['due'] = async (queries) => {
+    requests.push('due');
+    return (await server.due(queries)).map((answer) => answer && { ...answer, isNotified: faults.isNotified === true });
+  };
+  const backend = {
+    ...{ name: 'remote', guarantees: server.guarantees, logs: counted(server.logs) },
+    ...{ leases: counted(server.leases), records: counted(server.records) },
+    ...{ queues: counted(server.queues), outboxes: counted(server.outboxes) },
+    now: counted({ now: () => server.now() }).now,
+    due: 'due' in faults ? faults.due : due,
+  } as Backend;
+  return { shared: new Coordinator(backend, env, undefined, { onWarning() {} }), requests };
+}
+
+async function startService(shared: Coordinator): Promise<void> {
+  for (let queue = 0; queue < 5; queue++) shared.queue(`queue ${queue}`).work(() => {});
+  void shared.outbox('events').relay(() => {});
+  void shared.sagas('orders', [{ name: 'step', run() {} }]).recover();
+  await shared.cron('yearly', { everyMs: YEAR_MS }, () => {});
+}
+
+async function requestsPerSecond(env: Env, requests: string[]): Promise<number> {
+  await sleep(env, 70_000);
+  requests.length = 0;
+  await sleep(env, 120_000);
+  return requests.length / 120;
+}
+
+/** Returns the time from `add()` on the server to the handler of a worker that has been idle for a minute. */
+function latencyMs(faults: Faults, pollMs?: number): Promise<number> {
+  return simulated(async (sender, env, server) => {
+    const { shared } = remote(env, server, faults);
+    const started = new Promise<number>((resolve) =>
+      shared.queue('q').work(() => resolve(env.clock.monotonic()), { pollMs }),
+    );
+    await sleep(env, 61_100);
+    const addedAt = env.clock.monotonic();
+    await sender.queue('q').add(1);
+    return (await started) - addedAt;
+  });
+}
+
+describe('an idle coordinator', () => {
+  test('sends one request a second besides its renewals, as a leader and on standby', () =>
+    simulated(async (_, env, server) => {
+      const [leader, standby] = [remote(env, server), remote(env, server)];
+      for (const { shared } of [leader, standby]) await startService(shared);
+      await Promise.all([leader, standby].map(({ requests }) => requestsPerSecond(env, requests)));
+      for (const { requests } of [leader, standby]) {
+        expect(requests.filter((method) => !['due', 'renew', 'now'].includes(method))).toEqual([]);
+        expect(requests.filter((method) => method !== 'renew').length).toBeLessThanOrEqual(123);
+      }
+    }));
+
+  test.each([
+    { isNotified: false, rate: 1 },
+    { isNotified: true, rate: 0.2 },
+  ])('with workers on 200 queues sends $rate requests a second if isNotified is $isNotified', ({ isNotified, rate }) =>
+    simulated(async (_, env, server) => {
+      const { shared, requests } = remote(env, server, { isNotified });
+      for (let queue = 0; queue < 200; queue++) shared.queue(`queue ${queue}`).work(() => {});
+      expect(await requestsPerSecond(env, requests)).toBeCloseTo(rate, 1);
+    }),
+  );
+
+  test('on memory() sets only an hourly timer for its queues, and still runs and deletes jobs on time', () =>
+    simulated(async (_, env, server) => {
+      let timers = 0;
+      const at: Env['timers']['at'] = (when, callback) => {
+        timers += 1;
+        return env.timers.at(when, callback);
+      };
+      const queue = new Coordinator(server, { clock: env.clock, random: env.random, timers: { at } }).queue('q');
+      const ranAt: number[] = [];
+      queue.work(() => void ranAt.push(Math.round(env.clock.monotonic() / 1000 - startedAt)));
+      const startedAt = env.clock.monotonic() / 1000;
+      await queue.add(1, { delayMs: 3_600_000 });
+      await sleep(env, 60_000);
+      timers = 0;
+      await sleep(env, 3_000_000);
+      expect(timers).toBe(0);
+      await sleep(env, 4_200_000);
+      expect({ ranAt, completed: (await queue.counts()).completed }).toEqual({ ranAt: [3600], completed: 0 });
+    }));
+});
+
+describe('a job is started', () => {
+  const fails: Backend['due'] = () => Promise.reject(new EngineError('refused', 'no'));
+
+  test.each<[string, number, Faults, number?]>([
+    ['immediately if its notification arrives', 1, { isNotified: true }],
+    ['within a second without notifications', 1000, { isSilent: true }],
+    ['within five seconds if its notification is lost', 5000, { isSilent: true, isNotified: true }],
+    ['within an explicit pollMs, whatever the backend reports', 200, { isSilent: true, isNotified: true }, 200],
+    ['within a second on a backend without due()', 1000, { isSilent: true, due: undefined }],
+    [
+      'within a second if due() does not know queues',
+      1000,
+      { isSilent: true, due: async (queries) => queries.map(() => undefined) },
+    ],
+    ['within a second if due() fails', 1000, { isSilent: true, due: fails }],
+    ['within a second if due() hangs', 1000, { isSilent: true, due: () => new Promise(() => {}) }],
+  ])('%s', async (_, maxMs, faults, pollMs) => {
+    expect(await latencyMs(faults, pollMs)).toBeLessThanOrEqual(maxMs);
+  });
+});
+
+test('without notifications, a standby takes over a relay within a second, and finds a later message within another', () =>
+  simulated(async (sender, env, server) => {
+    const [leader, standby] = [remote(env, server), remote(env, server, { isSilent: true })];
+    const delivered: unknown[] = [];
+    void leader.shared.outbox('events').relay(() => {});
+    await sleep(env, 100);
+    void standby.shared.outbox('events').relay(({ body }) => void delivered.push(body));
+    await sleep(env, 60_000);
+    await leader.shared.close();
+    await sender.outbox('events').send(undefined, { key: 'key', body: 'first' });
+    await sleep(env, 1100);
+    expect(delivered).toEqual(['first']);
+    await sleep(env, 60_000);
+    await sender.outbox('events').send(undefined, { key: 'key', body: 'second' });
+    await sleep(env, 1100);
+    expect(delivered).toEqual(['first', 'second']);
+  }));
+
+test('an idle cron job notices within a minute that another process has requested a run', () =>
+  simulated(async (operator, env, server) => {
+    let runs = 0;
+    await remote(env, server).shared.cron('yearly', { everyMs: YEAR_MS }, () => void runs++);
+    await sleep(env, 600_000);
+    await operator.admin.runJob('yearly');
+    await sleep(env, 61_000);
+    expect(runs).toBe(1);
+  }));
