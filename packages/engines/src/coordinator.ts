@@ -35,6 +35,8 @@ import { Settings, type SettingsOptions } from './features/registry/settings.ts'
 import { type SagaOptions, Sagas } from './features/saga/sagas.ts';
 import type { Step } from './features/saga/steps.ts';
 import { Semaphore, type SemaphoreOptions } from './features/semaphore/semaphore.ts';
+import { runTransaction } from './features/transactions/transaction.ts';
+import { Within } from './features/transactions/within.ts';
 import type { Backend, Guarantees } from './ports/backend.ts';
 import { type Capability, capabilitiesOf } from './ports/capabilities.ts';
 import { type Engine, withCurrentNames, withFormerNames } from './ports/deprecated.ts';
@@ -327,7 +329,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
 
   /**
    * Returns a transactional outbox. `M` is the type of the message bodies, and `name` defaults to `outbox`. Throws
-   * `unsupported` unless the backend is PostgreSQL, MySQL or memory.
+   * `unsupported` unless the backend is PostgreSQL, MySQL, SQLite or memory.
    *
    * @example
    * const outbox = shared.outbox('events');
@@ -360,10 +362,28 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
 
   /**
    * Returns the transactional key-value store, which has the API of Deno KV plus `transaction()`. Throws `unsupported`
-   * unless the backend is PostgreSQL, Quorate or memory.
+   * unless the backend is PostgreSQL, SQLite, Quorate or memory.
    */
   kv(): Kv {
     return this.#context.state(SharedKv<Tx>).get();
+  }
+
+  /**
+   * Runs `work` in a SQL transaction, which commits unless `work` throws. On SQLite, `work` must be synchronous, and the
+   * wait for the write lock does not block the event loop. Rejects with `unsupported` on other than SQL backends.
+   */
+  transaction<T>(work: (tx: Tx) => T | Promise<T>): Promise<T> {
+    return runTransaction(this.#context, work);
+  }
+
+  /**
+   * Returns the synchronous operations that take part in an open SQLite transaction.
+   *
+   * @example
+   * await shared.transaction((db) => shared.within(db).add(emails, { to: order.email }));
+   */
+  within(tx: Tx): Within<Tx> {
+    return new Within(this.#context, tx);
   }
 
   /** Lists the outboxes that contain messages. */

@@ -90,6 +90,7 @@ export type {
 } from './features/saga/sagas.ts';
 export type { Step, StepCall, StepTools, StepUndo } from './features/saga/steps.ts';
 export type { Semaphore, SemaphoreOptions } from './features/semaphore/semaphore.ts';
+export type { Within } from './features/transactions/within.ts';
 export { requestTransaction } from './integrations/http/idempotency/exchange.ts';
 export { type ClearIdempotencyKeyOptions, clearIdempotencyKey } from './integrations/http/idempotency/keys.ts';
 export { type IdempotencyMiddleware, idempotency } from './integrations/http/idempotency/middleware.ts';

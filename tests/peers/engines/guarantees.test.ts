@@ -7,6 +7,7 @@ import { mysql } from '@quorate/engines/mysql';
 import { postgres } from '@quorate/engines/postgres';
 import { quorate } from '@quorate/engines/quorate';
 import { redis } from '@quorate/engines/redis';
+import { sqlite } from '@quorate/engines/sqlite';
 import { zookeeper } from '@quorate/engines/zookeeper';
 import { Redis } from 'ioredis';
 import { createPool } from 'mysql2/promise';
@@ -27,6 +28,16 @@ const FEATURES: Readonly<Record<Capability, string>> = {
   'sync-transactions': 'Synchronous SQL transactions',
 };
 
+/** Answers the two questions that `sqlite()` asks, because Node.js 20 has no driver. */
+class SqliteStandIn {
+  readonly isTransaction = false;
+  exec(): void {}
+  close(): void {}
+  prepare() {
+    return { get: () => ({ file: 'app.db', version: '3.51.3' }), all: () => [], run: () => ({ changes: 0 }) };
+  }
+}
+
 /** No request is sent, so no server is needed. */
 function everyBackend(): readonly Pick<Coordinator<unknown>, 'backend' | 'capabilities' | 'guarantees'>[] {
   const nowhere = { host: '127.0.0.1', port: 31_000 };
@@ -36,6 +47,7 @@ function everyBackend(): readonly Pick<Coordinator<unknown>, 'backend' | 'capabi
     memory(),
     postgres(new pg.Pool(nowhere)),
     mysql(createPool(nowhere)),
+    sqlite(new SqliteStandIn()),
     redis(new Redis({ ...nowhere, lazyConnect: true })),
     etcd({ endpoints }),
     quorate(client as never),

@@ -12,6 +12,8 @@ import type { Step } from '../features/saga/steps.ts';
 export interface TypedCoordinator<Tx, Own extends Tx> extends Coordinator<Tx> {
   /** See {@link Coordinator.once}. */
   once<T>(key: string, fn: (tx: Own) => T | Promise<T>, options?: OnceOptions<Tx>): Promise<T>;
+  /** See {@link Coordinator.transaction}. */
+  transaction<T>(work: (tx: Own) => T | Promise<T>): Promise<T>;
   /** See {@link Coordinator.queue}. */
   queue<D = unknown, R = unknown, In = D>(name: string, options?: QueueOptions<In, D>): Queue<D, R, Tx, Own, In>;
   /** See {@link Coordinator.sagas}. */

@@ -2,7 +2,7 @@
 import type { LockHandle } from '../features/lock/lock-handle.ts';
 import { sleep } from '../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
-import { type EngineCase, type EngineClient, type EngineSubject, withClients } from './subject.ts';
+import { type EngineCase, type EngineClient, type EngineSubject, hasOneWriter, withClients } from './subject.ts';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const ID = (n: number): string => n.toString(16).padStart(24, '0');
@@ -268,6 +268,8 @@ export const lockCases: readonly EngineCase[] = [
   },
 ];
 
+const BUSY = { kind: 'busy' } as const;
+
 export const guardCases: readonly EngineCase[] = [
   {
     name: 'writes in an application transaction are stored only if it commits',
@@ -310,11 +312,10 @@ export const guardCases: readonly EngineCase[] = [
         await first!.transaction(async (tx) => {
           await guard(tx);
           await sleep(subject.env, subject.ttlMs * 1.5);
-          expectEqual(
-            (await second!.shared.backend.leases.acquire(other)).kind,
-            'busy',
-            'acquire during the transaction',
-          );
+          const during = second!.shared.backend.leases.acquire(other);
+          // On a database with a single writer, the request waits for the transaction.
+          const blocked = hasOneWriter(first!) ? [sleep(subject.env, subject.ttlMs / 3).then(() => BUSY)] : [];
+          expectEqual((await Promise.race([during, ...blocked])).kind, 'busy', 'acquire during the transaction');
         });
         expectEqual(
           (await second!.shared.backend.leases.acquire(other)).kind,

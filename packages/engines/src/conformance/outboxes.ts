@@ -2,7 +2,7 @@
 import type { Delivery, Outbox } from '../features/outbox/outbox.ts';
 import { sleep } from '../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
-import { type EngineCase, type EngineClient, type EngineSubject, withClients } from './subject.ts';
+import { type EngineCase, type EngineClient, type EngineSubject, hasOneWriter, withClients } from './subject.ts';
 
 type Sent = Outbox<unknown, number>;
 let count = 0;
@@ -131,10 +131,15 @@ export const outboxCases: readonly EngineCase[] = [
         signal: controller.signal,
         pollMs: 50,
       });
-      await first!.transaction(async (tx) => {
-        await outbox.send(tx, { key: 'a', body: 1 });
+      const overtake = async (): Promise<void> => {
         await send(first!, outbox, 'b2');
         await until(subject, 'the message of the later transaction', () => seen.length === 1);
+      };
+      // With a single writer, no transaction can overtake another.
+      if (hasOneWriter(first!)) await overtake();
+      await first!.transaction(async (tx) => {
+        await outbox.send(tx, { key: 'a', body: 1 });
+        if (!hasOneWriter(first!)) await overtake();
       });
       const undone = first!.transaction(async (tx) => {
         await outbox.send(tx, { key: 'c', body: 3 });

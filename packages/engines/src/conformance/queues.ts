@@ -2,7 +2,7 @@
 import { sleep } from '../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { queueCase } from './queue-case.ts';
-import type { EngineCase } from './subject.ts';
+import { type EngineCase, hasOneWriter } from './subject.ts';
 
 const QUICK = { pollMs: 50, retryDelayMs: () => 1 };
 
@@ -76,9 +76,14 @@ export const queueCases: readonly EngineCase[] = [
     queue.work(async ({ data, attempt, transaction }) => {
       seen.push(`${data} ${attempt}`);
       if (data !== 'parent') return;
-      await transaction(async (tx) => {
-        await queue.add(`child of ${attempt}`, { tx, key: 'k' });
+      const child = `child of ${attempt}`;
+      const end = (): void => {
         if (attempt === 1) throw failure;
+      };
+      await transaction((tx) => {
+        if (!hasOneWriter(client)) return queue.add(child, { tx, key: 'k' }).then(end);
+        client.shared.within(tx).add(queue, child, { key: 'k' });
+        return end();
       });
       throw new Error('too late to fail');
     }, QUICK);

@@ -54,6 +54,9 @@ export interface EngineSubject<Tx = unknown> {
 /** One conformance case. If `alone` is set, it disturbs other cases on the same server and must run by itself. */
 export type EngineCase = ConformanceCase<EngineSubject> & { readonly alone?: true };
 
+/** Whether an open transaction keeps all others from writing, as on SQLite. */
+export const hasOneWriter = ({ shared }: EngineClient): boolean => shared.backend.syncTransactions !== undefined;
+
 /** Opens `count` clients for `work`, and closes them afterwards even if it fails. */
 export async function withClients<Tx>(
   subject: EngineSubject<Tx>,

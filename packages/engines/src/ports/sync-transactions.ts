@@ -3,7 +3,7 @@
  * returns, so an asynchronous call would miss it.
  */
 import { fieldOf } from '@quorate/patterns/base';
-import { invalid } from '../runtime/errors/engine-error.ts';
+import { type EngineError, invalid } from '../runtime/errors/engine-error.ts';
 import type { OutboxMessage } from './outbox-store.ts';
 import type { NewQueueJob, QueueClaim } from './queue-store.ts';
 import type { LogStore, RecordStore } from './record-store.ts';
@@ -20,6 +20,8 @@ export type Synchronous<Store> = {
 export interface SyncStores {
   /** Throws `lease-lost` unless the lease is held. It cannot be taken over until the transaction ends. */
   guard(name: string, token: bigint): void;
+  /** Whether anyone holds the lease. */
+  isHeld(name: string): boolean;
   /** See {@link RecordStore}. */
   readonly records: Synchronous<Pick<RecordStore, 'get' | 'put' | 'removeIfOver'>>;
   /** See {@link LogStore}. */
@@ -57,7 +59,10 @@ export function expectSynchronous<T>(what: string, result: T): T {
   if (typeof fieldOf(result, 'then') !== 'function') return result;
   // The caller gets the error below. The callback's own failure is usually a consequence, and would end the process.
   Promise.resolve(result).catch(() => {});
-  throw invalid(
-    `${what} returned a promise, but transactions on this database are synchronous: await before the transaction, and use shared.within(tx) inside it`,
-  );
+  throw notSynchronous(what);
 }
+
+export const notSynchronous = (what: string): EngineError =>
+  invalid(
+    `${what} is asynchronous, but transactions on this database cannot await: do that before the transaction, and use shared.within(tx) inside it`,
+  );

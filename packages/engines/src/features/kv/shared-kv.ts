@@ -16,7 +16,7 @@ export class SharedKv<Tx> {
     if (backend.kv === undefined)
       throw new EngineError(
         'unsupported',
-        `${backend.name} does not support kv(): use postgres(), quorate() or memory()`,
+        `${backend.name} does not support kv(): use postgres(), sqlite(), quorate() or memory()`,
       );
     // Callers share one instance, because it batches their reads and queues their conflicting transactions.
     if (this.#kv === undefined || this.#kv.isClosed) this.#kv = backend.kv({ env, signal: shutdown.closed });

@@ -27,7 +27,7 @@ export class Callback<Tx, T> {
   /** Rejects only if the callback does. A result that JSON cannot represent still counts as completed work. */
   run(tx: Tx): Promise<Completion> {
     const run = async (): Promise<Completion> => ({
-      reply: this.#serialise(await awaitAll(await this.#fn(tx))),
+      reply: this.serialise(await awaitAll(await this.#fn(tx))),
       fallback: UNSTORABLE,
     });
     this.completion = run();
@@ -61,7 +61,8 @@ export class Callback<Tx, T> {
     return Object.assign(copy, error, { stack, outcome: 'unknown' });
   }
 
-  #serialise(result: unknown): string {
+  /** Returns the reply to store for a result. */
+  serialise(result: unknown): string {
     const { warnings, backend } = this.#context;
     warnIfUnfinished(warnings, 'the work of once()', result);
     try {

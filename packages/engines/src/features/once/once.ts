@@ -63,22 +63,34 @@ export async function once<Tx, T>(
   });
 }
 
+export function keyRequestOf<Tx>(
+  { backend }: Context<Tx>,
+  key: string,
+  { body, keepMs }: Pick<OnceOptions, 'body' | 'keepMs'>,
+): KeyRequest {
+  const retention = retentionFor(backend, keepMs);
+  if (body !== undefined && typeof body !== 'string' && !isBytes(body))
+    throw invalid(`body must be a string or bytes, not ${shown(body)}`);
+  return { key, fingerprint: body === undefined ? '' : fingerprintOf([body]), retention };
+}
+
 async function dispatch<Tx, T>(
   context: Context<Tx>,
   key: string,
   callback: Callback<Tx, T>,
   options: OnceOptions<Tx>,
 ): Promise<T> {
-  const { body, tx, timeoutMs, keepMs } = options;
-  const { name, transactions } = context.backend;
-  const retention = retentionFor(context.backend, keepMs);
+  const { tx, timeoutMs } = options;
+  const { name, transactions, syncTransactions } = context.backend;
+  const request = keyRequestOf(context, key, options);
   if (timeoutMs !== undefined) checkAbove('timeoutMs', timeoutMs, 0);
-  if (body !== undefined && typeof body !== 'string' && !isBytes(body))
-    throw invalid(`body must be a string or bytes, not ${shown(body)}`);
-  const request = { key, fingerprint: body === undefined ? '' : fingerprintOf([body]), retention };
   if (transactions === undefined) {
     if (tx === undefined) return underLease(context, request, callback, options);
-    throw new EngineError('unsupported', `${name} does not support transactions: remove the tx option`);
+    const message =
+      syncTransactions === undefined
+        ? `${name} does not support transactions: remove the tx option`
+        : `transactions on ${name} are synchronous: use shared.within(tx).once(key, fn)`;
+    throw new EngineError('unsupported', message);
   }
   const result =
     tx === undefined

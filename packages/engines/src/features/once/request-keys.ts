@@ -107,9 +107,13 @@ export class RequestKeys<Tx> {
 
   /** Throws `unsupported` if the backend has no transactions. */
   transactions(): Transactions<Tx> {
-    const { name, transactions } = this.#context.backend;
+    const { name, transactions, syncTransactions } = this.#context.backend;
     if (transactions !== undefined) return transactions;
-    throw new EngineError('unsupported', `${name} does not support transactions: remove the transaction option`);
+    const message =
+      syncTransactions === undefined
+        ? `${name} does not support transactions: remove the transaction option`
+        : `transactions on ${name} are synchronous, so one cannot span a request: remove the transaction option, and use shared.within(db).once() in the handler`;
+    throw new EngineError('unsupported', message);
   }
 
   /** Deletes the record of a key, and returns whether it had one. Rejects with `in-progress` while its work runs. */

@@ -9,7 +9,7 @@ import { NewMessages } from './relay-config.ts';
 export function outboxStoreOf<Tx>({ backend }: Context<Tx>): OutboxStore<Tx> {
   const { outboxes } = backend;
   if (outboxes !== undefined) return outboxes;
-  const message = `${backend.name} does not support outboxes, which need transactions: use the PostgreSQL or MySQL database that holds your data`;
+  const message = `${backend.name} does not support outboxes, which need transactions: use the PostgreSQL, MySQL or SQLite database that holds your data`;
   throw new EngineError('unsupported', message);
 }
 

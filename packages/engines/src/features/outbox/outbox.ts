@@ -1,5 +1,5 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
-import type { OutboxStore } from '../../ports/outbox-store.ts';
+import type { OutboxMessage, OutboxStore } from '../../ports/outbox-store.ts';
 import { PendingSet } from '../../runtime/async/pending-set.ts';
 import type { Context } from '../../runtime/context.ts';
 import { Declarations } from '../../runtime/declarations.ts';
@@ -21,6 +21,7 @@ import { Election } from '../lock/election.ts';
 import { Lock } from '../lock/lock.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { outsideAll } from '../lock/scopes.ts';
+import { syncStoresOf } from '../transactions/sync-stores.ts';
 import { outboxStoreOf, unblockKey } from './dead-letters.ts';
 import type { Deliver, Message } from './delivery.ts';
 import { Relay } from './relay.ts';
@@ -118,17 +119,26 @@ export class Outbox<Tx = never, M = unknown> {
    * changes that they describe.
    */
   async send(tx: TxOf<Tx>, ...messages: readonly Message<M>[]): Promise<void> {
-    const written = messages.map((message) => {
+    const written = this.#stored(messages);
+    if (written.length > 0) await this.#store.append(tx as Tx, this.name, written);
+    else if (isMessage(tx)) throw invalid('send() needs the transaction first, then the message');
+    // A relay in this process polls again after a short delay, by which time the transaction has usually committed.
+    this.#context.state(NewMessages).notify(this.name);
+  }
+
+  /** @internal */
+  sendWithin(tx: Tx, messages: readonly Message<M>[]): void {
+    syncStoresOf(this.#context, tx).outboxes.append(this.name, this.#stored(messages));
+  }
+
+  #stored(messages: readonly Message<M>[]): OutboxMessage[] {
+    return messages.map((message) => {
       if (Array.isArray(message)) throw invalid('send() does not take an array: call send(tx, ...messages)');
       const { key, body, ...unknown } = message ?? {};
       if (body !== undefined && Object.keys(unknown).length > 0)
         warnOfIgnored(this.#context.warnings, unknown, 'a message has only key and body');
       return { id: randomId(this.#context.env), key: checkName(key, 'key'), body: checkJson('body', body) };
     });
-    if (written.length > 0) await this.#store.append(tx as Tx, this.name, written);
-    else if (isMessage(tx)) throw invalid('send() needs the transaction first, then the message');
-    // A relay in this process polls again after a short delay, by which time the transaction has usually committed.
-    this.#context.state(NewMessages).notify(this.name);
   }
 
   /**

@@ -14,7 +14,8 @@ import { acquireTransactionSlot } from '../../runtime/limiter/transaction-slots.
 import { Operation, type OperationCall } from '../../runtime/tracing/operation.ts';
 import { checkFrom, checkFunction, clampDuration } from '../../runtime/validation/arguments.ts';
 import { isFailedResponse } from '../../runtime/validation/results.ts';
-import type { QueueBatchHandler, QueueHandler, QueueJob } from './job.ts';
+import { callSynchronously, syncStoresOf } from '../transactions/sync-stores.ts';
+import { COMPLETE_WITHIN, type QueueBatchHandler, type QueueHandler, type QueueJob } from './job.ts';
 import { boundedJson, type StoredOptions, VALUE_MAX_BYTES } from './new-jobs.ts';
 import type { WorkSettings } from './options.ts';
 import { type QueueSchema, validated } from './schema.ts';
@@ -229,6 +230,7 @@ export class Attempt<Tx> implements HandlerRun {
       },
       transaction: (work) => this.#transaction(work),
       complete: (tx, result) => this.#completeWithin(tx, result),
+      [COMPLETE_WITHIN]: (tx, result) => this.#completeSynchronously(tx, result),
     };
   }
 
@@ -247,7 +249,13 @@ export class Attempt<Tx> implements HandlerRun {
   async #transaction(work: (tx: Tx) => unknown): Promise<unknown> {
     checkFunction('work', work);
     const { context, store } = this.#config;
-    const { transactions, meters } = context.backend;
+    const { transactions, syncTransactions, meters } = context.backend;
+    if (syncTransactions !== undefined)
+      return syncTransactions.run((tx) => {
+        const result = callSynchronously('the callback of job.transaction()', work, tx);
+        this.#completeSynchronously(tx, result);
+        return result;
+      }, this.signal);
     if (transactions === undefined || store.completeWithin === undefined) throw noTransactions(context);
     const slot = await acquireTransactionSlot(context.env, meters?.pool, Instant.add(this.since, this.runMaxMs));
     if (slot === undefined)
@@ -269,7 +277,17 @@ export class Attempt<Tx> implements HandlerRun {
     if (store.completeWithin === undefined) throw noTransactions(context);
     this.mayBeCompleted = true;
     if (await store.completeWithin(tx, name, this.claim, this.#resultText(result), idleMaxMs)) return;
-    const message = `job ${this.job.id} of queue ${name} is no longer claimed by this attempt: roll back this transaction`;
-    throw new EngineError('lease-lost', message);
+    throw this.#claimLost();
+  }
+
+  #completeSynchronously(tx: Tx, result: unknown): void {
+    const { context, name } = this.#config;
+    this.mayBeCompleted = true;
+    if (!syncStoresOf(context, tx).queues.complete(name, this.claim, this.#resultText(result))) throw this.#claimLost();
+  }
+
+  #claimLost(): EngineError {
+    const message = `job ${this.job.id} of queue ${this.#config.name} is no longer claimed by this attempt: roll back this transaction`;
+    return new EngineError('lease-lost', message);
   }
 }

@@ -1,6 +1,9 @@
 /** The views of a job that the application gets. */
 import type { QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
 
+/** The key of the method behind `shared.within(tx).complete(job)`. @internal */
+export const COMPLETE_WITHIN: unique symbol = Symbol('complete');
+
 /** One attempt of a job, as its handler receives it. `D` is the type of the payload, and `R` that of the result. */
 export interface QueueJob<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx> {
   /** The id that `add()` returned. It stays the same across attempts, so it can serve as an idempotency key. */
@@ -18,7 +21,7 @@ export interface QueueJob<D = unknown, R = unknown, Tx = never, Own extends Tx =
   /**
    * Runs `work` in a transaction that also completes the job, so that its writes take effect exactly once. What `work`
    * returns is the job's result. Rolls back and rejects with `lease-lost` if the worker has lost its claim. Rejects
-   * with `unsupported` on a backend without transactions.
+   * with `unsupported` on a backend without transactions. On SQLite, `work` must be synchronous.
    */
   transaction(work: (tx: Own) => R | Promise<R>): Promise<R>;
   /**
@@ -26,6 +29,8 @@ export interface QueueJob<D = unknown, R = unknown, Tx = never, Own extends Tx =
    * rejects, the transaction must be rolled back.
    */
   complete(tx: Tx, result?: R): Promise<void>;
+  /** @internal */
+  [COMPLETE_WITHIN]?(tx: Tx, result: unknown): void;
 }
 
 /** Runs one attempt of a job. The job is completed if it resolves, and is retried or dead-lettered if it rejects. */

@@ -17,6 +17,7 @@ import {
   checkName,
 } from '../../runtime/validation/arguments.ts';
 import { outsideAll } from '../lock/scopes.ts';
+import { syncStoresOf } from '../transactions/sync-stores.ts';
 import type { WorkerConfig } from './attempt.ts';
 import { infoOf, type QueueBatchHandler, type QueueHandler, type QueueJobInfo } from './job.ts';
 import { BATCH_MAX, newJob, toBatch, withTraceContext } from './new-jobs.ts';
@@ -40,7 +41,7 @@ import {
 } from './options.ts';
 import { PendingAdds, sequencesOf } from './pending-adds.ts';
 import { Results } from './results.ts';
-import { checkSchema, type QueueSchema, validated } from './schema.ts';
+import { checkSchema, type QueueSchema, validated, validateSynchronously } from './schema.ts';
 import { noTransactions, queueStoreOf } from './store.ts';
 import { type QueueWorker, Worker } from './worker.ts';
 
@@ -103,12 +104,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    */
   async addMany(entries: readonly QueueEntry<In>[], options: QueueAddManyOptions<Tx> = {}): Promise<string[]> {
     checkKnown('queue.addMany', options, { tx: true });
-    if (!Array.isArray(entries)) throw invalid(`addMany() takes an array of { data }, not ${shown(entries)}`);
-    if (entries.length > BATCH_MAX) throw invalid(`addMany() takes at most ${BATCH_MAX} jobs, not ${entries.length}`);
-    const jobs = Array.from(entries, (entry: QueueEntry<In>, index) => {
-      checkKnown('an entry of queue.addMany', entry ?? null, ENTRY_FIELDS);
-      return newJob(this.#context.env, `entries[${index}].data`, entry.data, entry);
-    });
+    const jobs = this.#newJobs(entries);
     const { distinct, positions } = toBatch(jobs);
     const { tx } = options;
     const ids = await this.#inTurn(distinct, tx, async () => {
@@ -117,6 +113,33 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
       return distinct.length === 0 ? [] : this.#add(distinct, tx);
     });
     return positions.map((position) => ids[position]!);
+  }
+
+  /** @internal */
+  addWithin(tx: Tx, entries: readonly QueueEntry<In>[]): string[] {
+    const { queues } = syncStoresOf(this.#context, tx);
+    const jobs = this.#newJobs(entries);
+    if (this.#schema !== undefined) for (const { data } of jobs) validateSynchronously(this.#schema, data, 'data');
+    const { distinct, positions } = toBatch(jobs);
+    const call = { engine: this.#context.backend.name, name: this.name, count: distinct.length, traceContext: {} };
+    const endTrace = ADD.isObserved ? ADD.begin(call) : undefined;
+    try {
+      const ids = queues.add(this.name, withTraceContext(distinct, call.traceContext));
+      endTrace?.();
+      return positions.map((position) => ids[position]!);
+    } catch (error) {
+      endTrace?.(error);
+      throw error;
+    }
+  }
+
+  #newJobs(entries: readonly QueueEntry<In>[]): NewQueueJob[] {
+    if (!Array.isArray(entries)) throw invalid(`addMany() takes an array of { data }, not ${shown(entries)}`);
+    if (entries.length > BATCH_MAX) throw invalid(`addMany() takes at most ${BATCH_MAX} jobs, not ${entries.length}`);
+    return Array.from(entries, (entry: QueueEntry<In>, index) => {
+      checkKnown('an entry of queue.addMany', entry ?? null, ENTRY_FIELDS);
+      return newJob(this.#context.env, `entries[${index}].data`, entry.data, entry);
+    });
   }
 
   /** A call in a transaction waits for no other, which might need the transaction's connection or its locks. */

@@ -1,4 +1,5 @@
 /** Validates payloads with a schema of any library that implements Standard Schema, such as Zod, Valibot or ArkType. */
+import { expectSynchronous } from '../../ports/sync-transactions.ts';
 import { EngineError, invalid, shown, truncate } from '../../runtime/errors/engine-error.ts';
 
 /** One reason why a {@link QueueSchema} rejects a payload. */
@@ -38,7 +39,16 @@ export function checkSchema(schema: QueueSchema): QueueSchema {
  * worker will see.
  */
 export async function validated(schema: QueueSchema, json: string, what: string): Promise<unknown> {
-  const result = await schema['~standard'].validate(JSON.parse(json));
+  return outputOf(await schema['~standard'].validate(JSON.parse(json)), what);
+}
+
+/** Like `validated`, inside a synchronous transaction. Refuses a schema that validates asynchronously. */
+export function validateSynchronously(schema: QueueSchema, json: string, what: string): void {
+  const result = expectSynchronous("the queue's schema", schema['~standard'].validate(JSON.parse(json)));
+  outputOf(result as QueueSchemaResult<unknown>, what);
+}
+
+function outputOf(result: QueueSchemaResult<unknown>, what: string): unknown {
   if (result.issues === undefined) return result.value;
   const { issues } = result;
   const texts = issues.slice(0, ISSUES_SHOWN).map(describe);

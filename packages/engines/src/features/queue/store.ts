@@ -4,7 +4,7 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 
 export function queueStoreOf<Tx>({ backend }: Context<Tx>): QueueStore<Tx> {
   if (backend.queues !== undefined) return backend.queues;
-  const message = `${backend.name} does not support job queues: use postgres(), mysql(), redis(), quorate() or memory()`;
+  const message = `${backend.name} does not support job queues: use postgres(), mysql(), sqlite(), redis(), quorate() or memory()`;
   throw new EngineError('unsupported', message);
 }
 

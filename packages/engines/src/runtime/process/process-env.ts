@@ -1,11 +1,14 @@
+import type { Env } from '@quorate/env';
 import { createNodeEnv } from '@quorate/env/node';
 import type { EngineEnv } from '../async/time.ts';
 import { markAsProcessEnv } from './real-env.ts';
 
-let env: EngineEnv | undefined;
+type ProcessEnv = EngineEnv & Pick<Env, 'tasks'>;
+
+let env: ProcessEnv | undefined;
 
 /** The clock, timers and random source of this process. Backends use it unless they are given another `env`. */
-export function processEnv(): EngineEnv {
+export function processEnv(): ProcessEnv {
   env ??= markAsProcessEnv(createNodeEnv({ restsWhenIdle: true }));
   return env;
 }

@@ -4,7 +4,7 @@ import type { EngineEnv } from '../async/time.ts';
 const real = new WeakSet<EngineEnv>();
 
 /** Declares that `env` runs in real time, and that its leases outlive this process. */
-export function markAsProcessEnv(env: EngineEnv): EngineEnv {
+export function markAsProcessEnv<E extends EngineEnv>(env: E): E {
   if (typeof globalThis.process?.kill === 'function') real.add(env);
   return env;
 }

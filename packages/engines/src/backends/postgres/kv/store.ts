@@ -12,12 +12,12 @@ import {
 } from '@quorate/cluster/kv';
 import type { Transactions } from '../../../ports/transactions.ts';
 import { type EngineEnv, sleepUnlessAborted, withTimeout } from '../../../runtime/async/time.ts';
+import { snapshotExpired, toKvError } from '../../support/kv-errors.ts';
 import type { PostgresClient, Query } from '../client.ts';
 import type { QueryWithin } from '../driver/in-transaction.ts';
 import { hexOf } from '../driver/rows.ts';
 import type { Tables } from '../schema.ts';
 import { BatchQueue } from './batch-queue.ts';
-import { snapshotExpired, toKvError } from './errors.ts';
 import { runScans, type StoreState, stateOf, type View } from './scans.ts';
 import { countStatement, pinStatement, sweepStatement } from './statements.ts';
 import { RETENTION_MS } from './tables.ts';

@@ -8,10 +8,10 @@ import {
   type KvWrite,
 } from '@quorate/cluster/kv';
 import { binaryFromBytes, bytesFromBinary } from '@quorate/patterns/base';
+import { snapshotExpired } from '../../support/kv-errors.ts';
 import type { Query } from '../client.ts';
 import { bytesOf, hexOf } from '../driver/rows.ts';
 import type { Tables } from '../schema.ts';
-import { snapshotExpired } from './errors.ts';
 import { modesOf, runScans, spanParameter } from './scans.ts';
 import {
   beginTurnStatement,

@@ -1,5 +1,5 @@
 import { KvError, type KvErrorCode } from '@quorate/cluster/kv';
-import { type EngineError, messageOf } from '../../../runtime/errors/engine-error.ts';
+import { type EngineError, messageOf } from '../../runtime/errors/engine-error.ts';
 
 export const snapshotExpired = (): KvError =>
   new KvError('snapshot-expired', 'the snapshot was idle for too long, and its versions have been removed', {

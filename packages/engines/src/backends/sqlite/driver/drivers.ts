@@ -1,0 +1,70 @@
+/** Chooses the driver, and checks that its version of SQLite is safe for several writers. */
+import { createRequire } from 'node:module';
+import { join } from 'node:path';
+import { EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import { findInstalled } from '../../support/installed.ts';
+import type { SqliteDatabase } from './connection.ts';
+
+/** The connection class of a driver. */
+export type Driver = new (path: string) => SqliteDatabase;
+
+const UPGRADE = 'use Node.js 22.22.3, 24.15 or later, or run npm install better-sqlite3@12 (12.8 or later)';
+
+/** Whether a version has the fix for the WAL-reset bug, which loses commits when several connections write. */
+export function hasWalResetFix(version: string): boolean {
+  const [major = 0, minor = 0, patch = 0] = version.split('.').map(Number);
+  if (major !== 3) return major > 3;
+  const firstFixedPatch = ({ 44: 6, 50: 7, 51: 3 } as Record<number, number | undefined>)[minor];
+  return firstFixedPatch === undefined ? minor > 51 : patch >= firstFixedPatch;
+}
+
+function versionOf(driver: Driver): string {
+  const db = new driver(':memory:');
+  try {
+    return (db.prepare('select sqlite_version() as version').get() as { version: string }).version;
+  } finally {
+    db.close();
+  }
+}
+
+export function checkVersion(driver: Driver): void {
+  const version = versionOf(driver);
+  if (hasWalResetFix(version)) return;
+  const message = `SQLite ${version} can lose commits when several connections write to one file (fixed in 3.51.3, 3.50.7 and 3.44.6): ${UPGRADE}. If your build has the fix, set skipChecks: ['version']`;
+  throw new EngineError('unsupported', message);
+}
+
+/** The drivers that are present, in order of preference. Each is loaded only when it is needed. */
+function* installedDrivers(): Generator<Driver> {
+  if ('Bun' in globalThis) yield createRequire(join(process.cwd(), 'package.json'))('bun:sqlite').Database;
+  const builtIn = process.getBuiltinModule?.('node:sqlite') as { DatabaseSync: Driver } | undefined;
+  if (builtIn !== undefined) yield builtIn.DatabaseSync;
+  const better = findInstalled(['better-sqlite3']);
+  if (better !== undefined) yield better.load() as Driver;
+}
+
+/** Returns the first driver with a safe version, or else the first one. */
+export function findDriver(drivers: Iterable<Driver> = installedDrivers()): Driver {
+  let first: Driver | undefined;
+  for (const driver of drivers) {
+    if (hasWalResetFix(versionOf(driver))) return driver;
+    first ??= driver;
+  }
+  if (first !== undefined) return first;
+  throw new EngineError('unsupported', `Node.js ${process.versions.node} has no SQLite driver: ${UPGRADE}`);
+}
+
+/** Returns the class of a connection. A subclass may take other arguments, so this is the driver's own class. */
+export function driverOf(db: SqliteDatabase, what: string): Driver {
+  const isConnection =
+    typeof db?.prepare === 'function' &&
+    typeof db.exec === 'function' &&
+    ('isTransaction' in db || 'inTransaction' in db);
+  let driver: Driver | undefined;
+  for (let each: object | null = isConnection ? db : null; each !== null; each = Object.getPrototypeOf(each))
+    if (Object.hasOwn(each, 'prepare') && Object.hasOwn(each, 'constructor')) driver = each.constructor as Driver;
+  if (driver !== undefined) return driver;
+  throw invalid(
+    `${what} must be a connection of node:sqlite (Node.js 22.16 or later), better-sqlite3 or bun:sqlite, not ${shown(db)}: with an ORM, pass the connection that it uses`,
+  );
+}

@@ -1,0 +1,2 @@
+export type { SqliteDatabase, SqliteStatement } from './driver/connection.ts';
+export { SqliteBackend, type SqliteOptions, sqlite } from './sqlite.ts';

@@ -1,0 +1,106 @@
+/** Job queues as an adapter over the queue model, which has all the rules. Each call is atomic. */
+import type {
+  NewQueueJob,
+  QueueClaim,
+  QueueClaimRequest,
+  QueueExchange,
+  QueueExtension,
+  QueueRetention,
+  QueueSettlement,
+} from '../../../ports/queue-store.ts';
+import { ModelQueues } from '../../support/queue-model/model-queues.ts';
+import { QueueModel } from '../../support/queue-model/queue-model.ts';
+import { inStage } from '../../support/queue-model/reading.ts';
+import { FINISHED_STATES } from '../../support/queue-stages.ts';
+import type { Database } from '../access/database.ts';
+import type { Sql, SqliteDatabase } from '../driver/connection.ts';
+import type { Runner } from '../records.ts';
+import { SqliteJobTable } from './job-table.ts';
+
+/** Jumps from one name to the next in the index. */
+const NAMES = `with recursive names (queue) as (
+    select min(queue) from quorate_job
+    union all select (select min(queue) from quorate_job where queue > names.queue) from names where queue is not null
+  ) select queue from names where queue is not null union select queue from quorate_paused`;
+
+/** Runs one call of the model in the transaction of `sql`. */
+export function onQueue<T>(sql: Sql, queue: string, work: (model: QueueModel) => T): T {
+  const table = new SqliteJobTable(sql, queue);
+  const result = work(new QueueModel(table, sql.now));
+  table.finish();
+  return result;
+}
+
+export const addJobs = (sql: Sql, queue: string, jobs: readonly NewQueueJob[]): readonly string[] =>
+  onQueue(sql, queue, (model) => model.add(jobs));
+
+export const completeJob = (sql: Sql, queue: string, claim: QueueClaim, result: string | undefined): boolean =>
+  onQueue(sql, queue, (model) => model.exchange([{ ...claim, kind: 'complete', result }]).rejected.length === 0);
+
+/** Whether a worker could claim a job now. */
+export const hasClaimable = ({ table }: QueueModel): boolean =>
+  table.count(inStage('ready'), 1) + table.count(inStage('suspect'), 1) > 0 && !table.isPaused;
+
+export class SqliteQueues extends ModelQueues<SqliteDatabase> {
+  readonly #database: Database;
+  readonly #joining: (tx: SqliteDatabase) => Runner;
+
+  constructor(database: Database, joining: (tx: SqliteDatabase) => Runner) {
+    super();
+    this.#database = database;
+    this.#joining = joining;
+  }
+
+  protected transact<T>(
+    queue: string,
+    access: 'read' | 'write',
+    work: (model: QueueModel) => T,
+    tx?: SqliteDatabase,
+  ): Promise<T> {
+    const call = (sql: Sql): T => onQueue(sql, queue, work);
+    if (tx !== undefined) return this.#joining(tx)(call);
+    return access === 'read' ? this.#database.run(call) : this.#database.write(call);
+  }
+
+  /** Like `maintain`, a claim starts as a read, so that an idle worker never takes the write lock. */
+  override exchange(
+    queue: string,
+    settlements: readonly QueueSettlement[],
+    claim?: QueueClaimRequest,
+  ): Promise<QueueExchange> {
+    return this.transact(queue, settlements.length > 0 ? 'write' : 'read', (model) =>
+      model.exchange(settlements, claim),
+    );
+  }
+
+  override maintain(queue: string, retention: QueueRetention): Promise<boolean> {
+    return this.transact(queue, 'read', (model) => model.maintain(retention));
+  }
+
+  override extend(queue: string, claims: readonly QueueClaim[], ttlMs: number): Promise<QueueExtension> {
+    return this.#database.write((sql) => onQueue(sql, queue, (model) => model.extend(claims, ttlMs)), {
+      isUrgent: true,
+    });
+  }
+
+  completeWithin(tx: SqliteDatabase, queue: string, claim: QueueClaim, result: string | undefined): Promise<boolean> {
+    return this.#joining(tx)((sql) => completeJob(sql, queue, claim, result));
+  }
+
+  names(): Promise<readonly string[]> {
+    return this.#database.run((sql) => sql.all<{ queue: string }>(NAMES).map(({ queue }) => queue));
+  }
+
+  /** Also wakes the workers when the next delayed job is another one. */
+  override wakeups(queue: string, signal: AbortSignal): AsyncIterable<void> {
+    const probe = (model: QueueModel): boolean | number =>
+      hasClaimable(model) || (model.table.scan(inStage('delayed'), 1)[0]?.due ?? false);
+    return this.#database.listen(`queue/${queue}`, (sql) => onQueue(sql, queue, probe), signal);
+  }
+
+  override endings(queue: string, signal: AbortSignal): AsyncGenerator<void, void> {
+    const probe = ({ table }: QueueModel): string =>
+      FINISHED_STATES.map((state) => table.scan(inStage(state), 1, true)[0]?.place).join();
+    return this.#database.listen(`endings/${queue}`, (sql) => onQueue(sql, queue, probe), signal);
+  }
+}

@@ -1,0 +1,84 @@
+/** Quorate's tables. Times are in milliseconds since the Unix epoch. */
+import { creatingSteps, type Migration, type MigrationStep } from '../sql/migrations.ts';
+import type { Sql } from './driver/connection.ts';
+
+const table = (name: string, columns: string, options = ''): MigrationStep => ({
+  creates: `quorate_${name}`,
+  sql: `create table if not exists quorate_${name} (${columns})${options}`,
+});
+
+/** For small rows, which are stored in the primary key's own tree. */
+const keyedTable = (name: string, columns: string): MigrationStep => table(name, columns, ' without rowid');
+
+const index = (on: string, name: string, definition: string, kind = 'index'): MigrationStep => ({
+  creates: `quorate_${on}_${name}`,
+  sql: `create ${kind} if not exists quorate_${on}_${name} on quorate_${on} ${definition}`,
+});
+
+const KV_ENTRY = 'version integer not null, encoding integer not null, expires integer, value blob not null';
+
+const MIGRATIONS: readonly Migration[] = [
+  {
+    version: 1,
+    steps: [
+      keyedTable('counter', 'name text primary key, value integer not null'),
+      keyedTable(
+        'lease',
+        'name text primary key, attempt text not null, token integer not null, since integer not null, renewed integer not null, ttl real not null',
+      ),
+      table('record', 'key text primary key, revision integer not null, expires integer, value blob not null'),
+      index('record', 'expiry', '(expires) where expires is not null'),
+      table('log', 'name text not null, position integer not null, entry blob not null, primary key (name, position)'),
+      keyedTable(
+        'meter',
+        'name text not null, kind text not null, until real not null, state text, primary key (name, kind)',
+      ),
+      index('meter', 'until', '(until)'),
+      keyedTable(
+        'quota',
+        'name text not null, total integer not null, amount integer not null, at integer not null, primary key (name, total)',
+      ),
+      table(
+        'outbox',
+        'position integer primary key autoincrement, name text not null, id text not null, key text not null, sent integer not null, holds integer not null default 0, why text, body text not null',
+      ),
+      index('outbox', 'order', '(name, position)'),
+      index('outbox', 'dead', '(name, key) where why is not null'),
+      keyedTable(
+        'actor_shard',
+        'name text not null, shard integer not null, generation integer not null, sequence integer not null, primary key (name, shard)',
+      ),
+      table(
+        'actor',
+        'name text not null, key text not null, shard integer not null, due integer, value text not null, primary key (name, key, shard)',
+      ),
+      index('actor', 'due', '(name, shard, due) where due is not null'),
+      table(
+        'job',
+        'seq integer primary key, queue text not null, id text not null, stage text not null, turn text, dedupe text, record text not null, result text',
+      ),
+      index('job', 'id', '(id, queue)', 'unique index'),
+      index('job', 'stage', '(queue, stage)'),
+      index('job', 'turn', '(queue, turn) where turn is not null'),
+      index('job', 'dedupe', '(queue, dedupe) where dedupe is not null'),
+      table('job_data', 'seq integer primary key, data text not null'),
+      keyedTable('paused', 'queue text primary key'),
+      table('kv', `key blob primary key, ${KV_ENTRY}`),
+      index('kv', 'expiry', '(expires) where expires is not null'),
+      table('kv_history', `ended integer not null, key blob not null, ${KV_ENTRY}`),
+      index('kv_history', 'ended', '(ended, key)'),
+      keyedTable('kv_pin', 'version integer primary key, until integer not null'),
+    ],
+  },
+];
+
+const STEPS = creatingSteps(MIGRATIONS);
+
+export const MIGRATION_SCRIPT: string = STEPS.map(({ sql }) => `${sql};\n`).join('');
+
+/** Creates what is missing. It writes nothing if the schema is complete. */
+export function migrate(sql: Sql): void {
+  const rows = sql.all<{ name: string }>("select name from sqlite_master where name glob 'quorate_*'");
+  const existing = new Set(rows.map(({ name }) => name));
+  for (const step of STEPS) if (!existing.has(step.creates)) sql.run(step.sql);
+}

@@ -1,0 +1,152 @@
+/** Work inside the application's transactions, and transactions around its callbacks. */
+import { realpathSync } from 'node:fs';
+import type { TransactionalStore } from '../../ports/backend.ts';
+import { expectSynchronous, type SyncStores, type SyncTransactions } from '../../ports/sync-transactions.ts';
+import { EngineError, invalid, ROLL_BACK } from '../../runtime/errors/engine-error.ts';
+import type { Database } from './access/database.ts';
+import { Writer, type WriteTarget } from './access/writer.ts';
+import { Connection, type Sql, type SqliteDatabase } from './driver/connection.ts';
+import { driverOf } from './driver/drivers.ts';
+import { BusyError } from './driver/errors.ts';
+import { checkFence, isHeld } from './leases.ts';
+import { appendToLog, readLog, removeLog, sqliteLogs } from './logs.ts';
+import { appendMessages } from './outboxes.ts';
+import { addJobs, completeJob } from './queues/queues.ts';
+import { getRecord, putRecord, type Runner, removeIfOver, SqliteRecords } from './records.ts';
+
+const SYNCHRONOUS_LEVELS = { normal: 1, full: 2 } as const;
+
+/** Returns the file of a connection, or an empty string if its database is in memory. */
+export const fileOf = (connection: Sql): string =>
+  connection.get<{ file: string }>("select file from pragma_database_list where name = 'main'")!.file;
+
+/** Begins transactions on the application's connection, so that its prepared statements take part in them. */
+function applicationTarget(database: Database, connection: Connection): WriteTarget {
+  const setting = (name: string): number => Object.values(connection.get<object>(`pragma ${name}`)!)[0];
+  let restore = '';
+  return {
+    begin() {
+      database.connect();
+      if (connection.isInTransaction) throw new BusyError('the connection has an open transaction');
+      const [timeoutMs, level] = [setting('busy_timeout'), setting('synchronous')];
+      // better-sqlite3 defaults to NORMAL, but Quorate acknowledges this commit.
+      const needed = SYNCHRONOUS_LEVELS[database.options.synchronous];
+      restore = level < needed ? `pragma synchronous = ${level}` : '';
+      try {
+        connection.exec(`pragma busy_timeout = 0; ${restore && `pragma synchronous = ${needed}`}`);
+        connection.control('begin immediate');
+      } catch (error) {
+        if (restore !== '') connection.exec(restore);
+        throw error;
+      } finally {
+        connection.exec(`pragma busy_timeout = ${timeoutMs}`);
+      }
+      return connection;
+    },
+    check: () => database.check(),
+    ended() {
+      try {
+        connection.rollBack();
+        if (restore !== '') connection.exec(restore);
+      } catch {
+        // The callback has closed the connection, which the next `begin` reports.
+      }
+      database.poke();
+    },
+    blocked: () => database.blocked(),
+  };
+}
+
+export class SqliteTransactions implements SyncTransactions<SqliteDatabase> {
+  readonly #database: Database;
+  readonly #applicationWriter: Writer | undefined;
+  /** The connections that have been passed as `tx`, with their prepared statements. */
+  readonly #connections = new WeakMap<SqliteDatabase, Connection>();
+
+  constructor(database: Database) {
+    const { application, env, busyTimeoutMs } = database.options;
+    this.#database = database;
+    this.#applicationWriter = application && new Writer(env, applicationTarget(database, application), busyTimeoutMs);
+  }
+
+  run<T>(work: (tx: SqliteDatabase) => T, signal?: AbortSignal): Promise<T> {
+    const call = (connection: Connection): T => {
+      this.#connections.set(connection.db, connection);
+      const result = expectSynchronous('the callback of a transaction', work(connection.db));
+      if (connection.isInTransaction) return result;
+      const message = 'the callback ended its transaction: remove commit and rollback, and throw to roll back';
+      throw new EngineError('invalid-argument', message, { reason: 'nested-transaction', outcome: 'unknown' });
+    };
+    const options = { isAlone: true, signal };
+    return this.#applicationWriter?.add(call, options) ?? this.#database.write(call, options);
+  }
+
+  within(tx: SqliteDatabase): SyncStores {
+    const connection = this.#connectionOf(tx);
+    const bound =
+      <P extends unknown[], T>(work: (sql: Sql, ...parameters: P) => T) =>
+      (...parameters: P): T =>
+        this.#inTransaction(connection, (sql) => work(sql, ...parameters));
+    return {
+      guard: bound((sql, name, token) => checkFence(sql, { name, token }, ROLL_BACK)),
+      isHeld: bound(isHeld),
+      records: { get: bound(getRecord), put: bound(putRecord), removeIfOver: bound(removeIfOver) },
+      logs: { append: bound(appendToLog), read: bound(readLog), remove: bound(removeLog) },
+      outboxes: { append: bound(appendMessages) },
+      queues: { add: bound(addJobs), complete: bound(completeJob) },
+    };
+  }
+
+  /**
+   * Runs asynchronous calls in a transaction that the application has begun with `BEGIN`. They always yield first. In
+   * a synchronous callback nobody could await their errors, so they are refused there every time, not only sometimes.
+   */
+  joining(tx: SqliteDatabase): Runner {
+    return async (work) => {
+      const connection = await this.#connectionOf(tx);
+      return this.#inTransaction(connection, work);
+    };
+  }
+
+  get joined(): TransactionalStore<SqliteDatabase> {
+    return {
+      guard: (tx, name, token) => this.joining(tx)((sql) => checkFence(sql, { name, token }, ROLL_BACK)),
+      records: (tx) => new SqliteRecords(this.joining(tx), this.joining(tx)),
+      logs: (tx) => sqliteLogs(this.joining(tx), this.joining(tx)),
+    };
+  }
+
+  #inTransaction<T>(connection: Connection, work: (sql: Sql) => T): T {
+    if (!connection.isInTransaction)
+      throw invalid(
+        'tx has no open transaction, so nothing was written. A synchronous transaction ends before an asynchronous call can join it: use shared.within(db) between BEGIN and COMMIT',
+      );
+    // Takes the write lock, if the transaction is a deferred one. A read before that could see an outdated state.
+    connection.run('delete from quorate_counter where false');
+    this.#database.poke();
+    connection.control('savepoint quorate');
+    try {
+      return work(connection);
+    } catch (error) {
+      if (connection.isInTransaction) connection.control('rollback to quorate');
+      throw error;
+    } finally {
+      if (connection.isInTransaction) connection.control('release quorate');
+    }
+  }
+
+  #connectionOf(tx: SqliteDatabase): Connection {
+    const { application, driver, path, env } = this.#database.options;
+    const known = tx === application?.db ? application : this.#connections.get(tx);
+    if (known !== undefined) return known;
+    // Two builds of SQLite in one process cannot see each other's locks.
+    if (driverOf(tx, 'tx') !== driver)
+      throw invalid(`tx belongs to another SQLite driver, which can corrupt ${path}: pass that connection to sqlite()`);
+    const connection = new Connection(tx, path, env.clock);
+    const file = fileOf(connection);
+    if (file === '' || realpathSync(file) !== realpathSync(path))
+      throw invalid(`tx is a connection to ${file || 'a database in memory'}, not to ${path}`);
+    this.#connections.set(tx, connection);
+    return connection;
+  }
+}

@@ -1,0 +1,16 @@
+import { expectSynchronous, notSynchronous, type SyncStores } from '../../ports/sync-transactions.ts';
+import type { Context } from '../../runtime/context.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+
+/** Returns the stores of a synchronous transaction. Throws `unsupported` if the backend has no such transactions. */
+export function syncStoresOf<Tx>({ backend }: Context<Tx>, tx: Tx): SyncStores {
+  if (backend.syncTransactions !== undefined) return backend.syncTransactions.within(tx);
+  const advice = backend.joined === undefined ? 'use sqlite()' : 'await the calls that take a tx instead';
+  throw new EngineError('unsupported', `${backend.name} has no synchronous transactions for within(): ${advice}`);
+}
+
+/** Calls the application inside a synchronous transaction. An `async` function is refused before it has any effect. */
+export function callSynchronously<Tx, T>(what: string, callback: (tx: Tx) => T, tx: Tx): T {
+  if (Object.prototype.toString.call(callback) === '[object AsyncFunction]') throw notSynchronous(what);
+  return expectSynchronous(what, callback(tx));
+}

@@ -1,0 +1,76 @@
+/** `shared.within(tx)`: the operations that take part in a synchronous transaction. */
+import type { Fence } from '../../ports/backend.ts';
+import type { SyncStores } from '../../ports/sync-transactions.ts';
+import type { Context } from '../../runtime/context.ts';
+import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { checkKnown } from '../../runtime/validation/arguments.ts';
+import type { OnceOptions } from '../once/once.ts';
+import { onceSynchronously } from '../once/synchronous.ts';
+import type { Message, Outbox } from '../outbox/outbox.ts';
+import { COMPLETE_WITHIN, type QueueJob } from '../queue/job.ts';
+import type { QueueEntry, QueueJobOptions } from '../queue/options.ts';
+import type { Queue } from '../queue/queue.ts';
+import { syncStoresOf } from './sync-stores.ts';
+
+/**
+ * Writes that commit or roll back with a synchronous transaction, as on SQLite. The methods return their results
+ * directly. They throw `invalid-argument` unless the transaction is open. If one throws, roll the transaction back.
+ */
+export class Within<Tx = never> {
+  readonly #context: Context<Tx>;
+  readonly #tx: Tx;
+  readonly #stores: SyncStores;
+
+  /** @internal */
+  constructor(context: Context<Tx>, tx: Tx) {
+    this.#context = context;
+    this.#tx = tx;
+    this.#stores = syncStoresOf(context, tx);
+  }
+
+  /** Adds a job, like {@link Queue.add}, and returns its id. A schema must validate synchronously. */
+  add<D, R, Own extends Tx, In>(
+    queue: Queue<D, R, Tx, Own, In>,
+    data: NoInfer<In>,
+    options: QueueJobOptions = {},
+  ): string {
+    return this.addMany(queue, [{ ...options, data }])[0]!;
+  }
+
+  /** Adds up to 10,000 jobs, like {@link Queue.addMany}, and returns their ids. */
+  addMany<D, R, Own extends Tx, In>(
+    queue: Queue<D, R, Tx, Own, In>,
+    entries: readonly QueueEntry<NoInfer<In>>[],
+  ): string[] {
+    return expecting(queue, 'addWithin', 'a result of shared.queue()').addWithin(this.#tx, entries);
+  }
+
+  /** Writes messages to an outbox, like {@link Outbox.send}. */
+  send<M>(outbox: Outbox<Tx, M>, ...messages: readonly Message<NoInfer<M>>[]): void {
+    expecting(outbox, 'sendWithin', 'a result of shared.outbox()').sendWithin(this.#tx, messages);
+  }
+
+  /** Runs `fn` once per key, like `shared.once()`. The result is stored if the transaction commits. */
+  once<T>(key: string, fn: (tx: Tx) => T, options: Pick<OnceOptions, 'body' | 'keepMs'> = {}): T {
+    checkKnown('within().once', options, { body: true, keepMs: true });
+    return onceSynchronously(this.#context, this.#tx, key, fn, options);
+  }
+
+  /** Completes a job, like `job.complete()`. Throws `lease-lost` if the worker has lost its claim. */
+  complete<D, R, Own extends Tx>(job: QueueJob<D, R, Tx, Own>, result?: NoInfer<R>): void {
+    expecting(job, COMPLETE_WITHIN, 'the job that a handler received')[COMPLETE_WITHIN]!(this.#tx, result);
+  }
+
+  /** Fences the transaction with a lock's handle, like `held.guard()`. Throws `lease-lost` unless the lock is held. */
+  guard(held: Fence | { readonly each: readonly Fence[] }): void {
+    for (const fence of 'each' in Object(held) ? (held as { each: readonly Fence[] }).each : [held as Fence]) {
+      const { name, token } = expecting(fence, 'token', 'the handle of a lock');
+      this.#stores.guard(name, token);
+    }
+  }
+}
+
+function expecting<T>(argument: T, member: PropertyKey, expected: string): T {
+  if (Object(argument)[member] !== undefined) return argument;
+  throw invalid(`the first argument must be ${expected}, not ${shown(argument)}`);
+}
