@@ -3,7 +3,7 @@ export type { Route } from './balancer/balancer.ts';
 export type { AttemptOutcome } from './balancer/outcome.ts';
 export type { MeshFetch, MeshRequestInit } from './client/fetch.ts';
 export { type Mesh, services } from './mesh.ts';
-export type { RoutingOptions, ServicesOptions } from './options.ts';
+export type { RoutingOptions, ServicesOptions, ServiceTlsOptions } from './options.ts';
 export type { ListenerOptions, ProxyOptions, RunningProxy } from './proxy/proxy-options.ts';
 export { type ListedInstance, listServices, type ServiceListing } from './registry/listing.ts';
 export type { InstanceUpdate, ServiceRegisterOptions, ServiceRegistration } from './registry/registration.ts';

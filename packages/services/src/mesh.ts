@@ -1,20 +1,24 @@
 import type { Agent } from 'node:http';
 import type { Coordinator } from '@quorate/engines';
-import { checkFunction, checkKnown, invalid, shown } from '@quorate/engines/internal';
+import { checkFunction, checkKnown, invalid, shown, stopOnAbort } from '@quorate/engines/internal';
 import { onAbort } from '@quorate/patterns/base';
 import type { Route } from './balancer/balancer.ts';
 import { formatMetrics } from './balancer/metrics.ts';
 import { ServiceDirectory } from './balancer/service-directory.ts';
 import { ServiceAgent } from './client/agent.ts';
+import { Dialer } from './client/dialer.ts';
 import { fetchService, type MeshFetch } from './client/fetch.ts';
+import { UndiciTransport } from './client/undici-transport.ts';
 import { meshClosed } from './errors.ts';
 import {
   checkRouting,
+  checkTls,
   type MeshSettings,
   meshSettings,
   ROUTING_OPTIONS,
   type RoutingOptions,
   type ServicesOptions,
+  type ServiceTlsOptions,
 } from './options.ts';
 import { startProxy } from './proxy/proxy.ts';
 import type { ProxyOptions, RunningProxy } from './proxy/proxy-options.ts';
@@ -34,7 +38,9 @@ import { ServiceWatch, type ServiceWatchOptions } from './registry/service-watch
 export function services<Tx>(shared: Coordinator<Tx>, options?: ServicesOptions): Mesh {
   if (typeof shared?.register !== 'function')
     throw invalid(`services() needs a coordinator, such as the result of postgres(pool), not ${shown(shared)}`);
-  return new Mesh(shared as Coordinator<unknown>, meshSettings(options));
+  const { context } = shared as Coordinator<unknown>;
+  const mesh = new Mesh(shared as Coordinator<unknown>, meshSettings(options), checkTls(options?.tls));
+  return stopOnAbort(context, options?.signal, mesh);
 }
 
 /** Registers, finds and calls services. Create it with {@link services}. Calls fail with an `EngineError`. */
@@ -42,16 +48,20 @@ export class Mesh implements AsyncDisposable {
   readonly #shared: Coordinator<unknown>;
   readonly #settings: MeshSettings;
   readonly #directory: ServiceDirectory;
+  readonly #dialer: Dialer;
+  readonly #transport: UndiciTransport;
   readonly #registrations = new Set<ServiceRegistration>();
   /** Watches and proxies, as the functions that close them. */
   readonly #resources = new Set<() => unknown>();
   #closing: Promise<void> | undefined;
 
   /** @internal */
-  constructor(shared: Coordinator<unknown>, settings: MeshSettings) {
+  constructor(shared: Coordinator<unknown>, settings: MeshSettings, tls?: ServiceTlsOptions) {
     this.#shared = shared;
     this.#settings = settings;
     this.#directory = new ServiceDirectory(shared, settings);
+    this.#dialer = new Dialer(shared.context.warnings, tls);
+    this.#transport = new UndiciTransport(this.#dialer);
     onAbort(shared.context.shutdown.closed, { handleEvent: () => void this.#closeClients() });
   }
 
@@ -68,6 +78,7 @@ export class Mesh implements AsyncDisposable {
       () => ServiceRegistration.open(this.#shared, service, options ?? {}, this.#settings.zone, forget),
       (registration) => this.#registrations.add(registration),
       (registration) => registration.deregister(),
+      options?.signal,
     );
   }
 
@@ -91,7 +102,7 @@ export class Mesh implements AsyncDisposable {
    * await mesh.watch('orders', { onChange: (instances) => pool.setHosts(instances) });
    */
   async watch(service: string, options: ServiceWatchOptions = {}): Promise<ServiceWatch> {
-    checkKnown('watch', options, { onChange: true });
+    checkKnown('watch', options, { onChange: true, signal: true });
     if (options.onChange !== undefined) checkFunction('onChange', options.onChange);
     const close = (): void => watch.close();
     const onClose = (): void => void this.#resources.delete(close);
@@ -99,6 +110,7 @@ export class Mesh implements AsyncDisposable {
       () => ServiceWatch.open(this.#shared, serviceKey(service), this.#settings, options, onClose),
       () => this.#resources.add(close),
       (late) => late.close(),
+      options.signal,
     );
     return watch;
   }
@@ -109,7 +121,7 @@ export class Mesh implements AsyncDisposable {
    *
    * Rejects with `unavailable` if the service has no healthy instance or its circuit breaker is open.
    */
-  readonly fetch: MeshFetch = (input, init) => fetchService(this.#directory, input, init);
+  readonly fetch: MeshFetch = (input, init) => fetchService(this.#directory, this.#transport, input, init);
 
   /**
    * Creates an agent that balances the requests of `node:http`, axios or got. The host of each URL names the service.
@@ -121,7 +133,7 @@ export class Mesh implements AsyncDisposable {
   agent(options: RoutingOptions = {}): Agent {
     checkKnown('agent', options, ROUTING_OPTIONS);
     checkRouting(options);
-    return new ServiceAgent(this.#directory, { ...options });
+    return new ServiceAgent(this.#directory, this.#dialer, { ...options });
   }
 
   /**
@@ -139,18 +151,21 @@ export class Mesh implements AsyncDisposable {
   }
 
   /**
-   * Starts a proxy that forwards HTTP/1.1 and WebSocket, or TCP, to registered services.
+   * Starts a proxy that forwards HTTP/1.1 and WebSocket, or TCP, to registered services. With `to`, it terminates
+   * mutual TLS in front of one instance instead.
    *
    * @example
    * const proxy = await mesh.proxy({ port: 8080, service: 'orders' });
+   * const inbound = await mesh.proxy({ host: '0.0.0.0', port: 8443, to: '127.0.0.1:3000', allow: ['web'] });
    */
   async proxy(options: ProxyOptions): Promise<RunningProxy> {
     const close = (): Promise<void> => proxy.close();
     const onClose = (): void => void this.#resources.delete(close);
     const proxy: RunningProxy = await this.#open(
-      () => startProxy(this.#shared.context, this.#directory, options ?? {}, onClose),
+      () => startProxy(this.#shared.context, this.#directory, this.#dialer, options ?? {}, onClose),
       () => this.#resources.add(close),
       (late) => late.close(),
+      options?.signal,
     );
     return proxy;
   }
@@ -181,10 +196,17 @@ export class Mesh implements AsyncDisposable {
   async #closeClients(): Promise<void> {
     await Promise.all([...this.#resources].map((close) => close()));
     this.#directory.close();
+    this.#transport.close();
+    this.#dialer.close();
   }
 
-  /** Opens something that `close()` must end. If the mesh is closed meanwhile, it is discarded. */
-  async #open<T>(open: () => Promise<T>, keep: (opened: T) => unknown, discard: (opened: T) => unknown): Promise<T> {
+  /** Opens something that `close()` or `signal` must end. If the mesh is closed meanwhile, it is discarded. */
+  async #open<T>(
+    open: () => Promise<T>,
+    keep: (opened: T) => unknown,
+    discard: (opened: T) => unknown,
+    signal: AbortSignal | undefined,
+  ): Promise<T> {
     if (this.#closing !== undefined) throw meshClosed();
     const opened = await open();
     if (this.#closing !== undefined) {
@@ -192,6 +214,7 @@ export class Mesh implements AsyncDisposable {
       throw meshClosed();
     }
     keep(opened);
+    stopOnAbort(this.#shared.context, signal, { [Symbol.asyncDispose]: async () => void (await discard(opened)) });
     return opened;
   }
 }

@@ -1,8 +1,16 @@
 /** The options of a mesh and of one request, with their defaults and validation. */
-import { checkAbove, checkFrom, checkKnown, invalid, type Names, shown } from '@quorate/engines/internal';
+import {
+  checkAbove,
+  checkFrom,
+  checkKnown,
+  invalid,
+  type Names,
+  type StopOptions,
+  shown,
+} from '@quorate/engines/internal';
 
 /** Options of {@link services}. Durations are in milliseconds. */
-export interface ServicesOptions {
+export interface ServicesOptions extends StopOptions {
   /** The availability zone of this process. Requests prefer it, and `register()` uses it as its default. */
   readonly zone?: string | undefined;
   /** The interval at which the registry is polled. Default 1,000. */
@@ -28,6 +36,26 @@ export interface ServicesOptions {
   readonly circuitOpenMs?: number | undefined;
   /** The number of instances that serve the requests of one `tenant`. Default 2. */
   readonly shardSize?: number | undefined;
+  /**
+   * Enables mutual TLS for `fetch`, agents and proxies. They present this process's certificate, and accept only
+   * instances that present the certificate of the service that was asked for. Default: plain text.
+   */
+  readonly tls?: ServiceTlsOptions | undefined;
+}
+
+/**
+ * The certificate of a service, from `quorate certs --services`. Its common name is the name of the service. Changed
+ * files are used within five seconds.
+ */
+export interface ServiceTlsOptions {
+  /** A directory with `tls.crt`, `tls.key` and `ca.crt`. The other options override it. */
+  readonly directory?: string | undefined;
+  /** The certificate, as PEM text or as the path of a file. */
+  readonly cert?: string | Uint8Array | undefined;
+  /** Its private key. */
+  readonly key?: string | Uint8Array | undefined;
+  /** The authorities that issue the certificates of services. */
+  readonly ca?: string | Uint8Array | undefined;
 }
 
 /** Selects the instances for one request. */
@@ -40,7 +68,9 @@ export interface RoutingOptions {
   readonly tenant?: string | undefined;
 }
 
-export type MeshSettings = { readonly [Name in keyof ServicesOptions]-?: NonNullable<ServicesOptions[Name]> };
+export type MeshSettings = {
+  readonly [Name in Exclude<keyof ServicesOptions, 'tls' | 'signal'>]-?: NonNullable<ServicesOptions[Name]>;
+};
 
 const OPTIONS: Names<ServicesOptions> = {
   zone: true,
@@ -53,6 +83,8 @@ const OPTIONS: Names<ServicesOptions> = {
   ejectionMs: true,
   circuitOpenMs: true,
   shardSize: true,
+  tls: true,
+  signal: true,
 };
 
 export const ROUTING_OPTIONS: Names<RoutingOptions> = { tag: true, affinity: true, tenant: true };
@@ -71,6 +103,16 @@ export function meshSettings(options: ServicesOptions = {}): MeshSettings {
     circuitOpenMs: checkFrom('circuitOpenMs', options.circuitOpenMs ?? 5000, 0),
     shardSize: checkInteger('shardSize', options.shardSize ?? 2, 1),
   };
+}
+
+export function checkTls(tls: ServiceTlsOptions | undefined): ServiceTlsOptions | undefined {
+  if (tls === undefined) return undefined;
+  if (typeof tls !== 'object' || tls === null) throw invalid('tls must be an object such as { directory }');
+  checkKnown('tls', tls, { directory: true, cert: true, key: true, ca: true });
+  const { directory, cert, key, ca } = tls;
+  if (checkString('tls.directory', directory) === undefined && [cert, key, ca].includes(undefined))
+    throw invalid('tls needs a directory, or cert, key and ca');
+  return { directory, cert, key, ca };
 }
 
 export function checkRouting({ tag, affinity, tenant }: RoutingOptions): void {

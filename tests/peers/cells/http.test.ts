@@ -167,6 +167,38 @@ describe('the router', () => {
     expect([moved.cell, (await connect('acme')).cell]).toEqual(['a', 'b']);
   });
 
+  test("ends the moved tenant's event streams immediately, and its other requests after a grace period", async () => {
+    const arrived: string[] = [];
+    const { control, route } = await setUp((local) =>
+      createServer((request, response) =>
+        local.middleware(request, response, () => {
+          arrived.push(request.url!);
+          if (request.url === '/events') response.setHeader('content-type', 'text/event-stream');
+          if (request.url !== '/poll') response.flushHeaders();
+        }),
+      ),
+    );
+    const { port } = await route({ pollMs: 50 });
+    const ended: string[] = [];
+    const open = async (path: string, tenant = 'acme'): Promise<void> => {
+      const response = await fetch(`http://127.0.0.1:${port}${path}`, { headers: { 'x-tenant': tenant } });
+      const ending = await response.text().then(
+        () => response.headers.get('quorate-error'),
+        () => 'aborted',
+      );
+      ended.push(`${tenant} ${path} ${ending}`);
+    };
+    const moved = ['/poll', '/download', '/events'].map((path) => open(path));
+    void open('/events', 'globex');
+    await expect.poll(() => arrived.length, { timeout: 30_000 }).toBe(4);
+    await Promise.all([control.move('acme', 'b'), ...moved]);
+    expect([ended[0], ...ended.slice(1).sort()]).toEqual([
+      'acme /events aborted',
+      'acme /download aborted',
+      'acme /poll tenant-moved',
+    ]);
+  }, 60_000);
+
   test('starts from an old file without the control plane or the registry, and follows redirects', async () => {
     const { shared, ports, control, route } = await setUp();
     const directory = await mkdtemp(join(tmpdir(), 'quorate-router-'));

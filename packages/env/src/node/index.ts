@@ -14,6 +14,6 @@ export type { LogFormat, LogLevel, NodeLogOptions } from './log.ts';
 export { sharedLookup } from './names.ts';
 export { createNodeEnv, type NodeEnv, type NodeEnvOptions } from './node-env.ts';
 export { dialSecurely } from './secure-dial.ts';
-export { callerOf, SecurePort, type SecurePortOptions } from './secure-port.ts';
+export { callerOf, SecurePort, type SecurePortOptions, secureServer } from './secure-port.ts';
 export { makeSharedKey, SharedKeyError, type SharedKeyOptions, SharedKeys } from './shared-keys.ts';
 export { type DecodeTextOptions, decodeText, TextEncodingError } from './text-encoding.ts';

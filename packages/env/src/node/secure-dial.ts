@@ -1,16 +1,19 @@
 /** The client side of TLS with certificates. */
 import { isIP, type TcpNetConnectOpts } from 'node:net';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
-import { CertificateError, chainError, matchesName } from './certificate-errors.ts';
+import { CertificateError, chainError, commonNameOf, matchesName, subjectOf } from './certificate-errors.ts';
 import type { Credentials } from './credentials.ts';
 
 /**
  * Opens a TLS connection. The socket emits `secureConnect` once the server is verified, or is destroyed with a
  * `CertificateError` that explains the problem.
+ *
+ * @param commonName If set, the server must have exactly this common name, in any case. Its host names are ignored.
  */
 export function dialSecurely(
   credentials: Credentials,
   to: TcpNetConnectOpts & Pick<ConnectionOptions, 'ALPNProtocols'>,
+  commonName?: string,
 ): TLSSocket {
   const host = to.host ?? 'localhost';
   const socket = connect({
@@ -23,7 +26,7 @@ export function dialSecurely(
     rejectUnauthorized: false,
   });
   socket.prependOnceListener('secureConnect', () => {
-    const fault = serverCertificateError(socket, host, to.port, credentials);
+    const fault = serverCertificateError(socket, host, to.port, credentials, commonName);
     if (fault !== undefined) socket.destroy(new CertificateError(fault));
   });
   return socket;
@@ -34,13 +37,18 @@ function serverCertificateError(
   host: string,
   port: number,
   credentials: Credentials,
+  commonName: string | undefined,
 ): string | undefined {
   const certificate = socket.getPeerX509Certificate();
   const description = `the certificate of ${host}:${port}`;
   if (certificate === undefined) return `${host}:${port} presented no certificate`;
   // A server with this process's own certificate is trusted under any host name.
-  if (certificate.fingerprint256 === credentials.own?.fingerprint256) return undefined;
+  if (commonName === undefined && certificate.fingerprint256 === credentials.own?.fingerprint256) return undefined;
   if (!socket.authorized) return chainError(description, certificate, String(socket.authorizationError), 'tls.ca');
+  if (commonName !== undefined) {
+    const isRight = commonNameOf(certificate)?.toLowerCase() === commonName.toLowerCase();
+    return isRight ? undefined : `${description} is for ${subjectOf(certificate)}, and not for ${commonName}`;
+  }
   const { names } = credentials.options;
   const isRight =
     names === undefined || names.length === 0

@@ -1,11 +1,11 @@
 /** The server side of TLS with certificates: wraps accepted sockets and records each peer's identity. */
-import type { Socket } from 'node:net';
+import type { Server, Socket } from 'node:net';
 import { createServer, type TLSSocket } from 'node:tls';
 import type { CallerIdentity } from '../net.ts';
 import { chainError, commonNameOf, matchesName, subjectOf } from './certificate-errors.ts';
 import type { Credentials } from './credentials.ts';
 import { USES } from './credentials-files.ts';
-import { HANDSHAKE_MS, PLAINTEXT_PEER, TlsAcceptor } from './tls-acceptor.ts';
+import { callerOf, HANDSHAKE_MS, PLAINTEXT_PEER, TlsAcceptor } from './tls-acceptor.ts';
 
 export { callerOf } from './tls-acceptor.ts';
 
@@ -51,6 +51,19 @@ export class SecurePort implements Disposable {
     this.#acceptor[Symbol.dispose]();
     this.#changes[Symbol.dispose]();
   }
+}
+
+/** Makes a server accept TLS on its port. `connection` listeners that are added later receive the raw sockets. */
+export function secureServer(server: Server, credentials: Credentials, protocols?: readonly string[]): SecurePort {
+  const own = server.listeners('connection');
+  server.removeAllListeners('connection');
+  const take = (socket: Socket): void => {
+    for (const listener of own) listener.call(server, socket);
+  };
+  const port = new SecurePort(credentials, { ...(protocols && { protocols }), take });
+  // An HTTP server emits a connection again to parse the rest of it after a declined upgrade.
+  server.on('connection', (socket: Socket) => (callerOf(socket) === undefined ? port.accept(socket) : take(socket)));
+  return port;
 }
 
 const PLAINTEXT_OBJECTION =

@@ -1,7 +1,6 @@
 /** TLS for an HTTP server. */
 import type { IncomingMessage, Server } from 'node:http';
-import type { Socket } from 'node:net';
-import { type Credentials, callerOf, SecurePort } from '@quorate/env/node';
+import { type Credentials, callerOf, secureServer } from '@quorate/env/node';
 import { pathOf } from './target.ts';
 
 /**
@@ -12,14 +11,7 @@ const PROBES: readonly string[] = ['/health', '/ready', '/livez', '/readyz'];
 
 /** Makes the server accept TLS on its port. `connection` listeners that are added later receive the raw sockets. */
 export function secure(server: Server, credentials: Credentials): Disposable {
-  const own = server.listeners('connection');
-  server.removeAllListeners('connection');
-  const take = (socket: Socket): void => {
-    for (const listener of own) listener.call(server, socket);
-  };
-  const port = new SecurePort(credentials, { protocols: ['http/1.1'], take });
-  server.on('connection', (socket: Socket) => port.accept(socket));
-  return port;
+  return secureServer(server, credentials, ['http/1.1']);
 }
 
 /**

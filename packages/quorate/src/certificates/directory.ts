@@ -1,5 +1,5 @@
 /**
- * Manages a directory that holds a certificate authority (CA) and one subdirectory per node or client. Each
+ * Manages a directory that holds a certificate authority (CA) and one subdirectory per node, client or service. Each
  * subdirectory can be copied to its machine as it is.
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
@@ -14,6 +14,11 @@ export interface Certified extends Subject {
   readonly directory: string;
   readonly until: Date;
 }
+
+/** Services have an authority of their own, so that their certificates grant no access to the cluster. */
+export type Realm = 'cluster' | 'service';
+
+const authorityName = (realm: Realm): string => `Quorate ${realm} authority`;
 
 const DAY_MS = 86_400_000;
 const AUTHORITY_DAYS = 3650;
@@ -31,23 +36,25 @@ export async function certify(
   directory: string,
   subjects: readonly Subject[],
   days: number,
+  realm: Realm = 'cluster',
 ): Promise<readonly Certified[]> {
   const { issue } = await import('./make.ts');
   const now = Date.now();
   const from = new Date(now - BEFORE_MS);
-  const authority = await authorityIn(directory, { from, until: new Date(now + AUTHORITY_DAYS * DAY_MS) });
+  const authority = await authorityIn(directory, realm, { from, until: new Date(now + AUTHORITY_DAYS * DAY_MS) });
   // A certificate must not outlive its CA.
   const until = new Date(Math.min(now + days * DAY_MS, Date.parse(new X509Certificate(authority.cert).validTo)));
   const made: Certified[] = [];
   for (const subject of subjects) {
-    const hosts = subject.isServer ? [...new Set([...subject.hosts, ...LOCAL])] : subject.hosts;
+    const isNode = subject.isServer && realm === 'cluster';
+    const hosts = isNode ? [...new Set([...subject.hosts, ...LOCAL])] : subject.hosts;
     const own = join(directory, subject.name);
     const { cert, key } = await issue(authority, { ...subject, hosts }, { from, until });
     mkdirSync(own, { recursive: true, mode: 0o700 });
     write(join(own, 'ca.crt'), authority.cert);
     write(join(own, 'tls.key'), key, true);
     write(join(own, 'tls.crt'), cert);
-    if (subject.isServer) write(join(own, DATA_KEY_FILE), dataKeyIn(directory), true);
+    if (isNode) write(join(own, DATA_KEY_FILE), dataKeyIn(directory), true);
     made.push({ ...subject, directory: own, until });
   }
   return made;
@@ -64,6 +71,7 @@ function dataKeyIn(directory: string): string {
 
 async function authorityIn(
   directory: string,
+  realm: Realm,
   validity: { readonly from: Date; readonly until: Date },
 ): Promise<Holder> {
   const [certFile, keyFile] = [join(directory, 'ca.crt'), join(directory, 'ca.key')];
@@ -73,13 +81,26 @@ async function authorityIn(
       `${there} exists but ${gone} is missing: restore it to issue more certificates from this CA, or choose another directory to create a new CA`,
     );
   }
-  if (existsSync(certFile)) return checkedAuthority(certFile, keyFile);
+  if (existsSync(certFile)) {
+    const authority = checkedAuthority(certFile, keyFile);
+    expectRealm(directory, authority, realm);
+    return authority;
+  }
   const { makeAuthority } = await import('./make.ts');
-  const made = await makeAuthority('Quorate cluster authority', validity);
+  const made = await makeAuthority(authorityName(realm), validity);
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   write(keyFile, made.key, true);
   write(certFile, made.cert);
   return made;
+}
+
+function expectRealm(directory: string, { cert }: Holder, realm: Realm): void {
+  const other = realm === 'cluster' ? 'service' : 'cluster';
+  const hasNodes = existsSync(join(directory, DATA_KEY_FILE));
+  if (new X509Certificate(cert).subject !== `CN=${authorityName(other)}` && !(realm === 'service' && hasNodes)) return;
+  throw new SettingsError(
+    `${directory} holds a ${other} CA, and services must not share a CA with the cluster: choose another --directory`,
+  );
 }
 
 function checkedAuthority(certFile: string, keyFile: string): Holder {

@@ -12,6 +12,8 @@ import type { ServiceCounters } from './service-counters.ts';
 
 /** One request's way through the instances of a service. Create it with `mesh.route()`. */
 export interface Route {
+  /** The service that was asked for, in lower case. */
+  readonly service: string;
   /** The instance to send the request to. */
   readonly instance: ListedInstance;
   /** Its address and port, as they appear in a URL. */
@@ -19,7 +21,7 @@ export interface Route {
   /** Reports how the attempt ended. Call it for every attempt. Further calls for the same attempt are ignored. */
   settle(outcome: AttemptOutcome): void;
   /**
-   * Moves a settled route to another instance, if its outcome calls for a retry and one is safe and allowed. Returns
+   * Picks the next instance for a settled route, if its outcome calls for a retry and one is safe and allowed. Returns
    * whether to send the request again. A request that is not `idempotent` is retried only after `not-connected`.
    */
   retry(idempotent: boolean): boolean;
@@ -43,6 +45,7 @@ const RESULTS: Readonly<Record<AttemptOutcome, RequestResult | undefined>> = {
   unavailable: 'gateway-error',
   'no-response': 'local-failure',
   'not-connected': 'local-failure',
+  'connection-closed': undefined,
   cancelled: undefined,
 };
 
@@ -58,7 +61,7 @@ interface Attempt {
 export class Balancer {
   readonly pool: InstancePool;
   readonly settings: MeshSettings;
-  readonly #service: string;
+  readonly service: string;
   readonly #clock: EngineEnv['clock'];
   readonly #counters: ServiceCounters;
   readonly #budget: RetryBudget;
@@ -67,7 +70,7 @@ export class Balancer {
   constructor({ clock, random, settings }: BalancerContext, service: string, counters: ServiceCounters) {
     this.pool = new InstancePool(random, settings, clock.monotonic(), () => counters.ejections++);
     this.settings = settings;
-    this.#service = service;
+    this.service = service;
     this.#clock = clock;
     this.#counters = counters;
     this.#budget = new RetryBudget({ ratio: settings.retryRatio });
@@ -86,8 +89,8 @@ export class Balancer {
     const attempt = this.#begin(options, NONE, now);
     if (typeof attempt === 'string') {
       this.#counters.refusals[attempt]++;
-      if (attempt === 'no-instances') throw noInstances(this.#service, options.tag);
-      throw circuitOpen(this.#service, Math.max(0, this.#circuit!.opensAgainAt - now));
+      if (attempt === 'no-instances') throw noInstances(this.service, options.tag);
+      throw circuitOpen(this.service, Math.max(0, this.#circuit!.opensAgainAt - now));
     }
     this.#budget.deposit(now);
     return new BalancedRoute(this, options, attempt);
@@ -109,7 +112,7 @@ export class Balancer {
     this.pool.end(target, RESULTS[outcome], beganAt, now);
     this.#counters.record(outcome, now - beganAt);
     // The crash of one busy instance fails many requests in a row, and must not cut off the others.
-    if (outcome === 'cancelled') circuit?.cancel(ticket);
+    if (RESULTS[outcome] === undefined) circuit?.cancel(ticket);
     else circuit?.record(ticket, this.pool.size > 0 && this.pool.isAllFailing, 0, now);
   }
 
@@ -138,6 +141,10 @@ class BalancedRoute implements Route {
     this.#attempt = attempt;
   }
 
+  get service(): string {
+    return this.#balancer.service;
+  }
+
   get instance(): ListedInstance {
     return this.#attempt.target.instance;
   }
@@ -154,14 +161,16 @@ class BalancedRoute implements Route {
 
   retry(idempotent: boolean): boolean {
     const { outcome } = this.#attempt;
-    const isRepeat = outcome === 'no-response' || outcome === 'unavailable';
+    const isFault = outcome === 'no-response' || outcome === 'unavailable';
+    const isRepeat = isFault || outcome === 'connection-closed';
     const isAllowed = isRepeat
       ? idempotent && this.#repeats < this.#balancer.settings.retries
       : outcome === 'not-connected' && this.#tried.length + 1 < ATTEMPTS_WITHOUT_CONNECTION_MAX;
     if (!isAllowed) return false;
-    const tried = [...this.#tried, this.authority];
-    // A refused connection puts no load on the service, so it does not spend the retry budget.
-    const next = this.#balancer.retry(this.#options, tried, isRepeat);
+    // An instance that has only closed a connection may be picked again.
+    const tried = outcome === 'connection-closed' ? this.#tried : [...this.#tried, this.authority];
+    // A refused or closed connection puts no load on the service, so it does not spend the retry budget.
+    const next = this.#balancer.retry(this.#options, tried, isFault);
     if (next === undefined) return false;
     this.#attempt = next;
     this.#tried = tried;

@@ -140,7 +140,7 @@ export class InstancePool {
     this.#latency.begin(slot, now);
   }
 
-  /** Ends a request. `result` is undefined if the caller cancelled it. */
+  /** Ends a request. `result` is undefined if the outcome says nothing about the instance. */
   end({ slot }: Target, result: RequestResult | undefined, beganAt: Instant, now: Instant): void {
     const costMs = this.#latency.costMs(slot, now);
     // A cancelled request shows only that the latency is at least its duration.

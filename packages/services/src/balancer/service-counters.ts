@@ -11,6 +11,7 @@ export class ServiceCounters {
     unavailable: 0,
     'no-response': 0,
     'not-connected': 0,
+    'connection-closed': 0,
     cancelled: 0,
   };
   readonly refusals: Record<'no-instances' | 'circuit-open', number> = { 'no-instances': 0, 'circuit-open': 0 };

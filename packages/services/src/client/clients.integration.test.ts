@@ -1,7 +1,9 @@
 import { once } from 'node:events';
 import { type Agent, createServer, type IncomingMessage, type RequestListener, request } from 'node:http';
 import { text } from 'node:stream/consumers';
+import { setImmediate } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
+import type { Mesh } from '../mesh.ts';
 import { reservedPort, serve, serveNothing, testMesh } from './servers.fixture.ts';
 
 const echo: RequestListener = async (incoming, response) => {
@@ -140,3 +142,99 @@ test('a draining server finishes its requests before it is deregistered', async 
   await deregistered;
   expect([server.listening, await mesh.list()]).toEqual([false, []]);
 });
+
+/** Each client resolves with the status, or with `failed`. */
+const CLIENTS: Record<string, (mesh: Mesh) => Promise<(method: string) => Promise<number | 'failed'>>> = {
+  'mesh.fetch': async (mesh) => (method) => statusOf(mesh.fetch('http://orders/', { method, body: 'x' })),
+  'the proxy': async (mesh) => {
+    const { port } = await mesh.proxy({ port: 0, service: 'orders', closeTimeoutMs: 1 });
+    return async (method) => {
+      const status = await statusOf(fetch(`http://127.0.0.1:${port}/`, { method, body: 'x' }));
+      return status === 502 ? 'failed' : status;
+    };
+  },
+  'mesh.agent': async (mesh) => {
+    const agent = mesh.agent();
+    return (method) =>
+      once(request('http://orders/', { agent, method }).end('x'), 'response').then(
+        ([response]) => text(response).then(() => response.statusCode),
+        () => 'failed',
+      );
+  },
+};
+
+const statusOf = (responding: Promise<Response>): Promise<number | 'failed'> =>
+  responding.then(
+    (response) => response.text().then(() => response.status),
+    () => 'failed',
+  );
+
+describe.each(Object.entries(CLIENTS))('%s', (_, clientOf) => {
+  test.each(['destroy', 'resetAndDestroy'] as const)(
+    'repeats only an idempotent request when the only instance ends a keep-alive connection with %s()',
+    async (close) => {
+      const mesh = testMesh();
+      const [used, received] = [new Set<unknown>(), [] as string[]];
+      await serve(mesh, async (incoming, response) => {
+        const { socket, method } = incoming;
+        const body = await text(incoming);
+        if (used.has(socket)) return void socket[close]();
+        used.add(socket);
+        received.push(`${method} ${body}`);
+        response.end('ok');
+      });
+      const send = await clientOf(mesh);
+      const statuses: unknown[] = [];
+      for (const method of ['PUT', 'PUT', 'POST']) {
+        statuses.push(await send(method));
+        // A connection returns to its pool in a later turn.
+        await setImmediate();
+      }
+      expect({ statuses, received }).toEqual({ statuses: [200, 200, 'failed'], received: ['PUT x', 'PUT x'] });
+      expect(mesh.metrics()).toMatch(/"no-response"} 0\n.*"connection-closed"} 2\n/s);
+    },
+  );
+});
+
+describe('what the caller causes does not count against an instance:', () => {
+  async function* breakingUpload(arrived: Promise<unknown>): AsyncGenerator<Buffer> {
+    yield Buffer.from('part');
+    await arrived;
+    throw Object.assign(new Error('aborted'), { code: 'ECONNRESET' });
+  }
+  const upload = (body: unknown) => ({ method: 'POST', duplex: 'half', body }) as RequestInit;
+  const viaAgent = async (mesh: Mesh, arrived: Promise<unknown>, error?: Error): Promise<unknown> => {
+    const pending = request('http://orders/', { agent: mesh.agent() }).end();
+    await arrived;
+    return once(pending.destroy(error), 'response');
+  };
+
+  test.each(
+    Object.entries<(mesh: Mesh, arrived: Promise<unknown>) => Promise<unknown>>({
+      'destroy()': viaAgent,
+      'destroy(error)': (mesh, arrived) => viaAgent(mesh, arrived, new Error('canceled')),
+      'a body that breaks off': (mesh, arrived) => mesh.fetch('http://orders/', upload(breakingUpload(arrived))),
+      'the same in a Request': (mesh, arrived) =>
+        mesh.fetch(new Request('http://orders/', upload(breakingUpload(arrived)))),
+    }),
+  )('%s', async (_, cancel) => {
+    const mesh = testMesh();
+    const server = createServer();
+    await serve(mesh, server);
+    await expect(cancel(mesh, once(server, 'request'))).rejects.toThrow();
+    expect(mesh.metrics()).toContain('outcome="cancelled"} 1\n');
+  });
+});
+
+test.each(['orders', 'ORDERS.service.consul', '127.0.0.1'])(
+  'a redirect to %s and its port stays in the mesh',
+  async (host) => {
+    const mesh = testMesh();
+    const port: number = await serve(mesh, (incoming, response) =>
+      incoming.url === '/a'
+        ? response.writeHead(301, { location: `http://${host}:${port}/a/` }).end()
+        : echo(incoming, response),
+    );
+    expect(await (await mesh.fetch('http://orders/a')).text()).toBe(`GET ${host.toLowerCase()}:${port}/a/ `);
+  },
+);

@@ -3,24 +3,14 @@
  * it. A caller thus knows for certain when an instance has not seen a request, and can try another.
  */
 import type { ClientRequest } from 'node:http';
-import { connect, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { authorityOf } from '../registry/service-name.ts';
+import { CONNECT_TIMEOUT_MS, type Destination, type Dialer } from './dialer.ts';
 
-/** Where an instance listens. */
-export interface Address {
-  readonly address: string;
-  readonly port: number;
-}
-
-export const CONNECT_TIMEOUT_MS = 2000;
 /** Below the 5 seconds after which Node.js servers close an idle connection, which would race with a new request. */
 const IDLE_MS = 4000;
 const IDLE_MARGIN_MS = 1000;
 const IDLE_PER_ADDRESS_MAX = 256;
-
-/** Twice the size of one read. With less, every full read would pause its socket, which costs two system calls. */
-export const BUFFER_BYTES = 131_072;
-const SOCKET_OPTIONS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000, highWaterMark: BUFFER_BYTES };
 
 interface Idle {
   readonly socket: Socket;
@@ -31,40 +21,40 @@ function destroySocket(this: Socket): void {
   this.destroy();
 }
 
-/** Rejects if the connection fails or takes longer than `timeoutMs`. Later errors only close the socket. */
-export function connectTo({ address, port }: Address, timeoutMs: number): Promise<Socket> {
-  return new Promise((resolve, reject) => {
-    const socket = connect({ ...SOCKET_OPTIONS, host: address, port });
-    const expire = (): void => {
-      const message = `no connection to ${authorityOf({ address, port })} within ${timeoutMs} ms`;
-      socket.destroy(Object.assign(new Error(message), { code: 'ETIMEDOUT' }));
-    };
-    const timer = setTimeout(expire, timeoutMs);
-    socket.on('error', (error) => {
-      clearTimeout(timer);
-      reject(error);
-    });
-    socket.once('connect', () => {
-      clearTimeout(timer);
-      resolve(socket);
-    });
-  });
+/** With TLS, a connection proves the identity of one service only. */
+const keyOf = ({ service, instance }: Destination): string => `${service}/${authorityOf(instance)}`;
+
+/**
+ * A server that refuses an upload responds and closes the connection. Node.js would destroy the socket at the next
+ * write, with the response unread. This drops such writes instead. The reading side then reports the end.
+ */
+function readPastFailedWrites(socket: Socket): void {
+  const { _write: write, _writev: writev } = socket;
+  type Done = (error?: NodeJS.ErrnoException | null) => void;
+  const tolerant =
+    (done: Done): Done =>
+    (error) =>
+      done(error?.code === 'EPIPE' || error?.code === 'ECONNRESET' ? null : error);
+  socket._write = (chunk, encoding, done) => write.call(socket, chunk, encoding, tolerant(done));
+  socket._writev = (chunks, done) => writev!.call(socket, chunks, tolerant(done));
 }
 
 export class Connections {
+  readonly #dialer: Dialer;
   readonly #connectTimeoutMs: number;
-  /** By address, the most recently used last. */
+  /** By destination, the most recently used last. */
   readonly #idle = new Map<string, Idle[]>();
   #sweeper: NodeJS.Timeout | undefined;
   #isClosed = false;
 
-  constructor(connectTimeoutMs: number = CONNECT_TIMEOUT_MS) {
+  constructor(dialer: Dialer, connectTimeoutMs: number = CONNECT_TIMEOUT_MS) {
+    this.#dialer = dialer;
     this.#connectTimeoutMs = connectTimeoutMs;
   }
 
   /** Returns an idle connection, if there is one. */
-  reuse(address: Address): Socket | undefined {
-    const idle = this.#idle.get(authorityOf(address));
+  reuse(to: Destination): Socket | undefined {
+    const idle = this.#idle.get(keyOf(to));
     const now = performance.now();
     for (let next = idle?.pop(); next !== undefined; next = idle?.pop()) {
       const { socket, until } = next;
@@ -75,10 +65,11 @@ export class Connections {
   }
 
   /** Makes a new connection. It becomes idle when `node:http` emits `free` after a complete response. */
-  async open(address: Address): Promise<Socket> {
-    const socket = await connectTo(address, this.#connectTimeoutMs);
-    const authority = authorityOf(address);
-    return socket.on('free', () => this.#release(authority, socket));
+  async open(to: Destination): Promise<Socket> {
+    const key = keyOf(to);
+    const socket = await this.#dialer.connect(to, this.#connectTimeoutMs);
+    readPastFailedWrites(socket);
+    return socket.on('free', () => this.#release(key, socket));
   }
 
   /** Closes the idle connections, and the others when their requests end. */
@@ -87,25 +78,25 @@ export class Connections {
     this.#sweep(Number.POSITIVE_INFINITY);
   }
 
-  #release(authority: string, socket: Socket & { _httpMessage?: ClientRequest | null }): void {
+  #release(key: string, socket: Socket & { _httpMessage?: ClientRequest | null }): void {
     const request = socket._httpMessage as (ClientRequest & { res?: { rawHeaders: string[] } }) | null | undefined;
-    const idle = this.#idle.get(authority) ?? [];
+    const idle = this.#idle.get(key) ?? [];
     const isReusable = !this.#isClosed && socket.writable && request?.shouldKeepAlive === true;
     if (!isReusable || idle.length >= IDLE_PER_ADDRESS_MAX) return void socket.destroy();
     socket._httpMessage = null;
     // Bytes that arrive between requests would be taken for the next response.
     socket.on('data', destroySocket).unref();
     idle.push({ socket, until: performance.now() + idleMsOf(request.res?.rawHeaders ?? []) });
-    this.#idle.set(authority, idle);
+    this.#idle.set(key, idle);
     this.#sweeper ??= setInterval(() => this.#sweep(performance.now()), IDLE_MARGIN_MS).unref();
   }
 
   #sweep(now: number): void {
-    for (const [authority, idle] of this.#idle) {
+    for (const [key, idle] of this.#idle) {
       for (const { socket, until } of idle) if (until <= now) socket.destroy();
       const open = idle.filter(({ socket }) => !socket.destroyed);
-      if (open.length > 0) this.#idle.set(authority, open);
-      else this.#idle.delete(authority);
+      if (open.length > 0) this.#idle.set(key, open);
+      else this.#idle.delete(key);
     }
     if (this.#idle.size > 0) return;
     clearInterval(this.#sweeper);

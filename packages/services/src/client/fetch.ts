@@ -1,14 +1,21 @@
-/**
- * `fetch` for URLs whose host is a service. Each attempt passes a dispatcher that redirects the connection to an
- * instance and delegates to the runtime's own. `response.url`, the `Host` header, the TLS server name and relative
- * redirects therefore keep the service's name, and no copy of undici is needed.
- */
+/** `fetch` for URLs whose host is a service, with the retries that are safe. */
+import { Readable } from 'node:stream';
+import { EngineError } from '@quorate/engines';
 import { invalid, shown } from '@quorate/engines/internal';
 import { fieldOf } from '@quorate/patterns/base';
-import { type AttemptOutcome, isIdempotent, outcomeOfStatus } from '../balancer/outcome.ts';
+import type { Route } from '../balancer/balancer.ts';
+import {
+  type AttemptOutcome,
+  type Failure,
+  isIdempotent,
+  outcomeOfFailure,
+  outcomeOfStatus,
+} from '../balancer/outcome.ts';
 import type { ServiceDirectory } from '../balancer/service-directory.ts';
 import { checkRouting, type RoutingOptions } from '../options.ts';
 import { serviceOfHost } from '../registry/service-name.ts';
+import { StreamedBody } from './streamed-body.ts';
+import { type Dispatcher, hasUndici, type InstanceDispatcher, type UndiciTransport } from './undici-transport.ts';
 
 /** The options of `fetch`, and those that select an instance. */
 export interface MeshRequestInit extends RequestInit, RoutingOptions {
@@ -25,52 +32,23 @@ export type MeshFetch = (input: string | URL | Request, init?: MeshRequestInit) 
 /** How an attempt ended: with a response, or else with an error. */
 interface FetchResult {
   readonly outcome: AttemptOutcome;
+  readonly isSent: boolean;
   readonly response?: Response;
   readonly error?: unknown;
 }
 
-interface DispatchOptions {
-  readonly origin: string;
-  readonly headers?: Record<string, string> | readonly string[];
-}
-
-interface Dispatcher {
-  dispatch(options: DispatchOptions, handler: object): boolean;
-}
-
-/** Where undici keeps its global dispatcher. Node.js 26 adds the second, for handlers of the newer shape. */
-const DISPATCHER_V1 = Symbol.for('undici.globalDispatcher.1');
-const DISPATCHER_V2 = Symbol.for('undici.globalDispatcher.2');
-
-/**
- * Sends the requests of one `fetch` call for the service to one instance. Redirects to other origins pass unchanged.
- */
-class InstanceDispatcher implements Dispatcher {
-  /** More than one means that a response, such as a redirect, has arrived. */
-  requests = 0;
-  readonly #url: URL;
-  readonly #authority: string;
-  readonly #next: Dispatcher | undefined;
-
-  constructor(url: URL, authority: string, next: Dispatcher | undefined) {
-    this.#url = url;
-    this.#authority = authority;
-    this.#next = next;
-  }
-
-  dispatch(options: DispatchOptions, handler: object): boolean {
-    this.requests++;
-    const globals = globalThis as unknown as Record<symbol, Dispatcher | undefined>;
-    const next = this.#next ?? ('onHeaders' in handler ? undefined : globals[DISPATCHER_V2]) ?? globals[DISPATCHER_V1]!;
-    const { origin, protocol, host } = this.#url;
-    if (options.origin !== origin) return next.dispatch(options, handler);
-    const headers = Array.isArray(options.headers) ? [...options.headers, 'host', host] : { ...options.headers, host };
-    return next.dispatch({ ...options, origin: `${protocol}//${this.#authority}`, headers }, handler);
-  }
+/** One call of `mesh.fetch`. */
+interface Call {
+  readonly transport: UndiciTransport;
+  readonly input: string | URL | Request;
+  readonly init: MeshRequestInit & { readonly dispatcher?: unknown };
+  readonly url: URL;
+  readonly signal: AbortSignal | null | undefined;
 }
 
 export async function fetchService(
   directory: ServiceDirectory,
+  transport: UndiciTransport,
   input: string | URL | Request,
   init: MeshRequestInit = {},
 ): Promise<Response> {
@@ -81,26 +59,19 @@ export async function fetchService(
   if (typeof idempotent !== 'boolean') throw invalid(`idempotent must be true or false, not ${shown(idempotent)}`);
   const signal = init.signal ?? request?.signal;
   signal?.throwIfAborted();
+  if (transport.dialer.isSecure) {
+    if (!hasUndici()) throw new EngineError('unsupported', 'mesh.fetch() supports TLS only on Node.js: use the proxy');
+    await transport.dialer.credentials();
+  }
   const routing = directory.route(serviceOfHost(url.hostname), init);
   const route = routing instanceof Promise ? await routing : routing;
   const isReplayable = !isStream(init.body);
   let result: FetchResult | undefined;
   do {
-    const next = (init as { dispatcher?: Dispatcher }).dispatcher;
-    const dispatcher = DISPATCHER_V1 in globalThis ? new InstanceDispatcher(url, route.authority, next) : undefined;
-    let attempt: FetchResult;
-    try {
-      const own = request?.body ? request.clone() : input;
-      const response = await (dispatcher === undefined
-        ? fetch(redirected(own, url, route.authority), init)
-        : fetch(own, withDispatcher(init, dispatcher)));
-      attempt = { outcome: outcomeOfStatus(response.status), response };
-    } catch (error) {
-      attempt = { outcome: outcomeOfError(error, dispatcher, signal), error };
-    }
+    const attempt = await send({ transport, input, init, url, signal }, route);
     route.settle(attempt.outcome);
     // A failed connection must not hide a response, or suggest that no instance has seen the request.
-    if (result === undefined || attempt.outcome !== 'not-connected') {
+    if (result === undefined || attempt.isSent) {
       result?.response?.body?.cancel().catch(() => {});
       result = attempt;
     }
@@ -109,16 +80,58 @@ export async function fetchService(
   return result.response;
 }
 
+async function send(call: Call, route: Route): Promise<FetchResult> {
+  const { transport, input, init, url } = call;
+  const dispatcher = hasUndici() ? transport.dispatcherFor(route, init.dispatcher as Dispatcher) : undefined;
+  const body = dispatcher !== undefined && isStream(init.body) ? new StreamedBody(init.body) : undefined;
+  const beganAt = performance.now();
+  try {
+    const own = input instanceof Request && input.body ? input.clone() : input;
+    const response = await (dispatcher === undefined
+      ? fetch(redirected(own, url, route.authority), init)
+      : fetch(own, overridden(init, { dispatcher, ...(body && { body }) })));
+    return { outcome: dispatcher?.hasLeft ? 'success' : outcomeOfStatus(response.status), isSent: true, response };
+  } catch (error) {
+    // The instance has answered with a redirect, and is not responsible for its target.
+    if (dispatcher?.hasLeft) return { outcome: 'success', isSent: true, error };
+    const failure = failureOf(call, fieldOf(error, 'cause'), { dispatcher, body, beganAt });
+    return { outcome: outcomeOfFailure(failure), isSent: failure.kind !== 'not-connected', error };
+  }
+}
+
+interface Observed {
+  readonly dispatcher: InstanceDispatcher | undefined;
+  readonly body: StreamedBody | undefined;
+  readonly beganAt: number;
+}
+
+function failureOf({ transport, input, signal }: Call, error: unknown, observed: Observed): Failure {
+  const { dispatcher, body, beganAt } = observed;
+  const bodyStalledMs = body?.stalledMs ?? 0;
+  if (signal?.aborted) {
+    if (fieldOf(signal.reason, 'name') !== 'TimeoutError') return { kind: 'cancelled' };
+    const waitedMs = performance.now() - (body?.progressAt ?? beganAt);
+    return { kind: 'timed-out', isCallersDeadline: true, waitedMs, bodyStalledMs };
+  }
+  if (dispatcher === undefined) return { kind: 'broken', error, wasIdle: false, bodyStalledMs };
+  const hasRequestFailed = input instanceof Request && input.body !== null && Readable.isErrored(input.body as never);
+  if (body?.hasFailed || hasRequestFailed) return { kind: 'cancelled' };
+  if (dispatcher.requests === 1 && transport.isConnectError(error)) return { kind: 'not-connected', error };
+  // Invalid options and forbidden redirects have no code of the network, and say nothing about the instance.
+  if (dispatcher.requests === 0 || !isNetworkError(error)) return { kind: 'cancelled' };
+  return { kind: 'broken', error, wasIdle: transport.wasIdle(error), bodyStalledMs };
+}
+
 /** For runtimes without undici, such as Deno, which would ignore a dispatcher and resolve the service's name in DNS. */
 function redirected(input: string | URL | Request, url: URL, authority: string): string | Request {
   const target = `${url.protocol}//${authority}${url.pathname}${url.search}`;
   return input instanceof Request ? new Request(target, input) : target;
 }
 
-function withDispatcher(init: RequestInit, dispatcher: Dispatcher): RequestInit {
-  if (Object.getPrototypeOf(init) === Object.prototype) return { ...init, dispatcher } as RequestInit;
+function overridden(init: RequestInit, changes: object): RequestInit {
+  if (Object.getPrototypeOf(init) === Object.prototype) return { ...init, ...changes };
   // A copy would lose the getters of a `Request` or an `AbortController` that is passed as the options.
-  return new Proxy({}, { get: (_, name) => (name === 'dispatcher' ? dispatcher : Reflect.get(init, name)) });
+  return new Proxy({}, { get: (_, name) => Reflect.get(Object.hasOwn(changes, name) ? changes : init, name) });
 }
 
 function serviceUrl(given: string | URL): URL {
@@ -132,29 +145,8 @@ function serviceUrl(given: string | URL): URL {
   throw invalid(`mesh.fetch() needs a URL such as http://orders/path, whose host is a service, not ${shown(given)}`);
 }
 
-function isStream(body: unknown): boolean {
+function isStream(body: unknown): body is AsyncIterable<unknown> {
   return typeof body === 'object' && body !== null && (Symbol.asyncIterator in body || body instanceof ReadableStream);
-}
-
-function outcomeOfError(
-  error: unknown,
-  dispatcher: InstanceDispatcher | undefined,
-  signal: AbortSignal | null | undefined,
-): AttemptOutcome {
-  if (signal?.aborted) return fieldOf(signal.reason, 'name') === 'TimeoutError' ? 'no-response' : 'cancelled';
-  if (dispatcher === undefined) return 'no-response';
-  const [cause, { requests }] = [fieldOf(error, 'cause'), dispatcher];
-  if (requests === 1 && isConnectError(cause)) return 'not-connected';
-  // Invalid options and forbidden redirects have no code of the network, and say nothing about the instance.
-  return requests > 0 && isNetworkError(cause) ? 'no-response' : 'cancelled';
-}
-
-function isConnectError(error: unknown): boolean {
-  // A host name with several addresses fails with one error for each.
-  const errors = fieldOf(error, 'errors');
-  if (Array.isArray(errors)) return errors.length > 0 && errors.every(isConnectError);
-  const call = fieldOf(error, 'syscall');
-  return call === 'connect' || call === 'getaddrinfo' || fieldOf(error, 'code') === 'UND_ERR_CONNECT_TIMEOUT';
 }
 
 /** The codes with which undici rejects the caller's own request. */
@@ -165,6 +157,7 @@ const REQUEST_ERRORS: readonly unknown[] = [
 ];
 
 function isNetworkError(error: unknown): boolean {
+  if (error instanceof EngineError) return false;
   const code = fieldOf(error, 'code');
   return (typeof code === 'string' && !REQUEST_ERRORS.includes(code)) || fieldOf(error, 'name') === 'HTTPParserError';
 }

@@ -1,7 +1,7 @@
 /**
  * One request that passes through a proxy. A router calls `send()` for each attempt, inspects the result, and ends the
- * exchange with `relay()` or `fail()`. Nothing is written to the client before that, so a request can be held and sent
- * again elsewhere.
+ * exchange with `relay()` or `fail()`. Only informational responses reach the client before that, so a request can be
+ * held and sent again elsewhere.
  */
 import {
   type Agent,
@@ -11,35 +11,42 @@ import {
   type ServerResponse,
 } from 'node:http';
 import type { Socket } from 'node:net';
-import { type AttemptOutcome, outcomeOfStatus } from '../balancer/outcome.ts';
-import type { Address, Connections } from '../client/connections.ts';
+import {
+  type AttemptOutcome,
+  type Failure,
+  isHeaderOverflow,
+  outcomeOfFailure,
+  outcomeOfStatus,
+} from '../balancer/outcome.ts';
+import type { Connections } from '../client/connections.ts';
+import type { Address, Destination } from '../client/dialer.ts';
 import { authorityOf } from '../registry/service-name.ts';
-import { formatHead, responseHeaders } from './headers.ts';
+import { formatHead, hasUnknownCoding, responseHeaders } from './headers.ts';
 import { ReplayableBody } from './replayable-body.ts';
+import { Reply } from './reply.ts';
 import { tunnel } from './tunnel.ts';
 
 export type SendResult =
   | { readonly kind: 'response'; readonly response: IncomingMessage }
   | { readonly kind: 'upgrade'; readonly response: IncomingMessage; readonly socket: Socket }
-  /** The instance has not seen the request. */
-  | { readonly kind: 'not-connected' }
-  /** The instance may have processed the request. */
-  | { readonly kind: 'no-response'; readonly isTimeout: boolean }
-  /** The client has disconnected. */
-  | { readonly kind: 'cancelled' };
+  | Failure;
 
 export function outcomeOf(result: SendResult): AttemptOutcome {
   if (result.kind === 'response') return outcomeOfStatus(result.response.statusCode!);
-  return result.kind === 'upgrade' ? 'success' : result.kind;
+  return result.kind === 'upgrade' ? 'success' : outcomeOfFailure(result);
 }
 
 /** What the exchanges of one proxy share. */
 export interface Forwarding {
   readonly connections: Connections;
-  /** The time allowed for the response headers, counted from the last part of the request body. */
+  /** The time allowed for the response headers, counted from the last progress of the request body. */
   readonly timeoutMs: number;
   readonly replayLimitBytes: number;
+  readonly headersMaxBytes: number;
 }
+
+/** Node.js stores the response here. */
+type Upstream = ClientRequest & { readonly res?: IncomingMessage | null };
 
 const ABSOLUTE_URL = /^http:\/\/([^/?#@]+)([/?].*)?$/i;
 /** Node.js would give these a chunked body if they had no length. */
@@ -68,13 +75,17 @@ export class Exchange {
   /** The path and query. */
   readonly path: string;
   readonly isWebSocket: boolean;
+  /** Called once, when the response or the WebSocket has ended or the client has disconnected. */
+  onClose: (() => void) | undefined;
   readonly #forwarding: Forwarding;
+  readonly #reply: Reply;
   readonly #response: ServerResponse;
   readonly #body: ReplayableBody | undefined;
   /** The latest attempt. */
-  #upstream: ClientRequest | undefined;
+  #upstream: Upstream | undefined;
   #timer: NodeJS.Timeout | undefined;
-  #isClosed = false;
+  /** `failed`: the proxy's own response is being written. */
+  #state: 'open' | 'tunnel' | 'failed' | 'closed' = 'open';
 
   constructor(forwarding: Forwarding, request: IncomingMessage, response: ServerResponse, isWebSocket: boolean) {
     const { headers, url = '/' } = request;
@@ -85,10 +96,13 @@ export class Exchange {
     this.isWebSocket = isWebSocket;
     this.#forwarding = forwarding;
     this.#response = response;
+    this.#reply = new Reply(request, response);
     this.#body = hasBody(request)
       ? new ReplayableBody(request, forwarding.replayLimitBytes, () => this.#timer?.refresh())
       : undefined;
-    response.on('close', () => this.#onClose());
+    response.on('close', () => this.#close());
+    // Node.js does not close a response that is waiting behind another one on the connection.
+    if (response.socket === null) request.once('close', () => request.socket.destroyed && this.#close());
   }
 
   /** Whether `send()` can be called again. */
@@ -96,25 +110,28 @@ export class Exchange {
     return this.#body?.isReplayable ?? true;
   }
 
-  /** Whether the response is complete, or the client has disconnected. */
+  /** Whether the exchange has ended, or the client has disconnected. */
   get isClosed(): boolean {
-    return this.#isClosed;
+    return this.#state === 'failed' || this.#state === 'closed';
   }
 
   /**
    * Sends the request, and resolves at the response headers. `headers` come from `requestHeaders()`. The result of a
    * `previous` attempt is discarded once there is a connection, so it can still be relayed after `not-connected`.
    */
-  send(to: Address, headers: readonly string[], previous?: SendResult): Promise<SendResult> {
-    if (this.#isClosed) return Promise.resolve(CANCELLED);
+  send(to: Destination, headers: readonly string[], previous?: SendResult): Promise<SendResult> {
+    if (this.isClosed) return Promise.resolve(CANCELLED);
     this.#body?.detach();
+    const { instance } = to;
     const sendOn = (socket: Socket): Promise<SendResult> => {
       if (previous !== undefined) this.discard(previous);
-      return this.#sendOn(socket, to, headers);
+      return this.#sendOn(socket, instance, headers);
     };
     const { connections } = this.#forwarding;
-    const idle = connections.reuse(to);
-    return idle === undefined ? connections.open(to).then(sendOn, () => ({ kind: 'not-connected' })) : sendOn(idle);
+    // If one idle connection has been closed, the others may have been too.
+    const idle = previous?.kind === 'broken' ? undefined : connections.reuse(to);
+    if (idle !== undefined) return sendOn(idle);
+    return connections.open(to).then(sendOn, (error: unknown) => ({ kind: 'not-connected', error }));
   }
 
   /** Drops the result of an attempt. Call it before holding the request. */
@@ -130,7 +147,7 @@ export class Exchange {
 
   /** Ends the exchange with the result of an attempt. */
   relay(result: SendResult): void {
-    if (this.#isClosed) return this.discard(result);
+    if (this.isClosed) return this.discard(result);
     switch (result.kind) {
       case 'response':
         return this.#relayResponse(result.response);
@@ -138,51 +155,74 @@ export class Exchange {
         return this.#relayUpgrade(result.response, result.socket);
       case 'not-connected':
         return this.fail(502, 'not-connected', 'could not connect to any instance');
-      case 'no-response':
-        return result.isTimeout
-          ? this.fail(504, 'timed-out', 'the instance did not respond in time; it may have processed the request')
-          : this.fail(502, 'no-response', 'the instance sent no valid response; it may have processed the request');
+      case 'timed-out':
+        return result.bodyStalledMs > 0
+          ? this.fail(408, 'request-timeout', 'the request body has stalled', { Connection: 'close' })
+          : this.fail(504, 'timed-out', 'the instance did not respond in time; it may have processed the request');
+      case 'broken':
+        return isHeaderOverflow(result.error)
+          ? this.fail(502, 'headers-too-large', `the response headers exceed ${this.#forwarding.headersMaxBytes} bytes`)
+          : this.#failWithoutResponse();
       case 'cancelled':
         return;
     }
   }
 
-  /** Ends the exchange with the proxy's own response. Programs read `reason` from the header `Quorate-Error`. */
+  /** Ends the exchange with the proxy's own response. If a response has begun, it closes the connection instead. */
   fail(status: number, reason: string, message: string, headers: Readonly<Record<string, string>> = {}): void {
-    const response = this.#response;
-    if (response.headersSent) return void response.destroy();
-    const body = Buffer.from(`${message}\n`);
-    response.statusMessage = '';
-    response.writeHead(status, {
-      ...headers,
-      'Content-Type': 'text/plain; charset=utf-8',
-      'Content-Length': body.length,
-      'X-Content-Type-Options': 'nosniff',
-      'Quorate-Error': reason,
-    });
-    response.end(body);
+    if (this.isClosed) return;
+    if (this.#state === 'tunnel') this.request.socket.destroy();
+    else this.#reply.fail(status, reason, message, headers);
+    this.#state = 'failed';
+  }
+
+  #failWithoutResponse(): void {
+    this.fail(502, 'no-response', 'the instance sent no valid response; it may have processed the request');
+  }
+
+  /** A client that waits for 100 Continue is not the one that stalls. */
+  get #bodyStalledMs(): number {
+    const body = this.#body;
+    const awaitsContinue = this.request.headers.expect !== undefined && !this.#reply.hasContinued && !body?.hasBegun;
+    return body === undefined || awaitsContinue ? 0 : body.stalledMs;
   }
 
   #sendOn(socket: Socket, to: Address, headers: readonly string[]): Promise<SendResult> {
     return new Promise((resolve) => {
-      if (this.#isClosed) {
+      if (this.isClosed) {
         socket.destroy();
         return resolve(CANCELLED);
       }
+      const { timeoutMs } = this.#forwarding;
+      const { bytesRead } = socket;
       const upstream = this.#createRequest(socket, to, headers);
-      let isTimeout = false;
       const timer = setTimeout(() => {
-        isTimeout = true;
+        finish({
+          kind: 'timed-out',
+          isCallersDeadline: false,
+          waitedMs: timeoutMs,
+          bodyStalledMs: this.#bodyStalledMs,
+        });
         upstream.destroy();
-      }, this.#forwarding.timeoutMs);
+      }, timeoutMs);
       const finish = (result: SendResult): void => {
         clearTimeout(timer);
         if (this.#timer === timer) this.#timer = undefined;
         resolve(result);
       };
-      const onFailure = (): void => finish(this.#isClosed ? CANCELLED : { kind: 'no-response', isTimeout });
+      const onFailure = (error?: Error): void => {
+        // Node.js would take a reset for the end of a response that has no length.
+        if (error !== undefined && upstream.res?.complete === false) upstream.res.destroy(error);
+        if (this.#timer !== timer) return;
+        const wasIdle = bytesRead > 0 && socket.bytesRead === bytesRead;
+        finish(this.isClosed ? CANCELLED : { kind: 'broken', error, wasIdle, bodyStalledMs: this.#bodyStalledMs });
+      };
       this.#upstream = upstream;
       this.#timer = timer;
+      upstream.on('information', (information) => {
+        timer.refresh();
+        this.#reply.inform(information);
+      });
       upstream.on('response', (response) => finish({ kind: 'response', response }));
       upstream.on('error', onFailure).on('close', onFailure);
       if (this.isWebSocket)
@@ -195,60 +235,61 @@ export class Exchange {
     });
   }
 
-  #createRequest(socket: Socket, to: Address, forwarded: readonly string[]): ClientRequest {
+  #createRequest(socket: Socket, to: Address, forwarded: readonly string[]): Upstream {
     const { method, headers: received } = this.request;
     const headers = ['Host', this.host ?? authorityOf(to), ...forwarded];
-    const length = received['content-length'];
+    const { 'content-length': length, trailer } = received;
     if (this.isWebSocket) headers.push('Connection', 'Upgrade', 'Upgrade', 'websocket');
-    else if (received['transfer-encoding'] !== undefined) headers.push('Transfer-Encoding', 'chunked');
+    else if (received['transfer-encoding'] !== undefined)
+      headers.push('Transfer-Encoding', 'chunked', ...(trailer === undefined ? [] : ['Trailer', trailer]));
     else if (length !== undefined || !METHODS_WITHOUT_BODY.has(method!)) headers.push('Content-Length', length ?? '0');
-    const agent = new OpenConnection(socket) as unknown as Agent;
+    // Node.js reads header bytes as Latin-1, but writes headers without a body in the socket's default encoding.
+    const agent = new OpenConnection(socket.setDefaultEncoding('latin1')) as unknown as Agent;
+    const maxHeaderSize = this.#forwarding.headersMaxBytes;
     try {
-      return httpRequest({ agent, method, path: this.path, headers: headers as never });
+      const upstream = httpRequest({ agent, method, path: this.path, headers: headers as never, maxHeaderSize });
+      upstream.maxHeadersCount = 0;
+      return upstream;
     } catch (error) {
       socket.destroy();
       throw error;
     }
   }
 
-  #relayResponse(upstream: IncomingMessage): void {
-    const response = this.#response;
+  #relayResponse(response: IncomingMessage): void {
     // Node's parser lets a status below 100 through, and a 101 that upgrades nothing.
-    if (upstream.statusCode! < 200) return this.relay({ kind: 'no-response', isTimeout: false });
-    response.writeHead(upstream.statusCode!, responseHeaders(upstream));
-    // The rest of a response is usually one read away. Waiting for it saves two writes.
-    if (upstream.complete) this.#relayBody(upstream);
-    else setImmediate(() => this.#relayBody(upstream));
-  }
-
-  #relayBody(upstream: IncomingMessage): void {
-    const response = this.#response;
-    if (upstream.complete && !upstream.destroyed) {
-      // A flowing stream returns its chunks without joining them. They go out with the headers in one write.
-      upstream.resume();
-      while (upstream.readableLength > 0) response.write(upstream.read());
-      return void response.end();
-    }
-    // A truncated response must not look complete to the client.
-    if (upstream.destroyed) return void response.destroy();
-    if (upstream.readableLength === 0) response.flushHeaders();
-    upstream.on('close', () => upstream.readableEnded || response.destroy()).pipe(response);
+    if (response.statusCode! < 200 || hasUnknownCoding(response)) return this.#failWithoutResponse();
+    this.#reply.relay(response, !this.request.complete && this.#upstream?.shouldKeepAlive === false);
   }
 
   #relayUpgrade(upstream: IncomingMessage, socket: Socket): void {
     const client = this.request.socket;
     const headers = [...responseHeaders(upstream), 'Connection', 'Upgrade', 'Upgrade', 'websocket'];
+    this.#state = 'tunnel';
     this.#response.detachSocket(client);
-    client.write(formatHead('HTTP/1.1 101 Switching Protocols', headers));
+    client.once('close', () => this.#close()).write(formatHead('HTTP/1.1 101 Switching Protocols', headers));
     tunnel(client, socket);
   }
 
-  #onClose(): void {
-    this.#isClosed = true;
-    this.#body?.discard();
-    // Only a complete attempt leaves its connection reusable.
-    const upstream = this.#upstream as (ClientRequest & { readonly res?: IncomingMessage | null }) | undefined;
-    if (!(upstream?.writableEnded && upstream.res?.complete && upstream.res.readableLength === 0)) upstream?.destroy();
+  #close(): void {
+    if (this.#state === 'closed') return;
+    const [upstream, client] = [this.#upstream, this.request.socket];
+    const isAnswered = upstream?.res?.complete === true && upstream.res.readableLength === 0;
+    const isUploading = this.#state === 'open' && isAnswered && !upstream.writableEnded && !upstream.destroyed;
+    this.#state = 'closed';
+    this.onClose?.();
+    const release = (): void => {
+      this.#body?.discard();
+      // Only a complete attempt leaves its connection reusable.
+      if (!(isAnswered && upstream.writableEnded)) upstream?.destroy();
+    };
+    if (!isUploading || client.destroyed) return release();
+    // An instance that has responded early, and keeps its connection open, may still be reading the body.
+    client.once('close', release);
+    upstream.once('close', () => {
+      client.off('close', release);
+      release();
+    });
   }
 }
 

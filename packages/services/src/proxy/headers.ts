@@ -2,13 +2,19 @@
  * Which headers cross the proxy (RFC 9110, section 7.6.1). Lists of headers have the form of `rawHeaders`: names and
  * values alternate, so their order, case and repetitions survive.
  */
-import type { IncomingMessage } from 'node:http';
+import type { IncomingMessage, OutgoingMessage } from 'node:http';
 
-const HOP_BY_HOP = ['connection', 'keep-alive', 'te', 'trailer', 'transfer-encoding', 'upgrade'];
+type Head = Pick<IncomingMessage, 'rawHeaders'>;
+
+const HOP_BY_HOP = ['connection', 'keep-alive', 'te', 'transfer-encoding', 'upgrade'];
 const PROXY_ONLY = ['proxy-authenticate', 'proxy-authorization', 'proxy-connection'];
-const NOT_IN_RESPONSES = new Set([...HOP_BY_HOP, ...PROXY_ONLY]);
-/** The proxy answers `Expect` itself, and writes the others again. */
-const NOT_IN_REQUESTS = new Set([...NOT_IN_RESPONSES, 'expect', 'host', 'content-length', 'x-forwarded-for']);
+/**
+ * `Exchange` writes the framing again. `Content-Length` must come last, because Node.js corrupts the non-ASCII bytes of
+ * a `Content-Disposition` that follows it.
+ */
+const FRAMING = ['content-length', 'trailer'];
+const NOT_IN_RESPONSES = new Set([...HOP_BY_HOP, ...PROXY_ONLY, ...FRAMING]);
+const NOT_IN_REQUESTS = new Set([...NOT_IN_RESPONSES, 'host', 'x-forwarded-for']);
 
 const VIA = '1.1 quorate';
 /** A request that has passed this many proxies is taken to be in a loop. */
@@ -29,8 +35,21 @@ export function requestHeaders(request: IncomingMessage, isDropped?: (name: stri
   return forwarded;
 }
 
-export function responseHeaders(response: IncomingMessage): string[] {
+/** Returns the headers to send to the client, apart from the framing. */
+export function responseHeaders(response: Head): string[] {
   return endToEnd(response, NOT_IN_RESPONSES);
+}
+
+/** Whether the body has a transfer coding that the proxy would remove from the headers without decoding it. */
+export function hasUnknownCoding({ headers }: IncomingMessage): boolean {
+  return (headers['transfer-encoding']?.toLowerCase() ?? 'chunked') !== 'chunked';
+}
+
+/** Copies the trailers of a complete message. Node.js sends them only if the body is chunked. */
+export function copyTrailers({ rawTrailers }: IncomingMessage, to: OutgoingMessage): void {
+  if (rawTrailers.length === 0) return;
+  const kept = withoutHeaders(rawTrailers, (name) => NOT_IN_REQUESTS.has(name) || name.startsWith('quorate-'));
+  to.addTrailers(kept.flatMap((name, at): [string, string][] => (at % 2 === 0 ? [[name, kept[at + 1]!]] : [])));
 }
 
 export function isLooping({ headers: { via } }: IncomingMessage): boolean {
@@ -48,11 +67,7 @@ export function withoutHeaders(headers: readonly string[], isDropped: (name: str
   return headers.filter((_, at) => !isDropped(headers[at - (at % 2)]!.toLowerCase()));
 }
 
-function endToEnd(
-  { rawHeaders }: IncomingMessage,
-  dropped: ReadonlySet<string>,
-  isDropped?: (name: string) => boolean,
-): string[] {
+function endToEnd({ rawHeaders }: Head, dropped: ReadonlySet<string>, isDropped?: (name: string) => boolean): string[] {
   const kept: string[] = [];
   const named: string[] = [];
   for (let at = 0; at < rawHeaders.length; at += 2) {

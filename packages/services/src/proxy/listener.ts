@@ -4,6 +4,7 @@ import type { AddressInfo, Server } from 'node:net';
 import type { Context } from '@quorate/engines/internal';
 import { reasonOf } from '@quorate/patterns/base';
 import { Connections } from '../client/connections.ts';
+import type { Dialer } from '../client/dialer.ts';
 import { ServerDrain } from '../registry/server-drain.ts';
 import { type ExchangeHandler, forwardingServer } from './http-server.ts';
 import type { ListenerSettings, RunningProxy } from './proxy-options.ts';
@@ -30,16 +31,26 @@ export async function listen(
   return { host, port, close, [Symbol.asyncDispose]: close };
 }
 
-/** Starts an HTTP and WebSocket proxy in which `handle` chooses the target of each request. */
+export interface HttpProxyParts {
+  readonly dialer: Dialer;
+  /** Chooses the target of each request. */
+  readonly handle: ExchangeHandler;
+  /** Prepares the server before it listens. */
+  readonly prepare?: (server: Server) => void;
+}
+
+/** Starts an HTTP and WebSocket proxy. */
 export function listenHttp(
   context: ListenerContext,
   settings: ListenerSettings,
-  handle: ExchangeHandler,
-  onClose?: () => void,
+  { dialer, handle, prepare }: HttpProxyParts,
+  onClose: () => void,
 ): Promise<RunningProxy> {
-  const connections = new Connections(settings.connectTimeoutMs);
-  return listen(context, forwardingServer({ ...settings, connections }, handle), settings, () => {
+  const connections = new Connections(dialer, settings.connectTimeoutMs);
+  const server = forwardingServer({ ...settings, connections }, handle);
+  prepare?.(server);
+  return listen(context, server, settings, () => {
     connections.close();
-    onClose?.();
+    onClose();
   });
 }

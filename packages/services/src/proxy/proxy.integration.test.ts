@@ -5,7 +5,8 @@ import { buffer, text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { serve, serveNothing, testMesh } from '../client/servers.fixture.ts';
 import type { Mesh } from '../mesh.ts';
-import type { ProxyOptions } from './proxy-options.ts';
+import { forwardingServer } from './http-server.ts';
+import { listenerSettings, type ProxyOptions } from './proxy-options.ts';
 
 const host = '127.0.0.1';
 
@@ -226,4 +227,72 @@ test('close() lets a request finish', async () => {
   response.end('done');
   expect(await (await responded).text()).toBe('done');
   await closed;
+});
+
+test('headers beyond headersMaxBytes are refused in both directions, and do not count against the instance', async () => {
+  const mesh = testMesh();
+  await serve(mesh, (_, response) => response.setHeader('large', 'x'.repeat(3000)).end());
+  const { url } = await proxyOf(mesh, { service: 'orders', headersMaxBytes: 2000 });
+  const replies = [await fetch(url, { headers: { large: 'x'.repeat(3000) } }), await fetch(url)];
+  expect(replies.map(({ status, headers }) => [status, headers.get('quorate-error')])).toEqual([
+    [431, 'headers-too-large'],
+    [502, 'headers-too-large'],
+  ]);
+  expect(mesh.metrics()).toContain('outcome="no-response"} 0\n');
+});
+
+test('a stalled upload causes 408, unless the client is waiting for the instance', async () => {
+  const mesh = testMesh();
+  await serve(
+    mesh,
+    createTcpServer((socket) => socket.resume()),
+  );
+  const { raw } = await proxyOf(mesh, { service: 'orders', timeoutMs: 50 });
+  const head = 'PUT / HTTP/1.1\r\nHost: orders\r\nContent-Length: 9\r\n';
+  expect(await raw(`${head}\r\npart`)).toMatch(/^HTTP\/1.1 408 .*Quorate-Error: request-timeout/s);
+  expect(mesh.metrics()).toContain('outcome="no-response"} 0\n');
+  expect(await raw(`${head}Expect: 100-continue\r\n\r\n`)).toMatch(/^HTTP\/1.1 504 /);
+});
+
+test('the duration of an upload has no limit, but that of its headers has', () => {
+  const server = forwardingServer({ ...listenerSettings({ port: 0 }), connections: undefined! }, async () => {});
+  expect(server).toMatchObject({ requestTimeout: 0, headersTimeout: 60_000 });
+});
+
+test('pipelined requests get their informational and final responses in order', async () => {
+  const mesh = testMesh();
+  const server = createServer();
+  await serve(mesh, server);
+  const responses = new Map<string, ServerResponse>();
+  server.on('request', ({ url }: IncomingMessage, response: ServerResponse) => {
+    responses.set(url!, response);
+    if (responses.size < 2) return;
+    responses.get('/second')!.writeProcessing();
+    responses.get('/second')!.end('second', () => setTimeout(() => responses.get('/first')!.end('first'), 20));
+  });
+  const { raw } = await proxyOf(mesh);
+  expect(
+    await raw('GET /first HTTP/1.1\r\nHost: a\r\n\r\nGET /second HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n'),
+  ).toMatch(/^HTTP\/1.1 200 .*firstHTTP\/1.1 102 .*HTTP\/1.1 200 .*second$/s);
+});
+
+test('a reset does not pass for the end of a response without a length', async () => {
+  const mesh = testMesh();
+  const server = createTcpServer((socket) => socket.once('data', () => socket.write('HTTP/1.1 200 OK\r\n\r\npart')));
+  await serve(mesh, server);
+  const [[socket], response] = await Promise.all([once(server, 'connection'), fetch((await proxyOf(mesh)).url)]);
+  socket.resetAndDestroy();
+  await expect(response.text()).rejects.toThrow();
+});
+
+test('a signal stops a registration, a proxy and a mesh', async () => {
+  const [parts, whole] = [new AbortController(), new AbortController()];
+  const mesh = testMesh({ signal: whole.signal });
+  await mesh.register('orders', { address: host, port: 1, drainMs: 0, signal: parts.signal });
+  const { url } = await proxyOf(mesh, { service: 'other', signal: parts.signal });
+  parts.abort();
+  await expect.poll(() => mesh.list(), { timeout: 30_000 }).toEqual([]);
+  await expect(fetch(url)).rejects.toMatchObject({ cause: { code: 'ECONNREFUSED' } });
+  whole.abort();
+  await expect(mesh.watch('orders')).rejects.toMatchObject({ code: 'closed' });
 });

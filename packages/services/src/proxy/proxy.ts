@@ -1,25 +1,28 @@
 /** The sidecar proxy. Its targets come only from the registry, never from a request. */
-import { createServer, type Socket } from 'node:net';
 import { invalid } from '@quorate/engines/internal';
 import type { Route } from '../balancer/balancer.ts';
 import type { ServiceDirectory } from '../balancer/service-directory.ts';
-import { connectTo } from '../client/connections.ts';
+import type { Dialer } from '../client/dialer.ts';
 import { serviceKey, serviceOfHost } from '../registry/service-name.ts';
 import type { Exchange } from './exchange.ts';
 import { requestHeaders } from './headers.ts';
+import { startInboundProxy } from './inbound.ts';
 import { type ListenerContext, listen, listenHttp } from './listener.ts';
 import { checkProxyOptions, listenerSettings, type ProxyOptions, type RunningProxy } from './proxy-options.ts';
 import { sendBalanced } from './send-balanced.ts';
-import { tunnel } from './tunnel.ts';
+import { forwardConnection, tcpServer } from './tunnel.ts';
 
 export async function startProxy(
   context: ListenerContext,
   directory: ServiceDirectory,
+  dialer: Dialer,
   options: ProxyOptions,
   onClose: () => void,
 ): Promise<RunningProxy> {
   checkProxyOptions(options);
   const settings = listenerSettings(options);
+  const credentials = await dialer.credentials();
+  if (options.to !== undefined) return startInboundProxy(context, credentials, options, settings, onClose);
   const { tag } = options;
   const service = options.service === undefined ? undefined : serviceKey(options.service);
   // A wrong database or missing permission should fail the start, not every request.
@@ -27,12 +30,7 @@ export async function startProxy(
 
   if (options.protocol === 'tcp') {
     const route = async (): Promise<Route> => directory.route(service!, { tag, isConnection: true });
-    const server = createServer({ allowHalfOpen: true, noDelay: true, keepAlive: true }, (client) => {
-      client.on('error', () => {});
-      route()
-        .then((found) => forwardConnection(client, found, settings.connectTimeoutMs))
-        .catch(() => client.destroy());
-    });
+    const server = tcpServer((client) => forwardConnection(client, route(), dialer, settings.connectTimeoutMs));
     return listen(context, server, settings, onClose);
   }
 
@@ -51,14 +49,5 @@ export async function startProxy(
     const route = found instanceof Promise ? await found : found;
     exchange.relay(await sendBalanced(exchange, route, requestHeaders(request)));
   };
-  return listenHttp(context, settings, handle, onClose);
-}
-
-async function forwardConnection(client: Socket, route: Route, connectTimeoutMs: number): Promise<void> {
-  do {
-    const upstream = await connectTo(route.instance, connectTimeoutMs).catch(() => undefined);
-    route.settle(upstream === undefined ? 'not-connected' : 'success');
-    if (upstream !== undefined) return tunnel(client, upstream);
-  } while (!client.destroyed && route.retry(false));
-  client.destroy();
+  return listenHttp(context, settings, { dialer, handle }, onClose);
 }

@@ -16,13 +16,13 @@ export async function sendBalanced(
   for (;;) {
     let attempt: SendResult = { kind: 'cancelled' };
     try {
-      attempt = await exchange.send(route.instance, headers, result);
+      attempt = await exchange.send(route, headers, result);
     } finally {
       route.settle(classify(attempt));
     }
     if (result === undefined || attempt.kind !== 'not-connected') result = attempt;
     // After a timeout the client has waited long enough, and the request may be what makes instances slow.
-    const isRepeatable = isIdempotent(exchange.request.method!) && !(result.kind === 'no-response' && result.isTimeout);
+    const isRepeatable = isIdempotent(exchange.request.method!) && result.kind !== 'timed-out';
     if (!exchange.isReplayable || !route.retry(isRepeatable)) return result;
   }
 }

@@ -16,6 +16,7 @@ import {
   invalid,
   type Names,
   randomId,
+  type StopOptions,
   sleepUnlessAborted,
 } from '@quorate/engines/internal';
 import {
@@ -42,7 +43,7 @@ export interface InstanceUpdate {
 }
 
 /** Options of `mesh.register()`. Durations are in milliseconds. */
-export interface ServiceRegisterOptions extends InstanceUpdate {
+export interface ServiceRegisterOptions extends InstanceUpdate, StopOptions {
   /** The listening server. It supplies the defaults of `port` and `address`, and is closed gracefully at shutdown. */
   readonly server?: Server | undefined;
   /** The port. Required without `server`. */
@@ -67,7 +68,7 @@ const UPDATE: Names<InstanceUpdate> = { tags: true, meta: true, weight: true, ma
 const OPTIONS: Names<ServiceRegisterOptions> = {
   ...UPDATE,
   ...{ server: true, port: true, address: true, id: true, zone: true },
-  ...{ ttlMs: true, drainMs: true, closeTimeoutMs: true },
+  ...{ ttlMs: true, drainMs: true, closeTimeoutMs: true, signal: true },
 };
 
 interface Shutdown {

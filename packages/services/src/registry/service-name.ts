@@ -22,3 +22,11 @@ export function serviceOfHost(host: string): string {
 export function authorityOf({ address, port }: { readonly address: string; readonly port: number }): string {
   return address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
 }
+
+/** Splits `host:port` or `[IPv6]:port`. `what` names the value in the error. */
+export function parseAuthority(what: string, text: string): { readonly address: string; readonly port: number } {
+  const [, name, ipv6, digits] = /^(?:([\w.-]{1,253})|\[([\da-f:.]{2,45})\]):(\d{1,5})$/i.exec(text) ?? [];
+  const port = Number(digits);
+  if (!(port >= 1 && port <= 65_535)) throw invalid(`${what} must be host:port, not ${shown(text)}`);
+  return { address: (name ?? ipv6)!, port };
+}

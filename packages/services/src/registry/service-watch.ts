@@ -1,12 +1,12 @@
 import type { Coordinator, Instance, Instances } from '@quorate/engines';
-import { type Context, pingRegistry, sleepUnlessAborted } from '@quorate/engines/internal';
+import { type Context, pingRegistry, type StopOptions, sleepUnlessAborted } from '@quorate/engines/internal';
 import { instanceFromValue, instanceStatus } from '@quorate/patterns/discovery';
 import type { MeshSettings } from '../options.ts';
 import { LastKnown } from './last-known.ts';
 import type { ListedInstance } from './listing.ts';
 
 /** Options of `mesh.watch()`. */
-export interface ServiceWatchOptions {
+export interface ServiceWatchOptions extends StopOptions {
   /** Receives all instances before `watch()` resolves, and after each change, at most ten times a second. */
   readonly onChange?: ((instances: readonly ListedInstance[]) => void) | undefined;
 }

@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { type Mesh, type ProxyOptions, services } from '@quorate/services';
+import { memory } from '@quorate/engines/memory';
+import { type ListenerOptions, type Mesh, type ProxyOptions, services } from '@quorate/services';
 import { type CellRouterOptions, cellRouter } from '@quorate/services/cells';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { SettingsError } from '../../config/settings-error.ts';
@@ -30,11 +31,20 @@ interface ProxyFlags extends ClientTlsFlags, Pick<ProxyOptions, 'service' | 'tag
   readonly retries?: number;
   readonly responseTimeout: number;
   readonly closeTimeout: number;
+  readonly headersMaxBytes?: number;
+  readonly serviceTls?: string;
+  readonly to?: Endpoint;
+  readonly allow?: string;
+  readonly allowPlaintext: boolean;
 }
 
 const REGISTRY_TIMEOUT_MS = 5000;
 const EXIT_MS = 1000;
 const INTERRUPTED = 130;
+const INBOUND_FLAGS = [
+  ...['to', 'allow', 'allowPlaintext', 'serviceTls', 'listen', 'insecure', 'tcp'],
+  ...['responseTimeout', 'closeTimeout', 'headersMaxBytes'],
+];
 
 export function proxyCommand(): Command {
   const command = new Command('proxy')
@@ -45,7 +55,7 @@ export function proxyCommand(): Command {
         .default(endpoint('127.0.0.1:8080'), '127.0.0.1:8080'),
     )
     .option('--service <name>', 'forward everything to this service; by default the Host header names it')
-    .option('--tcp', 'forward TCP connections instead of HTTP; needs --service', false)
+    .option('--tcp', 'forward TCP connections instead of HTTP; needs --service or --to', false)
     .option('--tag <tag>', 'use only instances that have this tag')
     .option('--zone <zone>', 'prefer instances in this zone')
     .option('--affinity-header <name>', 'send requests with the same value of this header to the same instance')
@@ -54,6 +64,11 @@ export function proxyCommand(): Command {
     .option('--retries <count>', 'retries of an idempotent request (default: 2)', wholeNumber(0))
     .option('--response-timeout <seconds>', 'time that an instance has for its response headers', seconds, 60)
     .option('--close-timeout <seconds>', 'time that open connections have at shutdown', seconds, 5)
+    .option('--headers-max-bytes <count>', 'size of the headers of a message (default: 65536)', wholeNumber(1024))
+    .option('--service-tls <directory>', 'use mutual TLS between services, with files from quorate certs --services')
+    .option('--to <host:port>', 'terminate mutual TLS in front of the instance at this address', endpoint)
+    .option('--allow <services>', 'with --to: comma-separated services that may call, or * for all')
+    .option('--allow-plaintext', 'with --to: also admit anyone without TLS, while it is being rolled out', false)
     .option('--metrics-listen <host:port>', 'serve Prometheus metrics at /metrics on this address', endpoint)
     .option('--insecure', 'allow listening on addresses other than loopback; clients are not authenticated', false)
     .addOption(
@@ -66,11 +81,16 @@ export function proxyCommand(): Command {
     'quorate proxy --listen 127.0.0.1:8080 --service orders',
     'quorate proxy --engine postgres://app@db.example/shop',
     'quorate proxy --listen 127.0.0.1:6000 --service search --tcp',
+    'quorate proxy --listen 0.0.0.0:8443 --to 127.0.0.1:3000 --allow web --service-tls service-certs/orders',
     'quorate proxy --cells --tenant-subdomain example.com --table-file cells.json',
   ]);
   return command.action(async (flags: ProxyFlags) => {
     const cells = cellRouterOptionsOf(command);
     checkFlags(flags);
+    if (flags.to !== undefined) {
+      checkInboundFlags(command);
+      return runInbound(flags, flags.to).catch((error: unknown) => Promise.reject(explained(error)));
+    }
     const url = engineUrlOf(command);
     const running = cells === undefined ? run(url, flags) : runCells(url, flags, cells);
     await running.catch((error: unknown) => Promise.reject(explained(error, url)));
@@ -87,15 +107,13 @@ async function run(url: URL, flags: ProxyFlags): Promise<void> {
     isLongRunning: true,
   });
   try {
-    await using mesh = services(engine.shared, { zone, shardSize, retries });
+    await using mesh = services(engine.shared, { zone, shardSize, retries, tls: serviceTlsOf(flags) });
     // With --service, starting the proxy already shows whether the registry can be read.
     if (service === undefined) await mesh.list();
     const proxy = await mesh.proxy({
-      ...flags.listen,
+      ...listenerOptionsOf(flags),
       ...{ service, tag, affinityHeader, tenantHeader },
       protocol: flags.tcp ? 'tcp' : 'http',
-      timeoutMs: flags.responseTimeout * 1000,
-      closeTimeoutMs: flags.closeTimeout * 1000,
     });
     using _metrics = flags.metricsListen && (await serveMetrics(mesh, flags.metricsListen));
     const stopped = stopRequested();
@@ -114,9 +132,8 @@ async function runCells(url: URL, flags: ProxyFlags, options: CellRouterOptions)
   const access = { url, prefix: flags.prefix, timeoutMs: REGISTRY_TIMEOUT_MS, tlsFlags: flags, isLongRunning: true };
   const engine = await openEngineEventually(access);
   try {
-    await using router = await cellRouter(engine.shared, options);
-    const timeouts = { timeoutMs: flags.responseTimeout * 1000, closeTimeoutMs: flags.closeTimeout * 1000 };
-    const proxy = await router.listen({ ...flags.listen, ...timeouts });
+    await using router = await cellRouter(engine.shared, { ...options, tls: serviceTlsOf(flags) });
+    const proxy = await router.listen(listenerOptionsOf(flags));
     using _metrics = flags.metricsListen && (await serveMetrics(router, flags.metricsListen));
     const stopped = stopRequested();
     print(`forwarding http://${shown(proxy)} to the cell of each tenant`);
@@ -128,6 +145,27 @@ async function runCells(url: URL, flags: ProxyFlags, options: CellRouterOptions)
     disconnect(engine);
   }
 }
+
+/** This mode needs no registry. */
+async function runInbound(flags: ProxyFlags, to: Endpoint): Promise<void> {
+  await using shared = memory();
+  await using mesh = services(shared, { tls: serviceTlsOf(flags) });
+  const allow = flags.allow!.split(',').map((name) => name.trim());
+  const proxy = await mesh.proxy({
+    ...listenerOptionsOf(flags),
+    ...{ to: shown(to), allow, allowPlaintext: flags.allowPlaintext, protocol: flags.tcp ? 'tcp' : 'http' },
+  });
+  const stopped = stopRequested();
+  print(`forwarding ${flags.tcp ? 'tls' : 'https'}://${shown(proxy)} to ${shown(to)} for ${allow.join(', ')}`);
+  await stopped;
+  print('stopping: waiting for open connections');
+}
+
+function listenerOptionsOf({ listen, responseTimeout, closeTimeout, headersMaxBytes }: ProxyFlags): ListenerOptions {
+  return { ...listen, timeoutMs: responseTimeout * 1000, closeTimeoutMs: closeTimeout * 1000, headersMaxBytes };
+}
+
+const serviceTlsOf = ({ serviceTls: directory }: ProxyFlags) => (directory === undefined ? undefined : { directory });
 
 function disconnect(engine: OpenEngine): void {
   void Promise.allSettled([engine.shared.close().finally(() => engine.close())]);
@@ -159,10 +197,15 @@ async function serveMetrics(source: Pick<Mesh, 'metrics'>, { host, port }: Endpo
 
 function checkFlags(flags: ProxyFlags): void {
   const headers = [flags.affinityHeader, flags.tenantHeader].filter((name) => name !== undefined);
-  if (flags.tcp && flags.service === undefined) throw new SettingsError('--tcp needs --service');
+  const isInbound = flags.to !== undefined;
+  if (isInbound && (flags.allow === undefined || flags.serviceTls === undefined))
+    throw new SettingsError('--to needs --allow and --service-tls');
+  if (!isInbound && (flags.allow !== undefined || flags.allowPlaintext))
+    throw new SettingsError('--allow and --allow-plaintext need --to');
+  if (flags.tcp && flags.service === undefined && !isInbound) throw new SettingsError('--tcp needs --service');
   if (flags.tcp && headers.length > 0) throw new SettingsError('--tcp cannot route by a header');
   if (headers.length > 1) throw new SettingsError('pass either --affinity-header or --tenant-header, not both');
-  for (const each of [flags.listen, flags.metricsListen]) {
+  for (const each of [isInbound && !flags.allowPlaintext ? undefined : flags.listen, flags.metricsListen]) {
     if (each === undefined || flags.insecure || /^(localhost|::1|127(\.\d+){3})$/.test(each.host)) continue;
     throw new SettingsError(
       `${shown(each)} is not a loopback address, and the proxy does not authenticate its clients: pass --insecure to listen there`,
@@ -170,9 +213,17 @@ function checkFlags(flags: ProxyFlags): void {
   }
 }
 
-function explained(error: unknown, url: URL): unknown {
+function checkInboundFlags(command: Command): void {
+  const misplaced = command.options.find((option) => {
+    const name = option.attributeName();
+    return !INBOUND_FLAGS.includes(name) && command.getOptionValueSource(name) === 'cli';
+  });
+  if (misplaced !== undefined) throw new SettingsError(`${misplaced.long} cannot be combined with --to`);
+}
+
+function explained(error: unknown, url?: URL): unknown {
   if (!(error instanceof Error)) return error;
-  error.message = withoutSecrets(error.message, url);
+  if (url !== undefined) error.message = withoutSecrets(error.message, url);
   const { code, syscall } = error as NodeJS.ErrnoException;
   if (syscall === 'listen') error.message += ': choose another address with --listen or --metrics-listen';
   return code === 'invalid-argument' ? new SettingsError(error.message) : error;

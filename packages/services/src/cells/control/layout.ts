@@ -2,6 +2,7 @@
 import { EngineError } from '@quorate/engines';
 import { checkAbove, checkKnown, invalid, type Names, shown } from '@quorate/engines/internal';
 import { CellTable, type MigrationSnapshot } from '@quorate/patterns/cells';
+import { parseAuthority } from '../../registry/service-name.ts';
 
 /** How routers reach a cell. Set either `addresses` or `service`. */
 export interface CellDeclaration {
@@ -27,6 +28,8 @@ export interface Layout {
   readonly migration: MigrationSnapshot;
   /** Identifies the last mover. An earlier one can no longer change `migration`. */
   readonly mover: string;
+  /** Only in a router's file, where addresses replace services: the service of each such cell. */
+  readonly services?: readonly (readonly [cell: string, service: string])[];
 }
 
 export const DEFAULT_SET = 'default';
@@ -42,14 +45,6 @@ export function checkLabel(what: string, name: string): string {
   throw invalid(`${what} must be 1 to 63 letters, digits, dots, hyphens or underscores, not ${shown(name)}`);
 }
 
-/** Splits `host:port` or `[IPv6]:port`. */
-export function hostAndPort(address: string): { readonly host: string; readonly port: number } {
-  const [, name, ipv6, digits] = /^(?:([\w.-]{1,253})|\[([\da-f:.]{2,45})\]):(\d{1,5})$/i.exec(address) ?? [];
-  const port = Number(digits);
-  if (!(port >= 1 && port <= 65_535)) throw invalid(`the address of a cell must be host:port, not ${shown(address)}`);
-  return { host: (name ?? ipv6)!, port };
-}
-
 export function declaredCell(name: string, declaration: CellDeclaration): DeclaredCell {
   checkLabel('the name of a cell', name);
   checkKnown(`cell ${name}`, declaration, DECLARATION);
@@ -60,7 +55,7 @@ export function declaredCell(name: string, declaration: CellDeclaration): Declar
   if (service !== undefined) return { name, service: checkLabel('service', service), weight, isDraining: false };
   if (!Array.isArray(addresses) || addresses.length < 1 || addresses.length > ADDRESSES_MAX)
     throw invalid(`the addresses of cell ${name} must be an array of 1 to ${ADDRESSES_MAX} strings`);
-  for (const address of addresses) hostAndPort(address);
+  for (const address of addresses) parseAuthority('the address of a cell', address);
   return { name, addresses: [...addresses], weight, isDraining: false };
 }
 
@@ -76,9 +71,9 @@ export const encodeLayout = (layout: Layout): Uint8Array =>
 /** Throws `refused` if the bytes are damaged or come from a later release. */
 export function decodeLayout(bytes: Uint8Array): Layout {
   try {
-    const { version, cells, migration, mover } = JSON.parse(new TextDecoder().decode(bytes));
+    const { version, cells, migration, mover, services } = JSON.parse(new TextDecoder().decode(bytes));
     if (version !== VERSION) throw new Error(`its version is ${shown(version)}, and this release reads ${VERSION}`);
-    const layout: Layout = { cells, migration, mover };
+    const layout: Layout = { cells, migration, mover, ...(Array.isArray(services) && { services }) };
     for (const { name, isDraining: _, ...declaration } of layout.cells) declaredCell(name, declaration);
     for (const cell of CellTable.restore(layout.migration.table).cells) cellNamed(layout, cell);
     if (!Array.isArray(layout.migration.moves)) throw new Error('it has no list of moves');

@@ -1,6 +1,18 @@
 import type { IncomingMessage } from 'node:http';
 import { EngineError } from '@quorate/engines';
-import { checkAbove, checkFrom, checkKnown, invalid, type Names, randomId, shown } from '@quorate/engines/internal';
+import {
+  checkAbove,
+  checkFrom,
+  checkKnown,
+  invalid,
+  type Names,
+  randomId,
+  type StopOptions,
+  shown,
+  stopOnAbort,
+} from '@quorate/engines/internal';
+import { Dialer } from '../../client/dialer.ts';
+import { checkTls, type ServiceTlsOptions } from '../../options.ts';
 import { listenHttp } from '../../proxy/listener.ts';
 import {
   LISTENER_OPTIONS,
@@ -18,7 +30,7 @@ import { tableFile } from './table-file.ts';
 import { TableSource } from './table-source.ts';
 
 /** Options of {@link cellRouter}. Durations are in milliseconds. */
-export interface CellRouterOptions {
+export interface CellRouterOptions extends StopOptions {
   /** Where to find a request's tenant. */
   readonly tenant: TenantSource<IncomingMessage>;
   /** The name of the set of cells. Default `default`. */
@@ -33,11 +45,16 @@ export interface CellRouterOptions {
   readonly heldMax?: number | undefined;
   /** The total size of their bodies. Default 64 MiB. */
   readonly heldMaxBytes?: number | undefined;
+  /**
+   * Enables mutual TLS towards the cells. A cell must present the certificate of its `service`, or of its own name if
+   * it has `addresses`. Default: plain text.
+   */
+  readonly tls?: ServiceTlsOptions | undefined;
 }
 
 const OPTIONS: Names<CellRouterOptions> = {
   ...{ tenant: true, name: true, tableFile: true, pollMs: true },
-  ...{ holdMaxMs: true, heldMax: true, heldMaxBytes: true },
+  ...{ holdMaxMs: true, heldMax: true, heldMaxBytes: true, tls: true, signal: true },
 };
 const MIB = 1024 * 1024;
 
@@ -74,12 +91,15 @@ export class TenantRouter implements AsyncDisposable {
     const listener: Promise<RunningProxy> = listenHttp(
       this.#shared.context,
       settings,
-      (exchange) => this.#forwarder.forward(exchange, settings.replayLimitBytes),
+      {
+        dialer: this.#parts.dialer,
+        handle: (exchange) => this.#forwarder.forward(exchange, settings.replayLimitBytes),
+      },
       forget,
     );
     this.#listeners.add(listener);
     listener.catch(forget);
-    return listener;
+    return stopOnAbort(this.#shared.context, options.signal, await listener);
   }
 
   /** Returns the router's metrics, in Prometheus's text format. */
@@ -93,6 +113,7 @@ export class TenantRouter implements AsyncDisposable {
       await Promise.allSettled([...this.#listeners].map(async (listener) => (await listener).close()));
       this.#parts.source.close();
       this.#parts.routes.close();
+      this.#parts.dialer.close();
     };
     this.#closing ??= close();
     return this.#closing;
@@ -122,16 +143,20 @@ export async function cellRouter(shared: AnyCoordinator, options: CellRouterOpti
   for (const [option, value] of Object.entries({ holdMaxMs, heldMax, heldMaxBytes })) checkFrom(option, value, 0);
   if (path !== undefined && (typeof path !== 'string' || path === ''))
     throw invalid(`tableFile must be a path, not ${shown(path)}`);
-  const { env } = shared.context;
+  const { env, warnings } = shared.context;
+  const dialer = new Dialer(warnings, checkTls(options.tls));
+  await dialer.credentials();
   const routes = new CellRoutes(shared);
   try {
     const file = path === undefined ? undefined : tableFile(path, randomId(env));
     const addressesOf = (service: string): Promise<readonly string[]> => routes.addressesOf(service);
     const source = await TableSource.open(shared, new LayoutStore(shared, name), { pollMs, file, addressesOf });
     const dispatcher = new Dispatcher(env, source, { set: name, holdMaxMs, heldMax, heldMaxBytes });
-    return new TenantRouter(shared, { source, dispatcher, routes, findTenant });
+    const router = new TenantRouter(shared, { env, dialer, source, dispatcher, routes, findTenant });
+    return stopOnAbort(shared.context, options.signal, router);
   } catch (error) {
     routes.close();
+    dialer.close();
     throw error;
   }
 }

@@ -15,6 +15,8 @@ const REFRESH_MIN_MS = 100;
 export interface Routing {
   readonly kernel: CellRouter;
   readonly cells: ReadonlyMap<string, DeclaredCell>;
+  /** The service of each cell that was declared with one, also if the table comes from the file. */
+  readonly services: ReadonlyMap<string, string>;
 }
 
 export interface TableSourceOptions {
@@ -124,15 +126,16 @@ export class TableSource {
     return addresses.length === 0 ? cell : { ...cell, addresses: addresses.toSorted().slice(0, ADDRESSES_MAX) };
   }
 
-  #install({ cells, migration: { table } }: Layout): void {
+  #install({ cells, migration: { table }, services: saved }: Layout): void {
     const identity = JSON.stringify([cells, table]);
     if (identity === this.#identity) return;
     this.#identity = identity;
     const migration = { table, lastMove: 0, moves: [] };
-    this.#used = encodeLayout({ cells: cells.map(withoutService), migration, mover: '' });
+    const services = saved ?? cells.flatMap(({ name, service }) => (service ? [[name, service] as const] : []));
+    this.#used = encodeLayout({ cells: cells.map(withoutService), migration, mover: '', services });
     // The dispatcher bounds a request by time, and not by its number of attempts.
     const kernel = new CellRouter(CellTable.restore(table), { sendsMax: Number.POSITIVE_INFINITY });
-    this.#routing = { kernel, cells: new Map(cells.map((cell) => [cell.name, cell])) };
+    this.#routing = { kernel, cells: new Map(cells.map((cell) => [cell.name, cell])), services: new Map(services) };
     this.onChange();
   }
 
