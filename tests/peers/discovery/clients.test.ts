@@ -1,11 +1,13 @@
 import { once } from 'node:events';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
+import { join } from 'node:path';
 import Consul from 'consul';
 import { services } from 'quorate/services';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { consulProgram } from '../engines/consul-server.fixture.ts';
 import { program } from '../own-server.fixture.ts';
-import { eventually, HOST, httpServer, run, startDiscoveryNode } from './node.fixture.ts';
+import { eventually, HOST, httpServer, run, scratchDirectory, startDiscoveryNode } from './node.fixture.ts';
 
 const [cli, dig] = [consulProgram(), program('dig')];
 
@@ -28,6 +30,35 @@ describe.skipIf(cli === undefined)('Consul command line', () => {
     await consul('services deregister -id=orders');
     expect((await api.send('GET catalog/services')).text).toBe('{}');
     await expect(consul('intention check a b')).rejects.toThrow('is not supported by Quorate');
+  });
+
+  test('consul lock excludes a second holder until the first has ended', async () => {
+    const { node, api } = await startDiscoveryNode();
+    const [log, done] = ['log', 'done'].map((name) => join(scratchDirectory(), name)) as [string, string];
+    const env = { CONSUL_HTTP_ADDR: node.addresses.consul, LOG: log, DONE: done, SHELL: '/bin/sh' };
+    const lock = (...words: string[]) => run(cli!, ['lock', ...words], env);
+    const wait = 'until [ -e "$DONE" ] || [ ! -e "$LOG" ]; do sleep 0.05; done';
+    const first = lock('deploy', `echo first >>"$LOG"; ${wait}; echo ended >>"$LOG"`);
+    await eventually(() => expect(existsSync(log)).toBe(true));
+    const second = lock('deploy', 'echo second >>"$LOG"');
+    await expect(lock('-timeout=300ms', 'deploy', 'echo third >>"$LOG"')).rejects.toThrow('timeout during lock');
+    expect(readFileSync(log, 'utf8')).toBe('first\n');
+    writeFileSync(done, '');
+    await Promise.all([first, second]);
+    expect(readFileSync(log, 'utf8')).toBe('first\nended\nsecond\n');
+    expect((await api.send('GET kv/deploy/.lock')).status).toBe(404);
+  });
+
+  test('consul maint takes the instances of a node away from mesh.fetch', async () => {
+    const { node, api } = await startDiscoveryNode();
+    const consul = (line: string) => run(cli!, line.split(' '), { CONSUL_HTTP_ADDR: node.addresses.consul });
+    await api.register({ Name: 'orders', Address: HOST, Port: await httpServer((_, response) => response.end()) });
+    const mesh = services(await node.shared(), { pollMs: 50 });
+    expect((await mesh.fetch('http://orders/')).status).toBe(200);
+    await consul('maint -enable -reason=reboot');
+    await eventually(() => expect(mesh.fetch('http://orders/')).rejects.toMatchObject({ reason: 'no-instances' }));
+    await consul('maint -disable');
+    await eventually(async () => expect((await mesh.fetch('http://orders/')).status).toBe(200));
   });
 });
 
@@ -85,7 +116,7 @@ test('the port refuses bad requests, frees disconnected waiters, and answers the
   expect(await statusOf('PUT kv/large', 'x'.repeat(512 * 1024 + 1))).toBe(413);
   expect(await statusOf('PUT kv/a', 'b', { origin: 'https://elsewhere.example' })).toBe(403);
   expect(await statusOf('GET catalog/services?filter=a')).toBe(400);
-  expect(await statusOf('PUT session/create')).toBe(501);
+  expect(await statusOf('PUT event/fire/deploy')).toBe(501);
   const malformed = connect(api.port, HOST);
   malformed.write('not HTTP\r\n\r\n');
   expect(String((await once(malformed, 'data'))[0])).toMatch(/^HTTP\/1.1 400/);

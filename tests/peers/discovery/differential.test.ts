@@ -54,6 +54,26 @@ const SCRIPT: readonly (readonly [line: string, body?: unknown])[] = [
   ...KV_READS,
   ['DELETE kv/a?recurse'],
   ...KV_READS,
+  ['PUT agent/check/register', { Name: 'disk', TTL: '1h', Notes: 'n' }],
+  ['PUT agent/maintenance?enable=true'],
+  ...READS,
+  ['PUT agent/maintenance?enable=false'],
+  ['PUT agent/check/warn/disk?note=full'],
+  ...READS,
+  ['PUT agent/check/pass/disk'],
+  ...READS,
+  // `$1` and `$2` stand for the ids of these sessions.
+  ['PUT session/create', { Name: 'first', TTL: '1h', LockDelay: '1m' }],
+  ['PUT session/create', { Behavior: 'delete', LockDelay: 0, NodeChecks: ['serfHealth', 'disk'] }],
+  ...[{ Node: 'none' }, { Checks: ['none'] }].map((body) => ['PUT session/create', body] as const),
+  ...[
+    ...['GET session/list', 'GET session/node/one', 'GET session/node/none', 'GET session/info/$1'],
+    ...['PUT session/renew/$1', 'PUT kv/l?acquire=$1&flags=1', 'PUT kv/l?acquire=$1', 'PUT kv/l?acquire=$2', 'GET kv/l'],
+    ...['PUT kv/l?release=$2', 'PUT kv/l?release=$1', 'PUT kv/l?release=$1', 'GET kv/l', 'PUT kv/l?acquire=$1&cas=0'],
+    ...['PUT kv/l?acquire=$1', 'PUT kv/m?acquire=$2', 'GET kv/?recurse', 'PUT session/destroy/$1', 'GET kv/l'],
+    ...['PUT session/destroy/$1', 'GET session/info/$1', 'PUT session/renew/$1', 'PUT kv/n?acquire=$1'],
+    ...['PUT kv/l?acquire=$2', 'PUT kv/m?release=$1', 'PUT session/destroy/$2', 'GET kv/m', 'GET session/list'],
+  ].map((line) => [line, line.startsWith('PUT kv') ? 'v' : undefined] as const),
 ];
 
 /** Removes what legitimately differs: revisions, node ids, the order of lists, and Consul's entry for itself. */
@@ -71,9 +91,10 @@ function normal(value: unknown): unknown {
   );
 }
 
-async function outcome(api: Api, line: string, body: unknown): Promise<unknown> {
-  const { status, headers, text } = await api.send(line, body);
+async function outcome(api: Api, sessions: string[], line: string, body: unknown): Promise<unknown> {
+  const { status, headers, text } = await api.send(line.replace(/\$(\d)/, (_, at) => sessions[at - 1]!), body);
   if (status !== 200) return { status };
+  if (line === 'PUT session/create') sessions.push(JSON.parse(text).ID);
   const isJson = headers.get('content-type') === 'application/json';
   return {
     status,
@@ -95,10 +116,11 @@ describe.skipIf(path === undefined)('Consul and Quorate', () => {
     const theirs = { api: new Api(http), resolver: new Resolver() };
     theirs.resolver.setServers([`${HOST}:${dns}`]);
     const ours = await startDiscoveryNode();
+    const [ourSessions, theirSessions] = [[], []];
     for (const [line, body] of SCRIPT) {
-      const own = await outcome(ours.api, line, body);
-      const compare = async () => expect(own, line).toEqual(await outcome(theirs.api, line, body));
-      // A Consul agent updates the catalog in the background.
+      const compare = async () =>
+        expect(await outcome(ours.api, ourSessions, line, body), line).toEqual(await outcome(theirs.api, theirSessions, line, body));
+      // A Consul agent updates the catalog in the background, and Quorate does so with the instances of a node.
       await (line.startsWith('GET') ? eventually(compare) : compare());
     }
     const names = ['web.service', 'v1.2.WEB.service.dc1', 'none.service', '7f000005.addr.dc1', 'one.node'];

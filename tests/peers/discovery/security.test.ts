@@ -64,6 +64,13 @@ test("checks of the node's own ports are refused", async () => {
   }
 });
 
+const usersNamed = (...names: string[]) =>
+  names.flatMap((name) => [
+    { action: 'add-user', user: name, password: 'pass' } as const,
+    { action: 'add-role', role: name } as const,
+    { action: 'grant-role', user: name, role: name } as const,
+  ]);
+
 test.each([undefined, 'app'])("the cluster's users and permissions apply, with dnsUser %s", async (dnsUser) => {
   const auditLog = join(scratchDirectory(), 'audit.log');
   const { node, api, resolver } = await startDiscoveryNode({ dnsUser, auditLog });
@@ -71,11 +78,7 @@ test.each([undefined, 'app'])("the cluster's users and permissions apply, with d
   await using client = await node.client();
   const [key, rangeEnd] = ['/', '0'].map((end) => Buffer.from(`quorate/record/instances/web${end}`));
   for (const change of [
-    ...['root', 'app'].flatMap((name) => [
-      { action: 'add-user', user: name, password: 'pass' } as const,
-      { action: 'add-role', role: name } as const,
-      { action: 'grant-role', user: name, role: name } as const,
-    ]),
+    ...usersNamed('root', 'app'),
     { action: 'permit', role: 'app', permission: { access: 'read-write', key: key!, rangeEnd } } as const,
     { action: 'enable' } as const,
   ])
@@ -94,6 +97,29 @@ test.each([undefined, 'app'])("the cluster's users and permissions apply, with d
   await eventually(async () => expect(await resolve('web')).toBe(dnsUser === undefined ? 'EREFUSED' : HOST));
   expect(await resolve('db')).toBe('EREFUSED');
   await eventually(() => expect(readFileSync(auditLog, 'utf8')).toMatch(/"protocol":"consul".*"user":"app".*"txn"/));
+});
+
+test('a lock needs permission on sessions and on its own key, and a node on its own record', async () => {
+  const { node, api } = await startDiscoveryNode();
+  await using client = await node.client();
+  const permit = (prefix: string) => {
+    const [key, rangeEnd] = [Buffer.from(`${prefix}/`), Buffer.from(`${prefix}0`)];
+    return { action: 'permit', role: 'app', permission: { access: 'read-write', key, rangeEnd } } as const;
+  };
+  for (const change of [...usersNamed('root', 'app', 'nobody'), permit('consul/session/id'), permit('consul/kv/app')])
+    await client.cluster.changeUsers(change);
+  await client.cluster.changeUsers({ action: 'enable' });
+  const as = (user: string, line: string) => api.send(line, undefined, { 'x-consul-token': `${user}:pass` });
+  const { ID } = JSON.parse((await as('app', 'PUT session/create')).text);
+  expect((await as('app', `PUT kv/app/leader?acquire=${ID}`)).text).toBe('true');
+  for (const line of [`PUT kv/other?acquire=${ID}`, 'PUT agent/maintenance?enable=true'])
+    expect((await as('app', line)).status, line).toBe(403);
+  const sessionCalls = ['PUT session/create', 'GET session/list', `PUT session/renew/${ID}`, `PUT session/destroy/${ID}`];
+  for (const line of [...sessionCalls, `PUT kv/app/leader?release=${ID}`, 'DELETE kv/app/leader'])
+    expect((await as('nobody', line)).status, line).toBe(403);
+  await as('app', `PUT session/destroy/${ID}`);
+  expect((await as('app', 'GET kv/app/leader')).text).toMatch(/"LockIndex":1,(?!.*Session)/);
+  expect((await as('app', 'DELETE kv/app/leader')).text).toBe('true');
 });
 
 test('with TLS, the Consul port requires a client certificate', async () => {

@@ -1,6 +1,7 @@
 /** Consul's HTTP API without the HTTP server: authentication, routing and errors. It runs in simulation as it is. */
 import { type Audit, type Core, CoreError, isAuthError } from '@quorate/cluster/core';
 import type { ProbePolicy } from '../discovery/checks/probe-policy.ts';
+import { NodeDrain } from '../discovery/node-drain.ts';
 import type { DiscoveryEnv, RegistryView } from '../discovery/registry-view.ts';
 import type { Metric } from '../http/metrics.ts';
 import { authenticate } from './access.ts';
@@ -9,10 +10,13 @@ import { catalogRoutes } from './api/catalog.ts';
 import { kvRoutes } from './api/kv.ts';
 import { registrationRoutes } from './api/registration.ts';
 import type { Routes } from './api/route.ts';
+import { sessionRoutes } from './api/session.ts';
 import { ApiError, type ApiRequest, type ApiResponse, type Gateway, text } from './exchange.ts';
 import { badRequest } from './input/fields.ts';
+import { RangeQueries } from './queries/range-queries.ts';
 import { RegistryQueries } from './queries/registry-queries.ts';
 import { Waiters } from './queries/waiters.ts';
+import { SessionReaper } from './sessions/session-reaper.ts';
 
 /** The options of the Consul gateway that do not concern its port. */
 export interface ConsulApiOptions {
@@ -35,6 +39,8 @@ export class ConsulApi implements Disposable {
   readonly #gateway: Gateway;
   readonly #waiters: Waiters;
   readonly #queries: RegistryQueries;
+  readonly #reaper: SessionReaper;
+  readonly #nodeDrain: NodeDrain;
   readonly #routes: ReadonlyMap<string, Routes[string]>;
   readonly #counts = new Map<number, number>();
 
@@ -44,8 +50,14 @@ export class ConsulApi implements Disposable {
     this.#gateway = gateway;
     this.#waiters = new Waiters(env, waitersMax);
     this.#queries = new RegistryQueries(gateway, this.#waiters);
-    const groups = [agentRoutes(gateway), registrationRoutes(gateway), catalogRoutes(gateway, this.#queries)];
-    this.#routes = new Map([...groups, kvRoutes(gateway, this.#waiters)].flatMap(Object.entries));
+    this.#reaper = new SessionReaper(gateway);
+    this.#nodeDrain = new NodeDrain(env, core, registry);
+    const ranges = new RangeQueries(gateway, this.#waiters);
+    const groups = [
+      ...[agentRoutes(gateway), registrationRoutes(gateway), catalogRoutes(gateway, this.#queries)],
+      ...[kvRoutes(gateway, ranges), sessionRoutes(gateway, ranges, this.#reaper)],
+    ];
+    this.#routes = new Map(groups.flatMap(Object.entries));
   }
 
   get metrics(): Metric[] {
@@ -62,6 +74,18 @@ export class ConsulApi implements Disposable {
         help: 'Blocking queries that are waiting.',
         type: 'gauge',
         samples: [{ value: this.#waiters.size }],
+      },
+      {
+        name: 'quorate_consul_sessions',
+        help: 'Consul sessions in the cluster.',
+        type: 'gauge',
+        samples: [{ value: this.#reaper.sessions }],
+      },
+      {
+        name: 'quorate_consul_held_locks',
+        help: 'Keys that a Consul session has acquired.',
+        type: 'gauge',
+        samples: [{ value: this.#reaper.heldLocks }],
       },
       {
         name: 'quorate_consul_serialisations_total',
@@ -93,7 +117,7 @@ export class ConsulApi implements Disposable {
   /** Answers the waiting queries with their current data. */
   [Symbol.dispose](): void {
     this.#waiters.releaseAll();
-    this.#queries[Symbol.dispose]();
+    for (const part of [this.#queries, this.#reaper, this.#nodeDrain]) part[Symbol.dispose]();
   }
 
   #checkParameters(query: URLSearchParams): void {
@@ -117,7 +141,7 @@ export class ConsulApi implements Disposable {
     }
     throw new ApiError(
       501,
-      `${fullPath} is not supported by Quorate, which serves Consul's agent, catalog, health, status and kv endpoints in part`,
+      `${fullPath} is not supported by Quorate, which serves Consul's agent, catalog, health, status, kv and session endpoints in part`,
     );
   }
 

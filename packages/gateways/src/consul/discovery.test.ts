@@ -24,6 +24,12 @@ async function put(cluster: SimulatedCluster, key: string, value: string, lease 
   await cluster.world.settle(cluster.world.node('a').call(() => core.write(request)));
 }
 
+async function compact(cluster: SimulatedCluster): Promise<void> {
+  const { core } = cluster.nodes.get('a')!;
+  const request = { kind: 'compact', revision: core.status.revision } as const;
+  await cluster.world.settle(cluster.world.node('a').call(() => core.write(request)));
+}
+
 describe('blocking queries', () => {
   test('other services, heartbeats and identical registrations wake nobody, but the last removal does', async () => {
     const cluster = await SimulatedCluster.start();
@@ -111,6 +117,32 @@ describe('blocking queries', () => {
     const replies = watch(cluster, 'kv/app/?keys', index);
     await cluster.run(10);
     expect(replies).toMatchObject([{ text: '["app/a"]' }]);
+  });
+
+  test.each(['kv/app/?recurse', 'kv/app/a?', 'kv/app/missing?', 'session/list?', 'health/service/web?'])(
+    'neither a compaction nor a write of the same value changes the index of %s',
+    async (path) => {
+      const cluster = await SimulatedCluster.start();
+      await cluster.ask('PUT kv/app/a', 'v');
+      const { index } = await cluster.ask(`GET ${path}`);
+      const waiting = cluster.send(`GET ${path}&index=${index}&wait=5s`);
+      for (const value of 'abc') await cluster.ask('PUT kv/other', value);
+      await cluster.ask('PUT kv/app/a', 'v');
+      await compact(cluster);
+      const replies = [await cluster.world.settle(waiting), await cluster.ask(`GET ${path}&index=${index}&wait=1s`)];
+      expect(replies.map((reply) => reply.index)).toEqual([index, index]);
+    },
+  );
+
+  test.each(['a', 'b'])('a deletion that has been compacted still ends a query on node %s', async (node) => {
+    const cluster = await SimulatedCluster.start(3);
+    for (const key of ['app/a', 'app/b']) await cluster.ask(`PUT kv/${key}`, 'v');
+    const { index } = await cluster.ask('GET kv/app/?keys');
+    await cluster.ask('DELETE kv/app/b');
+    await cluster.ask('PUT kv/other', 'v');
+    await compact(cluster);
+    const reply = await cluster.ask(`GET kv/app/?keys&index=${index}&wait=1s`, undefined, { node });
+    expect([reply.text, reply.index > index]).toEqual(['["app/a"]', true]);
   });
 });
 
@@ -270,6 +302,42 @@ describe('health checks', () => {
     const local = { host: '127.0.0.1', networks: [] };
     const targets = [allows('127.0.0.1', 80, local), allows('127.0.0.9', 7416, local), allows('10.0.0.3', 80, local)];
     expect(await Promise.all(targets)).toEqual([true, false, false]);
+  });
+});
+
+describe('nodes', () => {
+  test.each([
+    ['maintenance', 'agent/maintenance?enable=true', 'agent/maintenance?enable=false'],
+    ['a critical check', 'agent/check/fail/disk', 'agent/check/pass/disk'],
+  ])("%s takes only that node's instances out of health queries and DNS", async (_, down, up) => {
+    const cluster = await SimulatedCluster.start(3);
+    await cluster.register(web('w1'));
+    await cluster.register(web('w2', { Address: '10.0.0.6' }), { node: 'b', from: '10.0.0.2' });
+    await cluster.ask('PUT agent/check/register', { Name: 'disk', TTL: '1h', Status: 'passing' });
+    const replies = watch(cluster, 'health/service/web?passing', (await cluster.ask('GET health/service/web')).index);
+    const found = async () => {
+      await cluster.run(500);
+      return [await cluster.passing('web', 'c'), cluster.dig('web.service.consul', 'A', { node: 'c' }).answers.length];
+    };
+    await cluster.ask(`PUT ${down}`);
+    await cluster.register(web('w3', { Address: '10.0.0.7' }));
+    expect([await found(), replies.map(idsOf)]).toEqual([[['w2'], 1], [['w2']]]);
+    await cluster.ask(`PUT ${up}`);
+    expect(await found()).toEqual([['w1', 'w3', 'w2'], 3]);
+    expect((await cluster.ask('GET catalog/services')).text).toBe('{"web":[]}');
+  });
+
+  test("a node's TTL expires, and the removal of its last check restores its instances", async () => {
+    const cluster = await SimulatedCluster.start();
+    await cluster.register(web('w1'));
+    await cluster.ask('PUT agent/check/register', { Name: 'beat', TTL: '2s', Status: 'passing' });
+    await cluster.run(4000);
+    expect(entriesOf(await cluster.ask('GET health/service/web'))).toMatchObject([
+      { Checks: [{ CheckID: 'serfHealth' }, { CheckID: 'beat', ServiceID: '', Output: 'TTL expired' }] },
+    ]);
+    await cluster.ask('PUT agent/check/deregister/beat');
+    await cluster.run(500);
+    expect([await cluster.passing('web'), cluster.checkers]).toEqual([['w1'], []]);
   });
 });
 

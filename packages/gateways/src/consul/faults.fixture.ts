@@ -3,9 +3,10 @@
  *
  * Safety: no node ever hides a healthy instance, reads include every acknowledged change, and an instance never appears
  * without its check. Liveness, after the faults end: statuses match the truth, one node checks, and a watcher that
- * moves between nodes has seen the last change.
+ * moves between nodes has seen the last change. `LockContenders` adds the invariants of sessions.
  */
 import { entriesOf, idsOf, type Reply, SimulatedCluster } from './cluster.fixture.ts';
+import { LockContenders } from './sessions/contenders.fixture.ts';
 
 const FAULTS_MS = 12_000;
 const RECOVERY_MS = 14_000;
@@ -20,12 +21,14 @@ class Run {
   /** Acknowledged registrations for which no deregistration was sent, and acknowledged deregistrations. */
   readonly #present = new Set<string>();
   readonly #removed = new Set<string>();
+  readonly #contenders: LockContenders;
   #watched: Reply | undefined;
   #watch: { readonly node: string } | undefined;
 
   constructor(cluster: SimulatedCluster) {
     this.#cluster = cluster;
     this.#random = cluster.world.stream('scenario');
+    this.#contenders = new LockContenders(cluster, (what) => this.#expect(false, what));
   }
 
   async run(): Promise<void> {
@@ -39,9 +42,11 @@ class Run {
     for (let atMs = 0; atMs < FAULTS_MS + RECOVERY_MS; atMs += STEP_MS) {
       if (atMs < FAULTS_MS) this.#disturb(atMs);
       this.#observe();
+      this.#contenders.step();
       await cluster.run(STEP_MS);
     }
     await this.#checkConvergence();
+    await this.#contenders.checkRelease();
   }
 
   #expect(holds: boolean, what: string): void {

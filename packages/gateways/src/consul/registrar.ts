@@ -15,7 +15,7 @@ import {
 } from '@quorate/patterns/discovery';
 import type { RegistryEntry } from '../discovery/instance-table.ts';
 import { INSTANCE_KEYS, reportKey, serviceKeys } from '../discovery/keys.ts';
-import { type CatalogNode, type ConsulExtension, extensionOf, nodeOfMember } from '../discovery/nodes.ts';
+import { type CatalogNode, type ConsulExtension, extensionOf, isNodeRecord, NODE_SERVICE, nodeOfMember, nodeRecordKey } from '../discovery/nodes.ts';
 import { deleteInstance, isAt, putInstance } from '../discovery/record-writes.ts';
 import { commit, expectWritable } from './access.ts';
 import { ApiError, type Call, type Gateway } from './exchange.ts';
@@ -30,7 +30,8 @@ interface Plan {
 }
 
 /** Finds the instance that a request refers to. Throws `ApiError` if there is none. */
-export type Finder = () => RegistryEntry;
+export type Finder = () => Found;
+type Found = Pick<RegistryEntry, 'key' | 'name' | 'instance'>;
 
 const INSTANCES_MAX = 10_000;
 const ATTEMPTS_MAX = 32;
@@ -60,6 +61,20 @@ export class Registrar {
     return isLoopback(from) ? ownNode(this.#gateway).address : from;
   }
 
+  /** Finds the record of this node's checks and maintenance. It is stored only while it has any. */
+  readonly ownNode: Finder = () => {
+    const { name: node, address } = ownNode(this.#gateway);
+    const key = nodeRecordKey(node);
+    const stored = this.#gateway.registry.table.get(key)?.instance;
+    const consul: ConsulExtension = {
+      ...{ nodeAddress: address, registrant: this.#registrant },
+      ...{ hasAddress: false, enableTagOverride: false },
+    };
+    const fields = { service: NODE_SERVICE, id: NODE_SERVICE, node, address, port: 0, extensions: { consul } };
+    const instance = serviceInstance({ ...stored, ...fields });
+    return { key, name: instanceRecordName(instance), instance };
+  };
+
   byId(id: string): Finder {
     return () => this.#choose(this.#gateway.registry.table.withId(id), `Unknown service ID ${JSON.stringify(id)}`);
   }
@@ -76,6 +91,8 @@ export class Registrar {
     const { table } = this.#gateway.registry;
     return this.#change(async () => {
       const fresh = this.#instanceOf(requested);
+      if ([fresh.service.toLowerCase(), fresh.id].includes(NODE_SERVICE))
+        throw badRequest(`Invalid service: the name ${NODE_SERVICE} is reserved`);
       expectWritable(this.#call.core, serviceKeys(instanceRecordName(fresh).service));
       for (const check of requested.checks) await this.#expectProbeable(fresh, check);
       return () => {
@@ -86,7 +103,8 @@ export class Registrar {
         const before = replaced.find(({ instance }) => instance.address === fresh.address)?.instance;
         const kept = replacesChecks ? [] : (before?.checks ?? []);
         const checks = mergeChecks(kept, requested.checks, before?.checks ?? []);
-        const instance = { ...fresh, checks, maintenance: replaced[0]?.instance.maintenance };
+        const draining = table.isNodeDown(fresh.node);
+        const instance = { ...fresh, checks, draining, maintenance: replaced[0]?.instance.maintenance };
         const removals = replaced.filter((entry) => entry.key !== key).flatMap(deleteInstance);
         return {
           reads: [key, ...replaced.map((entry) => entry.key)],
@@ -111,12 +129,15 @@ export class Registrar {
   }
 
   addCheck(check: RequestedCheck): Promise<void> {
-    const find = this.byId(check.serviceId);
+    const isOfNode = check.serviceId === '';
+    const find = isOfNode ? this.ownNode : this.byId(check.serviceId);
+    // As in Consul, a node is never deregistered for a critical check.
+    const stored = isOfNode ? { ...check, definition: { ...check.definition, deregisterAfterMs: undefined } } : check;
     return this.#change(async () => {
       await this.#expectProbeable(this.#writable(find).instance, check);
       return () => {
         const { key, instance } = this.#writable(find);
-        const checks = mergeChecks(instance.checks, [check], instance.checks);
+        const checks = mergeChecks(instance.checks, [stored], instance.checks);
         return { reads: [key], operations: this.#put(key, { ...instance, checks }) };
       };
     });
@@ -164,14 +185,17 @@ export class Registrar {
     return found;
   }
 
-  #writable(find: Finder): RegistryEntry {
+  #writable(find: Finder): Found {
     const entry = find();
     expectWritable(this.#call.core, serviceKeys(entry.name.service));
     return entry;
   }
 
   #put(key: string, instance: ServiceInstance): TxnOperation[] {
-    const stored = this.#gateway.registry.table.get(key)?.instance;
+    const entry = this.#gateway.registry.table.get(key);
+    const stored = entry?.instance;
+    if (isNodeRecord(key) && instance.checks.length === 0 && instance.maintenance === undefined)
+      return entry === undefined ? [] : deleteInstance(entry);
     if (JSON.stringify(serviceInstance(expectValid(instance))) === JSON.stringify(stored)) return [];
     return [putInstance(key, instance)];
   }

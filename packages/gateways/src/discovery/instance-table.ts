@@ -1,5 +1,6 @@
 /** The registered instances in memory, with the index of each service. Pure. */
 import type { InstanceRecordName, InstanceStatus, ServiceInstance } from '@quorate/patterns/discovery';
+import { NODE_SERVICE, nodeRecordKey } from './nodes.ts';
 
 /** An instance in the registry. */
 export interface RegistryEntry {
@@ -75,11 +76,26 @@ export class InstanceTable {
 
   /** The names of all services, in lower case. */
   get services(): string[] {
-    return [...this.#byService.names].sort();
+    return [...this.#byService.names].filter((name) => name !== NODE_SERVICE).sort();
   }
 
   get all(): RegistryEntry[] {
     return this.services.flatMap((service) => this.ofService(service));
+  }
+
+  /** The records of the nodes that have checks or are in maintenance. They are not part of any service. */
+  get nodes(): RegistryEntry[] {
+    return this.#byService.get(NODE_SERVICE);
+  }
+
+  /** Returns the record of a node, if it has one. */
+  ofNode(node: string): RegistryEntry | undefined {
+    return this.#entries.get(nodeRecordKey(node));
+  }
+
+  /** Whether a node is in maintenance or has a critical check. */
+  isNodeDown(node: string): boolean {
+    return this.ofNode(node)?.status === 'critical';
   }
 
   get(key: string): RegistryEntry | undefined {
@@ -88,7 +104,7 @@ export class InstanceTable {
 
   /** `service` must be in lower case. */
   ofService(service: string): RegistryEntry[] {
-    return this.#byService.get(service);
+    return service === NODE_SERVICE ? [] : this.#byService.get(service);
   }
 
   /** Returns the instances without a lease that have this id. */
@@ -117,6 +133,11 @@ export class InstanceTable {
     }
     const service = (entry ?? before)?.name.service;
     if (service === undefined) return [];
+    if (service === NODE_SERVICE) {
+      // The health of a service includes the checks of its nodes.
+      const onNode = this.all.filter(({ instance }) => instance.node === (entry ?? before)!.instance.node);
+      return ['any', ...onNode.map(({ name }): Topic => `service/${name.service}`)];
+    }
     const listed = (each: RegistryEntry | undefined): string =>
       JSON.stringify([each?.instance.service, each?.instance.tags]);
     return ['any', `service/${service}`, ...(listed(before) === listed(entry) ? [] : ['services' as const])];

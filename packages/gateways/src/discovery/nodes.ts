@@ -2,6 +2,15 @@
 import { findAddress } from '@quorate/cluster/client';
 import type { MemberRecord } from '@quorate/cluster/core';
 import type { ServiceInstance } from '@quorate/patterns/discovery';
+import { INSTANCE_KEYS } from './keys.ts';
+
+/** A node's checks and maintenance are stored as an instance of this service, so the health checker runs them too. */
+export const NODE_SERVICE = '_consul-node';
+
+export const nodeRecordKey = (node: string): string =>
+  INSTANCE_KEYS.record({ service: NODE_SERVICE, recordId: `${node}/${NODE_SERVICE}` });
+
+export const isNodeRecord = (key: string): boolean => key.startsWith(INSTANCE_KEYS.recordsOf(NODE_SERVICE));
 
 export interface CatalogNode {
   readonly name: string;

@@ -1,5 +1,5 @@
 /** Follows all keys with one prefix: a linearizable snapshot, then a watch, and a new snapshot if the watch ends. */
-import { prefixEnd, toBytes } from '@quorate/cluster/client';
+import { prefixEnd, toBytes, toText } from '@quorate/cluster/client';
 import { type Core, coreError, type KeyValue, type WatchEvent, type WatchHandle } from '@quorate/cluster/core';
 import type { Env } from '@quorate/env';
 import { Instant, reasonOf } from '@quorate/patterns/base';
@@ -71,7 +71,7 @@ export class PrefixFeed implements Disposable {
         if (more) key = Uint8Array.of(...page.kvs.at(-1)!.key, 0);
       }
     } catch (error) {
-      this.#env.log.debug('cannot load the service registry yet', { reason: reasonOf(error) });
+      this.#env.log.debug('cannot load keys yet', { prefix: toText(this.#range.key), reason: reasonOf(error) });
       this.#fail(error);
       return this.#loadLater();
     }

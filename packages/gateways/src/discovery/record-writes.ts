@@ -14,6 +14,6 @@ export function putInstance(key: string, instance: ServiceInstance): TxnOperatio
   return { kind: 'put', key: toBytes(key), value: toBytes(encodeInstanceRecord({ instance, ttlMs: undefined })) };
 }
 
-export function deleteInstance({ key, name }: RegistryEntry): TxnOperation[] {
+export function deleteInstance({ key, name }: Pick<RegistryEntry, 'key' | 'name'>): TxnOperation[] {
   return [key, reportKey(name)].map((each) => ({ kind: 'delete-range', key: toBytes(each) }));
 }

@@ -14,6 +14,7 @@ import {
 import type { RegistryEntry } from '../discovery/instance-table.ts';
 import { INSTANCE_KEYS, serviceKeys } from '../discovery/keys.ts';
 import { nodeOfMember } from '../discovery/nodes.ts';
+import { isNodeRecord } from '../discovery/nodes.ts';
 import type { DiscoveryEnv, RegistryView } from '../discovery/registry-view.ts';
 import { type Codec, loadCodec } from './codec.ts';
 import { EncodedReply, headerOnly, type ReplyContent, UDP_BYTES_MAX } from './encoded-reply.ts';
@@ -126,6 +127,7 @@ export class DnsResponder implements Disposable {
 
   #update(keys: Iterable<string>): void {
     for (const key of keys) {
+      if (isNodeRecord(key)) continue;
       const { service, recordId } = INSTANCE_KEYS.nameOfRecord(key)!;
       const entry = this.#registry.table.get(key);
       if (entry !== undefined && isServable(entry.instance.address)) this.#catalog.put(catalogInstance(entry));

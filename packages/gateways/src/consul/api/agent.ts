@@ -53,13 +53,17 @@ export function agentRoutes(gateway: Gateway): Routes {
     if (entry === undefined) throw new ApiError(404, `unknown service ID: ${call.name}`);
     return json(agentServiceJson(entry));
   };
+  const checks = async (call: Call) => {
+    const [entries, node] = [await own(call), registry.table.ofNode(ownNode(gateway).name)];
+    return byKey([...entries, ...(node === undefined ? [] : [node])].flatMap(checksJson), ({ CheckID }) => CheckID);
+  };
   const leader = (): string => core.members.find(({ id }) => id === core.status.raft.leader)?.peerAddress ?? '';
   return {
     'agent/self': { GET: () => json(selfJson(gateway)) },
     'agent/members': { GET: () => json(core.members.map((member) => memberJson(member, datacenter))) },
     'agent/services': { GET: async (call) => byKey((await own(call)).map(agentServiceJson), ({ ID }) => ID) },
     'agent/service/': { GET: service },
-    'agent/checks': { GET: async (call) => byKey((await own(call)).flatMap(checksJson), ({ CheckID }) => CheckID) },
+    'agent/checks': { GET: checks },
     'status/leader': { GET: () => json(leader()) },
     'status/peers': { GET: () => json(core.members.flatMap((each) => (each.isLearner ? [] : each.peerAddress))) },
   };

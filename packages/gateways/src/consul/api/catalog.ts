@@ -6,7 +6,7 @@ import { badRequest } from '../input/fields.ts';
 import { flagOf } from '../input/read-options.ts';
 import type { RegistryQueries } from '../queries/registry-queries.ts';
 import type { Handler, Routes } from './route.ts';
-import { catalogServiceJson, checksJson, NODE_META, nodeCheckJson, nodeJson, serviceJson } from './shapes.ts';
+import { catalogServiceJson, checksJson, NODE_META, nodeChecksJson, nodeJson, serviceJson } from './shapes.ts';
 
 /** The instances that a caller may read, and the nodes of those and of the cluster. */
 interface Visible {
@@ -31,8 +31,6 @@ function onNode({ entries, nodes }: Visible, name: string): Visible {
   };
 }
 
-const allChecks = ({ entries, nodes }: Visible) => [...nodes.map(nodeCheckJson), ...entries.flatMap(checksJson)];
-
 function tagsByService({ entries }: Visible): Record<string, string[]> {
   const services = new Map<string, Set<string>>();
   for (const { instance } of entries) {
@@ -44,6 +42,13 @@ function tagsByService({ entries }: Visible): Record<string, string[]> {
 }
 
 export function catalogRoutes({ core, registry, datacenter }: Gateway, queries: RegistryQueries): Routes {
+  const allChecks = ({ entries, nodes }: Visible) => [
+    ...nodes.flatMap((node) => nodeChecksJson(registry.table, node)),
+    ...entries.flatMap(checksJson),
+  ];
+  const isPassing = ({ instance, status }: RegistryEntry): boolean =>
+    status === 'passing' && (registry.table.ofNode(instance.node)?.status ?? 'passing') === 'passing';
+
   /** Creates the handler of a query on one service. */
   const ofService =
     (render: (entry: RegistryEntry) => unknown[], { hasPassing = false } = {}): Handler =>
@@ -52,10 +57,10 @@ export function catalogRoutes({ core, registry, datacenter }: Gateway, queries: 
       const service = call.name.toLowerCase();
       const [tags, hasNodes] = [query.getAll('tag'), matchesNodeMeta(call)];
       const onlyPassing = hasPassing && flagOf(query, 'passing');
-      const matches = ({ instance, status }: RegistryEntry): boolean =>
+      const matches = (entry: RegistryEntry): boolean =>
         hasNodes &&
-        (!onlyPassing || status === 'passing') &&
-        tags.every((tag) => instance.tags.some((own) => isSameName(own, tag)));
+        (!onlyPassing || isPassing(entry)) &&
+        tags.every((tag) => entry.instance.tags.some((own) => isSameName(own, tag)));
       const all = (): unknown[] => registry.table.ofService(service).filter(matches).flatMap(render);
       return queries.answer(call, { service, variant: [tags, onlyPassing, hasNodes], render: all });
     };
@@ -81,7 +86,7 @@ export function catalogRoutes({ core, registry, datacenter }: Gateway, queries: 
 
   const health = (entry: RegistryEntry): unknown[] => {
     const node = nodeOfInstance(entry.instance);
-    const checks = [nodeCheckJson(node), ...checksJson(entry)];
+    const checks = [...nodeChecksJson(registry.table, node), ...checksJson(entry)];
     return [{ Node: nodeJson(node, datacenter), Service: serviceJson(entry), Checks: checks }];
   };
 

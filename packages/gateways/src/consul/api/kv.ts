@@ -1,23 +1,24 @@
-/** `/v1/kv` without sessions. The keys are the cluster's keys below `consul/kv/`. */
+/** `/v1/kv`. The keys are the cluster's keys below `consul/kv/`. */
 import { toBytes, toText } from '@quorate/cluster/client';
-import type { KeyValue, RangeResponse, TxnOperation } from '@quorate/cluster/core';
+import type { Compare, KeyValue, TxnOperation } from '@quorate/cluster/core';
 import { type KeyRange, prefixRange } from '../../discovery/keys.ts';
 import { isAt } from '../../discovery/record-writes.ts';
-import { commit } from '../access.ts';
-import { ApiError, type ApiResponse, type Call, EMPTY, type Gateway, json } from '../exchange.ts';
+import { commit, expectWritable } from '../access.ts';
+import { type ApiResponse, type Call, EMPTY, type Gateway, json } from '../exchange.ts';
 import { badRequest } from '../input/fields.ts';
-import { parseReadOptions } from '../input/read-options.ts';
-import type { Trigger, Waiters } from '../queries/waiters.ts';
+import type { RangeQueries } from '../queries/range-queries.ts';
+import { changeLock, locksOf } from '../sessions/locks.ts';
+import { LOCKS, type Lock, VALUES } from '../sessions/records.ts';
 import { decodeKvValue, encodeKvValue } from './kv-value.ts';
 import type { Routes } from './route.ts';
 
-const PREFIX = 'consul/kv/';
-const LISTED_KEYS_MAX = 10_000;
+/** A comparison doubles the size of a write. */
+const COMPARED_MAX_BYTES = 65_536;
 
-function rangeOf(name: string, isPrefix: boolean): KeyRange {
-  if (isPrefix) return prefixRange(PREFIX + name);
+function rangeOf(root: string, name: string, isPrefix: boolean): KeyRange {
+  if (isPrefix) return prefixRange(root + name);
   if (name === '') throw badRequest('Missing key name');
-  return { key: toBytes(PREFIX + name) };
+  return { key: toBytes(root + name) };
 }
 
 /** Reads an unsigned 64-bit parameter. */
@@ -28,17 +29,18 @@ function numberOf(query: URLSearchParams, name: string): bigint | undefined {
   return BigInt(value);
 }
 
-const nameOf = ({ key }: KeyValue): string => toText(key).slice(PREFIX.length);
+const nameOf = ({ key }: KeyValue): string => toText(key).slice(VALUES.length);
 
 /** Written by hand, because flags can exceed the integers that `JSON.stringify` writes exactly. */
-function entryJson(kv: KeyValue): string {
+function entryJson(kv: KeyValue, { index, holder }: Lock): string {
   const { flags, value } = decodeKvValue(kv.value);
   const Value = value.length === 0 ? null : value.toString('base64');
-  const rest = { LockIndex: 0, Key: nameOf(kv), Value, CreateIndex: kv.createRevision, ModifyIndex: kv.modRevision };
+  const indexes = { CreateIndex: kv.createRevision, ModifyIndex: kv.modRevision };
+  const rest = { LockIndex: index, Key: nameOf(kv), Value, Session: holder?.id, ...indexes };
   return `{"Flags":${flags},${JSON.stringify(rest).slice(1)}`;
 }
 
-function render({ name, request: { query } }: Call, kvs: readonly KeyValue[]): ApiResponse {
+function render({ name, request: { query } }: Call, kvs: readonly KeyValue[], locks: readonly Lock[]): ApiResponse {
   if (kvs.length === 0 && !(query.has('keys') && name === '')) return { ...EMPTY, status: 404 };
   if (query.has('keys')) {
     const separator = query.get('separator') ?? '';
@@ -49,64 +51,66 @@ function render({ name, request: { query } }: Call, kvs: readonly KeyValue[]): A
     return json([...new Set(kvs.map(nameOf).map(cut))]);
   }
   if (!query.has('raw') || query.has('recurse'))
-    return { ...json(0), body: Buffer.from(`[${kvs.map(entryJson).join()}]`) };
+    return { ...json(0), body: Buffer.from(`[${kvs.map((kv, at) => entryJson(kv, locks[at]!)).join()}]`) };
   // A browser must not run a stored value as a page.
   const headers = { 'x-content-type-options': 'nosniff', 'content-security-policy': 'sandbox' };
   return { ...EMPTY, body: decodeKvValue(kvs[0]!.value).value, headers };
 }
 
-async function get({ registry }: Gateway, waiters: Waiters, call: Call): Promise<ApiResponse> {
-  const { core, request } = call;
-  const { index, waitMs, isStale } = parseReadOptions(request.query);
+async function get({ core }: Gateway, queries: RangeQueries, call: Call): Promise<ApiResponse> {
+  const { name, request } = call;
   const isPrefix = request.query.has('recurse') || request.query.has('keys');
-  const range = rangeOf(call.name, isPrefix);
-  const read = async (serializable: boolean): Promise<RangeResponse> => {
-    const found = await core.range({ kind: 'range', ...range, limit: LISTED_KEYS_MAX }, { serializable });
-    if (found.more) throw new ApiError(413, `more than ${LISTED_KEYS_MAX} keys have this prefix: use a longer one`);
-    return found;
-  };
-  // The index of an existing key is its own revision, which clients pass to `?cas`.
-  const indexOf = ({ kvs, revision }: RangeResponse): number =>
-    isPrefix ? revision : (kvs[0]?.modRevision ?? revision);
-  const respond = (found: RangeResponse, index = indexOf(found)): ApiResponse => ({
-    ...render(call, found.kvs),
-    index,
-  });
-  // A node that has just restarted would report existing keys as missing.
-  const first = await read(isStale && registry.isLoaded && index <= core.status.revision);
-  if (index === 0 || first.kvs.some(({ modRevision }) => modRevision > index)) return respond(first);
-  // Deletions leave no trace in the range, so the history since the client's index is needed to rule them out.
-  const seen = !isPrefix && first.kvs.length > 0 ? first.revision : Math.min(index, first.revision);
-  const trigger: Trigger = (wake) =>
-    core.watch({ ...range, startRevision: seen + 1 }, ({ kind }) => {
-      if (kind === 'events' || kind === 'canceled') wake();
-    });
-  if (await waiters.wait(request, waitMs, trigger)) return respond(await read(true));
-  return respond(first, Math.min(index, indexOf(first)));
+  const { found, index } = await queries.read(call, rangeOf(VALUES, name, isPrefix));
+  const locks = request.query.has('keys') ? [] : await locksOf(core, rangeOf(LOCKS, name, isPrefix), found);
+  return { ...render(call, found.kvs, locks), index };
 }
 
-async function change(gateway: Gateway, call: Call, operation: TxnOperation): Promise<ApiResponse> {
-  const cas = numberOf(call.request.query, 'cas');
-  const compare = cas === undefined ? [] : [isAt(PREFIX + call.name, Math.min(Number(cas), Number.MAX_SAFE_INTEGER))];
-  return json(await commit(gateway, call, { compare, success: [operation] }));
+function conditionsOf({ name, request }: Call): Compare[] {
+  const cas = numberOf(request.query, 'cas');
+  return cas === undefined ? [] : [isAt(VALUES + name, Math.min(Number(cas), Number.MAX_SAFE_INTEGER))];
 }
 
-export function kvRoutes(gateway: Gateway, waiters: Waiters): Routes {
+function expectAtMostOne(query: URLSearchParams, names: readonly string[]): void {
+  const given = names.filter((name) => query.has(name));
+  if (given.length > 1) throw badRequest(`Conflicting flags: ${given.join(' and ')}`);
+}
+
+async function put(gateway: Gateway, call: Call): Promise<boolean> {
+  const { query, body } = call.request;
+  expectAtMostOne(query, ['cas', 'acquire', 'release']);
+  const { key } = rangeOf(VALUES, call.name, false);
+  const value = encodeKvValue({ flags: numberOf(query, 'flags') ?? 0n, value: Buffer.from(body) });
+  const write: TxnOperation = { kind: 'put', key, value };
+  for (const action of ['acquire', 'release'] as const)
+    if (query.has(action)) return changeLock(gateway, call, { action, id: query.get(action)! }, write);
+  // As in Consul, writing the same value again wakes no watch. The comparison needs permission to read.
+  const isSame: Compare = { key, target: 'value', result: 'equal', operand: value };
+  const mayCompare = call.core.users?.objectionToReading({ key }) === undefined && value.length <= COMPARED_MAX_BYTES;
+  const operation: TxnOperation = mayCompare ? { kind: 'txn', compare: [isSame], success: [], failure: [write] } : write;
+  return commit(gateway, call, { compare: conditionsOf(call), success: [operation] });
+}
+
+async function remove(gateway: Gateway, call: Call): Promise<boolean> {
+  const { query } = call.request;
+  expectAtMostOne(query, ['cas', 'recurse']);
+  const [values, locks] = [VALUES, LOCKS].map((root) => rangeOf(root, call.name, query.has('recurse'))) as [KeyRange, KeyRange];
+  const deletion = (range: KeyRange): TxnOperation => ({ kind: 'delete-range', ...range });
+  const compare = conditionsOf(call);
+  const { core } = gateway;
+  // A lock record that this misses is ignored, because it is older than any later value.
+  const { count } = await core.range({ kind: 'range', ...locks, countOnly: true }, { serializable: true });
+  if (count === 0) return commit(gateway, call, { compare, success: [deletion(values)] });
+  await core.barrier?.('delete a locked key');
+  expectWritable(call.core, values);
+  return commit(gateway, { ...call, core }, { compare, success: [deletion(values), deletion(locks)] });
+}
+
+export function kvRoutes(gateway: Gateway, queries: RangeQueries): Routes {
   return {
     'kv/': {
-      GET: (call) => get(gateway, waiters, call),
-      PUT(call) {
-        const { query, body } = call.request;
-        if (query.has('acquire') || query.has('release'))
-          throw new ApiError(501, "sessions are not supported by Quorate: use its locks, or etcd's API");
-        const value = encodeKvValue({ flags: numberOf(query, 'flags') ?? 0n, value: Buffer.from(body) });
-        return change(gateway, call, { kind: 'put', key: rangeOf(call.name, false).key, value });
-      },
-      DELETE(call) {
-        const { query } = call.request;
-        if (query.has('recurse') && query.has('cas')) throw badRequest('Conflicting flags: cas and recurse');
-        return change(gateway, call, { kind: 'delete-range', ...rangeOf(call.name, query.has('recurse')) });
-      },
+      GET: (call) => get(gateway, queries, call),
+      PUT: (call) => put(gateway, call).then(json),
+      DELETE: (call) => remove(gateway, call).then(json),
     },
   };
 }

@@ -10,22 +10,28 @@ import type { Routes } from './route.ts';
 
 type Change = (registrar: Registrar, call: Call, gateway: Gateway) => Promise<void>;
 
-const MAINTENANCE_REASON =
-  'Maintenance mode is enabled for this service, but no reason was provided. This is a default message.';
-
 const register: Change = (registrar, { request }) =>
   registrar.register(parseService(request.body), flagOf(request.query, 'replace-existing-checks'));
 
-const setMaintenance: Change = (registrar, { name, request: { query } }) => {
+function maintenanceOf({ request: { query } }: Call, of: 'service' | 'node'): { maintenance: string | undefined } {
   if (!query.has('enable')) throw badRequest('Missing value for enable');
-  const maintenance = flagOf(query, 'enable') ? query.get('reason') || MAINTENANCE_REASON : undefined;
-  return registrar.update(registrar.byId(name), () => ({ maintenance }));
+  const standard = `Maintenance mode is enabled for this ${of}, but no reason was provided. This is a default message.`;
+  return { maintenance: flagOf(query, 'enable') ? query.get('reason') || standard : undefined };
+}
+
+const setMaintenance: Change = (registrar, call) => {
+  const change = maintenanceOf(call, 'service');
+  return registrar.update(registrar.byId(call.name), () => change);
+};
+
+const setNodeMaintenance: Change = (registrar, call) => {
+  const change = maintenanceOf(call, 'node');
+  return registrar.update(registrar.ownNode, () => change);
 };
 
 const addCheck: Change = (registrar, { request }) => {
   const check = parseCheck(parseBody(request.body));
   if (check === undefined || check.name === '') throw badRequest('Missing check name');
-  if (check.serviceId === '') throw badRequest('checks of nodes are not supported by Quorate: set ServiceID');
   return registrar.addCheck({ ...check, id: check.id || check.name });
 };
 
@@ -64,6 +70,7 @@ export function registrationRoutes(gateway: Gateway): Routes {
     'agent/service/register': put(register),
     'agent/service/deregister/': put((registrar, { name }) => registrar.deregister(registrar.byId(name))),
     'agent/service/maintenance/': put(setMaintenance),
+    'agent/maintenance': put(setNodeMaintenance),
     'agent/check/register': put(addCheck),
     'agent/check/deregister/': put(removeCheck),
     'agent/check/pass/': put(report('passing')),

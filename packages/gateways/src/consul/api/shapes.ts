@@ -1,8 +1,8 @@
 /** The JSON in which Consul 1.7 describes nodes, services and checks. */
 import { createHash } from 'node:crypto';
 import { type CheckStatus, parseIpAddress } from '@quorate/patterns/discovery';
-import type { RegistryEntry } from '../../discovery/instance-table.ts';
-import { type CatalogNode, extensionOf, nodeOfInstance } from '../../discovery/nodes.ts';
+import type { InstanceTable, RegistryEntry } from '../../discovery/instance-table.ts';
+import { type CatalogNode, extensionOf, isNodeRecord, nodeOfInstance } from '../../discovery/nodes.ts';
 
 type Json = Record<string, unknown>;
 export type CheckJson = Json & { readonly CheckID: string; readonly Status: CheckStatus };
@@ -13,8 +13,12 @@ export const NODE_META: Readonly<Record<string, string>> = { 'consul-network-seg
 
 /** Derives a UUID from a node's name, so that all gateways agree on it. */
 export function nodeId(name: string): string {
-  const digest = createHash('sha256').update(name).digest('hex');
-  return digest.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4-$5');
+  return formatUuid(createHash('sha256').update(name).digest('hex'));
+}
+
+/** Formats the first 32 hexadecimal digits. */
+export function formatUuid(digits: string): string {
+  return digits.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4-$5');
 }
 
 export function nodeJson({ name, address }: CatalogNode, datacenter: string): Json {
@@ -60,8 +64,14 @@ export function catalogServiceJson(entry: RegistryEntry, datacenter: string): Js
   return { ...node, NodeMeta: Meta, ServiceKind: '', ServiceName: Service, ...prefixed, CreateIndex, ModifyIndex };
 }
 
-/** A node's own check. It always passes, because instances do not depend on the node that registered them. */
-export function nodeCheckJson({ name }: CatalogNode): CheckJson {
+/** Returns the checks of a node: `serfHealth`, and those that clients have registered. */
+export function nodeChecksJson(table: InstanceTable, node: CatalogNode): CheckJson[] {
+  const record = table.ofNode(node.name);
+  return [serfHealthJson(node), ...(record === undefined ? [] : checksJson(record))];
+}
+
+/** It always passes, because instances do not depend on the process of the node that registered them. */
+function serfHealthJson({ name }: CatalogNode): CheckJson {
   return {
     ...{ Node: name, CheckID: 'serfHealth', Name: 'Serf Health Status', Status: 'passing', Notes: '' },
     ...{ Output: 'Agent alive and reachable', ServiceID: '', ServiceName: '', ServiceTags: [], Type: '' },
@@ -69,11 +79,13 @@ export function nodeCheckJson({ name }: CatalogNode): CheckJson {
   } as CheckJson;
 }
 
-/** Returns an instance's checks. Its lease, draining and maintenance also appear as checks. */
+/** Returns the checks of an instance or of a node's record. Its lease, draining and maintenance also appear as checks. */
 export function checksJson(entry: RegistryEntry): CheckJson[] {
   const { instance, ttlMs, isLost } = entry;
   const { id, service, tags, maintenance } = instance;
-  const owner = { Node: nodeOfInstance(instance).name, ServiceID: id, ServiceName: service, ServiceTags: tags };
+  const isNode = isNodeRecord(entry.key);
+  const names = isNode ? { ServiceID: '', ServiceName: '' } : { ServiceID: id, ServiceName: service };
+  const owner = { Node: nodeOfInstance(instance).name, ...names, ServiceTags: tags };
   const check = (CheckID: string, Name: string, Status: CheckStatus, more: Json): CheckJson => ({
     ...{ ...owner, CheckID, Name, Status, Notes: '', Output: '', Type: '', Definition: {} },
     ...more,
@@ -86,10 +98,12 @@ export function checksJson(entry: RegistryEntry): CheckJson[] {
     const lease = { Type: 'ttl', Output: isLost ? 'The lease has expired' : '' };
     checks.push(check(`_service_lease:${service}:${id}`, 'Service Lease', isLost ? 'critical' : 'passing', lease));
   }
-  if (instance.draining) checks.push(check(`_service_draining:${service}:${id}`, 'Service Draining', 'critical', {}));
+  // An instance without a lease drains only for its node, whose own checks show that.
+  if (instance.draining && ttlMs !== undefined) checks.push(check(`_service_draining:${service}:${id}`, 'Service Draining', 'critical', {}));
   if (maintenance !== undefined) {
     const reason = { Notes: maintenance, Type: 'maintenance' };
-    checks.push(check(`_service_maintenance:${id}`, 'Service Maintenance Mode', 'critical', reason));
+    if (isNode) checks.push(check('_node_maintenance', 'Node Maintenance Mode', 'critical', reason));
+    else checks.push(check(`_service_maintenance:${id}`, 'Service Maintenance Mode', 'critical', reason));
   }
   return checks;
 }

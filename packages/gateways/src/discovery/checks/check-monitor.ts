@@ -61,7 +61,8 @@ export class CheckMonitor implements Disposable {
       reported: (key, checkId) =>
         this.#reconcile(key, ({ id, definition }) => definition['kind'] === 'ttl' && id === (checkId ?? id)),
     });
-    for (const { key } of parts.registry.table.all) this.#reconcile(key);
+    const { all, nodes } = parts.registry.table;
+    for (const { key } of [...all, ...nodes]) this.#reconcile(key);
     this.#sweep();
   }
 
