@@ -68,7 +68,13 @@ const SCRIPT: readonly (readonly [line: string, body?: unknown])[] = [
   ...[{ Node: 'none' }, { Checks: ['none'] }].map((body) => ['PUT session/create', body] as const),
   ...[
     ...['GET session/list', 'GET session/node/one', 'GET session/node/none', 'GET session/info/$1'],
-    ...['PUT session/renew/$1', 'PUT kv/l?acquire=$1&flags=1', 'PUT kv/l?acquire=$1', 'PUT kv/l?acquire=$2', 'GET kv/l'],
+    ...[
+      'PUT session/renew/$1',
+      'PUT kv/l?acquire=$1&flags=1',
+      'PUT kv/l?acquire=$1',
+      'PUT kv/l?acquire=$2',
+      'GET kv/l',
+    ],
     ...['PUT kv/l?release=$2', 'PUT kv/l?release=$1', 'PUT kv/l?release=$1', 'GET kv/l', 'PUT kv/l?acquire=$1&cas=0'],
     ...['PUT kv/l?acquire=$1', 'PUT kv/m?acquire=$2', 'GET kv/?recurse', 'PUT session/destroy/$1', 'GET kv/l'],
     ...['PUT session/destroy/$1', 'GET session/info/$1', 'PUT session/renew/$1', 'PUT kv/n?acquire=$1'],
@@ -92,7 +98,10 @@ function normal(value: unknown): unknown {
 }
 
 async function outcome(api: Api, sessions: string[], line: string, body: unknown): Promise<unknown> {
-  const { status, headers, text } = await api.send(line.replace(/\$(\d)/, (_, at) => sessions[at - 1]!), body);
+  const { status, headers, text } = await api.send(
+    line.replace(/\$(\d)/, (_, at) => sessions[at - 1]!),
+    body,
+  );
   if (status !== 200) return { status };
   if (line === 'PUT session/create') sessions.push(JSON.parse(text).ID);
   const isJson = headers.get('content-type') === 'application/json';
@@ -119,7 +128,9 @@ describe.skipIf(path === undefined)('Consul and Quorate', () => {
     const [ourSessions, theirSessions] = [[], []];
     for (const [line, body] of SCRIPT) {
       const compare = async () =>
-        expect(await outcome(ours.api, ourSessions, line, body), line).toEqual(await outcome(theirs.api, theirSessions, line, body));
+        expect(await outcome(ours.api, ourSessions, line, body), line).toEqual(
+          await outcome(theirs.api, theirSessions, line, body),
+        );
       // A Consul agent updates the catalog in the background, and Quorate does so with the instances of a node.
       await (line.startsWith('GET') ? eventually(compare) : compare());
     }

@@ -114,7 +114,12 @@ test('a lock needs permission on sessions and on its own key, and a node on its 
   expect((await as('app', `PUT kv/app/leader?acquire=${ID}`)).text).toBe('true');
   for (const line of [`PUT kv/other?acquire=${ID}`, 'PUT agent/maintenance?enable=true'])
     expect((await as('app', line)).status, line).toBe(403);
-  const sessionCalls = ['PUT session/create', 'GET session/list', `PUT session/renew/${ID}`, `PUT session/destroy/${ID}`];
+  const sessionCalls = [
+    'PUT session/create',
+    'GET session/list',
+    `PUT session/renew/${ID}`,
+    `PUT session/destroy/${ID}`,
+  ];
   for (const line of [...sessionCalls, `PUT kv/app/leader?release=${ID}`, 'DELETE kv/app/leader'])
     expect((await as('nobody', line)).status, line).toBe(403);
   await as('app', `PUT session/destroy/${ID}`);

@@ -138,6 +138,19 @@ test('TCP connections are forwarded with half-close, for the listed services onl
   expect([await echoFor('web'), await echoFor('billing')]).toEqual(['ping', '']);
 });
 
+test('a WebSocket passes both proxies', async () => {
+  const { meshOf, startOrders } = testServices(directory);
+  const server = createServer().on('upgrade', ({ headers }, socket) => {
+    socket.write(`HTTP/1.1 101 OK\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n${headers['quorate-caller']} `);
+    socket.pipe(socket);
+  });
+  await startOrders(undefined, { to: await listening(server) });
+  const { port } = await meshOf('web').proxy({ port: 0, service: 'orders', closeTimeoutMs: 1 });
+  const headers = { connection: 'upgrade', upgrade: 'websocket' };
+  const [, socket, head] = await once(get({ host: HOST, port, headers }), 'upgrade');
+  expect(head + (await text(socket.end('ping')))).toBe('web ping');
+});
+
 test('missing files are reported before an instance is picked', async () => {
   const { meshOf } = testServices(directory);
   await expect(meshOf('nobody').fetch('http://orders/')).rejects.toMatchObject({ code: 'invalid-argument' });

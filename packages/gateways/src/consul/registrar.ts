@@ -15,7 +15,15 @@ import {
 } from '@quorate/patterns/discovery';
 import type { RegistryEntry } from '../discovery/instance-table.ts';
 import { INSTANCE_KEYS, reportKey, serviceKeys } from '../discovery/keys.ts';
-import { type CatalogNode, type ConsulExtension, extensionOf, isNodeRecord, NODE_SERVICE, nodeOfMember, nodeRecordKey } from '../discovery/nodes.ts';
+import {
+  type CatalogNode,
+  type ConsulExtension,
+  extensionOf,
+  isNodeRecord,
+  NODE_SERVICE,
+  nodeOfMember,
+  nodeRecordKey,
+} from '../discovery/nodes.ts';
 import { deleteInstance, isAt, putInstance } from '../discovery/record-writes.ts';
 import { commit, expectWritable } from './access.ts';
 import { ApiError, type Call, type Gateway } from './exchange.ts';

@@ -48,18 +48,13 @@ export class NodeDrain implements Disposable {
     const registry = this.#registry;
     for (const key of this.#suspects) {
       const instance = this.#misMarked(key)?.instance;
-      if (instance === undefined) {
-        this.#suspects.delete(key);
-        continue;
-      }
+      if (instance === undefined) continue;
       const compare = [key, nodeRecordKey(instance.node)].map((each) => isAt(each, registry.revisionsOf(each).record));
       const success = [putInstance(key, { ...instance, draining: !instance.draining })];
       await this.#core.write({ kind: 'txn', compare, success, failure: [] }, { signal });
     }
-    if (this.#suspects.size === 0) return true;
-    // The next step sees the results of these writes, and of those of other nodes.
     await registry.sync();
-    this.#reconciler.request();
-    return true;
+    for (const key of this.#suspects) if (this.#misMarked(key) === undefined) this.#suspects.delete(key);
+    return this.#suspects.size === 0;
   }
 }

@@ -13,8 +13,7 @@ import {
 } from '@quorate/patterns/discovery';
 import type { RegistryEntry } from '../discovery/instance-table.ts';
 import { INSTANCE_KEYS, serviceKeys } from '../discovery/keys.ts';
-import { nodeOfMember } from '../discovery/nodes.ts';
-import { isNodeRecord } from '../discovery/nodes.ts';
+import { isNodeRecord, nodeOfMember } from '../discovery/nodes.ts';
 import type { DiscoveryEnv, RegistryView } from '../discovery/registry-view.ts';
 import { type Codec, loadCodec } from './codec.ts';
 import { EncodedReply, headerOnly, type ReplyContent, UDP_BYTES_MAX } from './encoded-reply.ts';

@@ -115,6 +115,22 @@ describe('mesh.agent', () => {
     agent.destroy();
   });
 
+  test('a large response and the timeout of a request work on a reused connection', async () => {
+    const mesh = testMesh();
+    const body = 'x'.repeat(2_000_000);
+    await serve(mesh, ({ url }, response) => url === '/silent' || response.end(body));
+    const agent = mesh.agent();
+    for (const isReused of [false, true, true]) {
+      const pending = request('http://orders/', { agent }).end();
+      const [response] = await once(pending, 'response');
+      expect([(await text(response)).length, pending.reusedSocket]).toEqual([body.length, isReused]);
+      await setImmediate();
+    }
+    const silent = request('http://orders/silent', { agent }).setTimeout(20).end();
+    await once(silent, 'timeout');
+    await expect(once(silent.destroy(), 'close')).rejects.toMatchObject({ code: 'ECONNRESET' });
+  });
+
   test('the timeout of a request fires', async () => {
     const mesh = testMesh();
     await serve(mesh, () => {});

@@ -92,15 +92,15 @@ export class Dialer {
   /** A retry on another instance would otherwise hide the problem. */
   #warnOfTlsFailure(service: string, instance: Address, error: NodeJS.ErrnoException): void {
     const message = `an instance of ${service} is refused`;
-    if (error instanceof CertificateError) this.#warnings.once('QUORATE_TLS', `${message}: ${error.message}`);
+    if (error instanceof CertificateError) this.#warnings.once('QUORATE_SERVICE_TLS', `${message}: ${error.message}`);
     else if (error.code === 'ERR_SSL_WRONG_VERSION_NUMBER')
-      this.#warnings.once('QUORATE_TLS', `${message}: ${authorityOf(instance)} does not use TLS`);
+      this.#warnings.once('QUORATE_SERVICE_TLS', `${message}: ${authorityOf(instance)} does not use TLS`);
   }
 }
 
 async function openCredentials(tls: ServiceTlsOptions, warnings: Warnings): Promise<Credentials> {
   const warn = (message: string, { reason }: { readonly reason?: unknown } = {}): void =>
-    warnings.emit('QUORATE_TLS', reason === undefined ? message : `${message}: ${reason}`);
+    warnings.emit('QUORATE_SERVICE_TLS', reason === undefined ? message : `${message}: ${reason}`);
   const log = { debug() {}, info() {}, warn, error: warn };
   const credentials = await Credentials.open(tls, { log }).catch((cause: unknown) => {
     throw new EngineError('invalid-argument', messageOf(cause), { cause });

@@ -49,7 +49,8 @@ export async function startInboundProxy(
   const dialer = new Dialer(context.warnings);
   const admit = (socket: Socket): Admission => {
     const admission = admissionOf(socket, allowed, options.allowPlaintext === true);
-    if (admission.kind === 'refused') context.warnings.once('QUORATE_TLS', `a caller is refused: ${admission.message}`);
+    if (admission.kind === 'refused')
+      context.warnings.once('QUORATE_SERVICE_TLS', `a caller is refused: ${admission.message}`);
     return admission;
   };
 

@@ -86,14 +86,19 @@ async function put(gateway: Gateway, call: Call): Promise<boolean> {
   // As in Consul, writing the same value again wakes no watch. The comparison needs permission to read.
   const isSame: Compare = { key, target: 'value', result: 'equal', operand: value };
   const mayCompare = call.core.users?.objectionToReading({ key }) === undefined && value.length <= COMPARED_MAX_BYTES;
-  const operation: TxnOperation = mayCompare ? { kind: 'txn', compare: [isSame], success: [], failure: [write] } : write;
+  const operation: TxnOperation = mayCompare
+    ? { kind: 'txn', compare: [isSame], success: [], failure: [write] }
+    : write;
   return commit(gateway, call, { compare: conditionsOf(call), success: [operation] });
 }
 
 async function remove(gateway: Gateway, call: Call): Promise<boolean> {
   const { query } = call.request;
   expectAtMostOne(query, ['cas', 'recurse']);
-  const [values, locks] = [VALUES, LOCKS].map((root) => rangeOf(root, call.name, query.has('recurse'))) as [KeyRange, KeyRange];
+  const [values, locks] = [VALUES, LOCKS].map((root) => rangeOf(root, call.name, query.has('recurse'))) as [
+    KeyRange,
+    KeyRange,
+  ];
   const deletion = (range: KeyRange): TxnOperation => ({ kind: 'delete-range', ...range });
   const compare = conditionsOf(call);
   const { core } = gateway;

@@ -99,7 +99,8 @@ export function checksJson(entry: RegistryEntry): CheckJson[] {
     checks.push(check(`_service_lease:${service}:${id}`, 'Service Lease', isLost ? 'critical' : 'passing', lease));
   }
   // An instance without a lease drains only for its node, whose own checks show that.
-  if (instance.draining && ttlMs !== undefined) checks.push(check(`_service_draining:${service}:${id}`, 'Service Draining', 'critical', {}));
+  if (instance.draining && ttlMs !== undefined)
+    checks.push(check(`_service_draining:${service}:${id}`, 'Service Draining', 'critical', {}));
   if (maintenance !== undefined) {
     const reason = { Notes: maintenance, Type: 'maintenance' };
     if (isNode) checks.push(check('_node_maintenance', 'Node Maintenance Mode', 'critical', reason));

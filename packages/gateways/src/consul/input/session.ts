@@ -27,10 +27,22 @@ export function parseSession(body: Uint8Array): RequestedSession {
   const nodeChecks = namesNodeChecks ? [...fields.list('Checks'), ...fields.list('NodeChecks')] : ['serfHealth'];
   const serviceChecks = fields.list('ServiceChecks').map((each) => new Fields(each, ['ID'], ['Namespace']).text('ID'));
   const texts = [name, ...nodeChecks, ...serviceChecks];
-  if (texts.length > 1 + CHECKS_MAX || !texts.every((each) => typeof each === 'string' && each.length <= TEXT_LENGTH_MAX))
+  if (
+    texts.length > 1 + CHECKS_MAX ||
+    !texts.every((each) => typeof each === 'string' && each.length <= TEXT_LENGTH_MAX)
+  )
     throw badRequest(`a session has at most ${CHECKS_MAX} checks, and names of at most ${TEXT_LENGTH_MAX} characters`);
   const lockDelayMs = Math.min(lockDelayOf(fields), LOCK_DELAY_MAX_MS);
-  return { name, node: fields.text('Node'), ttl, ttlMs, behavior, lockDelayMs, nodeChecks: nodeChecks as string[], serviceChecks };
+  return {
+    name,
+    node: fields.text('Node'),
+    ttl,
+    ttlMs,
+    behavior,
+    lockDelayMs,
+    nodeChecks: nodeChecks as string[],
+    serviceChecks,
+  };
 }
 
 function lockDelayOf(fields: Fields<(typeof KNOWN)[number]>): number {

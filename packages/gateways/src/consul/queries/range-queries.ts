@@ -66,7 +66,10 @@ export class RangeQueries {
     const remembered = this.#counts.get(countKey(range, index));
     if (remembered !== undefined) return remembered;
     try {
-      const past = await core.range({ kind: 'range', ...range, revision: index, countOnly: true }, { serializable: true });
+      const past = await core.range(
+        { kind: 'range', ...range, revision: index, countOnly: true },
+        { serializable: true },
+      );
       return past.count;
     } catch (error) {
       if (error instanceof CoreError && error.code === 'compacted') return undefined;

@@ -59,7 +59,11 @@ export class LockContenders {
     const [{ session }, validUntilMs] = [contender, world.nowMs + TTL_MS];
     if (session === undefined) {
       const Behavior = this.#random.pick(['release', 'delete']);
-      const { status, text } = await send('PUT session/create', { TTL: `${TTL_MS}ms`, LockDelay: this.#random.below(2), Behavior });
+      const { status, text } = await send('PUT session/create', {
+        TTL: `${TTL_MS}ms`,
+        LockDelay: this.#random.below(2),
+        Behavior,
+      });
       if (status === 200) contender.session = { id: JSON.parse(text).ID, validUntilMs, holds: false };
       return;
     }

@@ -70,7 +70,9 @@ export function sessionIn(kv: KeyValue | undefined): Session | undefined {
 
 export function lockIn(kv: KeyValue | undefined): Lock | undefined {
   const { index, holder } = decode(kv) ?? {};
-  return typeof index === 'number' && (holder === undefined || isHolder(holder)) ? ({ index, holder } as Lock) : undefined;
+  return typeof index === 'number' && (holder === undefined || isHolder(holder))
+    ? ({ index, holder } as Lock)
+    : undefined;
 }
 
 /** A record that is older than the value belongs to a key that has since been deleted, perhaps by another protocol. */

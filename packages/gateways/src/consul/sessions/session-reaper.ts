@@ -148,8 +148,10 @@ function releaseOf(name: string, { index, holder, revision }: HeldLock, delayLea
   const [valueKey, lockKey, empty] = [VALUES + name, LOCKS + name, new Uint8Array()];
   const remove = (key: string): TxnOperation => ({ kind: 'delete-range', key: toBytes(key) });
   const touch = { kind: 'put', key: toBytes(valueKey), value: empty, ignoreValue: true, ignoreLease: true } as const;
-  const success = holder.behavior === 'delete' ? [valueKey, lockKey].map(remove) : [touch, putRecord(lockKey, { index })];
-  if (delayLease !== undefined) success.push({ kind: 'put', key: toBytes(DELAYS + name), value: empty, lease: delayLease });
+  const success =
+    holder.behavior === 'delete' ? [valueKey, lockKey].map(remove) : [touch, putRecord(lockKey, { index })];
+  if (delayLease !== undefined)
+    success.push({ kind: 'put', key: toBytes(DELAYS + name), value: empty, lease: delayLease });
   const isSameValue = [exists(valueKey), created(valueKey, 'less', revision + 1)];
   return {
     kind: 'txn',

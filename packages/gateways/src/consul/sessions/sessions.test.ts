@@ -46,7 +46,7 @@ test('of concurrent contenders exactly one acquires a key, and a plain write kee
   expect(await entry()).toMatchObject({ LockIndex: 1, Session: ids[results.indexOf('true')] });
 });
 
-test.each(['fail', 'deregister'])("agent/check/%s ends a session, which deletes its keys", async (action) => {
+test.each(['fail', 'deregister'])('agent/check/%s ends a session, which deletes its keys', async (action) => {
   const { cluster, ask, create, acquire, entry } = await start();
   await cluster.register({ Name: 'web', Check: { TTL: '1h', Status: 'passing' } });
   const body = { Behavior: 'delete', ServiceChecks: [{ ID: 'service:web' }] };
@@ -79,7 +79,11 @@ test('the stored sample of version 1 opens', async () => {
   const { ask, entry, write } = await start();
   const sample = JSON.parse(readFileSync(new URL('../testdata/sessions-v1.json', import.meta.url), 'utf8'));
   for (const [key, value] of Object.entries(sample))
-    await write({ kind: 'put', key: toBytes(key), value: toBytes(typeof value === 'string' ? value : JSON.stringify(value)) });
+    await write({
+      kind: 'put',
+      key: toBytes(key),
+      value: toBytes(typeof value === 'string' ? value : JSON.stringify(value)),
+    });
   const [{ ID, Name }] = JSON.parse((await ask('GET session/list')).text);
   expect([Name, await entry('leader')]).toMatchObject(['scheduler', { Session: ID, LockIndex: 4 }]);
   expect(JSON.parse((await ask('GET agent/checks')).text)).toMatchObject({ _node_maintenance: { Notes: 'reboot' } });
