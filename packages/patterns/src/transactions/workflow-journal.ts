@@ -1,0 +1,71 @@
+/**
+ * The journal and the inbox of a workflow run. Both are stored as JSON, so a field never changes its meaning. `E` is
+ * the stored form of an error.
+ */
+
+/** What a workflow function can ask for. A `compensation` is not called by the function: it undoes another call. */
+export type WorkflowCallType = 'step' | 'transaction' | 'sleep' | 'receive' | 'child' | 'compensation';
+
+/** Identifies a call within its run. A compensation has the name and occurrence of the call that it undoes. */
+export interface WorkflowCallId {
+  readonly type: WorkflowCallType;
+  readonly name: string;
+  /** The number of earlier calls with this name, of any type. Left out if there are none. */
+  readonly occurrence?: number | undefined;
+}
+
+/** A call as the workflow function makes it. */
+export interface WorkflowCall {
+  readonly type: Exclude<WorkflowCallType, 'compensation'>;
+  readonly name: string;
+  /** The duration of a `sleep`, or the timeout of a `receive`, in milliseconds. */
+  readonly waitMs?: number | undefined;
+  /** The workflow that a `child` runs. */
+  readonly workflow?: string | undefined;
+  /** Whether the call has a compensation. */
+  readonly compensates?: boolean | undefined;
+}
+
+/** How a call, a function or a run has ended. */
+export type WorkflowOutcome<E = unknown> =
+  | { readonly kind: 'done'; readonly value?: unknown }
+  /** `isRefused` means that the call certainly had no effect, so it is not compensated. */
+  | { readonly kind: 'failed'; readonly error: E; readonly isRefused?: boolean | undefined };
+
+/** What can happen to one call. */
+export type WorkflowCallEvent<E = unknown> =
+  | WorkflowOutcome<E>
+  /** A sleep or a receive has begun, or a child has been started. */
+  | { readonly kind: 'waiting'; readonly untilMs?: number | undefined; readonly workflow?: string | undefined }
+  /** An attempt has failed. Without `untilMs`, the run is stuck, and the call gets new attempts when it is resumed. */
+  | { readonly kind: 'retry'; readonly error: E; readonly untilMs?: number | undefined };
+
+/** An entry of the journal that concerns one call. */
+export type WorkflowCallEntry<E = unknown> = WorkflowCallEvent<E> & {
+  readonly call: WorkflowCallId;
+  readonly atMs: number;
+  /** How long the attempt took. */
+  readonly tookMs?: number | undefined;
+  /** The position in the inbox of the message that ended the call. A receive that is done without one has timed out. */
+  readonly message?: number | undefined;
+};
+
+/** An entry of the journal. With `cancelled` a cancellation takes effect, and with `aborted` compensation begins. */
+export type WorkflowEntry<E = unknown> =
+  | WorkflowCallEntry<E>
+  | { readonly kind: 'cancelled' | 'aborted'; readonly error: E; readonly atMs: number };
+
+/** A message in the inbox. Senders may repeat it: only the first message with an `id` counts. */
+export type WorkflowMessage<E = unknown> = { readonly id: string; readonly atMs: number } & (
+  | { readonly kind: 'signal'; readonly name: string; readonly value?: unknown }
+  | { readonly kind: 'result'; readonly call: WorkflowCallId; readonly outcome: WorkflowOutcome<E> }
+  | { readonly kind: 'cancel'; readonly error: E }
+);
+
+/** Returns a string that is equal for two ids exactly if they identify the same call. */
+export const workflowCallKey = ({ type, name, occurrence = 0 }: WorkflowCallId): string =>
+  `${type} ${occurrence} ${name}`;
+
+/** Describes a call for people, such as `step "reserve"` or `sleep "poll" #3`. */
+export const describeWorkflowCall = ({ type, name, occurrence }: WorkflowCallId): string =>
+  `${type} ${JSON.stringify(name)}${occurrence === undefined ? '' : ` #${occurrence + 1}`}`;
