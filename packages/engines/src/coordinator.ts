@@ -14,6 +14,7 @@ import { type ListOptions, timeOfList } from './features/inspection/options.ts';
 import { listOutboxes } from './features/inspection/outboxes.ts';
 import { listQueues, type QueueStatus, type QueuesOptions } from './features/inspection/queues.ts';
 import { listSagas, type SagaListOptions, type SagaStatus } from './features/inspection/sagas.ts';
+import { listWorkflows, type WorkflowStatus } from './features/inspection/workflows.ts';
 import { SharedKv } from './features/kv/shared-kv.ts';
 import { Election } from './features/lock/election.ts';
 import { Lock, type LockOptions } from './features/lock/lock.ts';
@@ -37,6 +38,9 @@ import type { Step } from './features/saga/steps.ts';
 import { Semaphore, type SemaphoreOptions } from './features/semaphore/semaphore.ts';
 import { runTransaction } from './features/transactions/transaction.ts';
 import { Within } from './features/transactions/within.ts';
+import type { WorkflowOptions } from './features/workflow/options.ts';
+import type { WorkflowFunction } from './features/workflow/scope.ts';
+import { Workflow } from './features/workflow/workflow.ts';
 import type { Backend, Guarantees } from './ports/backend.ts';
 import { type Capability, capabilitiesOf } from './ports/capabilities.ts';
 import { type Engine, withCurrentNames, withFormerNames } from './ports/deprecated.ts';
@@ -410,6 +414,31 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   ): Sagas<Tx, I, R> {
     checkOptions('sagas', options);
     return new Sagas(this.#context, name, steps, options);
+  }
+
+  /**
+   * Defines a durable workflow: a function that continues after crashes, and can wait for signals, timers and other
+   * workflows. Throws `unsupported` on etcd, Consul and ZooKeeper.
+   *
+   * @example
+   * const orders = shared.workflow('orders', async (wf, order: Order) => {
+   *   await wf.step('reserve', ({ key }) => reserve(order, key));
+   *   return wf.receive<Payment>('payment', { timeoutMs: 86_400_000 });
+   * });
+   * orders.work();
+   * await orders.start(order.id, order);
+   */
+  workflow<I = void, R = unknown>(
+    name: string,
+    run: WorkflowFunction<I, R, Tx>,
+    options?: WorkflowOptions<Tx>,
+  ): Workflow<I, R, Tx> {
+    return new Workflow(this.#context, name, run, options);
+  }
+
+  /** Lists the workflows that have runs, sorted by name, with the number of runs in each state. */
+  workflows(options?: QueuesOptions): Promise<readonly WorkflowStatus[]> {
+    return listWorkflows(this.#context, options);
   }
 
   /** Lists the sagas that are running or stuck, optionally only those defined under `name`. */

@@ -32,6 +32,7 @@ export type { HeldLock } from './features/inspection/locks.ts';
 export type { ListOptions } from './features/inspection/options.ts';
 export type { QueueStatus, QueuesOptions } from './features/inspection/queues.ts';
 export type { SagaDetails, SagaEvent, SagaListOptions, SagaStatus } from './features/inspection/sagas.ts';
+export type { WorkflowStatus } from './features/inspection/workflows.ts';
 export type { Election } from './features/lock/election.ts';
 export type { AcquireOptions, Lock, LockAcquireOptions, LockOptions, TokenOption } from './features/lock/lock.ts';
 export type { LockHandle } from './features/lock/lock-handle.ts';
@@ -91,6 +92,34 @@ export type {
 export type { Step, StepCall, StepTools, StepUndo } from './features/saga/steps.ts';
 export type { Semaphore, SemaphoreOptions } from './features/semaphore/semaphore.ts';
 export type { Within } from './features/transactions/within.ts';
+export type {
+  WorkflowOptions,
+  WorkflowSignalOptions,
+  WorkflowStartOptions,
+  WorkflowWorkOptions,
+} from './features/workflow/options.ts';
+export type { WorkflowHistory, WorkflowReplayReport } from './features/workflow/replay.ts';
+export type {
+  WorkflowRunInfo,
+  WorkflowRunState,
+  WorkflowRunSummary,
+  WorkflowStepInfo,
+} from './features/workflow/run-info.ts';
+export type { WorkflowRuns } from './features/workflow/runs.ts';
+export type {
+  Jsonified,
+  WorkflowAttempt,
+  WorkflowAttemptOptions,
+  WorkflowChildOptions,
+  WorkflowFunction,
+  WorkflowReceiveOptions,
+  WorkflowReference,
+  WorkflowScope,
+  WorkflowStepOptions,
+  WorkflowTransactionOptions,
+  WorkflowUndo,
+} from './features/workflow/scope.ts';
+export type { Workflow } from './features/workflow/workflow.ts';
 export { requestTransaction } from './integrations/http/idempotency/exchange.ts';
 export { type ClearIdempotencyKeyOptions, clearIdempotencyKey } from './integrations/http/idempotency/keys.ts';
 export { type IdempotencyMiddleware, idempotency } from './integrations/http/idempotency/middleware.ts';
@@ -145,6 +174,7 @@ export type {
   TakeRequest,
 } from './ports/deprecated.ts';
 export type { DueAnswer, DueQuery, DueWork } from './ports/due-work.ts';
+export type { InboxWrite, JournalPage, JournalRead, JournalStore, JournalWrite } from './ports/journal-store.ts';
 export type { AsideMessage, NumberedMessage, OutboxMessage, OutboxStatus, OutboxStore } from './ports/outbox-store.ts';
 export type {
   ClaimedQueueJob,

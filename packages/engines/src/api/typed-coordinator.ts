@@ -4,6 +4,9 @@ import type { QueueOptions } from '../features/queue/options.ts';
 import type { Queue } from '../features/queue/queue.ts';
 import type { SagaOptions, Sagas } from '../features/saga/sagas.ts';
 import type { Step } from '../features/saga/steps.ts';
+import type { WorkflowOptions } from '../features/workflow/options.ts';
+import type { WorkflowFunction } from '../features/workflow/scope.ts';
+import type { Workflow } from '../features/workflow/workflow.ts';
 
 /**
  * A coordinator whose callbacks receive the driver's own transaction type, `Own`, so that they can pass it to your
@@ -16,6 +19,12 @@ export interface TypedCoordinator<Tx, Own extends Tx> extends Coordinator<Tx> {
   transaction<T>(work: (tx: Own) => T | Promise<T>): Promise<T>;
   /** See {@link Coordinator.queue}. */
   queue<D = unknown, R = unknown, In = D>(name: string, options?: QueueOptions<In, D>): Queue<D, R, Tx, Own, In>;
+  /** See {@link Coordinator.workflow}. */
+  workflow<I = void, R = unknown>(
+    name: string,
+    run: WorkflowFunction<I, R, Own>,
+    options?: WorkflowOptions<Own>,
+  ): Workflow<I, R, Tx>;
   /** See {@link Coordinator.sagas}. */
   sagas<I = unknown, R = unknown>(
     name: string,

@@ -2,6 +2,7 @@
  * The storage of job queues. Retries, prefetching, timeouts and shutdown are the worker's job, so that they behave the
  * same on every backend. See docs/decisions/0023-job-queue-port.md.
  */
+import type { JournalStore } from './journal-store.ts';
 
 /**
  * The state of a job in a queue.
@@ -80,7 +81,12 @@ export interface QueueClaim {
  * - `release`: the attempt does not count. The job keeps its key's slot. Without a delay it goes back to the front.
  */
 export type QueueOutcome =
-  | { readonly kind: 'complete'; readonly result: string | undefined }
+  | {
+      readonly kind: 'complete';
+      readonly result: string | undefined;
+      /** The job ends as `cancelled`, with its result. Set only for a {@link JournalStore}. */
+      readonly isAbandoned?: boolean | undefined;
+    }
   | { readonly kind: 'retry'; readonly error: string; readonly delayMs: number }
   | { readonly kind: 'fail'; readonly error: string }
   | {
@@ -90,6 +96,8 @@ export type QueueOutcome =
       readonly yieldsSlot?: boolean | undefined;
       /** The job has never started, so it gets this dedupe key back, unless another job has it by now. */
       readonly dedupeKey?: string | undefined;
+      /** The delay is ignored if the job's inbox has more records than this. Set only for a {@link JournalStore}. */
+      readonly inboxSeen?: number | undefined;
     };
 
 /** The end of one claim. It has no effect unless the job is still running under that claim. */
@@ -201,7 +209,7 @@ export type QueueCounts = Readonly<Record<QueueJobState, number>> & { readonly i
  * The storage of job queues. Each call concerns one queue, so that its data can live in one partition. Each change of a
  * job is atomic. Only `add` must also be atomic as a whole.
  */
-export interface QueueStore<Tx = never> {
+export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
   /** True if claims respect `runningMax`. */
   readonly limitsRunning?: boolean;
   /**

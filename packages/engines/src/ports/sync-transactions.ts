@@ -4,6 +4,7 @@
  */
 import { fieldOf } from '@quorate/patterns/base';
 import { type EngineError, invalid } from '../runtime/errors/engine-error.ts';
+import type { JournalWrite } from './journal-store.ts';
 import type { OutboxMessage } from './outbox-store.ts';
 import type { NewQueueJob, QueueClaim } from './queue-store.ts';
 import type { LogStore, RecordStore } from './record-store.ts';
@@ -37,6 +38,8 @@ export interface SyncStores {
     add(queue: string, jobs: readonly NewQueueJob[]): readonly string[];
     /** Completes a job. Returns false if the claim has ended. */
     complete(queue: string, claim: QueueClaim, result: string | undefined): boolean;
+    /** Stores a record of a job's journal, like `appendWithin`. Required if the store has journals. */
+    append?(queue: string, write: JournalWrite): boolean;
   };
 }
 

@@ -85,7 +85,10 @@ test.each([
 });
 
 test('an entry of a later release stops the run', () => {
-  expect(new Run([{ kind: 'forked' } as never]).rest()).toMatchObject({ kind: 'stuck', why: expect.stringContaining("unknown kind") });
+  expect(new Run([{ kind: 'forked' } as never]).rest()).toMatchObject({
+    kind: 'stuck',
+    why: expect.stringContaining('unknown kind'),
+  });
 });
 
 test('a run that has begun to compensate cannot go forward again', () => {
@@ -214,7 +217,9 @@ test('a replay of any prefix of a journal delivers what the first run delivered'
     const execute = (journal: readonly WorkflowEntry[], dice?: SeededRandom): { run: Run; seen: string[] } => {
       const [run, seen, running] = [new Run(journal), [] as string[], [] as WorkflowCallId[]];
       const react = (): void => {
-        const own = new SeededRandom([...seen.join()].reduce((hash, char) => (hash * 31 + char.charCodeAt(0)) | 0, seed));
+        const own = new SeededRandom(
+          [...seen.join()].reduce((hash, char) => (hash * 31 + char.charCodeAt(0)) | 0, seed),
+        );
         if (seen.length === 12) run.kernel.ended(own.chance(0.5) ? { kind: 'done' } : { kind: 'failed', error: 'x' });
         for (let count = 1 + own.below(2); count > 0; count--) {
           const type = own.pick(['step', 'sleep', 'receive'] as const);

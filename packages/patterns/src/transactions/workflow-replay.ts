@@ -252,7 +252,9 @@ export class WorkflowReplay<E = unknown> {
   #nextCompensation(): Call | undefined {
     for (let undone = this.#toUndo.at(-1); undone !== undefined; undone = this.#toUndo.at(-1)) {
       const { outcome } = undone;
-      if (outcome?.kind !== 'failed' || outcome.isRefused !== true) {
+      // A step can take effect without an entry. A transaction cannot, and a child that fails compensates itself.
+      const isUncertain = undone.id.type === 'step' && !(outcome?.kind === 'failed' && outcome.isRefused === true);
+      if (outcome?.kind === 'done' || isUncertain) {
         const id = { ...undone.id, type: 'compensation' } as const;
         const call = this.#calls.get(workflowCallKey(id)) ?? this.#register({ id, phase: 'new', failures: 0 });
         if (call.phase !== 'over') return call;
@@ -280,7 +282,8 @@ export class WorkflowReplay<E = unknown> {
   }
 
   #decide(nowMs: number, effects: WorkflowEffect<E>[]): void {
-    const cancellation = this.#end === undefined && this.#cancelled === undefined ? this.#inbox.cancellation : undefined;
+    const cancellation =
+      this.#end === undefined && this.#cancelled === undefined ? this.#inbox.cancellation : undefined;
     const turn = cancellation ?? (this.#aborted === undefined ? this.#failure : undefined);
     if (turn !== undefined) {
       this.#isTurning = true;
@@ -301,7 +304,11 @@ export class WorkflowReplay<E = unknown> {
       const outcome = message.kind === 'result' ? message.outcome : ({ kind: 'done', value: message.value } as const);
       record(call, { ...outcome, message: position });
     }
-    for (let timer = this.#nextTimer; timer !== undefined && timer.dueAt <= this.#inboxAsOfMs; timer = this.#nextTimer) {
+    for (
+      let timer = this.#nextTimer;
+      timer !== undefined && timer.dueAt <= this.#inboxAsOfMs;
+      timer = this.#nextTimer
+    ) {
       if (isWait(timer.call.id)) record(timer.call, { kind: 'done' });
       else this.#move(timer.call, 'new');
     }

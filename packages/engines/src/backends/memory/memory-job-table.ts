@@ -14,6 +14,8 @@ interface Row {
   keys: Partial<Record<JobIndex, string | undefined>>;
   data?: string | undefined;
   result?: string | undefined;
+  journal?: string[];
+  inbox?: string[];
 }
 
 /** The jobs of one queue within a process. */
@@ -50,6 +52,16 @@ export class MemoryJobTable implements JobTable {
 
   value(id: string, name: keyof JobValues): string | undefined {
     return this.#rows.get(id)?.[name];
+  }
+
+  putRecord(id: string, list: 'journal' | 'inbox', position: number, record: string): void {
+    const row = this.#rows.get(id)!;
+    row[list] ??= [];
+    row[list][position] = record;
+  }
+
+  record(id: string, list: 'journal' | 'inbox', position: number): string {
+    return this.#rows.get(id)![list]![position]!;
   }
 
   delete(id: string): void {

@@ -62,6 +62,10 @@ const MIGRATIONS: readonly Migration[] = [
       index('job', 'turn', '(queue, turn) where turn is not null'),
       index('job', 'dedupe', '(queue, dedupe) where dedupe is not null'),
       table('job_data', 'seq integer primary key, data text not null'),
+      table(
+        'job_list',
+        'seq integer not null, list text not null, position integer not null, record text not null, primary key (seq, list, position)',
+      ),
       keyedTable('paused', 'queue text primary key'),
       table('kv', `key blob primary key, ${KV_ENTRY}`),
       index('kv', 'expiry', '(expires) where expires is not null'),

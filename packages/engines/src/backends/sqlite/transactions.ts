@@ -11,7 +11,7 @@ import { BusyError } from './driver/errors.ts';
 import { checkFence, isHeld } from './leases.ts';
 import { appendToLog, readLog, removeLog, sqliteLogs } from './logs.ts';
 import { appendMessages } from './outboxes.ts';
-import { addJobs, completeJob } from './queues/queues.ts';
+import { addJobs, appendRecord, completeJob } from './queues/queues.ts';
 import { getRecord, putRecord, type Runner, removeIfOver, SqliteRecords } from './records.ts';
 
 const SYNCHRONOUS_LEVELS = { normal: 1, full: 2 } as const;
@@ -93,7 +93,7 @@ export class SqliteTransactions implements SyncTransactions<SqliteDatabase> {
       records: { get: bound(getRecord), put: bound(putRecord), removeIfOver: bound(removeIfOver) },
       logs: { append: bound(appendToLog), read: bound(readLog), remove: bound(removeLog) },
       outboxes: { append: bound(appendMessages) },
-      queues: { add: bound(addJobs), complete: bound(completeJob) },
+      queues: { add: bound(addJobs), complete: bound(completeJob), append: bound(appendRecord) },
     };
   }
 

@@ -10,6 +10,7 @@ import { inspectSaga, type SagaDetails } from '../inspection/sagas.ts';
 import { Lock } from '../lock/lock.ts';
 import { unblockKey } from '../outbox/dead-letters.ts';
 import { resumeStuckSaga } from '../saga/resume-stuck.ts';
+import { WorkflowRuns } from '../workflow/runs.ts';
 
 /** Options of the methods of {@link Admin}. */
 export interface AdminOptions {
@@ -44,6 +45,11 @@ export class Admin {
    */
   async runJob(name: string, options?: AdminOptions): Promise<boolean> {
     return requestExtraRun(await this.#job(name, timeoutOf('runJob', options)));
+  }
+
+  /** Returns the runs of a workflow, to inspect, signal, cancel, terminate or redrive them. */
+  workflow(name: string, options?: AdminOptions): WorkflowRuns {
+    return new WorkflowRuns(this.#context, name, timeoutOf('workflow', options));
   }
 
   /** Pauses a job on all instances, like `job.pause()`. A run in progress continues. */

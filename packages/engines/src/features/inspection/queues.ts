@@ -19,7 +19,12 @@ export interface QueuesOptions extends ListOptions {
   readonly limit?: number | undefined;
 }
 
-export async function listQueues<Tx>(context: Context<Tx>, options: QueuesOptions = {}): Promise<QueueStatus[]> {
+/** @param prefix Lists only the queues whose names start with it. */
+export async function listQueues<Tx>(
+  context: Context<Tx>,
+  options: QueuesOptions = {},
+  prefix: string = '',
+): Promise<QueueStatus[]> {
   checkKnown('queues', options, { limit: true, timeoutMs: true });
   const limit = checkInteger('limit', options.limit ?? Number.MAX_SAFE_INTEGER, 1);
   const timeoutMs = checkAbove('timeoutMs', options.timeoutMs ?? REQUEST_TIMEOUT_MS, 0);
@@ -28,7 +33,7 @@ export async function listQueues<Tx>(context: Context<Tx>, options: QueuesOption
     withTimeout(context.env, timeoutMs, 'listing queues', send);
   const queues: QueueStatus[] = [];
   // One at a time, because counting is expensive and shares the application's pool.
-  for (const name of (await request(() => store.names())).toSorted())
+  for (const name of (await request(() => store.names())).filter((each) => each.startsWith(prefix)).toSorted())
     queues.push({ name, ...(await request(() => store.counts(name, limit))) });
   return queues;
 }

@@ -32,6 +32,11 @@ const UNCHECKED_DELAY_MS = 1000;
 
 export const RELEASE: QueueOutcome = { kind: 'release', delayMs: 0 };
 
+/** A handler of Quorate's own, such as that of a workflow, which decides how the claim ends. It never rejects. */
+export type OutcomeHandler = (job: HeldJob) => Promise<QueueOutcome | undefined>;
+
+export type HeldJob = Pick<Attempt<never>, 'job' | 'claimId' | 'interruption' | 'onInterrupt'>;
+
 /** What a worker and its attempts share. */
 export interface WorkerConfig<Tx> {
   readonly context: Context<Tx>;
@@ -40,7 +45,8 @@ export interface WorkerConfig<Tx> {
   readonly schema: QueueSchema | undefined;
   readonly handler:
     | { readonly kind: 'single'; readonly run: QueueHandler<unknown, unknown, Tx> }
-    | { readonly kind: 'batch'; readonly run: QueueBatchHandler<unknown, unknown, Tx> };
+    | { readonly kind: 'batch'; readonly run: QueueBatchHandler<unknown, unknown, Tx> }
+    | { readonly kind: 'outcome'; readonly run: OutcomeHandler };
   readonly settings: WorkSettings;
   /** The async context of the call that started the worker. */
   readonly asyncContext: OwnContext;
@@ -71,6 +77,8 @@ export class Attempt<Tx> implements HandlerRun {
   isLost = false;
   /** Held from the claim of a suspect until its attempt has ended. */
   suspectTurn: SuspectTurn | undefined;
+  /** For an {@link OutcomeHandler}, which must also hear of a lost claim after a shutdown. */
+  onInterrupt: ((kind: Interruption, reason: unknown) => void) | undefined;
   readonly #config: WorkerConfig<Tx>;
   readonly #options: StoredOptions;
   #interruption: { readonly kind: Interruption; readonly reason: unknown } | undefined;
@@ -116,6 +124,25 @@ export class Attempt<Tx> implements HandlerRun {
   interrupt(kind: Interruption, reason: unknown): void {
     this.#interruption ??= { kind, reason };
     this.#controller?.abort(this.#interruption.reason);
+    this.onInterrupt?.(kind, reason);
+  }
+
+  get interruption(): Interruption | undefined {
+    return this.#interruption?.kind;
+  }
+
+  /** Like `run`, but without retries. */
+  async runToOutcome(handler: OutcomeHandler): Promise<QueueOutcome | undefined> {
+    const { context, name } = this.#config;
+    const { id, key, attempt, crashes } = this.job;
+    if (crashes >= CRASHES_MAX) return this.#deadLetter(`its worker crashed or stalled ${crashes} times`);
+    if (this.suspectTurn !== undefined) await this.suspectTurn.ready;
+    return context.handlers.run(this, () => {
+      if (this.#interruption !== undefined) return RELEASE;
+      if (!RUN.isObserved) return handler(this);
+      const traceContext = this.#options.trace;
+      return RUN.trace({ engine: context.backend.name, name, id, key, attempt, traceContext }, () => handler(this));
+    });
   }
 
   /** Never rejects. Resolves with undefined if the claim should be left to expire, which counts as a crash. */

@@ -134,9 +134,10 @@ export class ClaimedJobs<Tx> {
       this.#prefetched.delete(attempt);
       this.#running.set(attempt, call);
     }
-    if (handler.kind === 'single') {
+    if (handler.kind !== 'batch') {
       const attempt = attempts[0]!;
-      void attempt.run(handler.run).then((outcome) => this.#finish(attempt, outcome));
+      const ending = handler.kind === 'single' ? attempt.run(handler.run) : attempt.runToOutcome(handler.run);
+      void ending.then((outcome) => this.#finish(attempt, outcome));
       return;
     }
     const batch = new Batch(this.#config, handler.run, attempts.length);

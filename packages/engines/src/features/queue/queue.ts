@@ -18,7 +18,7 @@ import {
 } from '../../runtime/validation/arguments.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import { syncStoresOf } from '../transactions/sync-stores.ts';
-import type { WorkerConfig } from './attempt.ts';
+import type { OutcomeHandler, WorkerConfig } from './attempt.ts';
 import { infoOf, type QueueBatchHandler, type QueueHandler, type QueueJobInfo } from './job.ts';
 import { BATCH_MAX, newJob, toBatch, withTraceContext } from './new-jobs.ts';
 import {
@@ -195,8 +195,18 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     return this.#startWorker({ kind: 'batch', run: handler }, batchSettings(this.#context.env, options), options);
   }
 
+  /** @internal */
+  workOn(handler: OutcomeHandler, options: QueueWorkOptions): QueueWorker {
+    return this.#startWorker({ kind: 'outcome', run: handler }, workSettings(this.#context.env, options), options);
+  }
+
+  /** @internal */
+  addJobs(jobs: readonly NewQueueJob[], tx?: Tx): Promise<unknown> {
+    return this.#inTurn(jobs, tx, () => this.#add(jobs, tx));
+  }
+
   #startWorker(
-    handler: { readonly kind: 'single' | 'batch'; readonly run: unknown },
+    handler: { readonly kind: WorkerConfig<Tx>['handler']['kind']; readonly run: unknown },
     settings: WorkSettings,
     { signal }: QueueWorkOptions,
   ): QueueWorker {

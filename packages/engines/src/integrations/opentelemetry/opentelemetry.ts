@@ -80,6 +80,7 @@ const ENCLOSING: readonly OperationKind[] = [
   'outbox.deliver',
   'queue.run',
   'saga.step',
+  'workflow.step',
   'cache.fill',
   'actor.run',
 ];

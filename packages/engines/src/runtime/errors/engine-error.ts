@@ -43,9 +43,11 @@ export type EngineErrorCode =
  * - `schema-outdated`: the feature needs a table that a later migration adds.
  * - `nested-transaction`: work inside `once()` tried to begin or end a transaction.
  * - `serialization-failure`: the database rolled back a transaction because it conflicted with another.
- * - `not-found`: there is no job or saga with that name or id.
+ * - `not-found`: there is no job, saga or run with that name or id.
  * - `job-failed`: the queue's job has been dead-lettered.
  * - `job-cancelled`: the queue's job has been cancelled.
+ * - `run-failed`, `run-cancelled`, `run-stuck`: the workflow's run has no result. Terminated runs count as cancelled.
+ * - `run-finished`: the workflow's run has ended, so it cannot receive a signal.
  * - `no-instances`: the service has no healthy instance.
  * - `circuit-open`: all instances of the service are failing, so requests are refused for a while.
  * - `call-cycle`: an actor call would wait for itself, or its chain of calls is too long.
@@ -71,6 +73,10 @@ export type EngineErrorReason =
   | 'not-found'
   | 'job-failed'
   | 'job-cancelled'
+  | 'run-failed'
+  | 'run-cancelled'
+  | 'run-stuck'
+  | 'run-finished'
   | 'no-instances'
   | 'circuit-open'
   | 'schema-mismatch'

@@ -17,6 +17,7 @@ const OWN_REFUSALS: Partial<Record<OperationKind, readonly string[]>> = {
   'queue.run': ['closed'],
   'cache.fill': ['closed'],
   'saga.step': ['closed'],
+  'workflow.step': ['closed'],
 };
 
 function outcomeOf(kind: OperationKind, call: OperationCall): OperationOutcome {

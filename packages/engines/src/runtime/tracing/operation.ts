@@ -48,6 +48,21 @@ export interface OperationDetails {
     readonly key: string;
     readonly attempt: number;
   };
+  /**
+   * One attempt of a workflow's step, transaction or compensation, inside the `queue.run` of its run. `isInterrupted`
+   * is set at the end if it rejected after a shutdown or a cancellation.
+   */
+  'workflow.step': {
+    readonly id: string;
+    readonly step: string;
+    readonly type: string;
+    readonly attempt: number;
+    isInterrupted?: boolean;
+  };
+  /** The end of a workflow's run. It fails if the run has, and `isInterrupted` says that it was cancelled. */
+  'workflow.end': { readonly id: string; readonly isInterrupted: boolean };
+  /** A workflow's run has become stuck. It fails immediately. */
+  'workflow.stuck': { readonly id: string };
   /** Acquiring from a rate limiter. */
   'limit.take': { readonly amount: number; readonly waits: boolean };
   /** Loading a value into a cache. */
@@ -96,6 +111,9 @@ export const OPERATION_KINDS: readonly OperationKind[] = [
   'queue.add',
   'queue.run',
   'saga.step',
+  'workflow.step',
+  'workflow.end',
+  'workflow.stuck',
   'limit.take',
   'cache.fill',
   'actor.call',

@@ -6,7 +6,7 @@ import type { Moment } from '../../support/queue-model/transitions.ts';
 import { isFinished, type JobStage } from '../../support/queue-stages.ts';
 import type { Compare, Operation } from '../client.ts';
 import { type Change, change, type Directory, inRequests } from './directory.ts';
-import { idIn, indexOf, positionOf, stagePrefix } from './layout.ts';
+import { idIn, indexOf, listsPrefix, positionOf, stagePrefix } from './layout.ts';
 
 /** How often a call starts over because other processes have changed its jobs. */
 export const CONFLICTS_MAX = 20;
@@ -115,6 +115,7 @@ export class JobTable {
     const changes = jobs.map(({ job, revision }) => {
       const keys = [`job/${job.id}`, `data/${job.id}`, `result/${job.id}`, ...indexOf(job).keys()];
       const deletions = keys.map((key) => directory.delete(key));
+      if ((job.journal ?? job.inbox) !== undefined) deletions.push(directory.deleteAll(listsPrefix(job.id)));
       return change([directory.isAt(`job/${job.id}`, revision)], deletions);
     });
     return (await this.#commitEach(changes)).filter(Boolean).length;

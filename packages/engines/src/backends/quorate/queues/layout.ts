@@ -3,6 +3,7 @@
  * percent-encoded. Times are milliseconds since the Unix epoch, on the wall clock of the process that wrote them.
  *
  * - `job/<id>`, `data/<id>`, `result/<id>`: a {@link Job} as JSON, its payload and its result.
+ * - `list/<id>/`: the records of its journal and its inbox.
  * - The index keys of {@link indexOf}. They change in the same transaction as their job.
  * - `hint/<position><id>`: asks for the slots of the key in its value to be reassigned.
  * - `epoch`: written with each assignment of slots, so that only one succeeds at a time.
@@ -36,6 +37,8 @@ export const BACKLOG = 'open/';
 
 export const stagePrefix = (stage: JobStage): string =>
   `${stage === 'completed' || stage === 'cancelled' ? 'done/' : BACKLOG}${stage}/`;
+
+export const listsPrefix = (id: string): string => `list/${id}/`;
 
 export const linePrefix = (key: string): string => `line/${encodeURIComponent(key)}/`;
 /**

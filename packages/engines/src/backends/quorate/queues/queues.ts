@@ -5,6 +5,7 @@
  * The cluster has no clock that a client can read, so delays and claims use the wall clocks of the callers. A wrong
  * clock can end a claim early. It cannot break the fence.
  */
+import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
 import type {
   FinishedJobState,
   NewQueueJob,
@@ -39,6 +40,7 @@ import type { Operation, QuorateClient } from '../client.ts';
 import { addJobs } from './adding.ts';
 import { Directory } from './directory.ts';
 import { CONFLICTS_MAX, contended, JobTable, type UpdateOptions } from './job-table.ts';
+import * as journals from './journals.ts';
 import { dedupeKey, FORMAT, idIn, stagePrefix } from './layout.ts';
 import { dueInMs, maintain } from './maintenance.ts';
 import { countJobs, getJobs, listJobs, waitingMs } from './reading.ts';
@@ -156,6 +158,18 @@ export class QuorateQueues implements QueueStore {
 
   waitingMs(queue: string): Promise<number> {
     return waitingMs(this.#table(queue));
+  }
+
+  append(queue: string, writes: readonly JournalWrite[]): Promise<readonly (number | undefined)[]> {
+    return journals.append(this.#table(queue), writes);
+  }
+
+  post(queue: string, writes: readonly InboxWrite[]): Promise<readonly boolean[]> {
+    return journals.post(this.#table(queue), writes);
+  }
+
+  load(queue: string, reads: readonly JournalRead[]): Promise<JournalPage> {
+    return journals.load(this.#table(queue), reads);
   }
 
   /** Jumps from one name to the next. */

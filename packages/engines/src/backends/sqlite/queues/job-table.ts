@@ -88,10 +88,20 @@ export class SqliteJobTable implements JobTable {
     return this.#sql.get<{ value: string | null }>(text, this.#rowOf(id))?.value ?? undefined;
   }
 
+  putRecord(id: string, list: 'journal' | 'inbox', position: number, record: string): void {
+    this.#sql.run('insert into quorate_job_list values (?, ?, ?, ?)', this.#rowOf(id), list, position, record);
+  }
+
+  record(id: string, list: 'journal' | 'inbox', position: number): string {
+    const text = 'select record from quorate_job_list where seq = ? and list = ? and position = ?';
+    return this.#sql.get<{ record: string }>(text, this.#rowOf(id), list, position)!.record;
+  }
+
   delete(id: string): void {
     const seq = this.#rowOf(id);
     this.#sql.run('delete from quorate_job where seq = ?', seq);
     this.#sql.run('delete from quorate_job_data where seq = ?', seq);
+    this.#sql.run('delete from quorate_job_list where seq = ?', seq);
     this.#rows.delete(id);
   }
 

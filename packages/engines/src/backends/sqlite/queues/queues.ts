@@ -1,4 +1,6 @@
 /** Job queues as an adapter over the queue model, which has all the rules. Each call is atomic. */
+
+import type { JournalWrite } from '../../../ports/journal-store.ts';
 import type {
   NewQueueJob,
   QueueClaim,
@@ -8,6 +10,7 @@ import type {
   QueueRetention,
   QueueSettlement,
 } from '../../../ports/queue-store.ts';
+import { append } from '../../support/queue-model/journals.ts';
 import { ModelQueues } from '../../support/queue-model/model-queues.ts';
 import { QueueModel } from '../../support/queue-model/queue-model.ts';
 import { inStage } from '../../support/queue-model/reading.ts';
@@ -36,6 +39,9 @@ export const addJobs = (sql: Sql, queue: string, jobs: readonly NewQueueJob[]): 
 
 export const completeJob = (sql: Sql, queue: string, claim: QueueClaim, result: string | undefined): boolean =>
   onQueue(sql, queue, (model) => model.exchange([{ ...claim, kind: 'complete', result }]).rejected.length === 0);
+
+export const appendRecord = (sql: Sql, queue: string, write: JournalWrite): boolean =>
+  onQueue(sql, queue, (model) => append(model, write)?.isNew === true);
 
 /** Whether a worker could claim a job now. */
 export const hasClaimable = ({ table }: QueueModel): boolean =>

@@ -25,6 +25,10 @@ export interface JobTable {
   put(job: Job, values?: JobValues): void;
   /** Reads the payload or the result of a job. */
   value(id: string, name: keyof JobValues): string | undefined;
+  /** Adds the next record to the journal or the inbox of a job. */
+  putRecord(id: string, list: 'journal' | 'inbox', position: number, record: string): void;
+  /** Reads a record that exists. */
+  record(id: string, list: 'journal' | 'inbox', position: number): string;
   /** Deletes a job with everything that belongs to it. */
   delete(id: string): void;
   /** Returns the first jobs of a range in the order of their keys, or its last ones in reverse. `limit` is finite. */

@@ -32,6 +32,9 @@ export interface Job {
   readonly started?: number | undefined;
   readonly progress?: string | undefined;
   readonly error?: string | undefined;
+  /** The number of records in its journal, and in its inbox. */
+  readonly journal?: number | undefined;
+  readonly inbox?: number | undefined;
 }
 
 export const hex = (value: number, digits: number): string => value.toString(16).padStart(digits, '0');

@@ -1,3 +1,4 @@
+import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
 import type {
   FinishedJobState,
   NewQueueJob,
@@ -14,6 +15,7 @@ import type {
   StoredQueueJob,
 } from '../../../ports/queue-store.ts';
 import { Notifier } from '../../../runtime/async/notifier.ts';
+import * as journals from './journals.ts';
 import type { QueueModel } from './queue-model.ts';
 
 /** A queue store that runs {@link QueueModel}. A subclass supplies the tables, and makes each call atomic. */
@@ -106,6 +108,23 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
 
   async waitingMs(queue: string): Promise<number> {
     return this.transact(queue, 'read', (model) => model.waitingMs);
+  }
+
+  append(queue: string, writes: readonly JournalWrite[]): Promise<readonly (number | undefined)[]> {
+    return this.write(queue, (model) =>
+      writes.map((write) => {
+        const job = journals.append(model, write)?.job;
+        return job && (job.inbox ?? 0);
+      }),
+    );
+  }
+
+  post(queue: string, writes: readonly InboxWrite[]): Promise<readonly boolean[]> {
+    return this.write(queue, (model) => writes.map((write) => journals.post(model, write)));
+  }
+
+  async load(queue: string, reads: readonly JournalRead[]): Promise<JournalPage> {
+    return this.transact(queue, 'read', (model) => journals.load(model, reads));
   }
 
   wakeups(queue: string, signal: AbortSignal): AsyncIterable<void> {

@@ -107,10 +107,18 @@ export function settled(before: Job, settlement: QueueSettlement, at: Moment): J
     error: 'error' in settlement ? settlement.error : before.error,
   };
   if (settlement.kind === 'complete')
-    return finished({ ...job, resultSize: settlement.result?.length ?? 0 }, 'completed', at);
+    return finished(
+      { ...job, resultSize: settlement.result?.length ?? 0 },
+      settlement.isAbandoned ? 'cancelled' : 'completed',
+      at,
+    );
   if (job.cancelling) return finished(job, 'cancelled', at);
   if (settlement.kind === 'fail') return finished(job, 'dead', at);
-  if (settlement.kind === 'release' && settlement.delayMs === 0) return returnedToFront(job, at.now);
+  if (
+    settlement.kind === 'release' &&
+    (settlement.delayMs === 0 || (job.inbox ?? 0) > (settlement.inboxSeen ?? Infinity))
+  )
+    return returnedToFront(job, at.now);
   const yieldsSlot = settlement.kind === 'retry' || settlement.yieldsSlot === true;
   return scheduled(yieldsSlot ? withoutSharedSlot(job) : job, at.now + Math.ceil(settlement.delayMs), at);
 }

@@ -1,0 +1,66 @@
+/** Journals and inboxes. Each record is the key `list/<id>/<list>/<position>`, written together with its job. */
+import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
+import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX } from '../../support/journal-pages.ts';
+import { hex, type Job } from '../../support/queue-model/job.ts';
+import { appended, posted } from '../../support/queue-model/journals.ts';
+import type { Operation } from '../client.ts';
+import type { JobTable } from './job-table.ts';
+import { listsPrefix } from './layout.ts';
+
+/** A range is bounded only by a count, so a scan starts with this many records, and continues by their sizes. */
+const FIRST_SCAN = 4;
+const SCANS_AT_ONCE = 32;
+
+const positionKey = (position: number): string => hex(position, 8);
+const prefixOf = (id: string, list: JournalRead['list']): string => `${listsPrefix(id)}${list}/`;
+
+export async function append(table: JobTable, writes: readonly JournalWrite[]): Promise<(number | undefined)[]> {
+  const byId = new Map(writes.map((write) => [write.id, write]));
+  const repeated: Job[] = [];
+  const transition = (job: Job): Job | undefined => {
+    const next = appended(job, byId.get(job.id)!);
+    return next === job ? void repeated.push(job) : next;
+  };
+  const also = ({ id }: Job): Operation[] => {
+    const { position, record } = byId.get(id)!;
+    return [table.directory.put(prefixOf(id, 'journal') + positionKey(position), record)];
+  };
+  const changed = await table.update([...byId.keys()], transition, { wakes: false, also });
+  const lengths = new Map([...changed, ...repeated].map(({ id, inbox = 0 }) => [id, inbox]));
+  return writes.map(({ id }) => lengths.get(id));
+}
+
+export async function post(table: JobTable, writes: readonly InboxWrite[]): Promise<boolean[]> {
+  const byId = new Map(writes.map((write) => [write.id, write]));
+  const also = ({ id, inbox }: Job): Operation[] => [
+    table.directory.put(prefixOf(id, 'inbox') + positionKey(inbox! - 1), byId.get(id)!.record),
+  ];
+  const changed = await table.update([...byId.keys()], (job, at) => posted(job, byId.get(job.id)!, at), {
+    wakes: true,
+    also,
+  });
+  const ids = new Set(changed.map(({ id }) => id));
+  return writes.map(({ id }) => ids.has(id));
+}
+
+export async function load({ directory }: JobTable, reads: readonly JournalRead[]): Promise<JournalPage> {
+  const records = reads.map((): string[] => []);
+  let [complete, count, sizeBytes] = [reads.length, 0, 0];
+  const isFull = (): boolean => count >= PAGE_RECORDS_MAX || sizeBytes >= PAGE_MAX_BYTES;
+  const readOne = async ({ id, list, from }: JournalRead, index: number): Promise<void> => {
+    const found = records[index]!;
+    for (let limit = FIRST_SCAN; !isFull(); limit *= 4) {
+      const page = await directory.scan(prefixOf(id, list), { limit, from: positionKey(from + found.length) });
+      for (const { value } of page.entries) {
+        found.push(value);
+        count++;
+        sizeBytes += value.length;
+      }
+      if (page.entries.length === page.count) return;
+    }
+    complete = Math.min(complete, index);
+  };
+  for (let start = 0; start < reads.length; start += SCANS_AT_ONCE)
+    await Promise.all(reads.slice(start, start + SCANS_AT_ONCE).map((read, offset) => readOne(read, start + offset)));
+  return { records, complete };
+}

@@ -1,0 +1,107 @@
+/** The options of workflows, with their defaults and limits. */
+import type { Context } from '../../runtime/context.ts';
+import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { checkAbove, checkFunction, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { checkInteger, type QueueJobOptions, type QueueWorkOptions } from '../queue/options.ts';
+import type { WorkflowAttemptOptions, WorkflowFunction } from './scope.ts';
+
+/** Options of `shared.workflow()`. */
+export interface WorkflowOptions<Tx = never> extends WorkflowAttemptOptions {
+  /** The version of the function. Raise it when you add, remove, rename or reorder calls. Default 1. */
+  readonly version?: number | undefined;
+  /** The functions of earlier versions, by version number, for runs that started with them and have not finished. */
+  readonly before?: Readonly<Record<number, WorkflowFunction<never, unknown, Tx>>> | undefined;
+  /** A run with more journal entries and signals than this is stuck. A warning comes at half. Default 25,000. */
+  readonly entriesMax?: number | undefined;
+  /** The same limit for their total size as JSON. Default 32 MiB. */
+  readonly sizeMaxBytes?: number | undefined;
+  /** The timeout of each request of `start()`, `signal()` and the other calls, in milliseconds. Default 5,000. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** Options of {@link Workflow.start}. With a `key`, runs are ordered or limited like the jobs of a queue. */
+export interface WorkflowStartOptions<Tx = never>
+  extends Pick<QueueJobOptions, 'delayMs' | 'runAt' | 'priority' | 'key' | 'keyConcurrentMax'> {
+  /** An open transaction of the application. The run starts only if it commits. */
+  readonly tx?: Tx | undefined;
+}
+
+/** Options of {@link WorkflowRuns.signal}. */
+export interface WorkflowSignalOptions<Tx = never> {
+  /** A run receives only the first signal with this value, so that the sender can retry. */
+  readonly dedupeKey?: string | undefined;
+  /** An open transaction of the application. A worker delivers the signal after it has committed. */
+  readonly tx?: Tx | undefined;
+}
+
+/** Options of {@link Workflow.work}. */
+export interface WorkflowWorkOptions extends Pick<QueueWorkOptions, 'ttlMs' | 'pollMs' | 'signal'> {
+  /** How many runs this worker executes at once, up to 10,000. Runs that wait do not count. Default 10. */
+  readonly concurrentMax?: number | undefined;
+  /** How long finished runs are kept, in milliseconds. Their ids then count as new. At least a minute. Default 30 days. */
+  readonly keepMs?: number | undefined;
+}
+
+export const ATTEMPT_OPTIONS: Names<WorkflowAttemptOptions> = { attemptsMax: true, retryDelayMs: true, runMaxMs: true };
+
+const OPTIONS: Names<WorkflowOptions> = {
+  ...ATTEMPT_OPTIONS,
+  version: true,
+  before: true,
+  entriesMax: true,
+  sizeMaxBytes: true,
+  timeoutMs: true,
+};
+
+/** Leaves room for the prefix of its queue. */
+const NAME_MAX_LENGTH = 100;
+
+/** The validated arguments of `shared.workflow()`. */
+export interface Definition {
+  readonly context: Context<unknown>;
+  readonly name: string;
+  readonly version: number;
+  readonly functions: ReadonlyMap<number, WorkflowFunction<never, unknown, unknown>>;
+  readonly attempts: WorkflowAttemptOptions;
+  readonly entriesMax: number;
+  readonly sizeMaxBytes: number;
+}
+
+export function definitionOf(
+  context: Context<unknown>,
+  name: string,
+  run: WorkflowFunction<never, unknown, unknown>,
+  options: WorkflowOptions<unknown>,
+): Definition {
+  checkFunction('the workflow', run);
+  checkKnown('workflow', options, OPTIONS);
+  const version = checkInteger('version', options.version ?? 1, 1);
+  const functions = new Map([[version, run]]);
+  for (const [number, earlier] of Object.entries(options.before ?? {})) {
+    checkFunction(`before[${number}]`, earlier);
+    if (functions.has(Number(number))) throw invalid(`before has the current version, ${version}: raise version`);
+    functions.set(checkInteger('a version number in before', Number(number), 1), earlier);
+  }
+  return {
+    context,
+    name: checkWorkflowName(name),
+    version,
+    functions,
+    attempts: checkAttempts(options),
+    entriesMax: checkInteger('entriesMax', options.entriesMax ?? 25_000, 1),
+    sizeMaxBytes: checkInteger('sizeMaxBytes', options.sizeMaxBytes ?? 32 * 2 ** 20, 1),
+  };
+}
+
+export function checkWorkflowName(name: string): string {
+  if (checkName(name) !== '' && name.length <= NAME_MAX_LENGTH && !name.includes('/')) return name;
+  throw invalid(`the name of a workflow must have 1 to ${NAME_MAX_LENGTH} characters and no "/", not ${shown(name)}`);
+}
+
+export function checkAttempts(options: WorkflowAttemptOptions): WorkflowAttemptOptions {
+  const { attemptsMax, retryDelayMs, runMaxMs } = options;
+  if (attemptsMax !== undefined) checkInteger('attemptsMax', attemptsMax, 1);
+  if (retryDelayMs !== undefined) checkFunction('retryDelayMs', retryDelayMs);
+  if (runMaxMs !== undefined) checkAbove('runMaxMs', runMaxMs, 0);
+  return { attemptsMax, retryDelayMs, runMaxMs };
+}

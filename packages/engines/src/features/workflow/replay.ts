@@ -1,0 +1,46 @@
+/** Checks code against the journal of a run. No step runs, and nothing is written. */
+import { FunctionHost } from './execution/function-host.ts';
+import type { Definition } from './options.ts';
+import { type Entry, FORMAT } from './storage/format.ts';
+
+/** Everything that a replay of one run needs, as plain JSON. Keep it as a test fixture. It contains the run's data. */
+export interface WorkflowHistory {
+  /** The version of Quorate's journal format. */
+  readonly format: number;
+  /** The id of the run. */
+  readonly id: string;
+  /** The version of the function that executed it. */
+  readonly version: number;
+  /** The input of the run. */
+  readonly input?: unknown;
+  /** The entries, in order. */
+  readonly journal: readonly unknown[];
+}
+
+/** The result of {@link Workflow.replay}. */
+export interface WorkflowReplayReport {
+  /** The number of runs that were replayed. */
+  readonly checked: number;
+  /** The runs that this code could not continue. */
+  readonly mismatches: readonly { readonly id: string; readonly error: string }[];
+}
+
+/** Returns why the run could not continue, or undefined if it could. */
+export async function mismatchOf(definition: Definition, history: WorkflowHistory): Promise<string | undefined> {
+  const { format, id, version, input, journal } = structuredClone(history);
+  if (format > FORMAT) return 'it was written by a newer release of Quorate';
+  const run = definition.functions.get(version);
+  if (run === undefined) return `it has version ${version}, which is neither the current version nor in before`;
+  const host = new FunctionHost();
+  host.kernel.recorded(journal as Entry[]);
+  await host.start(run, { id, input });
+  while (host.defect === undefined) {
+    const isLast = !host.kernel.isReplaying;
+    const progress = host.kernel.next(0);
+    if (progress.kind === 'stuck') return progress.why;
+    const deliveries = progress.kind === 'effects' ? progress.effects.filter((each) => each.kind === 'deliver') : [];
+    if (isLast || (deliveries.length === 0 && !host.kernel.isReplaying)) return undefined;
+    await host.deliver(deliveries);
+  }
+  return host.defect.why;
+}

@@ -1,0 +1,138 @@
+/** What a workflow function can do, and the types of the values that it gets back. */
+import type { QueueJobOptions } from '../queue/options.ts';
+
+type NotJson = undefined | symbol | ((...parameters: never[]) => unknown);
+
+/** The type of a value after a JSON round trip. A `Date` becomes a string, and methods disappear. */
+export type Jsonified<T> = unknown extends T
+  ? T
+  : T extends { toJSON(): infer Json }
+    ? Jsonified<Json>
+    : // biome-ignore lint/suspicious/noConfusingVoidType: the result of a callback that returns nothing
+      T extends string | number | boolean | null | undefined | void
+      ? T
+      : T extends NotJson
+        ? undefined
+        : T extends bigint
+          ? never
+          : T extends readonly unknown[]
+            ? { [Index in keyof T]: T[Index] extends NotJson ? null : Jsonified<T[Index]> }
+            : T extends ReadonlyMap<unknown, unknown> | ReadonlySet<unknown>
+              ? Record<string, never>
+              : {
+                  [Key in keyof T as Key extends symbol ? never : T[Key] extends NotJson ? never : Key]: Jsonified<
+                    T[Key]
+                  >;
+                };
+
+/** One attempt of a step. */
+export interface WorkflowAttempt {
+  /** An idempotency key for other services. It is the same in every attempt of this step, and unique to it. */
+  readonly key: string;
+  /** The number of this attempt, from 1. An attempt that a crash or a shutdown interrupted does not count. */
+  readonly attempt: number;
+  /** Aborts on cancellation, on shutdown, after `runMaxMs`, and when the worker has lost the run. */
+  readonly signal: AbortSignal;
+}
+
+/** One attempt of a compensation. `T` is the result type of the call that it undoes. */
+export interface WorkflowUndo<T = unknown> extends WorkflowAttempt {
+  /** The `key` of the step to undo, or the id of the child's run. */
+  readonly undoes: string;
+  /** What the call returned. Undefined if it did not succeed, in which case it may or may not have had an effect. */
+  readonly result: T | undefined;
+}
+
+/** How a step is retried. Set them for one step, or as defaults for a whole workflow. */
+export interface WorkflowAttemptOptions {
+  /** The number of failed attempts before the step throws. Default 3. A compensation always has 20. */
+  readonly attemptsMax?: number | undefined;
+  /**
+   * Returns the delay in milliseconds after the nth failure, counted from 1. By default it starts at about a second and
+   * doubles up to five minutes.
+   */
+  readonly retryDelayMs?: ((failures: number, error: unknown) => number) | undefined;
+  /** After this many milliseconds, an attempt fails and its `signal` aborts. Default 900,000 (15 minutes). */
+  readonly runMaxMs?: number | undefined;
+}
+
+/** What {@link WorkflowScope.child} needs of a workflow. Pass the result of `shared.workflow()`. */
+export interface WorkflowReference<I = unknown, R = unknown> {
+  /** The name of the workflow. */
+  readonly name: string;
+  /** The version that the child starts with. */
+  readonly version: number;
+  /** Determines the type of the input. */
+  start(id: string, input: I): Promise<void>;
+  /** Determines the type of the result. */
+  result(id: string): Promise<R>;
+}
+
+/** Options of {@link WorkflowScope.step}. */
+export interface WorkflowStepOptions<T = unknown> extends WorkflowAttemptOptions {
+  /** Undoes the step if the run fails or is cancelled. It may be called for a step that has had no effect. */
+  readonly compensate?: ((undo: WorkflowUndo<T>) => unknown) | undefined;
+}
+
+/** Options of {@link WorkflowScope.transaction}. */
+export interface WorkflowTransactionOptions<Tx = never, T = unknown> extends WorkflowAttemptOptions {
+  /** Undoes a committed transaction if the run fails or is cancelled. It also takes effect exactly once. */
+  readonly compensate?: ((tx: Tx, undo: WorkflowUndo<T> & { readonly result: T }) => unknown) | undefined;
+}
+
+/** Options of {@link WorkflowScope.child}. */
+export interface WorkflowChildOptions<T = unknown>
+  extends Pick<QueueJobOptions, 'key' | 'keyConcurrentMax' | 'priority' | 'delayMs'> {
+  /** Undoes a completed child if this run fails or is cancelled. A child that fails compensates its own steps. */
+  readonly compensate?: ((undo: WorkflowUndo<T> & { readonly result: T }) => unknown) | undefined;
+}
+
+/** Options of {@link WorkflowScope.receive}. */
+export interface WorkflowReceiveOptions {
+  /** Resolves with undefined if no signal has arrived after this many milliseconds. Unlimited by default. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/**
+ * The first argument of a workflow function. The function runs again from the top whenever its run resumes, and these
+ * methods then return what they returned before. It must therefore await nothing else, and must read clocks, random
+ * numbers and other changing data only inside steps. A name may be used more than once, for example in a loop.
+ *
+ * Results and errors pass through JSON, also the first time. An error keeps its `name`, `message`, `code`, `stack` and
+ * `cause`, but not its class.
+ */
+export interface WorkflowScope<Tx = never> {
+  /** The id of the run. */
+  readonly id: string;
+  /** Runs `work` at least once, and records its result. If it throws, it is retried unless `retryable` is false. */
+  step<T>(
+    name: string,
+    work: (attempt: WorkflowAttempt) => T | PromiseLike<T>,
+    options?: WorkflowStepOptions<Jsonified<T>>,
+  ): Promise<Jsonified<T>>;
+  /**
+   * Runs `work` in a transaction that also records its result, so that its writes take effect exactly once. Needs a
+   * SQL backend. On SQLite, `work` must be synchronous.
+   */
+  transaction<T>(
+    name: string,
+    work: (tx: Tx, attempt: WorkflowAttempt) => T | PromiseLike<T>,
+    options?: WorkflowTransactionOptions<Tx, Jsonified<T>>,
+  ): Promise<Jsonified<T>>;
+  /** Waits for `ms` milliseconds. The run uses no memory and no worker meanwhile. */
+  sleep(name: string, ms: number): Promise<void>;
+  /** Waits for the next signal with this name, and returns its value. A signal that arrived earlier is kept. */
+  receive<T = unknown>(name: string, options?: { readonly timeoutMs?: undefined }): Promise<Jsonified<T>>;
+  /** Waits for the next signal with this name, and returns its value, or undefined after `timeoutMs`. */
+  receive<T = unknown>(name: string, options: WorkflowReceiveOptions): Promise<Jsonified<T> | undefined>;
+  /** Starts a run of `workflow`, and returns its result or throws its error. That workflow needs a worker of its own. */
+  child<I, R>(
+    name: string,
+    workflow: WorkflowReference<I, R>,
+    input: NoInfer<I>,
+    options?: WorkflowChildOptions<R>,
+  ): Promise<R>;
+}
+
+/** The code of a workflow. `I` is the type of its input, and `R` that of its result. */
+export type WorkflowFunction<I = unknown, R = unknown, Tx = never> = (wf: WorkflowScope<Tx>, input: I) => Promise<R>;

@@ -1,0 +1,104 @@
+/**
+ * How a run is stored. It is a job of the queue `workflow/<name>`, whose payload is a {@link RunData}. Each record of
+ * the job's journal is a JSON array of entries, and each record of its inbox a JSON array of messages.
+ *
+ * A completed job has the function's result. A cancelled job has a {@link RunFailure}, unless it was terminated. A dead
+ * letter is a stuck run.
+ */
+import type { WorkflowCallId, WorkflowEntry, WorkflowMessage, WorkflowOutcome } from '@quorate/patterns/transactions';
+import { workflowCallKey } from '@quorate/patterns/transactions';
+import type { NewQueueJob, StoredQueueJob } from '../../../ports/queue-store.ts';
+import type { EngineEnv } from '../../../runtime/async/time.ts';
+import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
+import { fingerprintOf } from '../../../runtime/fingerprint.ts';
+import { boundedJson, newJob } from '../../queue/new-jobs.ts';
+import type { QueueJobOptions } from '../../queue/options.ts';
+
+/** A worker leaves a run with a later format to a newer release. */
+export const FORMAT = 1;
+
+/** The limit of an input, a result or a signal, as JSON. */
+export const VALUE_MAX_BYTES: number = 2 ** 19;
+
+export type Entry = WorkflowEntry<ErrorDetails>;
+export type Message =
+  | WorkflowMessage<ErrorDetails>
+  | { readonly kind: 'terminate'; readonly id: string; readonly atMs: number };
+export type Outcome = WorkflowOutcome<ErrorDetails>;
+
+export interface RunData {
+  readonly format: number;
+  readonly id: string;
+  readonly version: number;
+  readonly input?: unknown;
+  /** Set if it has a key with one slot. */
+  readonly isOrdered?: true | undefined;
+  /** The run that waits for this one, and its call. */
+  readonly parent?: { readonly workflow: string; readonly id: string; readonly call: WorkflowCallId } | undefined;
+}
+
+export interface RunFailure {
+  readonly state: 'failed' | 'cancelled';
+  readonly error: ErrorDetails;
+}
+
+export const QUEUE_PREFIX = 'workflow/';
+export const queueOf = (workflow: string): string => QUEUE_PREFIX + workflow;
+/** Its jobs are signals that were sent in a transaction. */
+export const signalQueueOf = (workflow: string): string => `workflow-signals/${workflow}`;
+
+export const jobIdOf = (workflow: string, id: string): string => fingerprintOf([`${workflow}/${id}`]).slice(0, 24);
+
+export function runJob(
+  env: EngineEnv,
+  workflow: string,
+  run: Omit<RunData, 'format' | 'isOrdered'>,
+  { delayMs, runAt, priority, key, keyConcurrentMax }: QueueJobOptions,
+): NewQueueJob {
+  const isOrdered = key !== undefined && (keyConcurrentMax ?? 1) === 1;
+  const data: RunData = { format: FORMAT, ...run, ...(isOrdered && { isOrdered }) };
+  const job = newJob(env, 'the input', data, { delayMs, runAt, priority, key, keyConcurrentMax });
+  return { ...job, id: jobIdOf(workflow, run.id), isNamed: true };
+}
+
+/**
+ * The idempotency key of a step, and the id of a child's run. No two calls have the same, because neither the first
+ * segment nor the last can contain a slash.
+ */
+export function keyOf(workflow: string, id: string, { name, occurrence }: WorkflowCallId): string {
+  const segment = name.replace(/[%/~]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`);
+  return `${workflow}/${id}/${segment}${occurrence === undefined ? '' : `~${occurrence + 1}`}`;
+}
+
+/** Returns a value as it will be after it has been stored. */
+export const storable = (what: string, value: unknown): unknown =>
+  value === undefined ? undefined : JSON.parse(boundedJson(what, value, VALUE_MAX_BYTES));
+
+export const abortError = (code: 'cancelled' | 'terminated', workflow: string, id: string): ErrorDetails => ({
+  name: 'AbortError',
+  code,
+  message: `run ${id} of workflow ${workflow} was ${code}`,
+});
+
+export const cancelMessage = (workflow: string, id: string, atMs: number): Message => ({
+  kind: 'cancel',
+  id: 'cancel',
+  error: abortError('cancelled', workflow, id),
+  atMs,
+});
+
+export const resultMessage = (call: WorkflowCallId, outcome: Outcome, atMs: number): Message => ({
+  kind: 'result',
+  id: workflowCallKey(call),
+  call,
+  outcome,
+  atMs,
+});
+
+/** Returns how a run has ended, or undefined if it has not. */
+export function outcomeOf(workflow: string, id: string, job: StoredQueueJob): Outcome | undefined {
+  const result: unknown = job.result === undefined ? undefined : JSON.parse(job.result);
+  if (job.state === 'completed') return { kind: 'done', value: result };
+  if (job.state !== 'cancelled') return undefined;
+  return { kind: 'failed', error: (result as RunFailure | undefined)?.error ?? abortError('terminated', workflow, id) };
+}

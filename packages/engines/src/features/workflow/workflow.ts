@@ -1,0 +1,128 @@
+import type { Context } from '../../runtime/context.ts';
+import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import type { QueueWorker } from '../queue/worker.ts';
+import { startWorker } from './execution/worker.ts';
+import {
+  type Definition,
+  definitionOf,
+  type WorkflowOptions,
+  type WorkflowStartOptions,
+  type WorkflowWorkOptions,
+} from './options.ts';
+import { mismatchOf, type WorkflowHistory, type WorkflowReplayReport } from './replay.ts';
+import { WorkflowRuns } from './runs.ts';
+import type { Jsonified, WorkflowFunction } from './scope.ts';
+import { type RunData, runJob, storable } from './storage/format.ts';
+
+const START_OPTIONS: Names<WorkflowStartOptions> = {
+  delayMs: true,
+  runAt: true,
+  priority: true,
+  key: true,
+  keyConcurrentMax: true,
+  tx: true,
+};
+
+/**
+ * A durable workflow: a function whose runs survive crashes and deployments, and can wait for days. `I` is the type of
+ * its input, and `R` what its function returns. Create it with `shared.workflow()`.
+ */
+export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns<I, Jsonified<R>, Tx> {
+  /** The version that new runs start with. */
+  readonly version: number;
+  readonly #definition: Definition;
+
+  /** @internal */
+  constructor(
+    context: Context<unknown>,
+    name: string,
+    run: WorkflowFunction<I, R, Tx>,
+    options: WorkflowOptions<Tx> = {},
+  ) {
+    const definition = definitionOf(
+      context,
+      name,
+      run as WorkflowFunction<I, R, unknown>,
+      options as WorkflowOptions<unknown>,
+    );
+    super(context, name, options.timeoutMs);
+    this.#definition = definition;
+    this.version = definition.version;
+  }
+
+  /**
+   * Starts a run, unless one with this id exists. `input` is any JSON value of up to 512 KiB. It resolves once the run
+   * is stored, and a worker then executes it.
+   *
+   * @example
+   * await orders.start(order.id, order);
+   */
+  async start(id: string, input: I, options: WorkflowStartOptions<Tx> = {}): Promise<void> {
+    checkKnown('workflow.start', options, START_OPTIONS);
+    this.jobId(checkName(id, 'id'));
+    const data = { id, version: this.version, input: storable('the input', input) };
+    await this.store.jobQueue.addJobs([runJob(this.#definition.context.env, this.name, data, options)], options.tx);
+  }
+
+  /**
+   * Starts a worker in this process. It runs until `stop()` or `shared.close()`, and survives outages. When it stops,
+   * its runs finish their current steps and continue on another worker.
+   */
+  work(options: WorkflowWorkOptions = {}): QueueWorker {
+    return startWorker(this.#definition, this.store, options);
+  }
+
+  /** Returns the journal of a run, for {@link Workflow.replay}. Rejects with the reason `not-found` if there is none. */
+  async history(id: string): Promise<WorkflowHistory> {
+    const jobId = this.jobId(id);
+    const job = (await this.store.jobs([jobId])).get(jobId);
+    if (job === undefined) throw this.notFound(id);
+    return this.#historyOf(job);
+  }
+
+  /**
+   * Checks whether this code can continue stored runs. Call it before a deployment. It runs no step and writes nothing.
+   *
+   * @param runs Ids, or results of `history()`. By default, all runs that have not finished.
+   * @example
+   * const { mismatches } = await orders.replay();
+   */
+  async replay(runs?: readonly (string | WorkflowHistory)[]): Promise<WorkflowReplayReport> {
+    if (runs !== undefined && !Array.isArray(runs))
+      throw invalid(`replay() takes an array of ids or histories, not ${shown(runs)}`);
+    const mismatches: { id: string; error: string }[] = [];
+    let checked = 0;
+    for await (const history of runs === undefined ? this.#unfinished() : this.#given(runs)) {
+      const error = await mismatchOf(this.#definition, history);
+      if (error !== undefined) mismatches.push({ id: history.id, error });
+      checked++;
+    }
+    return { checked, mismatches };
+  }
+
+  async *#given(runs: readonly (string | WorkflowHistory)[]): AsyncGenerator<WorkflowHistory> {
+    for (const run of runs) {
+      if (typeof run === 'string') yield await this.history(run);
+      else if (Array.isArray(run?.journal)) yield run;
+      else throw invalid(`replay() takes ids or results of history(), not ${shown(run)}`);
+    }
+  }
+
+  /** Runs change their state meanwhile, so a second pass looks for those that the first has missed. */
+  async *#unfinished(): AsyncGenerator<WorkflowHistory> {
+    const seen = new Set<string>();
+    const states = ['delayed', 'waiting', 'running', 'dead'] as const;
+    for (const state of [...states, ...states])
+      for await (const page of this.store.pages(state)) {
+        const fresh = page.filter(({ id }) => seen.size < seen.add(id).size);
+        yield* await Promise.all(fresh.map((job) => this.#historyOf(job)));
+      }
+  }
+
+  async #historyOf(job: { readonly id: string; readonly data: string }): Promise<WorkflowHistory> {
+    const { format, id, version, input } = JSON.parse(job.data) as RunData;
+    const { items } = await this.store.readAll(job.id, 'journal', Number.POSITIVE_INFINITY);
+    return { format, id, version, input, journal: items };
+  }
+}
