@@ -4,6 +4,7 @@
  */
 import { fileURLToPath } from 'node:url';
 import { openRepo } from './repo.js';
+import { asyncCopies } from './rules/async-copies.js';
 import { boundaries } from './rules/boundaries.js';
 import { catalogue } from './rules/catalogue.js';
 import { cycles } from './rules/cycles.js';
@@ -25,6 +26,7 @@ import { syntax } from './rules/syntax.js';
 
 const RULES = [
   syntax,
+  asyncCopies,
   boundaries,
   catalogue,
   cycles,

@@ -51,6 +51,17 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
     return shared;
   });
 
+  test('an idle worker finds a job whose notification is lost', async () => {
+    const handled: number[] = [];
+    open('unannounced', connect()).work(({ data }) => void handled.push(data));
+    // Without its registration, the worker is not notified.
+    const unregister = () => pool.query(`delete from quorate_queue_listener where queue = 'unannounced'`);
+    await expect.poll(async () => (await unregister()).rowCount, WAIT).toBe(1);
+    await setTimeout(200);
+    await open('unannounced').add(1);
+    await expect.poll(() => handled, WAIT).toEqual([1]);
+  });
+
   test('while dead rows make scans slow, claims skip them and still find every job', async () => {
     let usesFloors = false;
     /** Reports every probe as slow. */

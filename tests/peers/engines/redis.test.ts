@@ -352,6 +352,16 @@ function testServer(program: string): void {
       close();
     });
 
+    test.each(Object.entries(clusterDrivers))('%s reports what is due on every node', async (driver, open) => {
+      const { client, close } = await open(cluster.port);
+      const shared = redis(client, { prefix: `due ${driver}` });
+      const names = Array.from({ length: 12 }, (_, i) => `queue ${i}`);
+      for (const name of names.slice(2)) await shared.queue(name).add(1);
+      const answers = await shared.backend.due!(names.map((name) => ({ kind: 'queue', name })));
+      expect(answers.map((answer) => answer?.dueInMs)).toEqual([Infinity, Infinity, ...Array(10).fill(0)]);
+      close();
+    });
+
     describe.each(Object.entries(clusterDrivers))('job queues with %s', (driver, open) =>
       testQueuesWith(`queues ${driver}`, () => open(cluster.port)),
     );

@@ -7,9 +7,11 @@
  * A shard is claimed in the store before any of its rows is read. A leaving shard finishes its calls and commits. A
  * lost one does not, and may have a commit with an unknown outcome, so it is never served again in this generation.
  */
+
 import type { ActorShardFence } from '@quorate/engines';
 import { backoff, isOutage, retry } from '@quorate/engines/internal';
-import { Instant, reasonOf } from '@quorate/patterns/base';
+import { after } from '@quorate/env/async';
+import { reasonOf } from '@quorate/patterns/base';
 import type { Directory } from '../directory/directory.ts';
 import type { Scope } from '../runtime/scope.ts';
 
@@ -119,7 +121,7 @@ export class Shards {
     const { env, settings } = this.#scope;
     shard.phase = 'leaving';
     if (!this.isShuttingDown || settings.limitsShutdown)
-      shard.timer = env.timers.at(Instant.add(env.clock.monotonic(), settings.handOverMs), () => this.lose(shard));
+      shard.timer = after(env, settings.handOverMs, () => this.lose(shard));
     this.#events.revoked(shard);
   }
 

@@ -1,5 +1,6 @@
 import type { Env } from '@quorate/env';
-import { type ByteReader, Instant, offAbort, onAbort } from '@quorate/patterns/base';
+import { sleepUnlessAborted, type TimeEnv } from '@quorate/env/async';
+import type { ByteReader } from '@quorate/patterns/base';
 import type { Command } from '../commands/table.ts';
 import { CoreError } from '../protocol/errors.ts';
 import { writeLeaseId } from '../protocol/lease-id.ts';
@@ -121,19 +122,14 @@ export class ClientLeases implements LeaseChannel {
     await Promise.race([writing.then(() => done.abort()), this.pause(RELEASE_WAIT_MS, done.signal)]);
   }
 
+  /** The clock and timers of the client. */
+  get time(): TimeEnv {
+    return this.#env;
+  }
+
   /** Resolves after `ms`, or when the signal aborts. */
   pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
-    return new Promise((resolve) => {
-      if (signal?.aborted === true) return resolve();
-      const end = (): void => {
-        timer[Symbol.dispose]();
-        offAbort(signal, listener);
-        resolve();
-      };
-      const timer = this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), ms), end);
-      const listener = { handleEvent: end };
-      onAbort(signal, listener);
-    });
+    return sleepUnlessAborted(this.#env, ms, signal);
   }
 
   keepAlive(id: number, timeoutMs: number): Promise<number> {

@@ -1,9 +1,8 @@
 import type { Env } from '@quorate/env';
-import { Instant, withoutStack } from '@quorate/patterns/base';
+import { Renewal } from '@quorate/env/async';
+import { type Instant, withoutStack } from '@quorate/patterns/base';
 import { CoreError } from '../protocol/errors.ts';
 
-/** Renews after a third of the TTL, which leaves time for two failed renewals. */
-const RENEW_AFTER = 1 / 3;
 /**
  * The holder treats the lease as lost this fraction of the TTL early, to allow for clock drift and for stopping work.
  */
@@ -44,23 +43,24 @@ export class Lease implements AsyncDisposable {
   /** The lease's id in the cluster. */
   readonly id: number;
   #ttlSeconds: number;
-  readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #channel: LeaseChannel;
   readonly #controller: AbortController = new AbortController();
-  #goodUntil: Instant = Instant.of(0);
-  #renewAt: Instant = Instant.of(0);
-  #renewing = false;
+  readonly #renewal: Renewal;
   /** Whether the holder has requested a revocation that is not confirmed yet. */
   #revocable = false;
-  #timer: Disposable | undefined;
 
   /** @internal */
   constructor(env: Pick<Env, 'clock' | 'timers'>, grant: LeaseGrant, channel: LeaseChannel) {
-    this.#env = env;
     this.#channel = channel;
     this.id = grant.id;
     this.#ttlSeconds = grant.ttlSeconds;
-    this.#extend(grant.askedAt, grant.ttlSeconds);
+    this.#renewal = new Renewal(env, grant.askedAt, grant.ttlSeconds * 1000, {
+      renew: (remainingMs) => this.#renew(remainingMs),
+      onLost: (reason) =>
+        reason === 'expired' ? this.#expire() : this.#lose(`lease ${this.id} has expired or was revoked`),
+      marginMs: (ttlMs) => Math.min(ttlMs / 2, Math.max(MARGIN_MIN_MS, ttlMs * MARGIN)),
+      retryDelayMs: RETRY_MS,
+    });
   }
 
   /** The granted TTL in seconds, which can be longer than the requested one. */
@@ -75,8 +75,7 @@ export class Lease implements AsyncDisposable {
 
   /** Milliseconds for which the lease is guaranteed without another renewal. 0 once it is lost. */
   get remainingMs(): number {
-    if (this.signal.aborted) return 0;
-    return Math.max(0, this.#goodUntil - this.#env.clock.monotonic());
+    return this.#renewal.remainingMs;
   }
 
   /** Whether the lease is certainly still valid. */
@@ -90,44 +89,15 @@ export class Lease implements AsyncDisposable {
     if (this.signal.aborted) throw this.signal.reason;
   }
 
-  #extend(askedAt: Instant, ttlSeconds: number): void {
-    const ttlMs = ttlSeconds * 1000;
-    const marginMs = Math.min(ttlMs / 2, Math.max(MARGIN_MIN_MS, ttlMs * MARGIN));
-    this.#ttlSeconds = ttlSeconds;
-    this.#goodUntil = Instant.add(askedAt, ttlMs - marginMs);
-    this.#renewAt = Instant.add(askedAt, ttlMs * RENEW_AFTER);
-    this.#arm();
-  }
-
-  #arm(): void {
-    this.#timer?.[Symbol.dispose]();
-    const when = this.#renewing || this.#renewAt > this.#goodUntil ? this.#goodUntil : this.#renewAt;
-    this.#timer = this.#env.timers.at(when, () => this.#due());
-  }
-
-  #due(): void {
-    const now = this.#env.clock.monotonic();
-    if (now >= this.#goodUntil) return this.#expire();
-    if (!this.#renewing && now >= this.#renewAt) void this.#renew(now);
-    this.#arm();
-  }
-
-  async #renew(askedAt: Instant): Promise<void> {
-    this.#renewing = true;
-    let ttlSeconds: number | undefined;
+  async #renew(remainingMs: number): Promise<number | undefined> {
     try {
-      ttlSeconds = await this.#channel.keepAlive(this.id, Math.max(1, this.#goodUntil - askedAt));
+      const ttlSeconds = await this.#channel.keepAlive(this.id, Math.max(1, remainingMs));
+      if (ttlSeconds > 0 && !this.signal.aborted) this.#ttlSeconds = ttlSeconds;
+      return ttlSeconds * 1000;
     } catch (error) {
-      // The renewal is retried below. The lease stays valid until its deadline.
       if (!(error instanceof CoreError)) throw error;
+      return undefined;
     }
-    this.#renewing = false;
-    if (this.signal.aborted) return;
-    if (ttlSeconds === undefined) {
-      this.#renewAt = Instant.add(this.#env.clock.monotonic(), RETRY_MS);
-      this.#arm();
-    } else if (ttlSeconds > 0) this.#extend(askedAt, ttlSeconds);
-    else this.#lose(`lease ${this.id} has expired or was revoked`);
   }
 
   #expire(): void {
@@ -136,7 +106,7 @@ export class Lease implements AsyncDisposable {
 
   #lose(message: string, cause?: CoreError): void {
     if (this.signal.aborted) return;
-    this.#timer?.[Symbol.dispose]();
+    this.#renewal[Symbol.dispose]();
     this.#channel.ended(this);
     this.#controller.abort(withoutStack(() => new CoreError('lease-lost', message, { cause })));
   }

@@ -1,5 +1,5 @@
 import type { Env } from '@quorate/env';
-import { Instant } from '@quorate/patterns/base';
+import { after } from '@quorate/env/async';
 import { formatAddress } from '../protocol/addresses.ts';
 import { type ServerLink, unavailable } from './server-link.ts';
 
@@ -36,7 +36,7 @@ export class LinkWatchdog implements Disposable {
   }
 
   #arm(): Disposable {
-    return this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), CHECK_INTERVAL_MS), () => {
+    return after(this.#env, CHECK_INTERVAL_MS, () => {
       this.#timer = this.#arm();
       this.#looks += 1;
       this.#look();

@@ -1,4 +1,5 @@
 import type { Env } from '@quorate/env';
+import { sleepUnlessAborted } from '@quorate/env/async';
 import { checkBank, checkListAppend, explainAnomalies } from '@quorate/sim/check';
 import { World } from '@quorate/sim/world';
 import { describe, expect, test } from 'vitest';
@@ -8,7 +9,6 @@ import { KvError, type KvStore, type KvStoreSnapshot } from './store.ts';
 import { MemoryKvStore } from './stores/memory-store.ts';
 import { collect } from './testing/case.ts';
 import { BankWorkload, kvConformance, ListAppendWorkload } from './testing/index.ts';
-import { sleep } from './time.ts';
 import type { KvTransaction } from './transactions/transaction.ts';
 
 function simulate<T>(run: (env: Env) => Promise<T>): Promise<T> {
@@ -28,9 +28,9 @@ function remoteStore(
   const calls = { reads: 0, commits: 0, openSnapshots: 0 };
   const remote = async <T>(kind: 'reads' | 'commits', call: () => Promise<T>): Promise<T> => {
     calls[kind] += 1;
-    await sleep(env, 2 * random.float());
+    await sleepUnlessAborted(env, 2 * random.float());
     const result = await call();
-    await sleep(env, 2 * random.float());
+    await sleepUnlessAborted(env, 2 * random.float());
     return result;
   };
   const delayed: KvStore = {
@@ -200,7 +200,7 @@ describe('a transaction', () => {
       await kv.transaction(async (tx) => {
         attempts += 1;
         const count = await tx.count({ prefix: [] });
-        await sleep(env, 30);
+        await sleepUnlessAborted(env, 30);
         tx.set(['count'], count);
       });
       isDone = true;

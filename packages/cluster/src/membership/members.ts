@@ -1,4 +1,5 @@
 import type { Address, DatagramSocket, Env } from '@quorate/env';
+import { after } from '@quorate/env/async';
 import { BytesError, Instant, InvariantError } from '@quorate/patterns/base';
 import { type MemberState, Swim, type SwimEffect, type SwimInput, type SwimOptions } from '@quorate/patterns/detection';
 import { formatAddress, isLoopback, parseAddress } from '../protocol/addresses.ts';
@@ -256,10 +257,9 @@ export class Members {
   }
 
   #seek(againMs: number): void {
-    const { clock, timers } = this.#options.env;
     this.#step({ kind: 'join', seeds: this.#seeds });
     this.#again?.[Symbol.dispose]();
-    this.#again = timers.at(Instant.add(clock.monotonic(), againMs), () => {
+    this.#again = after(this.#options.env, againMs, () => {
       if (againMs <= AGAIN_MAX_MS && !this.#seeds.every((seed) => this.#isMet(seed))) this.#seek(2 * againMs);
       else if (this.unanswered.length > 0)
         this.#complaints.warn('no seed has answered, so this process is alone', {
@@ -272,9 +272,8 @@ export class Members {
   #recall(times: number): void {
     const isThere = (seed: string): boolean => this.#isMet(seed) || this.#there.has(this.#names.memberAt(seed));
     if (times === 0 || this.#closed || this.#seeds.some(isThere)) return;
-    const { clock, timers } = this.#options.env;
     this.#again?.[Symbol.dispose]();
-    this.#again = timers.at(Instant.add(clock.monotonic(), RECALL_MS), () => {
+    this.#again = after(this.#options.env, RECALL_MS, () => {
       this.#step({ kind: 'join', seeds: this.#seeds });
       this.#recall(times - 1);
     });

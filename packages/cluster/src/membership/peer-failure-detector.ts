@@ -6,7 +6,9 @@
  * probed, and a φ accrual detector rates the silence against earlier probe times. The detector's clock runs only during
  * probes.
  */
+
 import type { Env } from '@quorate/env';
+import { after } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { PhiAccrualDetector } from '@quorate/patterns/detection';
@@ -114,8 +116,7 @@ export class PeerFailureDetector implements Disposable {
   }
 
   #lookLater(): void {
-    const { clock, timers } = this.#env;
-    this.#timer ??= timers.at(Instant.add(clock.monotonic(), QUIET_MS), () => this.#look());
+    this.#timer ??= after(this.#env, QUIET_MS, () => this.#look());
   }
 
   #look(): void {

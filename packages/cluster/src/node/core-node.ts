@@ -7,6 +7,7 @@
  */
 
 import { type Address, type Env, Histogram } from '@quorate/env';
+import { sleep } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import { Client } from '../client/client.ts';
 import { leasesOf } from '../client/client-leases.ts';
@@ -477,11 +478,9 @@ class RunningNode implements CoreNode {
   }
 
   async #drain(): Promise<void> {
-    const { clock, timers } = this.#env;
+    const { clock } = this.#env;
     const until = Instant.add(clock.monotonic(), DRAIN_MS);
-    while (this.#service.busy && clock.monotonic() < until) {
-      await new Promise<void>((resolve) => timers.at(Instant.add(clock.monotonic(), DRAIN_LOOK_MS), resolve));
-    }
+    while (this.#service.busy && clock.monotonic() < until) await sleep(this.#env, DRAIN_LOOK_MS);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,5 +1,5 @@
 import type { Env } from '@quorate/env';
-import { Instant } from '@quorate/patterns/base';
+import { after } from '@quorate/env/async';
 import { NodeId } from '@quorate/patterns/consensus/raft';
 import type { Core } from '../core/core.ts';
 import { CoreError } from '../protocol/errors.ts';
@@ -36,8 +36,7 @@ export class MemberRegistration implements Disposable {
 
   #arm(): void {
     if (this.#stopped) return;
-    const { clock, timers } = this.#parts.env;
-    this.#timer = timers.at(Instant.add(clock.monotonic(), CHECK_INTERVAL_MS), () => this.#look());
+    this.#timer = after(this.#parts.env, CHECK_INTERVAL_MS, () => this.#look());
   }
 
   #look(): void {

@@ -1,5 +1,6 @@
 import type { Address, Env } from '@quorate/env';
-import { Instant } from '@quorate/patterns/base';
+import { after } from '@quorate/env/async';
+import type { Instant } from '@quorate/patterns/base';
 import { membersOf, NodeId } from '@quorate/patterns/consensus/raft';
 import { connect } from '../client/client.ts';
 import type { Core } from '../core/core.ts';
@@ -43,8 +44,7 @@ export class RemovalWatch implements Disposable {
 
   #arm(): void {
     if (this.#stopped) return;
-    const { clock, timers } = this.#parts.env;
-    this.#timer = timers.at(Instant.add(clock.monotonic(), CHECK_INTERVAL_MS), () => void this.#look());
+    this.#timer = after(this.#parts.env, CHECK_INTERVAL_MS, () => void this.#look());
   }
 
   async #look(): Promise<void> {

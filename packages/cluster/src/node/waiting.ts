@@ -1,4 +1,5 @@
 import type { Env } from '@quorate/env';
+import { retry } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import { NodeId } from '@quorate/patterns/consensus/raft';
 import { unlessAborted } from '../client/abort.ts';
@@ -25,24 +26,21 @@ interface RetryOptions {
  * Retries until success or a permanent error, because other members may start minutes later. An aborted attempt may
  * continue in the background.
  */
-export async function retryUntilAborted<T>(
-  { clock, timers }: Pick<Env, 'clock' | 'timers'>,
+export function retryUntilAborted<T>(
+  env: Pick<Env, 'clock' | 'timers'>,
   { what, signal, say }: RetryOptions,
   attempt: () => Promise<T>,
 ): Promise<T> {
-  let sayAt: Instant = clock.monotonic();
-  for (;;) {
-    try {
-      return await unlessAborted(what, signal, attempt);
-    } catch (error) {
-      if (!(error instanceof CoreError && error.retryable)) throw error;
-      if (clock.monotonic() >= sayAt) {
-        say(error);
-        sayAt = Instant.add(clock.monotonic(), LOG_INTERVAL_MS);
-      }
+  let sayAt: Instant = env.clock.monotonic();
+  const retryIf = (error: unknown): boolean => {
+    if (!(error instanceof CoreError && error.retryable)) return false;
+    if (env.clock.monotonic() >= sayAt) {
+      say(error);
+      sayAt = Instant.add(env.clock.monotonic(), LOG_INTERVAL_MS);
     }
-    await new Promise<void>((resolve) => timers.at(Instant.add(clock.monotonic(), AGAIN_MS), resolve));
-  }
+    return true;
+  };
+  return retry(env, () => unlessAborted(what, signal, attempt), { delayMs: AGAIN_MS, retryIf });
 }
 
 interface MembershipView {

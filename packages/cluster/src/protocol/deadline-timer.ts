@@ -1,4 +1,5 @@
 import type { Env } from '@quorate/env';
+import { EarliestTimer } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 
 /** Minimum interval between scans, so that deadlines close together share one scan. */
@@ -18,8 +19,7 @@ const GRACE_MS_MAX = 250;
 export class DeadlineTimer implements Disposable {
   readonly #env: Pick<Env, 'clock' | 'timers'>;
   readonly #expire: (now: Instant) => Instant | undefined;
-  #armed: Disposable | undefined;
-  #armedFor = Number.POSITIVE_INFINITY;
+  readonly #timer: EarliestTimer;
   #graceUntil = Number.NEGATIVE_INFINITY;
   /** The start times of the last two grace periods, oldest first, if the timer has been late since then. */
   #gracesAt: Instant[] = [];
@@ -28,25 +28,17 @@ export class DeadlineTimer implements Disposable {
   constructor(env: Pick<Env, 'clock' | 'timers'>, expire: (now: Instant) => Instant | undefined) {
     this.#env = env;
     this.#expire = expire;
+    this.#timer = new EarliestTimer(env, (armedFor) => this.#fire(armedFor));
   }
 
   note(deadline: Instant): void {
-    if (deadline >= this.#armedFor) return;
-    const when = Math.max(deadline, this.#graceUntil, this.#env.clock.monotonic());
-    if (when < this.#armedFor) this.#arm(Instant.of(when));
+    if (deadline >= (this.#timer.at ?? Number.POSITIVE_INFINITY)) return;
+    this.#timer.arm(Instant.of(Math.max(deadline, this.#graceUntil, this.#env.clock.monotonic())));
   }
 
-  #arm(when: Instant): void {
-    this.#armed?.[Symbol.dispose]();
-    this.#armedFor = when;
-    this.#armed = this.#env.timers.at(when, () => this.#fire());
-  }
-
-  #fire(): void {
+  #fire(armedFor: Instant): void {
     const now = this.#env.clock.monotonic();
-    const lateMs = now - this.#armedFor;
-    this.#armed = undefined;
-    this.#armedFor = Number.POSITIVE_INFINITY;
+    const lateMs = now - armedFor;
     let dueBy: Instant | undefined = now;
     if (lateMs <= LATE_MS) this.#gracesAt = [];
     else {
@@ -58,8 +50,6 @@ export class DeadlineTimer implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    this.#armed?.[Symbol.dispose]();
-    this.#armed = undefined;
-    this.#armedFor = Number.POSITIVE_INFINITY;
+    this.#timer.clear();
   }
 }

@@ -1,5 +1,5 @@
 import type { Env } from '@quorate/env';
-import { Instant } from '@quorate/patterns/base';
+import { after } from '@quorate/env/async';
 import type { NodeId, SnapshotMark } from '@quorate/patterns/consensus/raft';
 import type { GroupId, LogStore, SnapshotStore } from '../storage/types.ts';
 import { Channels } from '../transport/channels.ts';
@@ -124,8 +124,7 @@ export class GroupSnapshots {
   }
 
   #later(ms: number, action: () => void): void {
-    const { clock, timers } = this.#parts.env;
-    timers.at(Instant.add(clock.monotonic(), ms), action);
+    after(this.#parts.env, ms, action);
   }
 
   /** Restores the state machine from the newest snapshot. */

@@ -1,11 +1,12 @@
 import type { Env } from '@quorate/env';
+import type { EarliestTimer } from '@quorate/env/async';
 import { clear, Instant } from '@quorate/patterns/base';
 import { type Configuration, LostDataError, type NodeId, Raft } from '@quorate/patterns/consensus/raft';
 import type { GroupId, LogStore, SnapshotStore } from '../storage/types.ts';
 import { Channels } from '../transport/channels.ts';
 import type { PeerTransport } from '../transport/types.ts';
 import { type GroupMessage, readRaftMessages } from '../wire/index.ts';
-import { Alarm } from './alarm.ts';
+import { createAlarm } from './alarm.ts';
 import { type ApplyBudget, isSpent } from './applier.ts';
 import { Deadlines } from './deadlines.ts';
 import { type GroupCounts, type GroupPort, HostedGroup } from './group.ts';
@@ -79,7 +80,7 @@ export class RaftHost {
   readonly #batch: PersistBatch;
   readonly #snapshots: GroupSnapshots;
   readonly #deadlines: Deadlines<HostedGroup> = new Deadlines();
-  readonly #alarm: Alarm;
+  readonly #alarm: EarliestTimer;
   readonly #reachability: Disposable;
 
   #toStep: HostedGroup[] = [];
@@ -107,7 +108,7 @@ export class RaftHost {
       group: (id) => this.#groups.get(id),
       fatal: (reason) => this.#fatal(reason),
     });
-    this.#alarm = new Alarm(env, () => {
+    this.#alarm = createAlarm(env, () => {
       this.#ticking = true;
       this.#defer();
     });

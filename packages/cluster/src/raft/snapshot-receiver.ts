@@ -1,5 +1,5 @@
 import type { Env } from '@quorate/env';
-import { Instant } from '@quorate/patterns/base';
+import { after, sleep } from '@quorate/env/async';
 import type { NodeId, SnapshotMark } from '@quorate/patterns/consensus/raft';
 import type { GroupId, SnapshotStore, SnapshotWriter } from '../storage/types.ts';
 import type { SnapshotReply, SnapshotRequest } from './snapshot-messages.ts';
@@ -82,11 +82,7 @@ export class SnapshotReceiver {
 
   /** Abandons a group's transfer, and waits for its files to be closed. The owner must object to new ones. */
   async cancel(group: GroupId): Promise<void> {
-    while (this.#opening.has(group)) {
-      await new Promise<void>((resolve) =>
-        this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), CANCEL_POLL_MS), resolve),
-      );
-    }
+    while (this.#opening.has(group)) await sleep(this.#env, CANCEL_POLL_MS);
     await this.#abort(group).catch(() => {});
   }
 
@@ -196,7 +192,7 @@ export class SnapshotReceiver {
   }
 
   #idleTimer(group: GroupId): Disposable {
-    return this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), IDLE_MS), () => {
+    return after(this.#env, IDLE_MS, () => {
       void this.#abort(group).catch(() => {});
     });
   }

@@ -1,7 +1,7 @@
 /**
  * One node's part of the transactional key-value store. docs/internals/transactions.md explains the design.
  *
- *     client -> Coordinator (any node) -> Router -> RangeLeader -> Batcher -> Raft -> RangeMachine
+ *     client -> Coordinator (any node) -> Router -> RangeLeader -> CommandBatcher -> Raft -> RangeMachine
  *                      |                                              |
  *                      +------------> Timestamps <--------------------+
  *

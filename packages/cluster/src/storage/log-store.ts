@@ -1,4 +1,5 @@
 import type { Env, File, Histogram } from '@quorate/env';
+import { after } from '@quorate/env/async';
 import { assert, Instant } from '@quorate/patterns/base';
 import { BatchWriter, type LowWaterMark, SEGMENT_HEADER_BYTES } from '@quorate/patterns/log';
 import { StorageError } from './errors.ts';
@@ -313,8 +314,7 @@ class SegmentedLogStore implements LogStore {
     // Report the failure even if the truncation fails, because the failed write was never acknowledged.
     const announce = (): void => this.#announceFailure(new StorageError('disk', message, { cause }));
     this.#active.disown().then(announce, announce);
-    const { clock, timers } = this.#env;
-    timers.at(Instant.add(clock.monotonic(), DISOWN_MAX_MS), announce);
+    after(this.#env, DISOWN_MAX_MS, announce);
   }
 
   async #close(): Promise<void> {

@@ -1,4 +1,5 @@
 import { type Env, NetError } from '@quorate/env';
+import { sleep } from '@quorate/env/async';
 import { wellFormedKey } from '@quorate/patterns/base';
 import { NodeId } from '@quorate/patterns/consensus/raft';
 import type { Json } from '@quorate/patterns/crdt';
@@ -28,7 +29,6 @@ import type { RingView } from './partitions/placement/ring-view.ts';
 import { Presence, Presences } from './presence/presence.ts';
 import { bootstrap } from './recovery/bootstrap.ts';
 import { PartitionHealing } from './recovery/partition-healing.ts';
-import { pause } from './replication/within.ts';
 import { Session } from './sessions/session.ts';
 
 /** The configuration of a {@link DataNode}. */
@@ -208,7 +208,7 @@ export class DataNode implements AsyncDisposable {
     const host = this.#host;
     const deadline = host.monotonic() + timeoutMs;
     await this.#barrier.until(options);
-    for (; ; await pause(this.#env, READY_POLL_MS)) {
+    for (; ; await sleep(this.#env, READY_POLL_MS)) {
       // The barrier rejects with the right error in both cases.
       if (signal?.aborted === true || host.lifecycle.isStopping) await this.#barrier.until(options);
       const cause = host.diskFailure;

@@ -1,5 +1,6 @@
 /** The components that a node's stores, presence rooms and channels share, and the steps of its drain and stop. */
 import type { Env, Timers } from '@quorate/env';
+import { sleep, waitAtMost } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { type Members, PeerFailureDetector } from '../membership/index.ts';
@@ -22,7 +23,6 @@ import { NodeLifecycle } from './recovery/node-lifecycle.ts';
 import { PauseDetector } from './recovery/pause-detector.ts';
 import { SyncHorizon } from './recovery/sync-horizon.ts';
 import { Replicator } from './replication/replicator.ts';
-import { pause, within } from './replication/within.ts';
 import { WaitingWrites } from './sessions/waiting-writes.ts';
 import type { StoreHost } from './store-host.ts';
 import { ActorPruning } from './tombstones/actor-pruning.ts';
@@ -221,7 +221,7 @@ export class Host implements StoreHost {
   async #drain(): Promise<void> {
     let mayBeLast = this.replicator.reachable.size === 0;
     await this.partitions.drain();
-    for (let until: number | undefined; ; await pause(this.#env, POLL_MS)) {
+    for (let until: number | undefined; ; await sleep(this.#env, POLL_MS)) {
       const { staying, going } = await this.replicator.giveAll();
       mayBeLast ||= going > 0;
       if (staying > 0 || (mayBeLast && this.#isLastWithData(going))) break;
@@ -257,13 +257,13 @@ export class Host implements StoreHost {
     await this.#partitions?.handOff(deadline);
     this.lifecycle.handoffEnded();
     const queued = this.#partitions?.order.ended();
-    if (queued !== undefined) await within(this.#env, QUEUED_WRITES_MS, queued);
+    if (queued !== undefined) await waitAtMost(this.#env, QUEUED_WRITES_MS, queued);
     const reconnected = this.pauses.over();
     if (reconnected !== undefined) await reconnected;
     const flushUntil = this.monotonic() + FLUSH_MS;
     await Promise.all([
       this.#replicateAll(Math.max(deadline, flushUntil)),
-      within(this.#env, FLUSH_MS, this.replicator.answered()),
+      waitAtMost(this.#env, FLUSH_MS, this.replicator.answered()),
       this.#partitions?.flush(FLUSH_MS),
     ]);
     await this.#partitions?.answered(flushUntil - this.monotonic());
@@ -277,7 +277,7 @@ export class Host implements StoreHost {
       const given = replicator.giveAll().then(({ staying, going }) => {
         isDone = staying > 0 || replicator.reachable.size <= going;
       });
-      await within(this.#env, deadline - this.monotonic(), given);
+      await waitAtMost(this.#env, deadline - this.monotonic(), given);
       if (isDone) return;
     }
     this.#env.log.warn(

@@ -1,5 +1,5 @@
 import type { Connection, Env } from '@quorate/env';
-import { Instant } from '@quorate/patterns/base';
+import { after } from '@quorate/env/async';
 import {
   decodeHello,
   encodeRefusal,
@@ -30,7 +30,7 @@ export class IncomingHandshake implements FrameListener {
   constructor(env: Env, connection: Connection, timeoutMs: number, owner: IncomingHandshakeOwner) {
     this.#owner = owner;
     this.framed.attach(connection);
-    this.#timer = env.timers.at(Instant.add(env.clock.monotonic(), timeoutMs), () => this.framed.destroy(undefined));
+    this.#timer = after(env, timeoutMs, () => this.framed.destroy(undefined));
   }
 
   frame(kind: number, payload: Uint8Array): void {

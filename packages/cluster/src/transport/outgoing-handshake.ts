@@ -1,5 +1,5 @@
 import { type Address, type Env, NetError } from '@quorate/env';
-import { Instant } from '@quorate/patterns/base';
+import { after } from '@quorate/env/async';
 import {
   decodeRefusal,
   decodeWelcome,
@@ -34,7 +34,7 @@ export class OutgoingHandshake implements FrameListener {
     this.framed = new FramedConnection(this, () => this.#connected());
     this.framed.attach(env.net.connect(address, this.framed));
     const late = new Error(`no answer within ${timeoutMs} ms`);
-    this.#timer = env.timers.at(Instant.add(env.clock.monotonic(), timeoutMs), () => this.framed.destroy(late));
+    this.#timer = after(env, timeoutMs, () => this.framed.destroy(late));
   }
 
   /** Whether the socket has connected and the hello has been sent. */

@@ -1,4 +1,5 @@
 import type { Address, Env, Histogram } from '@quorate/env';
+import { after } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { ReconnectBackoff } from '../protocol/reconnect-backoff.ts';
@@ -208,7 +209,7 @@ export class Peers implements OutgoingHandshakeOwner, PeerLinkOwner {
 
   #dialLater(peer: Peer, delayMs: number): void {
     peer.pause?.[Symbol.dispose]();
-    peer.pause = this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), delayMs), () => {
+    peer.pause = after(this.#env, delayMs, () => {
       peer.pause = undefined;
       this.#dial(peer);
     });

@@ -1,6 +1,8 @@
 /** Cases for idempotency keys: the work runs once, and every caller receives its result. */
+
 import type { Claim } from '../features/once/claims.ts';
 import type { RecordStore } from '../ports/backend.ts';
+import { retry } from '../runtime/async/retry.ts';
 import { sleep } from '../runtime/async/time.ts';
 import type { EngineError } from '../runtime/errors/engine-error.ts';
 import { randomId } from '../runtime/random-id.ts';
@@ -21,19 +23,16 @@ const charged = async ({ shared }: EngineClient, account: string): Promise<numbe
   (await shared.backend.records.get(account))?.value[0] ?? 0;
 
 /** Retries the call for as long as it is rejected with `in-progress`. */
-async function retryWhileInProgress({ env }: EngineSubject, send: () => Promise<unknown>): Promise<unknown> {
-  for (;;) {
-    try {
-      return await send();
-    } catch (error) {
-      expectEqual(
-        (error as { code?: string }).code ?? String(error),
-        'in-progress',
-        'error code while the work is running',
-      );
-      await sleep(env, 20);
-    }
-  }
+function retryWhileInProgress({ env }: EngineSubject, send: () => Promise<unknown>): Promise<unknown> {
+  const retryIf = (error: unknown): boolean => {
+    expectEqual(
+      (error as { code?: string }).code ?? String(error),
+      'in-progress',
+      'error code while the work is running',
+    );
+    return true;
+  };
+  return retry(env, send, { delayMs: 20, retryIf });
 }
 
 export const onceCases: readonly EngineCase[] = [

@@ -2,7 +2,7 @@
 import { hrtime } from 'node:process';
 import * as timers from 'node:timers';
 import type { TimeEnv } from '@quorate/env/async';
-import { Instant, WallTime } from '@quorate/patterns/base';
+import { Instant } from '@quorate/patterns/base';
 
 const { setTimeout, clearTimeout, setImmediate } = timers;
 const { bigint: nanoseconds } = hrtime;
@@ -13,7 +13,7 @@ export const realNow = (): Instant => Instant.of(Number(nanoseconds()) / 1e6);
 
 /** Its timers may fire early, so their callers must look at the clock again. */
 export const realTime: TimeEnv = {
-  clock: { monotonic: realNow, wall: () => WallTime.of(Date.now()) },
+  clock: { monotonic: realNow },
   timers: {
     at(when: Instant, fn: () => void): Disposable {
       const timeout = setTimeout(fn, Math.min(when - realNow(), TIMEOUT_MAX_MS));

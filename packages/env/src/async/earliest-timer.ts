@@ -17,6 +17,11 @@ export class EarliestTimer implements Disposable {
     this.#callback = callback;
   }
 
+  /** When the timer will fire. Undefined if it is not armed. */
+  get at(): Instant | undefined {
+    return this.#at;
+  }
+
   /** Makes the timer fire no later than `at`. */
   arm(at: Instant | undefined): void {
     if (at === undefined || this.#isDisposed || (this.#at !== undefined && this.#at <= at)) return;

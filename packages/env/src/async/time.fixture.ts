@@ -1,11 +1,11 @@
-import { Instant, WallTime } from '@quorate/patterns/base';
+import { Instant } from '@quorate/patterns/base';
 import type { TimeEnv } from './time.ts';
 
 /** A clock that moves only in `advance`. */
 export class ManualTime implements TimeEnv {
   now = 0;
   readonly pending: Set<{ readonly at: number; readonly callback: () => void }> = new Set();
-  readonly clock: TimeEnv['clock'] = { monotonic: () => Instant.of(this.now), wall: () => WallTime.of(this.now) };
+  readonly clock: TimeEnv['clock'] = { monotonic: () => Instant.of(this.now) };
   readonly timers: TimeEnv['timers'] = {
     at: (at, callback) => {
       const timer = { at, callback };

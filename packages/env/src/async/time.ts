@@ -1,9 +1,14 @@
 /** Delays and timeouts on the timers of an `Env`. None of them leaves a timer or a listener behind. */
 import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
-import type { Env } from '../env.ts';
+import type { Clock, Timers } from '../clock.ts';
 
 /** The parts of an `Env` that measure and wait for time. */
-export type TimeEnv = Pick<Env, 'clock' | 'timers'>;
+export interface TimeEnv {
+  /** Only the monotonic time is read. */
+  readonly clock: Pick<Clock, 'monotonic'>;
+  /** The timers, which follow that clock. */
+  readonly timers: Timers;
+}
 
 type Signals = readonly (AbortSignal | undefined)[];
 

@@ -1,6 +1,7 @@
 /** One DNS client over TCP, where each message follows its length as two bytes (RFC 7766). */
+
 import type { Connection, ConnectionHandler, Env } from '@quorate/env';
-import { Instant } from '@quorate/patterns/base';
+import { after } from '@quorate/env/async';
 import { QUERY_BYTES_MAX } from './query.ts';
 import type { DnsResponder } from './responder.ts';
 
@@ -60,8 +61,7 @@ export class TcpSession implements ConnectionHandler {
   }
 
   #restartIdleTimer(): void {
-    const { clock, timers } = this.#env;
     this.#idleTimer?.[Symbol.dispose]();
-    this.#idleTimer = timers.at(Instant.add(clock.monotonic(), IDLE_MS), () => this.#connection.destroy());
+    this.#idleTimer = after(this.#env, IDLE_MS, () => this.#connection.destroy());
   }
 }

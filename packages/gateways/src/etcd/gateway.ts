@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
 import { type Audit, type Core, coreError } from '@quorate/cluster/core';
 import type { Log } from '@quorate/env';
 import { type Credentials, callerOf } from '@quorate/env/node';
@@ -194,7 +195,7 @@ async function closeConnections(connections: ReadonlySet<Http2Connection>, http1
   const deadline = performance.now() + CLOSE_GRACE_MS;
   while (connections.size + http1.connectionCount > 0 && performance.now() < deadline) {
     http1.closeIdle();
-    await new Promise((resolve) => setTimeout(resolve, 10));
+    await pause(10);
   }
   for (const connection of [...connections]) connection.destroy();
   http1.closeAll();

@@ -1,7 +1,9 @@
 /** The KV Connect port. Deno speaks HTTP/2 with prior knowledge, and the npm client HTTP/1.1. */
+
 import { createServer, type IncomingMessage } from 'node:http';
 import { createServer as createHttp2Server, type Http2Session } from 'node:http2';
 import type { Socket } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
 import type { Audit, CoreUsers, Principal } from '@quorate/cluster/core';
 import { KV_LIMITS, type KvEnv, type KvStore } from '@quorate/cluster/kv';
 import type { Address, Log } from '@quorate/env';
@@ -123,7 +125,7 @@ export async function startKvConnectGateway(
     const deadline = performance.now() + CLOSE_GRACE_MS;
     while (responses.size > 0 && performance.now() < deadline) {
       service.endWatches();
-      await new Promise((resolve) => setTimeout(resolve, 10));
+      await pause(10);
     }
     http1.close();
     for (const session of sessions.keys()) session.destroy();

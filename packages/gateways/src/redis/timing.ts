@@ -1,18 +1,10 @@
 import type { Env } from '@quorate/env';
+import { sleep } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 
 /** Long enough for the first election after a start. */
 const WAIT_MS = 3000;
 const POLL_MS = 20;
-
-export function sleep({ clock, timers }: Pick<Env, 'clock' | 'timers'>, ms: number): Promise<void> {
-  return new Promise((resolve) => timers.at(Instant.add(clock.monotonic(), ms), resolve));
-}
-
-/** Resolves after the event loop has handled pending input. */
-export function nextTurn({ tasks }: Pick<Env, 'tasks'>): Promise<void> {
-  return new Promise((resolve) => tasks.defer(resolve));
-}
 
 /** Resolves when `condition` becomes false, or after `timeoutMs`. */
 export async function waitWhile(

@@ -2,10 +2,12 @@
  * Merges the data in unused slots of a data directory into this process's slot. No single slot is known to have every
  * acknowledged write. See docs/decisions/0017.
  */
+
 import { StorageError } from '@quorate/cluster/storage';
 import { type DataNode, StoreDisk } from '@quorate/cluster/store';
 import { DiskError, type Env } from '@quorate/env';
-import { Instant, reasonOf } from '@quorate/patterns/base';
+import { after } from '@quorate/env/async';
+import { reasonOf } from '@quorate/patterns/base';
 import {
   existingSlots,
   filterAsync,
@@ -68,13 +70,12 @@ export class AbandonedSlots implements AsyncDisposable {
 
   /** Merges a slot only on the second poll that finds it, because most freed slots are taken again immediately. */
   #pollAfter(ms: number, before: readonly string[]): void {
-    const { clock, timers } = this.#env;
     const look = async (): Promise<void> => {
       const unmet = await this.#unmet();
       for (const slot of unmet) if (before.includes(slot) && !(await this.#isMerged(slot))) await this.#merge(slot, 0);
       if (!this.#isClosed) this.#pollAfter(Math.min(2 * ms, POLL_MAX_MS), unmet);
     };
-    this.#timer = timers.at(Instant.add(clock.monotonic(), ms), () => {
+    this.#timer = after(this.#env, ms, () => {
       this.#looking = look();
     });
   }

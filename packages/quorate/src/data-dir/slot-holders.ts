@@ -2,10 +2,11 @@
  * Records which process holds each slot of a data directory, and lets other processes inspect a slot without being
  * mistaken for its holder.
  */
+
 import { basename, dirname, join } from 'node:path';
 import { lockDataDirectory } from '@quorate/cluster/storage';
 import { type Disk, DiskError, type Env } from '@quorate/env';
-import { Instant } from '@quorate/patterns/base';
+import { sleep } from '@quorate/env/async';
 
 /** Recorded instead of the holder's address while the holder is starting and may still lack data. */
 export const STARTING = 'starting';
@@ -107,5 +108,4 @@ export const isFree = (env: Env, slot: string): Promise<boolean> =>
     return lock !== undefined;
   }).catch(() => false);
 
-export const pollDelay = ({ clock, timers }: Env): Promise<void> =>
-  new Promise((resolve) => timers.at(Instant.add(clock.monotonic(), POLL_MS), resolve));
+export const pollDelay = (env: Env): Promise<void> => sleep(env, POLL_MS);

@@ -1,11 +1,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
+import { renewalIntervalMs } from '@quorate/env/async';
 import { withRetries } from './retry.ts';
 import type { Side } from './side.ts';
 
 /** Interval at which leases are checked for renewal. */
 const POLL_MS = 500;
-/** Renew after this fraction of the TTL, so that two renewals can fail before a lease expires. */
-const RENEW_AFTER = 1 / 3;
 /**
  * Concurrency of `renewAll`. It is below the number of connections, so that renewals that are due are not queued behind
  * it.
@@ -76,7 +75,7 @@ export class LeaseCopies implements Disposable {
     const now = performance.now();
     for (const copy of this.#live) {
       if (copy.renewAt > now) continue;
-      copy.renewAt = now + copy.seconds * 1000 * RENEW_AFTER;
+      copy.renewAt = now + renewalIntervalMs(copy.seconds * 1000);
       void this.#renew(copy);
     }
   }

@@ -1,4 +1,5 @@
 /** Retries for waits that have no timeout. They continue through cluster outages until their signal aborts. */
+import { retry } from '@quorate/env/async';
 import { CoreError } from '../../protocol/errors.ts';
 import { leasesOf } from '../client-leases.ts';
 import type { KeyCalls } from '../key-calls.ts';
@@ -8,20 +9,14 @@ const PAUSE_MS = 200;
 const LEASE_GONE: ReadonlySet<string> = new Set(['lease-lost', 'lease-not-found']);
 
 /** Calls `ask` until it succeeds or fails with an error that is not transient. */
-export async function retryTransient<T>(
+export function retryTransient<T>(
   client: KeyCalls,
   signal: AbortSignal | undefined,
   ask: () => Promise<T>,
   isRetryable: (error: unknown) => boolean = isTransient,
 ): Promise<T> {
-  for (;;) {
-    try {
-      return await ask();
-    } catch (error) {
-      if (!isRetryable(error)) throw error;
-    }
-    await leasesOf(client).pause(PAUSE_MS, signal);
-  }
+  // After an abort, the next attempt starts immediately and rejects with the client's own error.
+  return retry(leasesOf(client).time, ask, { delayMs: PAUSE_MS, retryIf: isRetryable, hurriedBy: signal });
 }
 
 /** Whether a retry may succeed. */

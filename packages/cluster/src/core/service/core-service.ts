@@ -2,8 +2,9 @@
  * The consistent core on one node. It combines the state machine, its Raft group and the peer transport behind the
  * interface that the gateways and the native server use.
  */
+
 import type { Address } from '@quorate/env';
-import { Instant } from '@quorate/patterns/base';
+import { sleep } from '@quorate/env/async';
 import { NodeId } from '@quorate/patterns/consensus/raft';
 import { ADVANCE_SINCE, type AdvanceResponse } from '../../commands/advance.ts';
 import { PLACES_SINCE } from '../../commands/common-version.ts';
@@ -465,8 +466,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
 
   /** Resolves after `ms` milliseconds, or by default after yielding to the event loop. */
   #pause(ms = 0): Promise<void> {
-    const { clock, timers } = this.#parts.env;
-    return new Promise((resolve) => timers.at(Instant.add(clock.monotonic(), ms), resolve));
+    return sleep(this.#parts.env, ms);
   }
 
   onApplied(listener: () => void): Disposable {

@@ -1,5 +1,5 @@
 import type { Env } from '@quorate/env';
-import { Instant } from '@quorate/patterns/base';
+import { after } from '@quorate/env/async';
 import type { LeaderView } from './leader-view.ts';
 
 /** How long a node may be without a leader before it assumes that it is stale. It matches etcd's limit for streams. */
@@ -32,7 +32,7 @@ export class LeaderAbsence implements Disposable {
   }
 
   #arm(): Disposable {
-    return this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), LEADER_ABSENCE_MS), () => {
+    return after(this.#env, LEADER_ABSENCE_MS, () => {
       this.#timer = this.#arm();
       this.#absent();
     });

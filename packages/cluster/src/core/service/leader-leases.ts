@@ -5,8 +5,10 @@
  * barrier. A new leader first writes `lease-epoch` and then restarts every lease's TTL, which covers any renewal by its
  * predecessor.
  */
+
 import type { Env } from '@quorate/env';
-import { type ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
+import { after } from '@quorate/env/async';
+import { type ByteReader, ByteWriter, type Instant } from '@quorate/patterns/base';
 import { LeaseTable, type LeaseTableEffect, type LeaseTableInput } from '@quorate/patterns/leases';
 import { encodeCommand } from '../../commands/encoding.ts';
 import { CoreError } from '../../protocol/errors.ts';
@@ -122,7 +124,7 @@ export class LeaderLeases implements LeaseListener, Disposable {
   #takeOverLater(): void {
     const { view, env } = this.#parts;
     if (!view.leads || this.#disposed || this.#retry !== undefined) return;
-    this.#retry = env.timers.at(Instant.add(env.clock.monotonic(), RETRY_MS), () => {
+    this.#retry = after(env, RETRY_MS, () => {
       this.#retry = undefined;
       this.#takeOver();
     });

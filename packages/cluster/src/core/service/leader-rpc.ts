@@ -5,8 +5,10 @@
  *
  * The leader serves its own requests directly.
  */
+
 import type { Env } from '@quorate/env';
-import { ByteReader, BytesError, ByteWriter, Instant } from '@quorate/patterns/base';
+import { after } from '@quorate/env/async';
+import { ByteReader, BytesError, ByteWriter } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { readResponse, writeResponse } from '../../commands/responses.ts';
 import { CoreError } from '../../protocol/errors.ts';
@@ -69,7 +71,7 @@ export class LeaderRpc implements Disposable {
   /** Fails the requests to a former leader after a short wait. It may be partitioned, and their timeouts are long. */
   #leaderChanged(): void {
     if (this.#view.leader === undefined || this.#open.size === 0 || this.#timer !== undefined) return;
-    this.#timer = this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), FORMER_LEADER_GRACE_MS), () => {
+    this.#timer = after(this.#env, FORMER_LEADER_GRACE_MS, () => {
       this.#timer = undefined;
       const { leader } = this.#view;
       if (leader === undefined) return;

@@ -1,5 +1,5 @@
 import type { Env } from '@quorate/env';
-import { Instant } from '@quorate/patterns/base';
+import { after } from '@quorate/env/async';
 import { CoreError, isLeaderError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type { CallOptions } from '../../protocol/statuses.ts';
@@ -127,7 +127,7 @@ export class LocalWrites implements WriteSink, Disposable {
     write.outcome = 'not-applied';
     this.#parked.add(write);
     if (this.#retry !== undefined) return;
-    this.#retry = this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), RETRY_MS), () => {
+    this.#retry = after(this.#env, RETRY_MS, () => {
       this.#retry = undefined;
       this.#submitParked();
     });

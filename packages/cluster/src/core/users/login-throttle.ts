@@ -1,5 +1,6 @@
 import { type Env, networkOf } from '@quorate/env';
-import { Instant } from '@quorate/patterns/base';
+import { sleep } from '@quorate/env/async';
+import type { Instant } from '@quorate/patterns/base';
 import { coreError } from '../../protocol/messages.ts';
 import { RETRY_HINTS } from '../../protocol/retry-hints.ts';
 
@@ -141,9 +142,7 @@ export class LoginThrottle {
   }
 
   #pause(ms: number): Promise<void> | undefined {
-    if (ms === 0) return undefined;
-    const { clock, timers } = this.#env;
-    return new Promise((resolve) => void timers.at(Instant.add(clock.monotonic(), ms), resolve));
+    return ms === 0 ? undefined : sleep(this.#env, ms);
   }
 
   #line(key: string, limits: ThrottleLimits): AttemptQueue {

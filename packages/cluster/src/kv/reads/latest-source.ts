@@ -1,6 +1,7 @@
 import type { Tasks } from '@quorate/env';
+import { nextMicrotask } from '@quorate/env/async';
 import type { KvStore } from '../store.ts';
-import { nextMicrotask, ReadBatcher } from './read-batcher.ts';
+import { ReadBatcher } from './read-batcher.ts';
 import { type Page, pointScan, type ReadSource, type Scan, type Span, storeScan, storeSpan } from './spans.ts';
 
 /** Reads the latest state of the store. */

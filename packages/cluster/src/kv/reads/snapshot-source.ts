@@ -1,5 +1,6 @@
+import { nextMicrotask } from '@quorate/env/async';
 import { KvError, type KvStoreSnapshot } from '../store.ts';
-import { nextMicrotask, ReadBatcher } from './read-batcher.ts';
+import { ReadBatcher } from './read-batcher.ts';
 import { type Page, pointScan, type ReadSource, type Scan, type Span, storeScan, storeSpan } from './spans.ts';
 
 /** Reads from a snapshot of the store, until it is closed. */

@@ -1,7 +1,8 @@
+import { sleepUnlessAborted } from '@quorate/env/async';
 import { binaryFromBytes } from '@quorate/patterns/base';
 import { Backoff } from '@quorate/patterns/resilience';
 import { type KvCheck, KvError, type KvStore, type KvStoredEntry } from '../store.ts';
-import { type KvEnv, sleep } from '../time.ts';
+import type { KvEnv } from '../time.ts';
 import { pointScan } from './spans.ts';
 
 const RETRY_DELAY = { baseMs: 50, capMs: 2000 };
@@ -33,7 +34,7 @@ export async function* watchStore(
       if (signal.aborted) return;
       if (!(error instanceof KvError && error.retryable)) throw error;
       failures += 1;
-      await sleep(
+      await sleepUnlessAborted(
         env,
         new Backoff(RETRY_DELAY).delayMs(failures, 0, () => random.float()),
         signal,

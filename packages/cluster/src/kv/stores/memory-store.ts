@@ -1,4 +1,5 @@
 import type { Env } from '@quorate/env';
+import { sleepUnlessAborted } from '@quorate/env/async';
 import { binaryFromBytes, offAbort, onAbort } from '@quorate/patterns/base';
 import { SortedArrayMap } from '@quorate/patterns/transactions';
 import { abortError } from '../errors.ts';
@@ -15,7 +16,6 @@ import {
   type KvStoreSnapshot,
   type KvWrite,
 } from '../store.ts';
-import { sleep } from '../time.ts';
 import { evaluateWrite } from './evaluate-write.ts';
 import { VersionTable } from './version-table.ts';
 
@@ -100,7 +100,7 @@ export class MemoryKvStore implements KvStore {
     const listener = { handleEvent: () => wake.abort() };
     onAbort(options?.signal, listener);
     for (const key of keys) this.#watchers.set(key, (this.#watchers.get(key) ?? new Set<AbortController>()).add(wake));
-    await sleep(this.#env, waitMs, wake.signal);
+    await sleepUnlessAborted(this.#env, waitMs, wake.signal);
     offAbort(options?.signal, listener);
     for (const key of keys) {
       const watchers = this.#watchers.get(key);

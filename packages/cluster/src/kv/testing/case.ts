@@ -1,8 +1,9 @@
+import { sleepUnlessAborted } from '@quorate/env/async';
 import { ConformanceError } from '@quorate/env/conformance';
 import type { KvKey, KvKeyPart } from '../encoding/keys.ts';
 import { Kv } from '../kv.ts';
 import type { KvStore } from '../store.ts';
-import { type KvEnv, sleep } from '../time.ts';
+import type { KvEnv } from '../time.ts';
 
 /** The store under test. It need not be empty: each case uses keys under a random prefix. */
 export interface KvSubject {
@@ -74,7 +75,7 @@ export async function eventually(env: KvEnv, what: string, condition: () => Prom
   const deadline = env.clock.monotonic() + PATIENCE_MS;
   while (!(await condition())) {
     if (env.clock.monotonic() > deadline) throw new ConformanceError(`timed out waiting for ${what}`);
-    await sleep(env, 50);
+    await sleepUnlessAborted(env, 50);
   }
 }
 

@@ -5,12 +5,14 @@
  * An attempt that loses waits in the local queue of the keys that it updates. If it keeps losing, it also reserves what
  * it reads, and it waits a random time, which separates it from rivals in other processes.
  */
+
 import type { RandomStream } from '@quorate/env';
-import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
+import { after, sleepUnlessAborted } from '@quorate/env/async';
+import { offAbort, onAbort } from '@quorate/patterns/base';
 import { Backoff } from '@quorate/patterns/resilience';
 import { abortError } from '../errors.ts';
 import { KvError, type KvStore } from '../store.ts';
-import { type KvEnv, sleep } from '../time.ts';
+import type { KvEnv } from '../time.ts';
 import { Attempt } from './attempt.ts';
 import type { KeyLocks, LockRequest } from './key-locks.ts';
 import type { Reservation, Reservations } from './reservations.ts';
@@ -62,11 +64,8 @@ export class TransactionRun<T> {
   }
 
   async run(timeoutMs: number): Promise<T> {
-    const { clock, timers } = this.#context.env;
     if (this.#signal?.aborted) throw abortError(this.#signal);
-    const timer = timers.at(Instant.add(clock.monotonic(), timeoutMs), () =>
-      this.#interrupt(this.#timeoutError(timeoutMs)),
-    );
+    const timer = after(this.#context.env, timeoutMs, () => this.#interrupt(this.#timeoutError(timeoutMs)));
     onAbort(this.#signal, this);
     try {
       for (;;) {
@@ -129,7 +128,7 @@ export class TransactionRun<T> {
   #backOff(backoff: Backoff, failures: number): Promise<void> {
     const { env, random } = this.#context;
     return this.#interruptibly(() =>
-      sleep(
+      sleepUnlessAborted(
         env,
         backoff.delayMs(failures, 0, () => random.float()),
         this.#signal,

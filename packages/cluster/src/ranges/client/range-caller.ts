@@ -1,5 +1,6 @@
 import type { Env, RandomStream } from '@quorate/env';
-import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
+import { doubling, sleepUnlessAborted } from '@quorate/env/async';
+import { Instant } from '@quorate/patterns/base';
 import { KvError, type KvErrorCode } from '../../kv/store.ts';
 import { CoreError, type CoreErrorCode } from '../../protocol/errors.ts';
 import { type ClientRequest, type Reply, retry, UNKNOWN } from '../protocol/messages.ts';
@@ -21,7 +22,7 @@ export interface Deadline {
   reason?: string;
 }
 
-const BACKOFF_MS_MAX = 100;
+const backoffMs = /* @__PURE__ */ doubling(1, 100);
 /** A node's own timeouts end a request sooner. One that takes this long is retried, perhaps on another node. */
 const REQUEST_TIMEOUT_MS = 5000;
 
@@ -71,34 +72,22 @@ export class RangeCaller {
   }
 
   /** Waits before the next attempt. Rejects with the reason for the last failure if the deadline has passed. */
-  backOff(deadline: Deadline, last: Reply): Promise<void> {
-    const { clock, timers } = this.#env;
+  async backOff(deadline: Deadline, last: Reply): Promise<void> {
+    const { clock } = this.#env;
     const { signal } = deadline;
-    const delayMs = Math.min(BACKOFF_MS_MAX, 2 ** deadline.retries++) * (0.5 + this.#random.float());
+    const delayMs = backoffMs(++deadline.retries) * (0.5 + this.#random.float());
     const until = Instant.add(clock.monotonic(), delayMs);
-    if (signal?.aborted === true) return Promise.reject(aborted(signal));
+    if (deadline.signal?.aborted === true) throw aborted(deadline.signal);
     const reason = last.kind === 'retry' ? last.reason : 'no response arrived';
     // An attempt that the deadline cut short says less about the cause than the one before it.
     const why = clock.monotonic() >= deadline.at ? (deadline.reason ?? reason) : reason;
     deadline.reason = reason;
-    if (until >= deadline.at) {
-      return Promise.reject(
-        new KvError('timed-out', `the key-value store did not serve the request in time: ${why}`, { retryable: true }),
-      );
-    }
-    return new Promise((resolve, reject) => {
-      const abort = {
-        handleEvent: (): void => {
-          timer[Symbol.dispose]();
-          reject(aborted(signal!));
-        },
-      };
-      const timer = timers.at(until, () => {
-        offAbort(signal, abort);
-        resolve();
+    if (until >= deadline.at)
+      throw new KvError('timed-out', `the key-value store did not serve the request in time: ${why}`, {
+        retryable: true,
       });
-      onAbort(signal, abort);
-    });
+    await sleepUnlessAborted(this.#env, delayMs, signal);
+    if (signal?.aborted) throw aborted(signal);
   }
 }
 

@@ -4,7 +4,8 @@
  * A commit is applied at most once, because each attempt has its own id and is sent once. If its response is lost, the
  * client asks the attempt's home range to abort it unless it has committed, and only then makes another attempt.
  */
-import { binaryFromBytes, Instant, offAbort, onAbort } from '@quorate/patterns/base';
+import { after } from '@quorate/env/async';
+import { binaryFromBytes, type Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import {
   type KvCallOptions,
   type KvCheck,
@@ -158,8 +159,7 @@ export class RangeStore implements KvStore {
 
   /** One pin covers all of this client's snapshots, because it holds back the horizon. */
   #pinLater(): Disposable {
-    const { clock, timers } = this.#env;
-    return timers.at(Instant.add(clock.monotonic(), PIN_EVERY_MS), () => {
+    return after(this.#env, PIN_EVERY_MS, () => {
       this.#pinTimer = this.#pinLater();
       let at = Number.POSITIVE_INFINITY;
       for (const moment of this.#open) if (moment.at !== 0) at = Math.min(at, moment.at);

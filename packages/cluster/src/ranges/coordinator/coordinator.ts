@@ -3,7 +3,7 @@
  * and keeps no state: the client retries, and the ranges finish or abort whatever a failed coordinator leaves.
  */
 
-import { NO_TIMESTAMP } from '../leader/batcher.ts';
+import { NO_TIMESTAMP } from '../leader/command-batcher.ts';
 import { WATCH_MS } from '../leader/range-leader.ts';
 import { DIRECTORY_GROUP } from '../protocol/directory.ts';
 import { type ClientRequest, MOVED, type Page, type Reply, type Scan } from '../protocol/messages.ts';

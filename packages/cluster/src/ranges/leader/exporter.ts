@@ -1,4 +1,5 @@
 /** The source's side of a transfer (see `machine/transfers.ts`). After a failure or an election it starts over. */
+import { doubling } from '@quorate/env/async';
 import type { Result } from '../machine/validation.ts';
 import { inPages, sizeOf } from '../machine/version-store.ts';
 import type { KeyVersion, TransferCommand, Version } from '../protocol/commands.ts';
@@ -9,6 +10,7 @@ import type { LeaderContext } from './leader-context.ts';
 import { WriteThrottle } from './write-throttle.ts';
 
 const RETRY_MS = 50;
+const retryDelayMs = /* @__PURE__ */ doubling(1, RETRY_MS);
 const ATTEMPTS_MAX = 40;
 /** How often the changes made during the copy are sent before the span is frozen. */
 const CATCH_UP_ROUNDS = 3;
@@ -88,7 +90,7 @@ export class Exporter {
       if (kind === 'transferred') this.isTransferred = true;
       // Once the leadership is over, `written` is no longer called, and the copy could be incomplete.
       if (kind === 'ok' || kind === 'transferred') return kind === 'ok' && !leadership.isOver;
-      await leadership.pauses.sleep(Math.min(RETRY_MS, 2 ** attempt));
+      await leadership.pauses.sleep(retryDelayMs(attempt + 1));
     }
     return false;
   }

@@ -4,7 +4,7 @@ import type { Router } from '../routing/router.ts';
 import type { Settings } from '../settings.ts';
 import type { Spawn } from '../support/jobs.ts';
 import type { Leadership } from '../support/leadership.ts';
-import type { Batcher } from './batcher.ts';
+import type { CommandBatcher } from './command-batcher.ts';
 
 /** What the parts of a range's leader share. */
 export interface LeaderContext {
@@ -14,6 +14,6 @@ export interface LeaderContext {
   readonly leadership: Leadership;
   /** It is not replaced during a leadership, because a leader restores no snapshot. */
   readonly state: RangeState;
-  readonly batcher: Batcher;
+  readonly batcher: CommandBatcher;
   readonly spawn: Spawn;
 }

@@ -9,7 +9,7 @@ import { containsKey } from '../protocol/spans.ts';
 import { anchorOf, type Check, isOlder, type Transaction } from '../protocol/transactions.ts';
 import { NO_LEADER } from '../routing/peers.ts';
 import type { Timestamps } from '../time/timestamps.ts';
-import { Batcher } from './batcher.ts';
+import { CommandBatcher } from './command-batcher.ts';
 import { Exporter } from './exporter.ts';
 import type { LeaderContext } from './leader-context.ts';
 import { LoadMeter } from './load-meter.ts';
@@ -46,7 +46,7 @@ export class RangeLeader implements RangeObserver {
 
   constructor(parts: RangeLeaderParts) {
     const { env, leadership, timestamps, state } = parts;
-    this.#context = { ...parts, batcher: new Batcher(env.tasks, leadership, timestamps) };
+    this.#context = { ...parts, batcher: new CommandBatcher(env.tasks, leadership, timestamps) };
     this.#isFull = parts.isFull;
     this.#lockWaiters = new Waiters(env.clock, LOCK_WAIT_MS);
     this.#watchers = new Waiters(env.clock, WATCH_MS);

@@ -6,8 +6,10 @@
  * A process of a release without trees sends no `hello`. It receives everything directly, and ignores the numbers,
  * which follow the body.
  */
+
 import type { Env } from '@quorate/env';
-import { ByteReader, BytesError, ByteWriter, Instant } from '@quorate/patterns/base';
+import { after } from '@quorate/env/async';
+import { ByteReader, BytesError, ByteWriter } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { BULK_QUEUED_BYTES_MAX, Channels, type PeerTransport } from '../../transport/index.ts';
 import { expectSizeWithinLimit } from '../api/store-options.ts';
@@ -227,8 +229,7 @@ export class Broadcast implements Disposable {
   }
 
   #scheduleTick(): void {
-    const { clock, timers } = this.#options.env;
-    if (!this.#isClosed) this.#timer ??= timers.at(Instant.add(clock.monotonic(), TICK_MS), () => this.#tick());
+    if (!this.#isClosed) this.#timer ??= after(this.#options.env, TICK_MS, () => this.#tick());
   }
 
   #tick(): void {

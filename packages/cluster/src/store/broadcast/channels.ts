@@ -1,5 +1,6 @@
 /** Pub/sub with at-most-once delivery to every reachable process. Messages are not stored. */
-import { ByteReader, BytesError, Instant, InvariantError } from '@quorate/patterns/base';
+import { sleep } from '@quorate/env/async';
+import { ByteReader, BytesError, InvariantError } from '@quorate/patterns/base';
 import { frozenJson, type Json, parseFrozen } from '@quorate/patterns/crdt';
 import { CoreError } from '../../protocol/errors.ts';
 import { BULK_QUEUED_BYTES_MAX } from '../../transport/index.ts';
@@ -57,9 +58,8 @@ export class PubSub implements Disposable {
     if (over !== undefined) await over;
     this.#expectRoom(channel, QUEUED_BYTES_MAX, 'await each publish');
     this.publish(channel, message);
-    const { timers } = this.#host;
-    while (this.#broadcast.behindBytes > QUEUED_BYTES)
-      await new Promise<void>((resolve) => timers.at(Instant.add(this.#host.monotonic(), POLL_MS), resolve));
+    const time = { clock: this.#host, timers: this.#host.timers };
+    while (this.#broadcast.behindBytes > QUEUED_BYTES) await sleep(time, POLL_MS);
   }
 
   subscribe(channel: string, listener: Listener, spelling: Spelling = 'text'): Disposable {

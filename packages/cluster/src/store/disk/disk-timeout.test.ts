@@ -1,5 +1,5 @@
+import { sleep } from '@quorate/env/async';
 import { expect, test } from 'vitest';
-import { pause } from '../replication/within.ts';
 import { SimApps } from '../testing/apps.fixture.ts';
 
 test.each([
@@ -24,7 +24,7 @@ test('a stopping process waits for its writes to be acknowledged by peers with s
   const apps = new SimApps('ab', 1n, { onDisk: true });
   await apps.untilAllMet();
   const disk = apps.disks.get('b')!;
-  const slow = apps.world.node('b').call((env) => pause(env, 1000));
+  const slow = apps.world.node('b').call((env) => sleep(env, 1000));
   disk.written = () => slow;
   const ends = await apps.within('a', (node) =>
     Promise.allSettled([node.store('carts').set('ann', 1, { copies: 2 }), node.stop()]),

@@ -1,9 +1,9 @@
 /** Timeouts for disk writes, because a volume can hang instead of failing. */
 import type { Env } from '@quorate/env';
+import { waitAtMost } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import { CoreError } from '../../protocol/errors.ts';
 import type { DataHost } from '../data-host.ts';
-import { within } from '../replication/within.ts';
 
 /** The default timeout. It is longer than a merely busy disk takes. */
 export const DISK_TIMEOUT_MS = 30_000;
@@ -35,6 +35,6 @@ export async function isDurableWithin(
   forMs: number,
   written: Promise<boolean>,
 ): Promise<boolean> {
-  await within(env, forMs, written);
+  await waitAtMost(env, forMs, written);
   return Promise.race([written, false]);
 }

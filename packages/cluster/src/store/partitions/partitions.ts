@@ -1,6 +1,7 @@
 /** The partitioned data of a node, on which stores with `replicas` are built. This file connects its parts. */
 
 import type { Env } from '@quorate/env';
+import { sleep, waitAtMost } from '@quorate/env/async';
 import { Instant, reasonOf } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { partitionOf } from '@quorate/patterns/partitioning';
@@ -14,7 +15,6 @@ import type { DataHost } from '../data-host.ts';
 import { recordOf } from '../expiry/expiring-record.ts';
 import type { KindName, States } from '../records/kinds.ts';
 import type { NodeLifecycle } from '../recovery/node-lifecycle.ts';
-import { pause, within } from '../replication/within.ts';
 import { ChangeLog, type SubscribedStore } from './changes/change-log.ts';
 import { ChangeSubscription, type Follower } from './changes/change-subscription.ts';
 import { DataLoss } from './lifecycle/data-loss.ts';
@@ -235,7 +235,7 @@ export class Partitions implements Disposable {
     if (this.#isClosed) return Promise.reject(stopped());
     const over = this.#host.pauses.over();
     if (over === undefined) return call(settings);
-    return within(this.#env, settings.until - this.#env.clock.monotonic(), over).then(() => call(settings));
+    return waitAtMost(this.#env, settings.until - this.#env.clock.monotonic(), over).then(() => call(settings));
   }
 
   /** Reports each key that any node changes from now on. */
@@ -309,13 +309,13 @@ export class Partitions implements Disposable {
   async answered(timeoutMs: number): Promise<void> {
     const { clock } = this.#env;
     const until = Instant.add(clock.monotonic(), timeoutMs);
-    while (this.#writes.owed > 0 && clock.monotonic() < until) await pause(this.#env, POLL_MS);
+    while (this.#writes.owed > 0 && clock.monotonic() < until) await sleep(this.#env, POLL_MS);
   }
 
   /** Synchronizes the partitions that this node still owns with the other owners, for at most `timeoutMs`. */
   async flush(timeoutMs: number): Promise<void> {
     this.#pace.hurry();
-    await within(this.#env, timeoutMs, this.#exchange.flush());
+    await waitAtMost(this.#env, timeoutMs, this.#exchange.flush());
   }
 
   [Symbol.dispose](): void {

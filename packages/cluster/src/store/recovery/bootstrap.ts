@@ -3,11 +3,11 @@
  * longer, the node starts anyway, and `completeness.ts` makes reads wait for the rest.
  */
 import type { Env } from '@quorate/env';
+import { sleep, waitAtMost } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import type { Members } from '../../membership/index.ts';
 import type { StoreDisk } from '../disk/store-disk.ts';
 import type { Replicator } from '../replication/replicator.ts';
-import { pause, within } from '../replication/within.ts';
 
 /** Time for a running seed to respond. */
 const DISCOVERY_MS = 300;
@@ -33,10 +33,10 @@ export async function bootstrap(env: Env, { members, replicator, disk, seeds }: 
     hasSynced = true;
   });
   // Wait the full time, because the first peer to respond may have just started and be empty too.
-  await pause(env, DISCOVERY_MS);
+  await sleep(env, DISCOVERY_MS);
   const until = async (forMs: number, isDone: () => boolean): Promise<void> => {
     const end = Instant.add(env.clock.monotonic(), forMs);
-    while (!isDone() && env.clock.monotonic() < end) await pause(env, POLL_MS);
+    while (!isDone() && env.clock.monotonic() < end) await sleep(env, POLL_MS);
   };
   if (disk?.isNew === true) await until(CONNECT_MS - DISCOVERY_MS, () => members.others.size > 0);
   const { heard, reachable } = replicator;
@@ -52,7 +52,7 @@ async function repair(env: Env, replicator: Replicator): Promise<void> {
   const { counts, heard, reachable } = replicator;
   for (let received = -1; received < counts.changesReceived; ) {
     received = counts.changesReceived;
-    await within(env, SYNC_MS, caughtUp);
+    await waitAtMost(env, SYNC_MS, caughtUp);
     if (heard.size === reachable.size) return;
   }
 }

@@ -5,8 +5,9 @@
  * A node that starts without an intact disk cannot tell by itself. It may be the first node, or have met only nodes
  * that are just as empty. It therefore asks each peer how much data that peer has, and whether it is complete.
  */
+
 import type { Env } from '@quorate/env';
-import { Instant } from '@quorate/patterns/base';
+import { after } from '@quorate/env/async';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import type { Members } from '../../membership/index.ts';
 import { CoreError } from '../../protocol/errors.ts';
@@ -121,7 +122,6 @@ export class Completeness implements Disposable {
   whenReadable(store: string, timeoutMs: number = TIMEOUT_MS): Promise<void> | undefined {
     if (this.isReadable) return undefined;
     if (this.#phase === 'closed') return Promise.reject(stopped());
-    const { clock, timers } = this.#options.env;
     return new Promise((resolve, reject) => {
       const wake = (error?: CoreError): void => {
         this.#waiting.delete(wake);
@@ -129,7 +129,7 @@ export class Completeness implements Disposable {
         if (error === undefined) resolve();
         else reject(error);
       };
-      const timer = timers.at(Instant.add(clock.monotonic(), timeoutMs), () =>
+      const timer = after(this.#options.env, timeoutMs, () =>
         wake(new CoreError('unavailable', `store "${store}" cannot be read: ${this.obstacle}`, { retryable: true })),
       );
       this.#waiting.add(wake);
@@ -187,7 +187,7 @@ export class Completeness implements Disposable {
 
   #askLater(): void {
     const { env, host } = this.#options;
-    this.#timer = env.timers.at(Instant.add(env.clock.monotonic(), ASK_AGAIN_MS), () => {
+    this.#timer = after(env, ASK_AGAIN_MS, () => {
       this.#askLater();
       for (const peer of host.replicator.heard) void this.#ask(peer);
     });

@@ -1,6 +1,6 @@
+import { sleep } from '@quorate/env/async';
 import { expect, test } from 'vitest';
 import type { DataNode } from '../data-node.ts';
-import { pause } from '../replication/within.ts';
 import { SimApps } from '../testing/apps.fixture.ts';
 
 const KEYS = Array.from({ length: 10 }, (_, i) => `key ${i}`);
@@ -15,7 +15,7 @@ async function afterStandstill<T>(call: (node: DataNode) => Promise<T>, before?:
   await apps.world.run({ forMs: 15_000 });
   before?.(apps);
   const a = apps.world.node('a');
-  const called = a.call((env) => pause(env, 10).then(() => call(apps.node('a'))));
+  const called = a.call((env) => sleep(env, 10).then(() => call(apps.node('a'))));
   await apps.world.run({ forMs: 1 });
   a.pause(5000);
   const result = await apps.world.settle(called);

@@ -6,10 +6,10 @@
  * with an unknown outcome.
  */
 import type { Env } from '@quorate/env';
+import { sleep, waitAtMost } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { Channels, type PeerTransport } from '../../transport/index.ts';
-import { pause, within } from '../replication/within.ts';
 
 const TICK_MS = 500;
 /**
@@ -84,7 +84,7 @@ export class PauseDetector implements Disposable {
     this.#count += 1;
     const until = Instant.add(now, WAIT_MAX_MS);
     const answers = Promise.all([...this.#reachable].map((peer) => this.#probe(peer, until)));
-    const over = within(this.#env, WAIT_MAX_MS, answers).then(() => {
+    const over = waitAtMost(this.#env, WAIT_MAX_MS, answers).then(() => {
       if (this.#over === over) this.#over = undefined;
     });
     this.#over = over;
@@ -96,6 +96,6 @@ export class PauseDetector implements Disposable {
         this.#transport.request(peer, Channels.probes, EMPTY, WAIT_MAX_MS, (error) => resolve(error === undefined)),
       );
     while (!this.#isClosed && this.#env.clock.monotonic() < until && !(await responds()))
-      await pause(this.#env, RETRY_MS);
+      await sleep(this.#env, RETRY_MS);
   }
 }

@@ -2,7 +2,9 @@
  * Replicates the fully replicated stores. Each change is sent to all connected peers immediately. Anti-entropy repairs
  * lost messages and network partitions. It runs on each new connection, and periodically.
  */
+
 import type { Env } from '@quorate/env';
+import { doubling, WakeableWait, waitAtMost } from '@quorate/env/async';
 import { ByteReader, BytesError, ByteWriter, Instant, randomBelow, reasonOf } from '@quorate/patterns/base';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { answerMerkle } from '@quorate/patterns/integrity';
@@ -23,7 +25,6 @@ import {
   sizeResponse,
   writeChanges,
 } from './codec.ts';
-import { within } from './within.ts';
 
 /** The number of buckets per round of anti-entropy. */
 const BUCKETS_PER_ROUND = 64;
@@ -88,7 +89,7 @@ export class Replicator implements Disposable {
   readonly counts: ReplicationCounts = { changesSent: 0, changesReceived: 0, comparisons: 0, differences: 0 };
   #timer: Disposable | undefined;
   /** Ends the backoff in `catchUp`. */
-  #wake: (() => void) | undefined;
+  #catchUpPause: WakeableWait | undefined;
   /** When the current batch was started. */
   /** When the first write of this event-loop iteration was made. An iteration can fill several batches. */
   #turnSince: number | undefined;
@@ -187,16 +188,10 @@ export class Replicator implements Disposable {
    * it is closed first.
    */
   async catchUp(): Promise<boolean> {
-    const { env } = this.#options;
-    for (let waitMs = RETRY_MS; !this.#closed; waitMs = Math.min(2 * waitMs, RETRY_MAX_MS)) {
+    for (let failures = 1; !this.#closed; failures++) {
       if (this.#reachable.size > 0 && (await this.compareWithAll())) return true;
-      await new Promise<void>((resolve) => {
-        const timer = env.timers.at(Instant.add(env.clock.monotonic(), waitMs), resolve);
-        this.#wake = () => {
-          timer[Symbol.dispose]();
-          resolve();
-        };
-      });
+      this.#catchUpPause ??= new WakeableWait(this.#options.env);
+      await this.#catchUpPause.sleep(doubling(RETRY_MS, RETRY_MAX_MS)(failures));
     }
     return false;
   }
@@ -241,7 +236,7 @@ export class Replicator implements Disposable {
   [Symbol.dispose](): void {
     this.#closed = true;
     this.#timer?.[Symbol.dispose]();
-    this.#wake?.();
+    this.#catchUpPause?.wake();
     this.#started[Symbol.dispose]();
   }
 
@@ -252,7 +247,7 @@ export class Replicator implements Disposable {
     if (batch === undefined) return;
     const over = batch.isAwaited ? this.#options.pauses.over() : undefined;
     if (over === undefined) this.#sendNow(batch);
-    else void within(this.#options.env, batch.timeoutMs ?? TIMEOUT_MS, over).then(() => this.#sendNow(batch));
+    else void waitAtMost(this.#options.env, batch.timeoutMs ?? TIMEOUT_MS, over).then(() => this.#sendNow(batch));
   }
 
   #sendNow(batch: Batch): void {

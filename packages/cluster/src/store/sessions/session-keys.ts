@@ -5,6 +5,7 @@
  * read with the session. If a key that had a value is missing, the listing counts only if the key is known to have been
  * deleted. Otherwise its write has not arrived yet, and the listing is repeated.
  */
+import { sleep } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import { CoreError } from '../../protocol/errors.ts';
 import { forEachKey, runSliced, type Sliced, sortKeys } from '../api/slices.ts';
@@ -64,7 +65,7 @@ export async function keysOf(
       throw new CoreError('unavailable', `the keys of store "${source.store}" cannot be listed: ${SESSION_AHEAD}`, {
         retryable: true,
       });
-    await new Promise<void>((resolve) => host.timers.at(Instant.of(Math.min(deadline, now + waitMs)), resolve));
+    await sleep({ clock: host, timers: host.timers }, Math.min(deadline - now, waitMs));
   }
 }
 

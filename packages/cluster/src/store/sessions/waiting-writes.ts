@@ -3,9 +3,9 @@
  * calls.
  */
 import type { Env } from '@quorate/env';
+import { waitAtMost } from '@quorate/env/async';
 import { CoreError } from '../../protocol/errors.ts';
 import { nameOf, type RecordName } from '../records/entry.ts';
-import { within } from '../replication/within.ts';
 
 export interface AwaitedKey extends RecordName {
   /** The record that holds the key, if many keys share one. */
@@ -41,7 +41,7 @@ export class WaitingWrites {
   async #inTime(earlier: Promise<unknown>, { key, timeoutMs }: AwaitedKey): Promise<void> {
     if (timeoutMs === undefined) return void (await earlier);
     let hasRun = false;
-    await within(
+    await waitAtMost(
       this.#env,
       timeoutMs,
       earlier.then(() => {

@@ -6,8 +6,9 @@
  * Pruning is delayed. A tombstone could otherwise overtake the write that replaced the value, and a session that never
  * saw the ID could not tell which replica is behind.
  */
+
 import type { Env } from '@quorate/env';
-import { Instant } from '@quorate/patterns/base';
+import { after } from '@quorate/env/async';
 import type { DotContext } from '@quorate/patterns/time';
 import type { Members } from '../../membership/index.ts';
 import { isAboutShares } from '../disk/shares.ts';
@@ -67,8 +68,7 @@ export class ActorPruning implements Disposable {
 
   /** Once started, the timer never stops, because `SyncHorizon` treats a gap between calls as a pause. */
   #schedule(): Disposable {
-    const { clock, timers } = this.#env;
-    return timers.at(Instant.add(clock.monotonic(), TICK_MS), () => {
+    return after(this.#env, TICK_MS, () => {
       this.#retire(this.#options.horizon.heardUntilMs() - SETTLE_MS);
       this.#timer = this.#schedule();
     });

@@ -235,7 +235,7 @@ export function translated(error: Refusal): EngineError {
   if (/space exceeded/.test(message)) {
     const advice = 'compact and defragment etcd, then run etcdctl alarm disarm';
     // The write that reaches the quota is still applied.
-    return new EngineError('unavailable', `etcd: ${message}: ${advice}`, details);
+    return new EngineError('unavailable', `etcd: ${message}: ${advice}`, { ...details, reason: 'no-space' });
   }
   if (/lease TTL/.test(message)) return new EngineError('refused', `etcd: ${message}: use a shorter ttlMs`, details);
   // gRPC refuses an oversized message with the code of an overloaded server.

@@ -206,6 +206,7 @@ const REASONS = new Map<unknown, EngineErrorReason>([
   ['invalid-token', 'login-rejected'],
   ['not-trusted', 'tls'],
   ['request-too-large', 'too-large'],
+  ['no-space', 'no-space'],
 ]);
 
 /** The client's errors also have a code, `retryable` and `outcome`. */

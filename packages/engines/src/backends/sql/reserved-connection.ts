@@ -8,6 +8,7 @@
  * A statement that finds the connection busy takes whichever comes first: the reserved connection, or another one
  * borrowed from the pool. So concurrent statements still run in parallel, and one blocked statement holds up no other.
  */
+import { after } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { onNextIteration } from '../../runtime/process/next-iteration.ts';
@@ -183,7 +184,7 @@ export class ReservedConnection<Client> {
     this.#requestConnections();
     const needsTimer =
       this.#holds.size > 0 || (this.#queued > 0 && (this.#reserved !== undefined || this.#isReservationDue));
-    if (needsTimer) this.#timer ??= this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), TICK_MS), this.#tick);
+    if (needsTimer) this.#timer ??= after(this.#env, TICK_MS, this.#tick);
     else {
       this.#timer?.[Symbol.dispose]();
       this.#timer = undefined;

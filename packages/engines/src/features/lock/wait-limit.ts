@@ -1,4 +1,5 @@
 /** Implements `waitMaxMs`, and the cancellation of locks that consist of several leases. */
+import { after } from '@quorate/env/async';
 import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import type { Context } from '../../runtime/context.ts';
 import { asUnknown, EngineError, invalid } from '../../runtime/errors/engine-error.ts';
@@ -138,7 +139,7 @@ export function withPromptCancel<Tx, T extends AsyncDisposable>(
     };
     const abort = {
       handleEvent(): void {
-        timer = env.timers.at(Instant.add(env.clock.monotonic(), RELEASE_WAIT_MS), leave);
+        timer = after(env, RELEASE_WAIT_MS, leave);
       },
     };
     const end = (): void => {

@@ -1,5 +1,7 @@
-import { Instant, reasonOf } from '@quorate/patterns/base';
+import { after } from '@quorate/env/async';
+import { reasonOf } from '@quorate/patterns/base';
 import type { RecordStore, StoredRecord } from '../../ports/backend.ts';
+import { retry } from '../../runtime/async/retry.ts';
 import { sleepUnlessAborted, withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
@@ -189,16 +191,19 @@ export class Registration<V> implements AsyncDisposable {
         isRegistered = true;
         seen();
       });
-    for (;;) {
-      try {
-        return await new Election(lock, env).run(publish, { signal });
-      } catch (error) {
-        if (signal.aborted || (error instanceof EngineError && error.code === 'closed')) return;
-        // Once registered there is no caller left to reject, and the instance is still alive.
-        if (!isRegistered) throw error;
-        this.#warn('could not register and keeps retrying', error);
-        await sleepUnlessAborted(env, REFUSED_MS, signal, this.#context.shutdown.closing);
-      }
+    const isStopped = (error: unknown): boolean =>
+      signal.aborted || (error instanceof EngineError && error.code === 'closed');
+    const retryIf = (error: unknown): boolean => {
+      // Once registered there is no caller left to reject, and the instance is still alive.
+      if (isStopped(error) || !isRegistered) return false;
+      this.#warn('could not register and keeps retrying', error);
+      return true;
+    };
+    const campaign = (): Promise<void> => new Election(lock, env).run(publish, { signal });
+    try {
+      await retry(env, campaign, { delayMs: REFUSED_MS, retryIf, signals: [signal, this.#context.shutdown.closing] });
+    } catch (error) {
+      if (!isStopped(error)) throw error;
     }
   }
 
@@ -216,7 +221,7 @@ export class Registration<V> implements AsyncDisposable {
   #warnIfTaken(): Disposable {
     const { env } = this.#context;
     const queues = this.#context.state(WaitQueues);
-    return env.timers.at(Instant.add(env.clock.monotonic(), 1.5 * this.#ttlMs), () => {
+    return after(env, 1.5 * this.#ttlMs, () => {
       if (this.#isIdGiven && (queues.isHeldElsewhere(this.#name) || queues.hasWaiters(this.#name)))
         this.#warn('is waiting to register', ID_IN_USE);
     });

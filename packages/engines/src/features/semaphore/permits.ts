@@ -1,5 +1,6 @@
 /** Drives the catalogue's `LeaseSemaphore` over one lock per permit. */
-import { Instant, offAbort, onAbort } from '@quorate/patterns/base';
+import { after } from '@quorate/env/async';
+import { offAbort, onAbort } from '@quorate/patterns/base';
 import { LeaseSemaphore, type LeaseSemaphoreEffect, type LeaseSemaphoreInput } from '@quorate/patterns/leases';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
@@ -110,9 +111,8 @@ class Permits<Tx> {
   }
 
   #planAgain(): void {
-    const { clock, timers } = this.#env;
     this.again?.[Symbol.dispose]();
-    this.again = timers.at(Instant.add(clock.monotonic(), RETRY_MS), () => this.#step({ kind: 'again' }));
+    this.again = after(this.#env, RETRY_MS, () => this.#step({ kind: 'again' }));
   }
 
   #ask(id: number, lock: Lock<Tx>, how: 'acquire' | 'tryAcquire'): void {

@@ -4,7 +4,7 @@
  * The first change wakes them immediately. Further changes within `HOLD_MS` are delivered together at its end, so a
  * flapping instance costs each watcher a bounded number of responses.
  */
-import { Instant } from '@quorate/patterns/base';
+import { after } from '@quorate/env/async';
 import type { Topic } from '../../discovery/instance-table.ts';
 import type { DiscoveryEnv, RegistryView } from '../../discovery/registry-view.ts';
 
@@ -61,8 +61,7 @@ export class TopicWatchers implements Disposable {
       hold.hasChanged = true;
       return;
     }
-    const { clock, timers } = this.#env;
-    const timer = timers.at(Instant.add(clock.monotonic(), HOLD_MS), () => {
+    const timer = after(this.#env, HOLD_MS, () => {
       const { hasChanged } = this.#holds.get(topic)!;
       this.#holds.delete(topic);
       if (hasChanged) this.#changed(topic);

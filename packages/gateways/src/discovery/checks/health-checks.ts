@@ -6,9 +6,11 @@
  * The checker replaces its monitor after every interruption: a failed renewal, a pause or a change of leader. Instances
  * could not report during that time, so their TTLs start again. A cluster without checks writes nothing.
  */
+
 import { toBytes } from '@quorate/cluster/client';
 import type { Core } from '@quorate/cluster/core';
-import { Instant, reasonOf } from '@quorate/patterns/base';
+import { repeat } from '@quorate/env/async';
+import { type Instant, reasonOf } from '@quorate/patterns/base';
 import type { Metric } from '../../http/metrics.ts';
 import { CHECKER_KEY } from '../keys.ts';
 import { isAt } from '../record-writes.ts';
@@ -49,14 +51,14 @@ export class HealthChecks {
   readonly #probeCounts = { passing: 0, warning: 0, critical: 0 };
   /** Undefined on standby. */
   #election: Election | undefined;
-  #timer: Disposable | undefined;
 
   /** Starts in the background. `core` must not be restricted to a user's permissions. */
   constructor(env: DiscoveryEnv, core: Core, options: HealthChecksOptions) {
     this.#env = env;
     this.#core = core;
     this.#options = options;
-    void this.#tick();
+    const delayMs = (): number => (this.#election === undefined ? STANDBY_MS : RENEW_MS);
+    void this.#tick().then(() => repeat(env, delayMs, () => this.#tick(), this.#closing.signal));
   }
 
   /** Whether this node is running the checks now. */
@@ -85,12 +87,11 @@ export class HealthChecks {
   /** Stops checking, and lets another node take over immediately. */
   async close(): Promise<void> {
     this.#closing.abort();
-    this.#timer?.[Symbol.dispose]();
     await this.#resign();
   }
 
   async #tick(): Promise<void> {
-    const { clock, timers, log } = this.#env;
+    const { log } = this.#env;
     const { registry } = this.#options;
     try {
       if (!registry.isLoaded || !registry.table.hasChecks) await this.#resign();
@@ -100,9 +101,6 @@ export class HealthChecks {
       log.debug('the health checker cannot reach a majority', { reason: reasonOf(error) });
       this.#stopMonitor();
     }
-    if (this.#closing.signal.aborted) return;
-    const delayMs = this.#election === undefined ? STANDBY_MS : RENEW_MS;
-    this.#timer = timers.at(Instant.add(clock.monotonic(), delayMs), () => void this.#tick());
   }
 
   /** Returns the revision of `CHECKER_KEY` on this node, or 0 if there is no checker. */

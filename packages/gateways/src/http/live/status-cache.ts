@@ -1,6 +1,7 @@
 /**
  * Caches the latest status of each peer. Peers are queried on demand, and a status is kept until a newer one arrives.
  */
+import { setTimeout as pause } from 'node:timers/promises';
 
 /** The minimum interval between two requests to one peer. */
 const FRESH_MS = 900;
@@ -76,8 +77,4 @@ export class StatusCache<K, T> {
     );
     return asked;
   }
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }

@@ -14,11 +14,12 @@
  *    gateway can then neither be the owner nor have a pop that is still to be acknowledged.
  * 2. Anti-entropy has run with the responders since, because one of them may hold the only other copy of such a pop.
  */
+
 import type { DataNode } from '@quorate/cluster/store';
 import type { Env } from '@quorate/env';
+import { nextTurn, sleep } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
-import { nextTurn, sleep } from '../timing.ts';
 import { GatewayRoster } from './gateway-roster.ts';
 
 /** Counted from the time at which the request was sent. */

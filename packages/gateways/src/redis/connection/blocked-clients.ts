@@ -1,11 +1,10 @@
 /** Clients that are blocked until a list or sorted set has an element. They are served in arrival order. */
 
 import type { Env } from '@quorate/env';
-import { Instant } from '@quorate/patterns/base';
+import { after, nextTurn, sleep } from '@quorate/env/async';
 import { OWNERSHIP_BACKOFF_MS, type PopOwnership } from '../cluster/pop-ownership.ts';
 import type { Keyspace } from '../data/keyspace.ts';
 import { ErrorReply, type Reply } from '../resp/reply.ts';
-import { nextTurn, sleep } from '../timing.ts';
 import { WRITES_PER_SLICE } from '../work/steps.ts';
 
 /** Pops from one of the command's keys, or from one of `among`. Returns undefined if there is nothing to pop. */
@@ -76,8 +75,7 @@ export class BlockedClients implements Disposable {
       this.#byKey.set(key, blocked);
       blocked.add(client);
     }
-    const { clock, timers } = this.#env;
-    if (timeoutMs > 0) timer = timers.at(Instant.add(clock.monotonic(), timeoutMs), () => client.end(timeoutReply));
+    if (timeoutMs > 0) timer = after(this.#env, timeoutMs, () => client.end(timeoutReply));
     return { reply: promise, end: (reply = timeoutReply) => client.end(reply) };
   }
 

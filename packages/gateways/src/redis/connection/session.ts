@@ -3,15 +3,17 @@
  *
  * `#advance` is the only loop. Every event updates the state and then calls it.
  */
+
 import { RETRY_HINTS } from '@quorate/cluster/core';
 import type { Connection, ConnectionHandler } from '@quorate/env';
+import { nextTurn } from '@quorate/env/async';
 import { reasonOf } from '@quorate/patterns/base';
 import type { Login } from '../auth/login.ts';
 import type { GatewayContext } from '../context.ts';
 import { encodeReply } from '../resp/encoder.ts';
 import { ErrorReply, isPending, type Reply, toErrorReply } from '../resp/reply.ts';
 import { ProtocolError, RequestReader } from '../resp/request-reader.ts';
-import { nextTurn, waitWhile } from '../timing.ts';
+import { waitWhile } from '../timing.ts';
 import type { Attempt } from './blocked-clients.ts';
 import { ClientState, type SessionControl } from './client-state.ts';
 import { CommandQueue } from './command-queue.ts';

@@ -1,11 +1,11 @@
 import { RETRY_HINTS } from '@quorate/cluster/core';
+import { nextTurn } from '@quorate/env/async';
 import type { Login } from '../auth/login.ts';
 import { keySpecOf } from '../commands/key-specs.ts';
 import type { ConsistentKeys, CoreAccess } from '../consistent/consistent-keys.ts';
 import type { GatewayContext } from '../context.ts';
 import type { Keyspace } from '../data/keyspace.ts';
 import { ErrorReply, NULL_ARRAY, type Reply, Status, toErrorReply } from '../resp/reply.ts';
-import { nextTurn } from '../timing.ts';
 import { COST_MAX, type Costed, checkTransactionCost } from '../work/cost.ts';
 import { SMALL_COMMAND_BYTES_MAX } from './limits.ts';
 

@@ -1,9 +1,9 @@
 import type { Env } from '@quorate/env';
+import { after, sleep } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import { TimingWheel, WheelTimer } from '@quorate/patterns/leases';
 import type { Keyspace } from '../data/keyspace.ts';
 import { LARGE_CELLS } from '../data/type-tags.ts';
-import { sleep } from '../timing.ts';
 import { WRITES_PER_SLICE } from '../work/steps.ts';
 
 const SWEEP_INTERVAL_MS = 1000;
@@ -84,8 +84,7 @@ export class Expiry implements Disposable {
   }
 
   #sweepIn(ms: number): Disposable {
-    const { clock, timers } = this.#env;
-    return timers.at(Instant.add(clock.monotonic(), ms), () => {
+    return after(this.#env, ms, () => {
       const hasMoreDue = this.#collectDue();
       const hasMoreExpired = this.#deleteExpired(this.#syncedUntilMs());
       this.#sweepTimer = this.#sweepIn(hasMoreDue || hasMoreExpired ? BACKLOG_INTERVAL_MS : SWEEP_INTERVAL_MS);

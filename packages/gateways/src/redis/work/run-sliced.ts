@@ -1,8 +1,8 @@
 /** Spreads long commands over several event-loop turns. */
+import { nextTurn } from '@quorate/env/async';
 import type { CommandContext } from '../commands/command.ts';
 import { encodeInSlices } from '../resp/encoder.ts';
 import { ErrorReply, type Reply, toErrorReply } from '../resp/reply.ts';
-import { nextTurn } from '../timing.ts';
 import { runUnsliced, type Steps } from './steps.ts';
 
 /**

@@ -2,6 +2,7 @@
  * `quorate bench`: a simple load generator. It deletes the keys that it writes, but their history remains until the
  * next compaction.
  */
+import { setTimeout as pause } from 'node:timers/promises';
 import { type Client, CoreError } from '@quorate/cluster/client';
 import { Command, InvalidArgumentError } from 'commander';
 import { wholeNumber } from '../support/arguments.ts';
@@ -123,7 +124,7 @@ class Run {
       } catch (error) {
         if (!(error instanceof CoreError)) throw error;
         this.#errors[error.code] = (this.#errors[error.code] ?? 0) + 1;
-        await new Promise((resolve) => setTimeout(resolve, AFTER_ERROR_MS));
+        await pause(AFTER_ERROR_MS);
       }
     }
   }

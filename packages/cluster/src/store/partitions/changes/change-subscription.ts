@@ -1,5 +1,7 @@
 /** Collects the changes of one partitioned store from the change logs of all storage nodes. */
+
 import type { Env } from '@quorate/env';
+import { after } from '@quorate/env/async';
 import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
 import { CoreError } from '../../../protocol/errors.ts';
 import { majority } from '../placement/placement.ts';
@@ -77,7 +79,7 @@ export class ChangeSubscription implements Disposable {
     if (this.#isClosed) return;
     for (const name of new Set([rpc.self, ...ring.storageNodes.map(({ name }) => name)]))
       if (!this.#polling.has(name) && rpc.isUp(name)) void this.#poll(name);
-    this.#timer = env.timers.at(Instant.add(env.clock.monotonic(), RETRY_MS), () => this.#pollAll());
+    this.#timer = after(env, RETRY_MS, () => this.#pollAll());
   }
 
   async #poll(name: string): Promise<void> {

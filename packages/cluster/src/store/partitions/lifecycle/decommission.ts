@@ -3,11 +3,11 @@
  * planner reassigns its partitions, and then wait until the new owners have all its data.
  */
 import type { Env } from '@quorate/env';
+import { sleep } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import type { Members } from '../../../membership/index.ts';
 import { CoreError } from '../../../protocol/errors.ts';
 import type { DataHost } from '../../data-host.ts';
-import { pause } from '../../replication/within.ts';
 import type { NodeAvailability } from '../placement/node-availability.ts';
 import { majority } from '../placement/placement.ts';
 import type { Planner } from '../placement/planner.ts';
@@ -160,7 +160,7 @@ export class Decommission {
     const isAwaited = (name: string): boolean => members.others.has(name) && !registered().includes(name);
     let until = env.clock.monotonic() + NEWCOMER_MS;
     while (newcomers.some(isAwaited) && env.clock.monotonic() < Math.min(until, deadline)) {
-      await pause(env, POLL_MS);
+      await sleep(env, POLL_MS);
       if (isAnyLoading() && Number.isFinite(deadline)) until = env.clock.monotonic() + NEWCOMER_MS;
     }
   }
@@ -176,7 +176,7 @@ export class Decommission {
       const copies = Math.min(replicas, this.#recipients.length);
       return ring.all(replicas).some((placed) => placed !== undefined && placed.owners.length < copies);
     };
-    while (!isStopping() && env.clock.monotonic() < until && ring.replicas.some(isShort)) await pause(env, POLL_MS);
+    while (!isStopping() && env.clock.monotonic() < until && ring.replicas.some(isShort)) await sleep(env, POLL_MS);
   }
 
   /** Returns whether everything was transferred. A drain also waits until the local copies have been dropped. */
@@ -197,7 +197,7 @@ export class Decommission {
           { left, away: this.#dead.join() },
         );
       }
-      await pause(env, POLL_MS);
+      await sleep(env, POLL_MS);
       exchange.soon();
     }
     return true;

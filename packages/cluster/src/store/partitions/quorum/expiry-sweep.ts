@@ -2,6 +2,7 @@
  * Removes expired values from partitions to free their memory. The first reachable owner does it, after reading from
  * all owners to make sure that no expiry was extended.
  */
+import { after } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import { expiredKeysIn } from '../../expiry/expiring-record.ts';
 import type { States } from '../../records/kinds.ts';
@@ -35,7 +36,7 @@ export class ExpirySweep implements Disposable {
 
   #schedule(): Disposable {
     const { env, holdings } = this.#options;
-    return env.timers.at(Instant.add(env.clock.monotonic(), TICK_MS), async () => {
+    return after(env, TICK_MS, async () => {
       this.#round = (this.#round + 1) % ROUNDS;
       for (const holding of [...holdings])
         if (holding.place.partition % ROUNDS === this.#round && !this.#isClosed) await this.#sweep(holding);

@@ -2,12 +2,13 @@
  * Lists the keys of a partitioned store. A read quorum of each partition lists its keys, and those on which the
  * replicas disagree are read.
  */
+
+import { sleep, waitAtMost } from '@quorate/env/async';
 import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
 import { CoreError } from '../../../protocol/errors.ts';
 import { SLICE_KEYS } from '../../api/slices.ts';
 import { recordOf, valueOf } from '../../expiry/expiring-record.ts';
 import { KIND_NAMES, type KindName, kinds } from '../../records/kinds.ts';
-import { pause, within } from '../../replication/within.ts';
 import type { Place } from '../placement/placement.ts';
 import { PARTITIONS } from '../placement/ring.ts';
 import { RequestType } from '../rpc/partition-rpc.ts';
@@ -91,7 +92,7 @@ export class Listing {
         const message = `the keys of store "${namespace}" cannot be listed: too few processes answer${this.#options.advice(place)}`;
         throw new CoreError('unavailable', message, { retryable: true });
       }
-      await pause(env, RETRY_MS);
+      await sleep(env, RETRY_MS);
     }
   }
 
@@ -121,7 +122,7 @@ export class Listing {
         open.delete(asked);
         if (listed !== undefined) lists.push(listed);
       });
-      await within(this.#options.env, HEDGE_MS, Promise.race(open.add(asked)));
+      await waitAtMost(this.#options.env, HEDGE_MS, Promise.race(open.add(asked)));
     }
     while (lists.length < answers && open.size > 0) await Promise.race(open);
     return [...lists];

@@ -7,9 +7,10 @@
  *
  * Previous owners are asked before the owners, so that data that they drop in between is already with the owners.
  */
+
 import type { Env } from '@quorate/env';
-import { ByteReader, ByteWriter, Instant } from '@quorate/patterns/base';
-import { within } from '../../replication/within.ts';
+import { after, waitAtMost } from '@quorate/env/async';
+import { ByteReader, ByteWriter, type Instant } from '@quorate/patterns/base';
 import type { Place } from '../placement/placement.ts';
 import type { Ring } from '../placement/ring.ts';
 import type { Holdings } from '../replicas/holdings.ts';
@@ -80,7 +81,7 @@ export class PreviousOwners implements Disposable {
       }),
     );
     while (awaited.size > spare || [...awaited].some((member) => !rpc.isSilent(member)))
-      await within(env, POLL_MS, all);
+      await waitAtMost(env, POLL_MS, all);
     return answers.every((answer) => answer !== undefined) ? answers.filter(({ length }) => length > 0) : undefined;
   }
 
@@ -104,7 +105,7 @@ export class PreviousOwners implements Disposable {
   #reviewLater(): void {
     const { env, ring } = this.#options;
     if (this.#isClosed || this.#timer !== undefined || ring.contested.length === 0) return;
-    this.#timer = env.timers.at(Instant.add(env.clock.monotonic(), REVIEW_MS), () => void this.#review());
+    this.#timer = after(env, REVIEW_MS, () => void this.#review());
   }
 
   async #review(): Promise<void> {

@@ -2,8 +2,9 @@
  * Coalesces concurrent reads of a hot key. Beyond a few in flight, reads that arrive within a short window share one
  * quorum read. It starts after the last of them has arrived, so each still sees every earlier write.
  */
+
 import type { Env } from '@quorate/env';
-import { Instant } from '@quorate/patterns/base';
+import { sleep } from '@quorate/env/async';
 
 /** This many reads of a key run concurrently without a delay. */
 const CONCURRENT_MAX = 8;
@@ -29,7 +30,7 @@ export class ReadCoalescer {
       return pending as Promise<T>;
     }
     if ((this.#inFlight.get(name) ?? 0) < CONCURRENT_MAX) return this.#begin(name, begin);
-    const shared = this.#window().then(() => {
+    const shared = sleep(this.#env, WINDOW_MS).then(() => {
       this.#pending.delete(name);
       return this.#begin(name, begin);
     });
@@ -46,10 +47,5 @@ export class ReadCoalescer {
       if (left === 0) this.#inFlight.delete(name);
       else this.#inFlight.set(name, left);
     }
-  }
-
-  #window(): Promise<void> {
-    const { clock, timers } = this.#env;
-    return new Promise((resolve) => timers.at(Instant.add(clock.monotonic(), WINDOW_MS), resolve));
   }
 }

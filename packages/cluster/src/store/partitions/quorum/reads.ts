@@ -1,5 +1,7 @@
 /** Quorum reads: they merge the responses of several owners, and update stale owners by read repair. */
+
 import type { Env } from '@quorate/env';
+import { doubling, sleep, waitAtMost } from '@quorate/env/async';
 import { ByteWriter, Instant } from '@quorate/patterns/base';
 import { decodeCrdt } from '@quorate/patterns/crdt';
 import { readWriteFacts } from '@quorate/patterns/quorum';
@@ -10,7 +12,6 @@ import { correctionOf } from '../../expiry/expiring-record.ts';
 import { encodeState } from '../../records/entry.ts';
 import { type KindName, kinds, type States } from '../../records/kinds.ts';
 import { writeChanges } from '../../replication/codec.ts';
-import { pause, within } from '../../replication/within.ts';
 import { observedStateOf, SESSION_AHEAD, type SessionGuard } from '../../sessions/observed-state.ts';
 import type { ChangeLog } from '../changes/change-log.ts';
 import { majority, type Place, type Placement } from '../placement/placement.ts';
@@ -30,6 +31,7 @@ const TIMEOUT_ADVICE =
 const CONTESTED = 'its previous replicas have not responded';
 const WAIT_MS = 10;
 const WAIT_MAX_MS = 320;
+const retryDelayMs = /* @__PURE__ */ doubling(WAIT_MS, WAIT_MAX_MS);
 
 export interface ReadSettings {
   /** The read quorum (R). */
@@ -93,7 +95,8 @@ export class Reads {
     let asked = settings;
     let target = settings.sight === undefined ? given : { ...given, besides: settings.sight.wanted.context.actors };
     this.retries.begin(env.clock.monotonic());
-    for (let waitMs = WAIT_MS; ; waitMs = Math.min(waitMs * 2, WAIT_MAX_MS)) {
+    for (let attempt = 1; ; attempt++) {
+      const waitMs = retryDelayMs(attempt);
       const placement = ring.at(target.place);
       const earlier = ring.previousOwners(target.place);
       let read: Read<States[K]> =
@@ -124,7 +127,7 @@ export class Reads {
       // starting.
       const isMoved = isOutdated || (earlier.length > 0 && ring.at(target.place) !== placement);
       const skipsBudget = placement === undefined || isMoved || now < startupUntil;
-      await (skipsBudget ? pause(env, waitMs) : this.retries.pause(waitMs, settings.until));
+      await (skipsBudget ? sleep(env, waitMs) : this.retries.pause(waitMs, settings.until));
     }
   }
 
@@ -154,7 +157,7 @@ export class Reads {
     const repaired = Promise.all(
       owners.map((member) => this.#repair(member, target, placement, read.state, timeoutMs)),
     );
-    await within(env, Math.min(timeoutMs, HEDGE_MS), repaired);
+    await waitAtMost(env, Math.min(timeoutMs, HEDGE_MS), repaired);
     return read;
   }
 

@@ -1,7 +1,7 @@
+import { sleep } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
-import { pause } from '../../replication/within.ts';
 import { Placement } from '../placement/placement.ts';
 import type { PartitionResponse } from '../rpc/partition-rpc.ts';
 import { type QuorumOptions, Reads } from './reads.ts';
@@ -26,7 +26,7 @@ async function outcomeOf({ answerMs, answer, isSilent = false }: Owners): Promis
     const startedAt = env.clock.monotonic();
     const ask = async (): Promise<PartitionResponse> => {
       asked += 1;
-      await pause(env, answerMs);
+      await sleep(env, answerMs);
       return answer(env.clock.monotonic() - startedAt);
     };
     const rpc = { self: 'a', isUp: () => true, isSilent: () => isSilent, ask };

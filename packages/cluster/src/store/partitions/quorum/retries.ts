@@ -3,9 +3,9 @@
  * overload.
  */
 import type { Env } from '@quorate/env';
+import { sleep } from '@quorate/env/async';
 import type { Instant } from '@quorate/patterns/base';
 import { RetryBudget } from '@quorate/patterns/resilience';
-import { pause } from '../../replication/within.ts';
 
 /** A call is retried at this interval even without budget, because no other call may bring about what it waits for. */
 const FALLBACK_MS = 1000;
@@ -34,8 +34,8 @@ export class Retries {
 
   /** Waits before a retry: for `waitMs`, or longer if the budget is used up, but not until the deadline. */
   pause(waitMs: number, until: Instant): Promise<void> {
-    if (this.take()) return pause(this.#env, waitMs);
+    if (this.take()) return sleep(this.#env, waitMs);
     const leftMs = until - this.#env.clock.monotonic();
-    return pause(this.#env, Math.max(waitMs, Math.min(FALLBACK_MS, 0.75 * leftMs)));
+    return sleep(this.#env, Math.max(waitMs, Math.min(FALLBACK_MS, 0.75 * leftMs)));
   }
 }

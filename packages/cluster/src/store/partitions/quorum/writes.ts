@@ -3,6 +3,7 @@
  * and replicates the delta. Only owners act as writers, so the causal metadata of a key stays small.
  */
 
+import { after, doubling, sleep, waitAtMost } from '@quorate/env/async';
 import { ByteWriter, Instant, reasonOf } from '@quorate/patterns/base';
 import type { Json } from '@quorate/patterns/crdt';
 import { decodeCrdt, enableWinsFlag, encodeCrdt } from '@quorate/patterns/crdt';
@@ -17,7 +18,6 @@ import type { KindName } from '../../records/kinds.ts';
 import type { Change } from '../../records/records.ts';
 import type { PauseDetector } from '../../recovery/pause-detector.ts';
 import { MergeResult, writeChanges } from '../../replication/codec.ts';
-import { pause, within } from '../../replication/within.ts';
 import { observedStateOf, SessionGuard } from '../../sessions/observed-state.ts';
 import { nameOf, readTarget, type Target, writeTarget } from '../replicas/holdings.ts';
 import { type PartitionRequest, type PartitionResponse, RequestType } from '../rpc/partition-rpc.ts';
@@ -27,6 +27,7 @@ import { responsiveSloppyReplicas, sloppyReplicas } from './sloppy-quorum.ts';
 
 const WAIT_MS = 10;
 const WAIT_MAX_MS = 320;
+const retryDelayMs = /* @__PURE__ */ doubling(WAIT_MS, WAIT_MAX_MS);
 /** With a sloppy quorum, a stand-in receives the write if an owner has not responded within this time. */
 const BYPASS_MS = 500;
 
@@ -62,14 +63,15 @@ export class Writes {
     const startedAt = env.clock.monotonic();
     if (startedAt >= settings.until) throw notWritten(target, 'it timed out while queued behind earlier calls');
     retries.begin(startedAt);
-    for (let waitMs = WAIT_MS; ; waitMs = Math.min(waitMs * 2, WAIT_MAX_MS)) {
+    for (let attempt = 1; ; attempt++) {
+      const waitMs = retryDelayMs(attempt);
       const failure = await this.#attempt(target, edit, settings);
       if (failure === undefined) return;
       if (this.#options.isClosed()) throw stopped();
       if (Instant.add(env.clock.monotonic(), waitMs) >= settings.until) throw failure;
       // These retries do not use the budget: the cluster is starting, or no request was sent.
       const skipsBudget = env.clock.monotonic() < startupUntil || !this.canBeAsked(target);
-      await (skipsBudget ? pause(env, waitMs) : retries.pause(waitMs, settings.until));
+      await (skipsBudget ? sleep(env, waitMs) : retries.pause(waitMs, settings.until));
     }
   }
 
@@ -143,7 +145,7 @@ export class Writes {
       // Check the owner first. Once it has the request, the write cannot go to another one, because it may have been
       // applied.
       const probing = rpc.ascertain(owner);
-      if (probing !== undefined) await within(env, settings.until - env.clock.monotonic(), probing);
+      if (probing !== undefined) await waitAtMost(env, settings.until - env.clock.monotonic(), probing);
       if (rpc.isSilent(owner)) continue;
       const leftMs = Math.ceil(settings.until - env.clock.monotonic());
       if (leftMs <= 0) break;
@@ -260,7 +262,7 @@ export class Writes {
           evaluate();
         };
         // A late response still counts, because the stand-in may be just as slow.
-        const bypassTimer = mayBypass ? env.timers.at(Instant.add(env.clock.monotonic(), bypassMs), bypass) : undefined;
+        const bypassTimer = mayBypass ? after(env, bypassMs, bypass) : undefined;
         const answer = await rpc.ask(member, question, place, payload, leftMs);
         bypassTimer?.[Symbol.dispose]();
         failed.delete(member);

@@ -1,6 +1,6 @@
+import { sleep } from '@quorate/env/async';
 import { expect, test } from 'vitest';
 import type { DataNode } from '../../data-node.ts';
-import { pause } from '../../replication/within.ts';
 import { SimApps } from '../../testing/apps.fixture.ts';
 import { TransferThrottle } from './transfer-throttle.ts';
 
@@ -55,7 +55,7 @@ test('under load, the rate to a slow peer drops to 1 MiB per second, unless this
   const tookMs: number[] = [];
   world.node('a').start(async (env) => {
     const pace = new TransferThrottle(env);
-    const slowly = () => pause(env, 150).then(() => ({ kind: 'done', body: new Uint8Array(0) }) as const);
+    const slowly = () => sleep(env, 150).then(() => ({ kind: 'done', body: new Uint8Array(0) }) as const);
     for (let i = 0; i < 7; i++) {
       if (i === 6) pace.hurry();
       const beganMs = world.nowMs;

@@ -4,9 +4,9 @@
  * reflect the transfer itself.
  */
 import type { Env } from '@quorate/env';
+import { sleep } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import { HandoffThrottle } from '@quorate/patterns/replication';
-import { pause } from '../../replication/within.ts';
 import type { PartitionResponse } from '../rpc/partition-rpc.ts';
 
 const MIB = 1 << 20;
@@ -54,7 +54,7 @@ export class TransferThrottle {
     this.#rates.set(member, rate);
     const waitMs = rate.nextAt - now;
     rate.sent(sizeBytes, now);
-    if (waitMs >= WAIT_MIN_MS) await pause(this.#env, waitMs);
+    if (waitMs >= WAIT_MIN_MS) await sleep(this.#env, waitMs);
     const askedAt = clock.monotonic();
     const answer = await ask();
     const answeredAt = clock.monotonic();

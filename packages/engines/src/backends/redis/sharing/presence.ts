@@ -1,5 +1,6 @@
 /** Presence: entries that expire unless the process that created them keeps renewing them. */
-import { Instant, wellFormedKey } from '@quorate/patterns/base';
+import { after, waitAtMost } from '@quorate/env/async';
+import { wellFormedKey } from '@quorate/patterns/base';
 import { frozenJson, type Json } from '@quorate/patterns/crdt';
 import type { SharedPresence, SharedPresenceChange, SharedPresent } from '../../../ports/sharing.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
@@ -185,12 +186,7 @@ export class RedisPresences {
     this.#isClosed = true;
     this.#timer?.[Symbol.dispose]();
     const rooms = [...this.#own].flatMap(([room, own]) => [...own.keys()].map((id) => this.leave(room, id)));
-    let timer: Disposable | undefined;
-    const late = new Promise<void>((resolve) => {
-      timer = this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), timeoutMs), resolve);
-    });
-    await Promise.race([Promise.allSettled(rooms), late]);
-    timer?.[Symbol.dispose]();
+    await waitAtMost(this.#env, timeoutMs, Promise.allSettled(rooms));
   }
 
   #forget(room: string, id: string): void {
@@ -200,7 +196,7 @@ export class RedisPresences {
   }
 
   #renewLater(): Disposable {
-    return this.#env.timers.at(Instant.add(this.#env.clock.monotonic(), RENEW_MS), () => {
+    return after(this.#env, RENEW_MS, () => {
       this.#timer = this.#renewLater();
       for (const [room, own] of this.#own) for (const [id, joining] of own) void this.#renew(room, id, joining);
     });

@@ -2,7 +2,7 @@
  * Redis does not announce expired keys unless the whole server is configured to. So each watcher of a store polls for
  * them. The one that removes a key from the index announces it, which happens exactly once.
  */
-import { Instant } from '@quorate/patterns/base';
+import { after } from '@quorate/env/async';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { orderedScriptOf, type Run } from '../client.ts';
 import type { StoreKeys } from './store-keys.ts';
@@ -46,8 +46,7 @@ export class Sweep implements Disposable {
   }
 
   #later(): void {
-    const { clock, timers } = this.#env;
-    this.#timer = timers.at(Instant.add(clock.monotonic(), POLL_MS), () => void this.#poll());
+    this.#timer = after(this.#env, POLL_MS, () => void this.#poll());
   }
 
   async #poll(): Promise<void> {

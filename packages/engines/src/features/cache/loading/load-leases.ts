@@ -3,9 +3,9 @@
  * then stays for as long as the value is fresh, so the server's clock decides when the next load is due. Otherwise it
  * is released, and the age of the value decides.
  */
+import { renewalIntervalMs, repeat } from '@quorate/env/async';
 import type { AcquireResult, Fence, LeaseStore } from '../../../ports/backend.ts';
 import { retry } from '../../../runtime/async/retry.ts';
-import { sleepUnlessAborted } from '../../../runtime/async/time.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { withTimeouts } from '../../../runtime/intercept.ts';
@@ -19,7 +19,6 @@ export interface LoadLease extends Fence {
 
 /** Every backend whose leases have a fixed duration allows this one. */
 const FIXED_TTL_MS = 10_000;
-const RENEWALS_PER_TTL = 3;
 const RELEASE_RETRY_MS = 200;
 
 export class LoadLeases {
@@ -59,7 +58,7 @@ export class LoadLeases {
    */
   get takeoverMs(): number {
     const loadMs = this.#loadMs;
-    return 2 * Math.max(loadMs, this.ttlMs) + (this.#goesByAge ? loadMs : Math.ceil(loadMs / RENEWALS_PER_TTL));
+    return 2 * Math.max(loadMs, this.ttlMs) + (this.#goesByAge ? loadMs : Math.ceil(renewalIntervalMs(loadMs)));
   }
 
   /** Fails fast during an outage. If it rejects, a lease that the backend grants anyway is released, however late. */
@@ -98,16 +97,11 @@ export class LoadLeases {
     const { ttlMs } = this;
     // Even a lease of `loadMs` needs one renewal, because the timeout of the load is written under it.
     const isNearlyEnough = ttlMs >= this.#loadMs;
-    const intervalMs = isNearlyEnough ? ttlMs - ttlMs / RENEWALS_PER_TTL : ttlMs / RENEWALS_PER_TTL;
+    const intervalMs = isNearlyEnough ? ttlMs - renewalIntervalMs(ttlMs) : renewalIntervalMs(ttlMs);
     const renewalMs = this.#goesByAge ? ttlMs : Math.max(this.#ttlMinMs, intervalMs);
     const ended = new AbortController();
-    const renew = async (): Promise<void> => {
-      for (;;) {
-        await sleepUnlessAborted(this.#context.env, intervalMs, ended.signal);
-        if (ended.signal.aborted || !(await this.#leases.renew(name, token, renewalMs).catch(() => true))) return;
-      }
-    };
-    const renewing = renew();
+    const renew = (): Promise<boolean> => this.#leases.renew(name, token, renewalMs).catch(() => true);
+    const renewing = repeat(this.#context.env, intervalMs, renew, ended.signal);
     try {
       return await work;
     } finally {

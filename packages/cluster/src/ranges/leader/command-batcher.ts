@@ -96,7 +96,7 @@ function writtenKeysOf(commands: readonly Command[]): Set<string> | 'any' {
   return keys;
 }
 
-export class Batcher {
+export class CommandBatcher {
   readonly #tasks: Tasks;
   readonly #leadership: Leadership;
   readonly #timestamps: Timestamps;

@@ -1,8 +1,8 @@
 import { Instant } from '@quorate/patterns/base';
 import { expect, test } from 'vitest';
-import { within } from './within.ts';
+import { waitAtMost } from './time.ts';
 
-test('within leaves no timer behind, and does not wait for slow work', async () => {
+test('waitAtMost leaves no timer behind, and does not wait for slow work', async () => {
   const armed = new Set<() => void>();
   const env = {
     clock: { monotonic: () => Instant.of(0), wall: () => 0 as never },
@@ -13,11 +13,11 @@ test('within leaves no timer behind, and does not wait for slow work', async () 
       },
     },
   };
-  await within(env, 1000, Promise.resolve());
+  await waitAtMost(env, 1000, Promise.resolve());
   expect(armed.size).toBe(0);
-  await expect(within(env, 1000, Promise.reject(new Error('broken')))).rejects.toThrow('broken');
+  await expect(waitAtMost(env, 1000, Promise.reject(new Error('broken')))).rejects.toThrow('broken');
   expect(armed.size).toBe(0);
-  const waiting = within(env, 1000, new Promise(() => {}));
+  const waiting = waitAtMost(env, 1000, new Promise(() => {}));
   for (const fire of armed) fire();
   await waiting;
   expect(armed.size).toBe(0);
