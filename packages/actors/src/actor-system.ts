@@ -6,14 +6,16 @@ import { EngineError } from '@quorate/engines';
 import { type Context, isOutage, sleepUnlessAborted, withTimeout } from '@quorate/engines/internal';
 import { Instant, reasonOf } from '@quorate/patterns/base';
 import { partitionOf } from '@quorate/patterns/partitioning';
+import { CommandInbox } from './admin/command-inbox.ts';
 import type { ActorType } from './api/definition.ts';
 import { Caller } from './calls/caller.ts';
-import { type Network, type NetworkSettings, openNetwork, unreachableError } from './calls/network.ts';
+import { type Network, type NetworkSettings, noHostError, openNetwork, unreachableError } from './calls/network.ts';
 import { Stubs } from './calls/stubs.ts';
 import {
   type ActorProcessStatus,
   areIncompatible,
   type Directory,
+  isHost,
   type Member,
   type TypeVersions,
 } from './directory/directory.ts';
@@ -22,6 +24,7 @@ import { ProcessLease } from './directory/process-lease.ts';
 import { Handlers } from './host/handlers.ts';
 import { Host } from './host/host.ts';
 import { TURN_MS } from './host/turns/turn.ts';
+import { warnOfHotReload } from './runtime/hot-reload.ts';
 import { typeOf } from './runtime/keys.ts';
 import { createScope, type Scope, type Settings, timeoutOf } from './runtime/scope.ts';
 
@@ -44,6 +47,7 @@ export class ActorSystem {
   readonly #handlers: Handlers;
   readonly #caller: Caller;
   readonly #host: Host;
+  readonly #commands: CommandInbox;
   #phase: 'joining' | 'serving' | 'leaving' = 'joining';
   /** The transport id of each shard's owner, as of `#directory`. */
   #owners: readonly (number | undefined)[] = [];
@@ -69,7 +73,7 @@ export class ActorSystem {
     // The first request also shows whether the store has its tables.
     await scope.request('starting the actors', () => scope.store.due(settings.group, [0], 0, 1));
     await Promise.all([context.serverClock.refresh(), membership.open()]);
-    checkCompatible(settings, versionsOf(types), membership.directory);
+    if (!settings.clientOnly) await checkCompatible(settings, versionsOf(types), membership);
     const system = new ActorSystem(
       scope,
       stop,
@@ -79,6 +83,7 @@ export class ActorSystem {
     );
     try {
       await system.#join(context.shutdown.closing);
+      warnOfHotReload(scope, membership.directory.secret, types.values());
       return system;
     } catch (error) {
       await system.close(0);
@@ -123,6 +128,10 @@ export class ActorSystem {
         return this.#caller.send(request, Instant.add(env.clock.monotonic(), timeoutMs));
       },
     });
+    this.#commands = new CommandInbox(scope, {
+      owns: (shard) => this.#host.shards.get(shard) !== undefined,
+      submit: (request, deadline, respond) => this.#host.submit(request, deadline, respond),
+    });
     peers.subscribe({
       request: (request, deadline, respond) => this.#host.submit(request, deadline, respond),
       response: (id, response) => this.#caller.received(id, response),
@@ -151,6 +160,7 @@ export class ActorSystem {
     this.#running = this.#membership.run({
       self: () => this.#self(),
       released: () => this.#host.shards.inPhase('released'),
+      isConnected: ({ node }) => this.#network.peers.isConnected(node),
       observed: (directory, isOwnChange) => this.#observed(directory, isOwnChange),
     });
     let listedAt: Instant | undefined;
@@ -159,7 +169,7 @@ export class ActorSystem {
       closing.throwIfAborted();
       const now = env.clock.monotonic();
       const status = this.#membership.directory.members.find(({ id }) => id === this.#lease.id)?.status;
-      if (status !== undefined && status !== 'joining') return;
+      if (status !== undefined && status !== 'joining' && this.#phase !== 'joining') return;
       if (now - startedAt > 2 * settings.leaseMs + 2 * REACH_MS) {
         const cause = this.#renewalError ?? this.#membership.lastError;
         throw cause ?? new EngineError('timed-out', 'the actors could not join their group in time');
@@ -167,10 +177,12 @@ export class ActorSystem {
       if (status === undefined || this.#phase !== 'joining') continue;
       listedAt ??= now;
       // A process that has crashed cannot connect, so only one that renews its lease counts against this one.
-      const alive = this.#others().filter(({ id }) => this.#membership.renewalsOf(id) >= 2);
+      const alive = this.#otherHosts().filter(({ id }) => this.#membership.renewalsOf(id) >= 2);
       if (this.#isConnected()) this.#enter('serving');
       else if (alive.length > 0 && now - listedAt > REACH_MS)
-        throw unreachableError(this.#network.address, alive.length);
+        throw settings.clientOnly
+          ? noHostError(alive.map(({ address }) => address))
+          : unreachableError(this.#network.address, alive.length);
     }
   }
 
@@ -185,12 +197,14 @@ export class ActorSystem {
     return sleepUnlessAborted(this.#scope.env, CHECK_MS, signal, this.#check.signal);
   }
 
-  #others(): Member[] {
-    return this.#membership.directory.members.filter(({ node }) => node !== this.#network.peers.node);
+  #otherHosts(): Member[] {
+    const { members } = this.#membership.directory;
+    return members.filter((member) => isHost(member) && member.node !== this.#network.peers.node);
   }
 
   #isConnected(): boolean {
-    const others = this.#others();
+    // A client does not remove hosts that have crashed.
+    const others = this.#otherHosts().filter(({ id }) => !this.#membership.hasExpired(id));
     return others.length === 0 || others.some(({ node }) => this.#network.peers.isConnected(node));
   }
 
@@ -237,10 +251,10 @@ export class ActorSystem {
 
   #status(): ActorProcessStatus {
     const { env, settings } = this.#scope;
+    if (settings.clientOnly) return 'client';
     const now = env.clock.monotonic();
     if (this.#phase !== 'serving' || this.#isConnected()) this.#connectedAt = now;
     if (this.#phase !== 'serving') return this.#phase;
-    if (settings.clientOnly) return 'client';
     // If the others have crashed, their leases end before this time has passed.
     return now - this.#connectedAt > 2 * settings.leaseMs ? 'isolated' : 'active';
   }
@@ -251,12 +265,14 @@ export class ActorSystem {
     this.#check?.abort(null);
     this.#directory = directory;
     this.#host.shards.reconcile(directory, this.#lease.id);
+    this.#commands.observe(this.#membership.recordKeys);
     if (isOwnChange) peers.announceChange();
     if (directory === previous) return;
     const nodes = new Map<string | undefined, number>(directory.members.map(({ id, node }) => [id, node]));
     this.#owners = directory.shards.map(({ owner }) => nodes.get(owner));
-    // A joining process waits to be dialled, which proves that its address works.
-    peers.connectTo(this.#others().filter(({ status }) => this.#phase !== 'joining' || status === 'joining'));
+    // A joining host waits to be dialled, which proves that its address works.
+    const isWaiting = this.#phase === 'joining' && !this.#scope.settings.clientOnly;
+    peers.connectTo(this.#otherHosts().filter(({ status }) => !isWaiting || status === 'joining'));
     for (const { id, node } of previous?.members ?? [])
       if (!nodes.has(id) && node !== peers.node) this.#caller.lost(node);
   }
@@ -280,16 +296,18 @@ export class ActorSystem {
     const { shards } = this.#host;
     shards.isShuttingDown = true;
     // Without a successor, this process's own calls need its shards.
-    if (!this.#others().some(({ status }) => status === 'active')) await this.#caller.drained();
+    if (!this.#otherHosts().some(({ status }) => status === 'active')) await this.#caller.drained();
     this.#enter('leaving');
     const hasShards = (): boolean =>
       this.#membership.directory.shards.some(({ owner }) => owner !== undefined && owner === this.#lease.id);
     const isListed = (): boolean =>
-      this.#membership.directory.members.some(({ id, status }) => id === this.#lease.id && status !== 'leaving');
+      this.#membership.directory.members.some(
+        (member) => member.id === this.#lease.id && isHost(member) && member.status !== 'leaving',
+      );
     while (!stopped.aborted && (isListed() || hasShards() || shards.inPhase('leaving').length > 0))
       await this.#nextCheck(stopped);
     // If all processes leave together, nobody will serve the remaining calls.
-    const hasServer = (): boolean => this.#others().some(({ status }) => status !== 'leaving' && status !== 'client');
+    const hasServer = (): boolean => this.#otherHosts().some(({ status }) => status !== 'leaving');
     while (!stopped.aborted && !this.#caller.isIdle && hasServer()) await this.#nextCheck(stopped);
   }
 
@@ -306,10 +324,11 @@ export class ActorSystem {
 const versionsOf = (types: ReadonlyMap<string, ActorType>): TypeVersions =>
   Object.fromEntries([...types.values()].map(({ name, version }) => [name, version]));
 
-function checkCompatible({ group, clientOnly }: Settings, types: TypeVersions, { members }: Directory): void {
-  const other = members.find((member) => member.status !== 'client' && areIncompatible(member.types, types));
-  if (other === undefined || clientOnly) return;
-  const [own, theirs] = [types, other.types].map((each) => Object.keys(each).join(', '));
-  const message = `this process has the actor types ${own}, but another in the group ${group} has ${theirs}: set group to separate the two, or add and remove types in separate deployments`;
-  throw new EngineError('mismatch', message);
+async function checkCompatible({ group }: Settings, types: TypeVersions, membership: Membership): Promise<void> {
+  for (const other of membership.directory.members) {
+    if (!isHost(other) || !areIncompatible(other.types, types) || !(await membership.mayBeAlive(other))) continue;
+    const [own, theirs] = [types, other.types].map((each) => Object.keys(each).join(', '));
+    const message = `this process has the actor types ${own}, but another in the group ${group} has ${theirs}: set group to separate the two, or add and remove types in separate deployments`;
+    throw new EngineError('mismatch', message);
+  }
 }

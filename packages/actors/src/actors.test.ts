@@ -2,7 +2,7 @@ import { sleep } from '@quorate/engines/internal';
 import { memory } from '@quorate/engines/memory';
 import { describe, expect, expectTypeOf, test } from 'vitest';
 import { decodeDirectory } from './directory/directory.ts';
-import { decodeRecord } from './host/record.ts';
+import { decodeRecord, handlerOf } from './host/record.ts';
 import { type ActorsOptions, defineActor, inspectActors, startActors } from './index.ts';
 import { counter, latch, NOT_APPLIED, next, one, times, two } from './simulation/counter.fixture.ts';
 import { Fleet } from './simulation/fleet.fixture.ts';
@@ -48,7 +48,7 @@ describe('calls', () => {
   });
 
   test('a key returns the stored result, refuses another call, and is deleted later', async () => {
-    const { fleet, a } = await one({ leaseMs: 1e9 });
+    const { fleet, a } = await one({ ttlMs: 1e9 });
     const add = (amount: number) => a.run((actors) => actors.counter('x', { key: 'order' }).add(amount));
     expect([await add(5), await add(5)]).toEqual([5, 5]);
     await expect(add(6)).rejects.toMatchObject({ code: 'mismatch', ...NOT_APPLIED });
@@ -93,6 +93,35 @@ describe('calls', () => {
     expect(await a.run((actors) => actors.slow('x').add())).toBe(1);
     expect(signals.map(({ aborted }) => aborted)).toEqual([true]);
     await expect(a.run((actors) => actors.slow('x', { signal: AbortSignal.abort('stop') }).add())).rejects.toBe('stop');
+  });
+});
+
+describe('state', () => {
+  test('an initial state is stored once a call has seen or set it, and not by a read or a failure', async () => {
+    let codes = 0;
+    const room = defineActor('room', {
+      state: () => ({ code: ++codes }),
+      calls: {
+        open: (self) => self.state.code,
+        ping: () => 'pong',
+        fail: (self) => Promise.reject(new Error(`code ${self.state.code}`)),
+      },
+      reads: { peek: (self) => self.state.code },
+    });
+    const a = await new Fleet().start('a', { room });
+    await a.run(({ room }) => Promise.allSettled([room('r').peek(), room('r').ping(), room('r').fail()]));
+    expect(a.count('actors.commit')).toBe(0);
+    const code = await a.run(({ room }) => room('r').open());
+    expect(await a.run(({ room }) => Promise.all([room('r').open(), room('r').peek()]))).toEqual([code, code]);
+    expect(a.count('actors.commit')).toBe(1);
+  });
+
+  test('sizes count the bytes of UTF-8', async () => {
+    const { a } = await one({ valueBytesMax: 1000 });
+    const write = (text: string) => a.run((actors) => actors.counter('x').write(text));
+    expect(await write('я'.repeat(450))).toHaveLength(450);
+    await expect(write('я'.repeat(500))).rejects.toThrow('has 1004 bytes');
+    await expect(write('😀'.repeat(250))).rejects.toThrow('has 1004 bytes');
   });
 });
 
@@ -148,7 +177,7 @@ describe('life cycle', () => {
   });
 
   test('a removed actor starts afresh, and its row is deleted', async () => {
-    const { fleet, a } = await one({ timeoutMs: 1000, leaseMs: 60_000 });
+    const { fleet, a } = await one({ timeoutMs: 1000, ttlMs: 60_000 });
     await a.run((actors) =>
       Promise.all([actors.counter('x').add(), actors.counter('x').remind(100), actors.counter('x').remove()]),
     );
@@ -217,6 +246,10 @@ describe('life cycle', () => {
       outbox: [{ to: 'store/1' }],
       receipts: [{ outcomes: [[3, '=1']] }],
     });
+    const later =
+      '{"format":1,"alarms":[{"name":"release#7","id":"7","args":"[\\"ann\\",\\"7\\"]","position":"000mxj4k0w000000000001","dueAt":1800000000000,"failures":1,"error":"no"}],"receipts":[{"caller":"0f","floor":3,"until":1800000090000,"last":4,"outcomes":[]}]}';
+    const { alarms, receipts } = decodeRecord('concert/friday', later);
+    expect([alarms.map(handlerOf), receipts[0]!.last]).toEqual([['release'], 4]);
     const directory =
       '{"format":1,"secret":"s","members":[{"id":"m","node":7,"address":{"host":"a","port":1},"status":"active","leaseMs":10000,"types":{"cart":1}}],"shards":[[0,1800000000000,-1]]}';
     expect(decodeDirectory(new TextEncoder().encode(directory)).shards).toEqual([

@@ -1,3 +1,13 @@
+export { type ActorAdmin, type ActorAdminOptions, actorAdmin } from './admin/admin.ts';
+export { type ActorGroup, type ActorProcess, type ActorShard, type HotActor, inspectActors } from './admin/inspect.ts';
+export type {
+  ActorAddress,
+  ActorAlarm,
+  ActorDetails,
+  ActorFailures,
+  ActorMessage,
+  ActorSummary,
+} from './admin/stored-actor.ts';
 export {
   type ActorCallOptions,
   type ActorDefinition,
@@ -12,7 +22,6 @@ export {
   type AnyActor,
   defineActor,
 } from './api/definition.ts';
-export { type ActorGroup, type ActorProcess, type ActorShard, type HotActor, inspectActors } from './api/inspect.ts';
 export type { ActorsOptions } from './api/options.ts';
 export { type Actors, type ActorsHandle, startActors } from './api/start.ts';
 export type { ActorProcessStatus } from './directory/directory.ts';

@@ -130,7 +130,7 @@ describe('known failures of actor systems', () => {
         },
       });
       const fleet = new Fleet();
-      const options = { deferAfterFailures, leaseMs: 20_000 };
+      const options = { deferAfterFailures, ttlMs: 20_000 };
       const a = await fleet.start('a', { log, sender }, options);
       await a.run((actors) => actors.sender('s').go());
       await fleet.wait(30_000);

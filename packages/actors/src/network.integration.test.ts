@@ -1,11 +1,11 @@
 import { memory } from '@quorate/engines/memory';
 import { expect, test } from 'vitest';
-import { inspectActors, startActors } from './index.ts';
+import { defineActor, inspectActors, startActors } from './index.ts';
 import { counter, times } from './simulation/counter.fixture.ts';
 
 test('processes call each other over encrypted connections, and refuse one without the key', async () => {
   const shared = memory({ onWarning: () => {} });
-  const options = { leaseMs: 2000, shards: 4 };
+  const options = { ttlMs: 2000, shards: 4 };
   const a = await startActors(shared, { counter }, options);
   const b = await startActors(shared, { counter }, { ...options, clientOnly: true });
   expect(await Promise.all(times(8, (id) => b.counter(`${id}`).add(id)))).toEqual(times(8, (id) => id));
@@ -18,5 +18,23 @@ test('processes call each other over encrypted connections, and refuse one witho
   });
 
   expect(await a.counter('7').count()).toBe(7);
+  await shared.close();
+}, 60_000);
+
+test('a second set of actors with different code warns, until the first is closed', async () => {
+  const warnings: string[] = [];
+  const shared = memory({ onWarning: ({ message }) => warnings.push(message) });
+  const state = () => 0;
+  const before = () => defineActor('cart', { state, calls: { add: (self) => self.state + 1 } });
+  const after = defineActor('cart', { state, calls: { add: (self) => self.state + 2 } });
+  const start = (cart: typeof after, group?: string) => startActors(shared, { cart }, { shards: 4, group });
+  const old = [await start(before()), await start(before())];
+  await start(after, 'other');
+  expect(warnings).toEqual([]);
+  await start(after);
+  expect(warnings).toEqual([expect.stringContaining('already hosts cart with different code')]);
+  for (const each of old) await each.close();
+  await start(after);
+  expect(warnings).toHaveLength(1);
   await shared.close();
 }, 60_000);

@@ -113,10 +113,16 @@ async function countsExactly(database: Database): Promise<void> {
   isOver = true;
   await load;
 
-  const { stdout } = await promisify(execFile)(process.execPath, [CLI, 'actors', '--engine', url, '--timeout', '60']);
-  expect(stdout).toMatch(
+  const cli = async (...args: string[]): Promise<string> =>
+    (await promisify(execFile)(process.execPath, [CLI, 'actors', ...args, '--engine', url, '--timeout', '60'])).stdout;
+  expect(await cli()).toMatch(
     /^GROUP +PROCESS +ADDRESS +STATUS +SHARDS[\s\S]*^default +\w+ +127\.0\.0\.1:\d+ +\w+ +\d+ .*counter@1$/m,
   );
+  expect(JSON.parse(await cli('show', 'counter', '3', '--json'))).toMatchObject({ id: '3', state: counts[3] });
+  expect(await cli('delete', 'counter', '3')).toBe('actor counter/3: deleted\n');
+  // The header takes the place of the deleted actor.
+  expect((await cli('list', 'counter')).trim().split('\n')).toHaveLength(ACTORS);
+  expect(await actors.counter('3').add()).toBe(1);
 }
 
 describe('actors fail no call and count exactly through a rolling deployment, a long SIGSTOP and kill -9', () => {

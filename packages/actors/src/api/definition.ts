@@ -159,6 +159,7 @@ export interface ActorType extends ActorDefinition<HandlerTable, HandlerTable> {
   readonly migrate: ((state: unknown, version: number) => unknown) | undefined;
   readonly timeoutMs: number | undefined;
   readonly alarmsConcurrentMax: number | undefined;
+  readonly isUnknown?: true;
 }
 
 const SPEC = {
@@ -227,9 +228,11 @@ function tableOf(what: string, handlers: unknown): HandlerTable {
   return Object.setPrototypeOf({ ...handlers }, null);
 }
 
-/** A type without handlers, for an operator's command to an actor whose code this process does not have. */
-export const unknownType = (name: string): ActorType =>
-  defineActor(name, { state: () => null, calls: {} }) as AnyActor as ActorType;
+/** Stands in for a type whose code this process does not have, so that its rows can be deleted. */
+export const unknownType = (name: string): ActorType => ({
+  ...checkType(name, defineActor(name, { state: () => null, calls: {} })),
+  isUnknown: true,
+});
 
 export function checkType(what: string, definition: unknown): ActorType {
   const { name, state, alarms } = Object(definition) as Partial<ActorType>;

@@ -56,7 +56,7 @@ export interface ActorsOptions extends StopOptions {
    * ones overtake it. With `Infinity`, they wait until it succeeds. Default 9, which takes one or two minutes.
    */
   readonly deferAfterFailures?: number | undefined;
-  /** If true, this process calls actors but hosts none. Default false. */
+  /** If true, this process calls actors but hosts none. It opens no port, and ignores `shards`. Default false. */
   readonly clientOnly?: boolean | undefined;
 }
 

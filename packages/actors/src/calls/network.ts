@@ -1,7 +1,7 @@
 /** Decides how the processes of a group connect: the addresses, and the encryption. */
 import { isLoopback } from '@quorate/cluster/client';
 import { EngineError } from '@quorate/engines';
-import { type Address, type Env, type Log, NetError } from '@quorate/env';
+import { type Address, type Env, type Log, type Net, NetError } from '@quorate/env';
 import { Credentials, type NodeEnv, SharedKeys, type TlsOptions } from '@quorate/env/node';
 import type { Scope } from '../runtime/scope.ts';
 import { Peers } from './peers.ts';
@@ -25,19 +25,20 @@ export async function openNetwork(
   secret: string,
 ): Promise<Network> {
   const log = warningLog(scope);
+  const { clientOnly } = scope.settings;
   const { secured } = scope.env as Partial<NodeEnv>;
   let keys: Credentials | SharedKeys | undefined;
   if (secured !== undefined && tls !== false)
     keys = await (tls === undefined
       ? SharedKeys.open({ keys: [secret] })
-      : Credentials.open(tls, { log, isNode: true, address: advertise.host }));
+      : Credentials.open(tls, { log, isNode: true, ...(!clientOnly && { address: advertise.host }) }));
   const { clock, timers, tasks, loop, random, net, disk } = keys === undefined ? scope.env : secured!(keys);
-  const env: Env = { clock, timers, tasks, loop, random, net, disk, log };
+  const env: Env = { clock, timers, tasks, loop, random, net: clientOnly ? outboundOnly(net) : net, disk, log };
   try {
     const peers = await Peers.listen(env, listen);
     return {
       peers,
-      address: { host: advertise.host, port: advertise.port ?? peers.address.port },
+      address: { host: advertise.host, port: clientOnly ? 0 : (advertise.port ?? peers.address.port) },
       [Symbol.asyncDispose]: () => peers.close().finally(() => keys?.[Symbol.dispose]()),
     };
   } catch (cause) {
@@ -46,6 +47,22 @@ export async function openNetwork(
     const message = `the actors cannot listen on ${listen.host}:${listen.port}: ${cause.message}`;
     throw new EngineError('refused', message, { cause });
   }
+}
+
+/** Opens no port. The transport then has only the connections that it dials. */
+const outboundOnly = (net: Net): Net => ({
+  connect: (to, handler) => net.connect(to, handler),
+  listen: async ({ host }) => ({ address: { host, port: 0 }, close: async () => {} }),
+  bind: (at, receive) => net.bind(at, receive),
+});
+
+export function noHostError(hosts: readonly Address[]): EngineError {
+  const addresses = hosts.slice(0, 3).map(({ host, port }) => `${host}:${port}`);
+  const advice = hosts.every(({ host }) => isLoopback(host))
+    ? 'if they run on other machines or in other containers, set their host to an address that this process can reach'
+    : 'check their host, port and advertise, tls and the firewall';
+  const message = `this process cannot connect to any of the ${hosts.length} hosts of the actors (${addresses.join(', ')}): ${advice}`;
+  return new EngineError('refused', message, { reason: 'unreachable' });
 }
 
 export function unreachableError({ host, port }: Address, others: number): EngineError {

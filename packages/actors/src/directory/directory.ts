@@ -15,7 +15,7 @@ import { placeEvenly } from '@quorate/patterns/actors';
  * - `joining`: it waits for another process to connect to it.
  * - `active`: it hosts actors.
  * - `isolated`: it has no connection to the others, so it hosts actors only if no process is active.
- * - `client`: it only calls actors.
+ * - `client`: it only calls actors. It connects to the hosts, and they ignore it.
  * - `leaving`: it is handing over its shards.
  */
 export type ActorProcessStatus = 'joining' | 'active' | 'isolated' | 'client' | 'leaving';
@@ -45,6 +45,8 @@ export interface Directory {
   readonly secret: string;
   readonly members: readonly Member[];
   readonly shards: readonly Shard[];
+  /** Set if a client has created it. The first host then chooses the number of shards. */
+  readonly isProvisional?: true | undefined;
 }
 
 export interface DirectoryChange {
@@ -75,13 +77,14 @@ export function applyChange(
   const others = directory.members.filter(({ id }) => id !== self?.id && !removed.includes(id));
   const members = self === undefined ? others : [...others, self];
   const previous = directory.members.find(({ id }) => id === self?.id);
-  const isReplanned = members.length !== directory.members.length || previous?.status !== self?.status;
+  const isChanged = members.length !== directory.members.length || previous?.status !== self?.status;
+  const isReplanned = isChanged && !haveSameHosts(directory.members, members);
   const free = new Set(
     released
       .filter(({ shard, generation }) => directory.shards[shard]?.generation === generation)
       .map(({ shard }) => shard),
   );
-  if (!isReplanned && free.size === 0) return directory;
+  if (!isChanged && free.size === 0) return directory;
   const ids = new Set<string | undefined>(members.map(({ id }) => id));
   const owners = directory.shards.map(({ owner }) => (ids.has(owner) ? owner : undefined));
   const plan = isReplanned ? place(owners, members) : directory.shards.map(({ wanted }) => wanted);
@@ -91,7 +94,14 @@ export function applyChange(
     if (isKept || (owner === undefined && wanted === undefined)) return { owner, generation, wanted };
     return { owner: wanted, generation: Math.max(generation + 1, now), wanted };
   });
-  return { secret: directory.secret, members, shards };
+  return { ...directory, members, shards };
+}
+
+export const isHost = ({ status }: Member): boolean => status !== 'client';
+
+function haveSameHosts(before: readonly Member[], after: readonly Member[]): boolean {
+  const [a, b] = [before, after].map((members) => members.filter(isHost).map(({ id, status }) => `${id} ${status}`));
+  return String(a!.sort()) === String(b!.sort());
 }
 
 function place(owners: readonly (string | undefined)[], members: readonly Member[]): readonly (string | undefined)[] {
@@ -121,10 +131,11 @@ interface StoredDirectory extends Omit<Directory, 'shards'> {
   readonly shards: readonly (readonly [owner: number, generation: number, wanted: number])[];
 }
 
-export function encodeDirectory({ secret, members, shards }: Directory): Uint8Array {
+export function encodeDirectory({ secret, members, shards, isProvisional }: Directory): Uint8Array {
   const indexes = new Map<string | undefined, number>(members.map(({ id }, index) => [id, index]));
   const stored: StoredDirectory = {
     format: FORMAT,
+    isProvisional,
     secret,
     members,
     shards: shards.map(({ owner, generation, wanted }) => [
@@ -137,10 +148,13 @@ export function encodeDirectory({ secret, members, shards }: Directory): Uint8Ar
 }
 
 export function decodeDirectory(bytes: Uint8Array): Directory {
-  const { format, secret, members, shards } = JSON.parse(new TextDecoder().decode(bytes)) as StoredDirectory;
+  const { format, secret, members, shards, isProvisional } = JSON.parse(
+    new TextDecoder().decode(bytes),
+  ) as StoredDirectory;
   if (format !== FORMAT)
     throw new EngineError('unsupported', `the directory of the actors has format ${format}: upgrade Quorate`);
   return {
+    isProvisional,
     secret,
     members,
     shards: shards.map(([owner, generation, wanted]) => ({

@@ -13,9 +13,10 @@ import {
   decodeDirectory,
   emptyDirectory,
   encodeDirectory,
+  isHost,
   type Member,
 } from './directory.ts';
-import { LeaseObserver } from './process-lease.ts';
+import { decodeLease, LeaseObserver, type LeaseReading } from './process-lease.ts';
 import { directoryKey, groupPrefix, leaseKey } from './record-keys.ts';
 
 export interface MembershipOwner {
@@ -23,6 +24,7 @@ export interface MembershipOwner {
   self(): Member | undefined;
   /** The shards that this process has stopped serving. */
   released(): readonly ActorShardFence[];
+  isConnected(member: Member): boolean;
   /** Called after each successful read or write. `isOwnChange` is true after a write. */
   observed(directory: Directory, isOwnChange: boolean): void;
 }
@@ -52,13 +54,15 @@ export class Membership {
   #refresh = new AbortController();
   /** Aborted to end the minimum gap as well. */
   #hurry = new AbortController();
+  /** The keys of the group's records, as of the last round. */
+  recordKeys: readonly string[] = [];
   /** The error of the last round, if it failed. */
   lastError: unknown;
 
   constructor(scope: Scope) {
     this.#scope = scope;
     this.#observer = new LeaseObserver(scope.settings.leaseMs);
-    this.#directory = emptyDirectory(scope.settings.shards, newSecret(scope));
+    this.#directory = this.#newDirectory(scope.settings.shards, newSecret(scope));
   }
 
   get directory(): Directory {
@@ -70,10 +74,27 @@ export class Membership {
     return this.#observer.leases.get(member)?.renewals ?? 0;
   }
 
+  /** Whether a lease has gone without a renewal for its whole duration. */
+  hasExpired(id: string): boolean {
+    const { env, settings } = this.#scope;
+    const lease = this.#observer.leases.get(id);
+    if (lease === undefined) return false;
+    const leaseMs = lease.leaseMs ?? this.#directory.members.find((member) => member.id === id)?.leaseMs;
+    return env.clock.monotonic() - lease.since >= (leaseMs ?? settings.leaseMs);
+  }
+
+  /** False if the member's lease has ended, or has expired by the backend's clock. */
+  async mayBeAlive({ id, leaseMs }: Member): Promise<boolean> {
+    const { records, settings, request, readClock } = this.#scope;
+    const serverTime = readClock && (await request('reading the server time', readClock));
+    const stored = await request('reading a lease', () => records.get(leaseKey(settings.group, id)));
+    if (stored === undefined) return false;
+    return serverTime === undefined || serverTime - decodeLease(stored.value).renewedAt < leaseMs;
+  }
+
   /** Reads the directory, and creates it if this is the group's first start. */
   async open(): Promise<void> {
-    do await this.#read();
-    while (this.#revision === 0n && !(await this.#write(this.#directory)));
+    while (!(await this.#read()) && !(await this.#write(this.#directory)));
   }
 
   /** Starts the next round early. */
@@ -162,10 +183,10 @@ export class Membership {
     this.#listed = listed;
     const prefix = leaseKey(settings.group, '');
     const leases = listed.filter(({ key }) => key.startsWith(prefix));
-    this.#observer.observe(
-      new Map(leases.map(({ key, revision }) => [key.slice(prefix.length), revision])),
-      env.clock.monotonic(),
-    );
+    const revisions = new Map(leases.map(({ key, revision }) => [key.slice(prefix.length), revision]));
+    const readings = await this.#readNewLeases(revisions, owner);
+    this.#observer.observe(revisions, readings, env.clock.monotonic());
+    this.recordKeys = listed.map(({ key }) => key);
     const revision = listed.find(({ key }) => key === directoryKey(settings.group))?.revision;
     if (revision !== this.#revision) await this.#read();
     const removed = await this.#endExpiredLeases();
@@ -182,15 +203,38 @@ export class Membership {
     }
   }
 
-  /** Returns the members whose leases have ended. */
+  /** After an outage, a process that is still connected gets a whole lease to renew, like this one. */
+  async #readNewLeases(
+    revisions: ReadonlyMap<string, bigint>,
+    owner: MembershipOwner,
+  ): Promise<Map<string, LeaseReading>> {
+    const { env, records, settings, request, readClock } = this.#scope;
+    const readings = new Map<string, LeaseReading>();
+    const [now, self] = [env.clock.monotonic(), owner.self()?.id];
+    const ids = [...revisions.keys()].filter((id) => id !== self && !this.#observer.isKnown(id, now));
+    if (ids.length === 0) return readings;
+    const serverTime = readClock && (await request('reading the server time', readClock));
+    const read = async (id: string): Promise<void> => {
+      const stored = await request('reading a lease', () => records.get(leaseKey(settings.group, id)));
+      if (stored === undefined) return;
+      const { renewedAt, leaseMs } = decodeLease(stored.value);
+      const isConnected = this.#directory.members.some((member) => member.id === id && owner.isConnected(member));
+      const isDated = serverTime !== undefined && stored.revision === revisions.get(id) && !isConnected;
+      readings.set(id, { ageMs: isDated ? Math.max(0, serverTime - renewedAt) : 0, leaseMs });
+    };
+    await Promise.all(ids.map(read));
+    return readings;
+  }
+
+  /** Returns the members whose leases have ended. A client ends only those of other clients. */
   async #endExpiredLeases(): Promise<string[]> {
-    const { env, records, settings, request } = this.#scope;
+    const { records, settings, request } = this.#scope;
     const { members } = this.#directory;
     const { leases } = this.#observer;
     const ended: string[] = [];
-    for (const [id, { revision, since }] of leases) {
-      const { leaseMs } = members.find((member) => member.id === id) ?? settings;
-      if (env.clock.monotonic() - since < leaseMs) continue;
+    for (const [id, { revision }] of leases) {
+      const isClient = members.some((member) => member.id === id && !isHost(member));
+      if (!this.hasExpired(id) || (settings.clientOnly && !isClient)) continue;
       const end = (): Promise<{ revision: bigint }> => records.put(leaseKey(settings.group, id), undefined, revision);
       if ((await request('ending an expired lease', end)).revision === 0n) ended.push(id);
     }
@@ -201,19 +245,27 @@ export class Membership {
     return ended;
   }
 
-  async #read(): Promise<void> {
+  #newDirectory(shards: number, secret: string): Directory {
+    return { ...emptyDirectory(shards, secret), isProvisional: this.#scope.settings.clientOnly || undefined };
+  }
+
+  /** Returns false if the directory has yet to be stored. A client accepts any number of shards. */
+  async #read(): Promise<boolean> {
     const { records, settings, request } = this.#scope;
     const stored = await request('reading the directory of the actors', () =>
       records.get(directoryKey(settings.group)),
     );
     // If the backend has lost the record, it is recreated with the secret that the connections already use.
-    const directory = stored ? decodeDirectory(stored.value) : emptyDirectory(settings.shards, this.#directory.secret);
-    if (directory.shards.length !== settings.shards) {
+    const found = stored ? decodeDirectory(stored.value) : this.#newDirectory(settings.shards, this.#directory.secret);
+    const isAdopted = found.isProvisional === true && !settings.clientOnly;
+    const directory = isAdopted ? { ...emptyDirectory(settings.shards, found.secret), members: found.members } : found;
+    if (directory.shards.length !== settings.shards && !settings.clientOnly) {
       const message = `the actor group ${settings.group} has ${directory.shards.length} shards, but this process is configured for ${settings.shards}: the number cannot be changed`;
       throw new EngineError('mismatch', message);
     }
     this.#directory = directory;
     this.#revision = stored?.revision ?? 0n;
+    return stored !== undefined && !isAdopted;
   }
 
   /** Returns false if another process has changed the directory first. */

@@ -1,10 +1,12 @@
 /**
  * The lease of a process is a record that it rewrites regularly. Another process that sees the same revision for a
- * whole lease duration deletes the record at that revision, which ends the lease permanently. No clocks are compared,
- * one listing covers all leases of a group, and each renewal carries the statistics for `inspectActors`.
+ * whole lease duration deletes the record at that revision, which ends the lease permanently. One listing covers
+ * all leases of a group, and each renewal carries the statistics for `inspectActors`.
+ *
+ * If the backend has a clock, a lease that is seen for the first time counts from the renewal that its record states.
  */
 import { randomId } from '@quorate/engines/internal';
-import type { Instant } from '@quorate/patterns/base';
+import { Instant } from '@quorate/patterns/base';
 import type { Scope } from '../runtime/scope.ts';
 import { leaseKey } from './record-keys.ts';
 
@@ -12,12 +14,17 @@ import { leaseKey } from './record-keys.ts';
 export interface Load {
   readonly activeActors: number;
   readonly callsPerSecond: number;
+  readonly subscriptions?: number;
   readonly hot: readonly { readonly actor: string; readonly callsPerSecond: number; readonly queued: number }[];
 }
 
 export interface LeaseRecord extends Load {
   readonly renewedAt: number;
+  /** Earlier releases state it only in the directory. */
+  readonly leaseMs?: number;
 }
+
+export const decodeLease = (bytes: Uint8Array): LeaseRecord => JSON.parse(new TextDecoder().decode(bytes));
 
 /** `ended`: another process has ended the lease. `failed`: the backend has not confirmed the renewal. */
 export type RenewalResult = 'renewed' | 'ended' | 'failed';
@@ -40,7 +47,7 @@ export class ProcessLease {
 
   /** Renews the lease, or acquires a new one if there is none. Rejects if the backend fails. */
   async renew(load: Load): Promise<RenewalResult> {
-    const record: LeaseRecord = { renewedAt: this.#scope.now(), ...load };
+    const record: LeaseRecord = { renewedAt: this.#scope.now(), leaseMs: this.#scope.settings.leaseMs, ...load };
     const value = new TextEncoder().encode(JSON.stringify(record));
     const lease = this.#current;
     if (lease === undefined) return this.#acquire(value);
@@ -84,10 +91,18 @@ export class ProcessLease {
 
 export interface ObservedLease {
   readonly revision: bigint;
-  /** When this revision was first seen. The renewal was sent before that. */
+  /** The renewal was sent before this. Usually it is when this revision was first seen. */
   readonly since: Instant;
+  readonly leaseMs: number | undefined;
   /** The number of renewals seen so far. */
   readonly renewals: number;
+}
+
+/** What the record of a lease says. */
+export interface LeaseReading {
+  /** The time since its renewal, or 0 if that is unknown. */
+  readonly ageMs: number;
+  readonly leaseMs: number | undefined;
 }
 
 /** Tracks how long the leases of the other processes have gone without a renewal. */
@@ -104,16 +119,25 @@ export class LeaseObserver {
     return this.#leases;
   }
 
-  /** @param revisions The revision of each lease, by member id. */
-  observe(revisions: ReadonlyMap<string, bigint>, now: Instant): void {
-    // After an outage of the backend, the others have had no chance to renew.
-    const known = now - this.#observedAt < this.#gapMaxMs ? this.#leases : undefined;
-    this.#observedAt = now;
-    this.#leases = new Map();
+  /** Whether this lease has been observed without a gap. After an outage, its holder has had no chance to renew. */
+  isKnown(id: string, now: Instant): boolean {
+    return now - this.#observedAt < this.#gapMaxMs && this.#leases.has(id);
+  }
+
+  /**
+   * @param revisions The revision of each lease, by member id.
+   * @param readings For the leases that were not known.
+   */
+  observe(revisions: ReadonlyMap<string, bigint>, readings: ReadonlyMap<string, LeaseReading>, now: Instant): void {
+    const leases = new Map<string, ObservedLease>();
     for (const [id, revision] of revisions) {
-      const last = known?.get(id);
+      const last = this.isKnown(id, now) ? this.#leases.get(id) : undefined;
+      const { ageMs = 0, leaseMs = this.#leases.get(id)?.leaseMs } = readings.get(id) ?? {};
       const renewals = last === undefined ? 0 : last.renewals + 1;
-      this.#leases.set(id, last?.revision === revision ? last : { revision, since: now, renewals });
+      const since = Instant.of(now - ageMs);
+      leases.set(id, last?.revision === revision ? last : { revision, since, leaseMs, renewals });
     }
+    this.#observedAt = now;
+    this.#leases = leases;
   }
 }

@@ -164,12 +164,13 @@ export class Host {
 
   /** Returns the load since the previous call. */
   takeLoad(): Load {
-    return this.#counts.take(this.#activations);
+    return { ...this.#counts.take(this.#activations), subscriptions: this.#subscribers.size };
   }
 
   #route(request: Request, deadline: Instant | undefined, respond: Respond): void {
     const name = typeOf(request.actor);
-    const type = this.#owner.types.get(name) ?? (request.kind === 'command' ? unknownType(name) : undefined);
+    const needsCode = request.kind !== 'command' && request.kind !== 'wake';
+    const type = this.#owner.types.get(name) ?? (needsCode ? undefined : unknownType(name));
     // During a deployment that adds a type, the shard is about to move to a process that has it.
     if (type === undefined) respond(retryLater('the process that owns it has not passed its type to startActors()'));
     else this.#kernel.feed({ kind: 'message', actor: request.actor, message: { request, type, respond }, deadline });

@@ -68,7 +68,9 @@ export class Waker {
   readonly #owner: WakerOwner;
   /** The side rows have a lane of their own, so that their cleanup does not compete with alarms. */
   readonly #lanesByType = new Map<string, { readonly actors: Lane; readonly sideRows: Lane }>();
-  readonly #lanes: readonly Lane[];
+  /** The side rows of types that are no longer deployed still expire. */
+  readonly #unknownSideRows = new Lane(CONCURRENT_MAX);
+  readonly #lanes: Lane[];
   #restartAt = 0;
   #rescan = new AbortController();
   #isDraining = false;
@@ -79,6 +81,8 @@ export class Waker {
     for (const { name, alarmsConcurrentMax = CONCURRENT_MAX } of types)
       this.#lanesByType.set(name, { actors: new Lane(alarmsConcurrentMax), sideRows: new Lane(CONCURRENT_MAX) });
     this.#lanes = [...this.#lanesByType.values()].flatMap(({ actors, sideRows }) => [actors, sideRows]);
+    // An operator's process that stands in for a host has no types, and wakes nothing.
+    if (this.#lanes.length > 0) this.#lanes.push(this.#unknownSideRows);
   }
 
   /** Scans early and from the beginning, because this process has gained a shard. */
@@ -137,7 +141,7 @@ export class Waker {
 
   #laneOf(row: string): Lane | undefined {
     const lanes = this.#lanesByType.get(typeOf(row));
-    return actorOfRow(row) === row ? lanes?.actors : lanes?.sideRows;
+    return actorOfRow(row) === row ? lanes?.actors : (lanes?.sideRows ?? this.#unknownSideRows);
   }
 
   /** Returns the time until the next scan. Without a backlog, one page serves all lanes. */
@@ -180,7 +184,7 @@ export class Waker {
     const served = new Set(lanes.filter((lane) => lane.from <= completeUntil));
     for (const { key, dueAt } of rows) {
       const lane = this.#laneOf(key);
-      if (lane === undefined) this.#warnOfUnknown(typeOf(key), key);
+      if (lane === undefined) this.#warnOfUnknown(typeOf(key));
       else if (served.has(lane) && !lane.has(key)) this.schedule(key, dueAt);
     }
     // If more rows share one due time than a page holds, only a larger page gets past them.
@@ -193,8 +197,7 @@ export class Waker {
     return { unserved: lanes.filter((lane) => !served.has(lane)), completeUntil };
   }
 
-  #warnOfUnknown(type: string, row: string): void {
-    if (actorOfRow(row) !== row) return;
+  #warnOfUnknown(type: string): void {
     const message = `actors of the type ${type} have alarms or messages that are due, but no process has this type: pass it to startActors(), or remove them with quorate actors delete ${type} --all`;
     this.#scope.warn('QUORATE_ACTORS', `type ${type}`, message);
   }

@@ -37,6 +37,8 @@ export interface Scope {
   readonly stopped: AbortSignal;
   /** The server's time, in whole milliseconds since the Unix epoch. */
   now(): number;
+  /** Asks for the server's time. Undefined if the backend has no clock. */
+  readonly readClock: (() => Promise<number>) | undefined;
   /** Keeps the estimate of the server's time current. Call it regularly. */
   refreshClock(): void;
   /** Sends one request to the backend, with a timeout that grows with `attempt`. */
@@ -54,13 +56,18 @@ export const timeoutOf = ({ settings }: Scope, type: { readonly timeoutMs: numbe
 const WARNING_INTERVAL_MS = 60_000;
 const TOPICS_MAX = 1000;
 
-export function createScope(context: Context<unknown>, settings: Settings, stopped: AbortSignal): Scope {
-  const { backend, serverClock, warnings } = context;
+export function storeOf({ backend }: Context<unknown>): ActorStore {
   if (backend.actors === undefined)
     throw new EngineError(
       'unsupported',
       `${backend.name} cannot store actors: use PostgreSQL, MySQL, Redis, etcd or Quorate`,
     );
+  return backend.actors;
+}
+
+export function createScope(context: Context<unknown>, settings: Settings, stopped: AbortSignal): Scope {
+  const { backend, serverClock, warnings } = context;
+  const store = storeOf(context);
   if (!('net' in context.env && 'tasks' in context.env))
     throw invalid('startActors needs a coordinator whose env is complete, with net and tasks');
   const env = context.env as Env;
@@ -70,13 +77,14 @@ export function createScope(context: Context<unknown>, settings: Settings, stopp
     env,
     settings,
     engine: backend.name,
-    store: backend.actors,
+    store,
     records: backend.records,
     handlers: context.handlers,
     stopped,
     now: () => Math.floor(serverClock.now()),
     waitLoop: context.waitLoop,
     isInProcess: backend.isInProcess === true,
+    readClock: backend.now && (() => serverClock.read()),
     refreshClock: () => void serverClock.refresh(),
     request: (what, send, attempt = 1) => withTimeout(env, requestMs * Math.min(attempt, 4), what, send),
     throttleRefusal: () => context.shutdown.throttleRefusal(),

@@ -1,51 +1,75 @@
 /**
  * Three processes call a few actors while they crash, pause, restart, and lose their connections to each other and to
- * the backend. Afterwards the faults end, and the stored states and the history of calls are checked.
+ * the backend. Afterwards the faults end, and the stored states, the history of calls and what subscribers have
+ * seen are checked.
  */
 import type { ActorCommit, ActorStore } from '@quorate/engines';
 import { sleep } from '@quorate/engines/internal';
 import { MemoryBackend } from '@quorate/engines/memory';
-import type { RandomStream } from '@quorate/env';
+import type { Env, RandomStream } from '@quorate/env';
 import { assert, fieldOf } from '@quorate/patterns/base';
 import { checkHistory, ILLEGAL, type Model, type Operation } from '@quorate/sim/check';
 import { type Actors, defineActor } from '../index.ts';
 import { type Fate, Fleet, LEASE_MS, type Process } from './fleet.fixture.ts';
 
+/** Counts the calls that handlers make. Each entry must be counted once, however often its handler has run. */
+const ledger = defineActor('ledger', {
+  state: () => ({}) as Record<string, number>,
+  calls: { count: (self, entry: string) => (self.state[entry] = (self.state[entry] ?? 0) + 1) },
+  reads: { all: (self) => self.state },
+});
+
 const inbox = defineActor('inbox', {
   state: () => ({ from: {} as Record<string, number[]> }),
   calls: {
-    receive(self, sender: string, call: number) {
+    async receive(self, sender: string, call: number) {
+      if (call % 4 === 0) await self.call(ledger, 'main').count(`message ${call}`);
       self.state.from[sender] = [...(self.state.from[sender] ?? []), call];
     },
   },
   reads: { all: (self) => self.state.from },
 });
 
+let varyingKeys = 0;
+
 /** Records the numbers of its calls, and forwards each one to the inbox. */
 const log = defineActor('log', {
-  state: () => ({ calls: [] as number[], isAlarmSet: false, extraAlarms: 0 }),
+  state: () => ({ calls: [] as number[], isAlarmSet: false, rings: 0, extraAlarms: 0 }),
   calls: {
-    async append(self, call: number, kind: Kind) {
-      if (kind === 'if-even' && self.state.calls.length % 2 === 1) return -1;
+    /** Returns the new length, or minus the length if it has changed nothing. */
+    async append(self, call: number, kind: Kind, hasVaryingKey: boolean = false) {
+      if (kind === 'if-even' && self.state.calls.length % 2 === 1) return -self.state.calls.length;
       self.state.calls.push(call);
-      if (kind === 'nested') await self.call(inbox, 'main').all();
+      if (kind === 'nested' || kind === 'keyed') {
+        const key = hasVaryingKey ? `run ${++varyingKeys}` : undefined;
+        await self.call(ledger, 'main', { key }).count(`first ${call}`);
+        await self.call(inbox, 'main').all();
+        await self.call(ledger, 'main').count(`second ${call}`);
+      }
       self.send(inbox, 'main').receive(self.id, call);
       if (kind === 'throw') throw new Error('the handler has failed');
-      if (!self.state.isAlarmSet) self.alarm('ring', { afterMs: 700 });
+      if (!self.state.isAlarmSet) self.alarm('ring', { delayMs: 700, id: 'next', argument: self.state.rings + 1 });
       self.state.isAlarmSet = true;
       return self.state.calls.length;
     },
   },
-  reads: { length: (self) => self.state.calls.length, all: (self) => self.state },
+  reads: { length: (self) => self.state.calls.length, calls: (self) => self.state.calls, all: (self) => self.state },
   alarms: {
-    ring(self) {
-      if (!self.state.isAlarmSet) self.state.extraAlarms += 1;
+    async ring(self, ring: number) {
+      await self.call(ledger, 'main').count(`alarm ${self.id} ${ring}`);
+      if (!self.state.isAlarmSet || ring !== ++self.state.rings) self.state.extraAlarms += 1;
       self.state.isAlarmSet = false;
     },
   },
 });
 
-const TYPES = { log, inbox };
+/**
+ * Faults that the checks must find: a store that accepts former owners, a handler that gives its inner call a key that
+ * varies, a caller that delays some calls, and a subscriber that stops listening.
+ */
+export type Bug = 'no-generation-check' | 'varying-inner-key' | 'reordering-caller' | 'deaf-subscriber';
+
+const TYPES = { log, inbox, ledger };
 const KINDS = ['plain', 'plain', 'keyed', 'if-even', 'nested', 'throw', 'read', 'read'] as const;
 type Kind = (typeof KINDS)[number];
 const IDS = ['a', 'b', 'c'];
@@ -59,13 +83,22 @@ interface Call extends Operation<Kind, number> {
   outcome: 'confirmed' | 'not-applied' | 'unknown';
 }
 
+interface Subscription {
+  readonly process: Process<typeof TYPES>;
+  readonly id: string;
+  /** The number of calls that were confirmed to have been applied before it began. */
+  readonly lengthBefore: number;
+  readonly values: (readonly number[])[];
+  isOpen: boolean;
+}
+
 /** The state is the number of applied calls. */
 const MODEL: Model<Kind, number, number> = {
   name: 'log',
   initial: 0,
   step(length, kind, output) {
     const isAppended = kind !== 'read' && !(kind === 'if-even' && length % 2 === 1);
-    const expected = isAppended ? length + 1 : kind === 'read' ? length : -1;
+    const expected = isAppended ? length + 1 : kind === 'read' ? length : -length;
     return output !== expected ? ILLEGAL : length + Number(isAppended);
   },
   identity: (length) => length,
@@ -77,11 +110,15 @@ class Scenario {
   readonly calls: Call[] = [];
   readonly #fleet: Fleet;
   readonly #processes = new Map<string, Process<typeof TYPES>>();
+  readonly #subscriptions: Subscription[] = [];
   readonly #random: RandomStream;
+  readonly #bug: Bug | undefined;
+  #launches = 0;
   #events = 0;
   #isFaulty = true;
 
-  constructor(fleet: Fleet) {
+  constructor(fleet: Fleet, bug: Bug | undefined) {
+    this.#bug = bug;
     this.#fleet = fleet;
     this.#random = fleet.world.stream('faults');
   }
@@ -107,16 +144,42 @@ class Scenario {
     const process = this.#fleet.launch(name, TYPES, { idleMs: 300, timeoutMs: 2 * LEASE_MS, handOverMs: 500 });
     this.#processes.set(name, process);
     process.fate = () => this.#ordinaryFate();
+    const client = `${name}${++this.#launches}`;
+    const work = async (actors: Actors<typeof TYPES>, env: Env): Promise<void> => {
+      // Two of them share their polls.
+      for (const id of [this.#anyId(), 'a', 'a']) void this.#subscribe(process, env, id);
+      while (this.#isFaulty) {
+        const id = this.#anyId();
+        for (let burst = 1 + this.#below(3); burst > 0; burst--) void this.#call(client, actors, env, id);
+        await sleep(env, this.#below(600));
+      }
+    };
     void process.started.then(
-      () =>
-        process.begin(async (actors, env) => {
-          while (this.#isFaulty) {
-            void this.#call(name, actors);
-            await sleep(env, this.#below(300));
-          }
-        }),
+      () => process.begin(work),
       () => {},
     );
+  }
+
+  #anyId(): string {
+    return IDS[this.#below(IDS.length)]!;
+  }
+
+  async #subscribe(process: Process<typeof TYPES>, env: Env, id: string): Promise<void> {
+    await sleep(env, this.#below(LEASE_MS));
+    const lengthBefore = Math.max(0, ...this.calls.map((call) => (call.id === id ? (call.output ?? 0) : 0)));
+    const subscription: Subscription = { process, id, lengthBefore, values: [], isOpen: true };
+    this.#subscriptions.push(subscription);
+    const pauseMaxMs = 1 + this.#below(2) * 1000;
+    try {
+      for await (const calls of process.actors.log(id).calls.subscribe()) {
+        if (this.#bug !== 'deaf-subscriber' || subscription.values.length < 3) subscription.values.push(calls);
+        await sleep(env, this.#below(pauseMaxMs));
+      }
+    } catch (error) {
+      // Only the first value may time out. Otherwise it stays open, and fails the check.
+      if (subscription.values.length > 0 || !['timed-out', 'closed'].includes(String(fieldOf(error, 'code')))) return;
+    }
+    subscription.isOpen = false;
   }
 
   #ordinaryFate(): Fate {
@@ -153,8 +216,8 @@ class Scenario {
     if (process.node.isRunning && !process.node.isPaused) faults[this.#below(faults.length)]!();
   }
 
-  async #call(client: string, actors: Actors<typeof TYPES>): Promise<void> {
-    const [id, kind, number] = [IDS[this.#below(IDS.length)]!, KINDS[this.#below(KINDS.length)]!, this.calls.length];
+  async #call(client: string, actors: Actors<typeof TYPES>, env: Env, id: string): Promise<void> {
+    const [kind, number] = [KINDS[this.#below(KINDS.length)]!, this.calls.length];
     const call: Call = {
       client,
       id,
@@ -167,11 +230,12 @@ class Scenario {
     };
     this.calls.push(call);
     const stub = actors.log(id, { key: kind === 'keyed' ? `key ${number}` : undefined });
+    if (this.#bug === 'reordering-caller') await sleep(env, this.#below(5));
     try {
       if (kind === 'read') call.output = await stub.length();
       else if (kind === 'keyed')
         call.output = await Promise.any([stub.append(number, kind), stub.append(number, kind)]);
-      else call.output = await stub.append(number, kind);
+      else call.output = await stub.append(number, kind, this.#bug === 'varying-inner-key');
       call.return = ++this.#events;
       call.outcome = 'confirmed';
     } catch (error) {
@@ -192,12 +256,15 @@ class Scenario {
       await this.#fleet.wait(1000);
       [received, ...states] = await readAll();
     }
+    // Slow subscribers catch up.
+    await this.#fleet.wait(2500);
+    const counts = await checker.run((actors) => actors.ledger('main').all());
     for (const [index, id] of IDS.entries()) {
-      const { calls: applied, isAlarmSet, extraAlarms } = states[index]!;
+      const { calls: applied, isAlarmSet, rings, extraAlarms } = states[index]!;
       const calls = this.calls.filter((call) => call.id === id);
       for (const { number, input, output, outcome } of calls) {
         const times = applied.filter((each) => each === number).length;
-        const mustApply = outcome === 'confirmed' && input !== 'read' && output !== -1;
+        const mustApply = outcome === 'confirmed' && input !== 'read' && output! > 0;
         const mayApply = mustApply || (outcome === 'unknown' && input !== 'throw');
         assert(
           times >= Number(mustApply) && times <= Number(mayApply),
@@ -218,8 +285,50 @@ class Scenario {
         `messages: ${id} has sent ${applied}, but ${received[id]} arrived`,
       );
       assert(!isAlarmSet && extraAlarms === 0, `alarms: one of ${id} was lost or has fired twice`);
+      checkInnerCalls(counts, [
+        ...calls.flatMap(({ number, input }) =>
+          applied.includes(number) && (input === 'nested' || input === 'keyed')
+            ? [`first ${number}`, `second ${number}`]
+            : [],
+        ),
+        ...applied.flatMap((number) => (number % 4 === 0 ? [`message ${number}`] : [])),
+        ...Array.from({ length: rings }, (_, ring) => `alarm ${id} ${ring + 1}`),
+      ]);
+      checkOrder(history);
+      for (const each of this.#subscriptions) if (each.id === id) checkSubscription(each, applied, this.#processes);
     }
   }
+}
+
+function checkInnerCalls(counts: Readonly<Record<string, number>>, required: readonly string[]): void {
+  for (const entry of [...required, ...Object.keys(counts)])
+    assert(counts[entry] === 1, `inner calls: "${entry}" was applied ${counts[entry] ?? 0} times`);
+}
+
+/** Each call must see what the earlier calls of its process have done, and none of what the later ones have. */
+function checkOrder(history: readonly Call[]): void {
+  const lengths = new Map<unknown, number>();
+  for (const { client, number, input, output = 0 } of history) {
+    if (input === 'read') continue;
+    const lengthBefore = output > 0 ? output - 1 : -output;
+    assert(lengthBefore >= (lengths.get(client) ?? 0), `order: call ${number} of ${client} overtook an earlier one`);
+    lengths.set(client, Math.abs(output));
+  }
+}
+
+function checkSubscription(
+  { process, id, lengthBefore, values, isOpen }: Subscription,
+  applied: readonly number[],
+  processes: ReadonlyMap<string, Process<typeof TYPES>>,
+): void {
+  let lengthMin = lengthBefore;
+  for (const value of values) {
+    assert(String(value) === String(applied.slice(0, value.length)), `subscriptions: ${id} has never had ${value}`);
+    assert(value.length >= lengthMin, `subscriptions: a value of ${id} was stale or repeated`);
+    lengthMin = value.length + 1;
+  }
+  const isListening = isOpen && processes.get(process.node.name) === process && process.node.isRunning;
+  assert(!isListening || values.at(-1)?.length === applied.length, `subscriptions: the last value of ${id} is missing`);
 }
 
 /** A faulty store, which applies the commits of former owners. */
@@ -244,10 +353,10 @@ function withoutGenerationCheck(fleet: Fleet): ActorStore {
 }
 
 /** Rejects if a guarantee is violated. Returns the number of confirmed calls. */
-export async function actorsUnderFaults(seed: bigint, bug?: 'no-generation-check'): Promise<number> {
+export async function actorsUnderFaults(seed: bigint, bug?: Bug): Promise<number> {
   const fleet = new Fleet(seed);
-  if (bug !== undefined) fleet.store = withoutGenerationCheck(fleet);
-  const scenario = new Scenario(fleet);
+  if (bug === 'no-generation-check') fleet.store = withoutGenerationCheck(fleet);
+  const scenario = new Scenario(fleet, bug);
   try {
     await scenario.run();
   } catch (cause) {

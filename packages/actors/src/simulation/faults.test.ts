@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { actorsUnderFaults } from './faults.fixture.ts';
 
-test('calls are applied exactly once and linearizably despite crashes, pauses, partitions and lost responses', async () => {
+test('calls, inner calls and subscriptions keep their guarantees despite crashes, pauses, partitions and lost responses', async () => {
   for (let seed = 1n; seed <= 3n; seed++) expect(await actorsUnderFaults(seed)).toBeGreaterThan(10);
 });

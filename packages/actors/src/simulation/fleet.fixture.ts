@@ -92,7 +92,7 @@ export class Fleet {
       process.actors = await startActors(process.shared, types, {
         host: name,
         shards: SHARDS,
-        leaseMs: LEASE_MS,
+        ttlMs: LEASE_MS,
         ...options,
       });
     });
@@ -121,8 +121,28 @@ export class Fleet {
     return this.settle(this.#server.call(async (env) => work(await this.#backend, env)));
   }
 
+  /** Starts work with a coordinator that has no actors, without advancing the time. */
+  beginAsOperator<R>(work: (shared: Coordinator) => Promise<R>): Promise<R> {
+    return this.#server.call(async (env) => work(new Coordinator(await this.#backend, env)));
+  }
+
+  asOperator<R>(work: (shared: Coordinator) => Promise<R>): Promise<R> {
+    return this.settle(this.beginAsOperator(work));
+  }
+
+  /** The keys of the stored rows with this prefix. */
+  async keys(prefix: string): Promise<readonly string[]> {
+    const query = {
+      shards: Array.from({ length: SHARDS }, (_, shard) => shard),
+      prefix,
+      cursor: undefined,
+      limit: 1e6,
+    };
+    return (await this.onServer(({ actors }) => actors.keys!('default', query))).keys;
+  }
+
   async inspect(): Promise<ActorGroup> {
-    return (await this.onServer((backend, env) => inspectActors(new Coordinator(backend, env))))[0]!;
+    return (await this.asOperator((shared) => inspectActors(shared)))[0]!;
   }
 
   /** The stored row of an actor. */

@@ -1,3 +1,4 @@
+import { defineActor, startActors } from '@quorate/actors';
 import type { Coordinator } from '@quorate/engines';
 import { memory } from '@quorate/engines/memory';
 import type { Params, Table, View } from '@quorate/lab/views';
@@ -141,3 +142,34 @@ describe('large queues', () => {
     expect(names).toHaveBeenCalledTimes(1);
   });
 });
+
+test('an actor is found through its type, shows its failing message, and can be repaired and deleted', async () => {
+  const mailer = defineActor('mailer', {
+    state: () => null,
+    calls: { mail: () => Promise.reject(new Error('bounced')) },
+  });
+  const cart = defineActor('cart', {
+    state: () => 0,
+    calls: { add: (self) => ++self.state, order: (self) => self.send(mailer, 'main').mail() },
+  });
+  const actors = await startActors(shared, { cart, mailer }, { shards: 2, ttlMs: 2000, tls: false });
+  await Promise.all(Array.from({ length: 30 }, (_, id) => actors.cart(`c${id}`).add()));
+  await actors.cart('c7').order();
+  const type = { group: 'default', type: 'cart' };
+  const actor = { ...type, id: 'c7' };
+  expect((await tableOf('actors')).rows[0]!.cells[0]).toMatchObject({ to: type });
+  expect(await tableOf('actors', type)).toMatchObject({ rows: { length: 25 }, next: '2' });
+  expect((await tableOf('actors', { ...type, page: '2' })).rows).toHaveLength(5);
+  expect((await tableOf('actors', { ...type, search: 'c7' })).rows).toMatchObject([{ id: 'c7' }]);
+  await expect
+    .poll(async () => JSON.stringify(await viewOf('actors', actor)), { timeout: 20_000 })
+    .toContain('bounced');
+  const messages = (await viewOf('actors', actor)).blocks.findLast((block) => block.kind === 'table')!;
+  const act = async (action: string, params: Params): Promise<number> =>
+    (await send({ api: 'action', section: 'actors', action, ...params })).status;
+  const drop = messages.rows[0]!.actions![0]!;
+  expect([await act(drop.name, drop.params), await act('delete', actor), await act('delete', actor)]).toEqual([
+    200, 200, 409,
+  ]);
+  expect((await send({ api: 'view', section: 'actors', ...actor })).status).toBe(404);
+}, 60_000);

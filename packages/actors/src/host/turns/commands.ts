@@ -25,6 +25,7 @@ export async function execute(turn: Turn, { actor, id, action, messages }: Comma
   hasChanged ||= after.state !== state || after.alarms.length < alarms.length || after.outbox.length < outbox.length;
   const outcome = success(String(hasChanged));
   turn.apply(after);
-  saveOutcome(turn, id, outcome);
+  // Nothing would wake an actor of an unknown type to delete the receipt, and nothing can call it meanwhile.
+  if (!turn.type.isUnknown) saveOutcome(turn, id, outcome);
   return done(outcome);
 }

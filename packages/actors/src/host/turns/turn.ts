@@ -43,8 +43,8 @@ const ERROR_LENGTH_MAX = 200;
 export class Turn {
   readonly scope: Scope;
   readonly activation: Activation;
+  readonly type: ActorType;
   readonly #services: TurnServices;
-  readonly #type: ActorType;
   readonly #chain: CallChain;
   #endsAt: number | undefined;
   #abandonHandler: ((reason: unknown) => void) | undefined;
@@ -53,7 +53,7 @@ export class Turn {
     this.scope = services.scope;
     this.activation = activation;
     this.#services = services;
-    this.#type = type;
+    this.type = type;
     this.#chain = chain;
   }
 
@@ -72,7 +72,7 @@ export class Turn {
 
   run({ kind, call, origin, deadline: callerDeadline, before }: HandlerCall): Run | Promise<Run> {
     const { scope, handlers, stubOf } = this.#services;
-    const [activation, type, chain] = [this.activation, this.#type, this.#chain];
+    const [activation, type, chain] = [this.activation, this.type, this.#chain];
     if (activation.phase === 'ended') throw activation.lostError();
     const hasCaller = callerDeadline !== undefined;
     const deadline = callerDeadline ?? Instant.add(scope.env.clock.monotonic(), timeoutOf(scope, type));
@@ -132,7 +132,7 @@ export class Turn {
     const error = errorOf(outcome, 'not-applied');
     const message = `${what} has failed, and will be retried: ${error.message}`;
     if (this.activation.phase !== 'ended')
-      this.scope.warn('QUORATE_ACTOR_FAILED', `${this.#type.name}.${method}`, message, error);
+      this.scope.warn('QUORATE_ACTOR_FAILED', `${this.type.name}.${method}`, message, error);
     return { error: error.message.slice(0, ERROR_LENGTH_MAX), errorDetails: errorDetailsOf(error) };
   }
 }

@@ -13,6 +13,7 @@ import { openEngine } from './engine-url.ts';
 export interface ListingFlags {
   readonly state?: string;
   readonly limit?: number;
+  readonly group?: string;
 }
 
 interface EngineFlags extends ConnectionFlags, ListingFlags {
@@ -47,12 +48,15 @@ export interface Action {
   readonly description: string;
   /** Whether it makes any number of requests. `--timeout` then limits each of them, and not the total. */
   readonly isLong?: boolean;
-  /** `args` lacks its last element with `--all`. Returns what to print, without and with `--json`. */
+  /** Whether it accepts `--limit`. */
+  readonly hasLimit?: boolean;
+  /** `args` lacks its last element with `--all`. Returns what to print, without and with `--json`. A listing returns `objects`. */
   run(
     shared: Coordinator<never>,
     args: readonly string[],
     time: ListOptions,
-  ): Promise<{ message: string; object: object }>;
+    flags: ListingFlags,
+  ): Promise<{ message: string; object: object; objects?: readonly object[] }>;
 }
 
 interface Work {
@@ -88,6 +92,8 @@ function shown(cell: Cell): string {
   if (cell instanceof Date) return cell.toISOString().replace(/\.\d+Z$/, 'Z');
   return cell === undefined ? '-' : String(cell);
 }
+
+export const tableOf = ({ rows }: Listed): string => columns(rows.map((row) => row.map(shown)));
 
 const jsonOf = (value: unknown): string =>
   JSON.stringify(value, (_key, each) => (typeof each === 'bigint' ? String(each) : each));
@@ -131,13 +137,16 @@ async function execute(work: Work, url: URL, flags: EngineFlags): Promise<void> 
 function workOf(listing: Listing, args: readonly string[], flags: EngineFlags): Work {
   const [first, ...rest] = args;
   // Otherwise `redrive NAME --all --limit 10` would redrive everything.
-  if (args.length !== 1 && (flags.state ?? flags.limit) !== undefined)
+  const limited = listing.actions?.find(({ hasLimit }) => hasLimit);
+  if (limited !== undefined && flags.limit !== undefined && first !== limited.name)
+    throw new SettingsError(`--limit applies only to quorate ${listing.name} ${usageOf(limited)}`);
+  if (limited === undefined && args.length !== 1 && (flags.state ?? flags.limit) !== undefined)
     throw new SettingsError(`--state and --limit apply only to quorate ${listing.name} <${listing.argument[0]}>`);
   if (rest.length === 0 && flags.all !== true)
     return {
       async run(shared, time) {
-        const { rows, objects } = await (flags.lost === true ? listing.lost! : listing).ask(shared, first, time, flags);
-        return { objects, text: columns(rows.map((row) => row.map(shown))) };
+        const result = await (flags.lost === true ? listing.lost! : listing).ask(shared, first, time, flags);
+        return { objects: result.objects, text: tableOf(result) };
       },
     };
   const actions = listing.actions ?? [];
@@ -154,8 +163,8 @@ function workOf(listing: Listing, args: readonly string[], flags: EngineFlags): 
   return {
     isLong: action.isLong,
     async run(shared, time) {
-      const { message, object } = await action.run(shared, rest, time);
-      return { objects: [{ action: first, ...object }], text: `${message}\n` };
+      const { message, object, objects } = await action.run(shared, rest, time, flags);
+      return { objects: objects ?? [{ action: first, ...object }], text: `${message}\n` };
     },
   };
 }

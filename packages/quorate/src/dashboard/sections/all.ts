@@ -1,5 +1,5 @@
 import type { Section } from '../section.ts';
-import { actorsSection } from './actors.ts';
+import { actorsSection } from './actors/section.ts';
 import { cellsSection } from './cells.ts';
 import { cronSection } from './cron.ts';
 import { locksSection } from './locks.ts';

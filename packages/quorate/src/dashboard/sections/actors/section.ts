@@ -1,8 +1,9 @@
 import { type ActorGroup, type ActorProcess, inspectActors } from '@quorate/actors';
 import type { Badge, Params, Table, View } from '@quorate/lab/views';
-import { notFound, type Section } from '../section.ts';
-import { PAGE_ROWS, pageOf } from './paging.ts';
-import { badge, count, link, time } from './values.ts';
+import { notFound, type Section } from '../../section.ts';
+import { PAGE_ROWS, pageOf } from '../paging.ts';
+import { badge, count, link, time } from '../values.ts';
+import { actorActions, actorView, typeView } from './stored-actors.ts';
 
 const TITLE = 'Actors';
 
@@ -20,6 +21,8 @@ export const actorsSection: Section = {
   title: TITLE,
   isSupported: ({ backend }) => backend.actors !== undefined,
   async view(shared, params) {
+    if (params['type'] !== undefined)
+      return params['id'] === undefined ? typeView(shared, params) : actorView(shared, params);
     const [groups, name] = [await inspectActors(shared), params['group']];
     if (name === undefined)
       return groups.length === 1
@@ -29,6 +32,7 @@ export const actorsSection: Section = {
     if (group === undefined) throw notFound(`There is no group of actors named ${name}.`);
     return { ...groupView(group, params), title: name, trail: [link(TITLE, {})] };
   },
+  actions: actorActions,
 };
 
 function totalsOf({ processes, shards }: ActorGroup) {
@@ -74,7 +78,14 @@ function groupView(group: ActorGroup, params: Params): View {
     columns: ['Type', 'Id', 'Calls per second', 'Queued calls', 'Shard', 'Process'],
     rows: group.hotActors.slice(0, PAGE_ROWS).map(({ type, id, callsPerSecond, queued, shard, process }) => ({
       id: JSON.stringify([process, type, id]),
-      cells: [type, id, rate(callsPerSecond), count(queued, 'warning'), String(shard), addressOf(process) ?? null],
+      cells: [
+        type,
+        link(id, { group: group.name, type, id }),
+        rate(callsPerSecond),
+        count(queued, 'warning'),
+        String(shard),
+        addressOf(process) ?? null,
+      ],
     })),
     empty: { title: 'No recent calls', hint: 'Each process reports its busiest actors when it renews its lease.' },
   };
@@ -97,26 +108,55 @@ function groupView(group: ActorGroup, params: Params): View {
     ...footer,
   };
   const stats = totalsOf(group).map((value, position) => ({ label: TOTALS[position]!, value }));
-  return { title: TITLE, blocks: [{ kind: 'stats', stats }, processesTable(group), hotActors, shards] };
+  return {
+    title: TITLE,
+    blocks: [{ kind: 'stats', stats }, typesTable(group), processesTable(group), hotActors, shards],
+  };
+}
+
+function typesTable({ name: group, processes }: ActorGroup): Table {
+  const names = [...new Set(processes.flatMap(({ types }) => Object.keys(types)))].sort();
+  return {
+    kind: 'table',
+    title: 'Types',
+    columns: ['Type', 'Processes'],
+    rows: names.map((type) => ({
+      id: type,
+      cells: [link(type, { group, type }), count(processes.filter(({ types }) => Object.hasOwn(types, type)).length)],
+    })),
+    empty: { title: 'No types', hint: 'While no process is running, list the actors with quorate actors list.' },
+  };
 }
 
 const processesTable = ({ processes }: ActorGroup): Table => ({
   kind: 'table',
   title: 'Processes',
-  columns: ['Address', 'Status', 'Shards', 'Actors in memory', 'Calls per second', 'Types', 'Lease renewed'],
-  rows: processes.map(({ id, address, status, shards, activeActors, callsPerSecond, types, renewedAt }) => ({
-    id,
-    cells: [
-      address,
-      STATUSES[status],
-      count(shards),
-      count(activeActors),
-      rate(callsPerSecond),
-      Object.entries(types)
-        .map(([type, version]) => `${type} v${version}`)
-        .join(', '),
-      time(renewedAt),
-    ],
-  })),
+  columns: [
+    'Address',
+    'Status',
+    'Shards',
+    'Actors in memory',
+    'Calls per second',
+    'Subscriptions',
+    'Types',
+    'Lease renewed',
+  ],
+  rows: processes.map(
+    ({ id, address, status, shards, activeActors, callsPerSecond, subscriptions, types, renewedAt }) => ({
+      id,
+      cells: [
+        address,
+        STATUSES[status],
+        count(shards),
+        count(activeActors),
+        rate(callsPerSecond),
+        count(subscriptions),
+        Object.entries(types)
+          .map(([type, version]) => `${type} v${version}`)
+          .join(', '),
+        time(renewedAt),
+      ],
+    }),
+  ),
   empty: { title: 'No process is running' },
 });

@@ -2,7 +2,7 @@ import type { Coordinator, ListOptions } from '@quorate/engines';
 import { type Context, timeOfList, withTimeout } from '@quorate/engines/internal';
 import { partitionOf } from '@quorate/patterns/partitioning';
 import { type ActorProcessStatus, decodeDirectory } from '../directory/directory.ts';
-import type { LeaseRecord } from '../directory/process-lease.ts';
+import { decodeLease } from '../directory/process-lease.ts';
 import { ALL_GROUPS, directoryKey, groupOfDirectory, leaseKey } from '../directory/record-keys.ts';
 import { idOf, typeOf } from '../runtime/keys.ts';
 
@@ -10,7 +10,7 @@ import { idOf, typeOf } from '../runtime/keys.ts';
 export interface ActorProcess {
   /** Changes if the process loses its lease and joins again. */
   readonly id: string;
-  /** The `host:port` at which the other processes reach it. */
+  /** The `host:port` at which the other processes reach it. A client does not listen, and has port 0. */
   readonly address: string;
   /** What it does. `expired` means that it has not renewed its lease, and that no other process has removed it yet. */
   readonly status: ActorProcessStatus | 'expired';
@@ -22,6 +22,8 @@ export interface ActorProcess {
   readonly activeActors: number;
   /** The rate of requests to its actors. */
   readonly callsPerSecond: number;
+  /** The number of reads that subscribers follow in it. The subscribers of one read in one process count once. */
+  readonly subscriptions: number;
   /** When it last renewed its lease. Undefined if the lease has ended. */
   readonly renewedAt: Date | undefined;
 }
@@ -58,7 +60,7 @@ export interface HotActor {
 export interface ActorGroup {
   /** The `group` option of `startActors`. */
   readonly name: string;
-  /** Its processes, by address. */
+  /** Its hosts by address, and then its clients. */
   readonly processes: readonly ActorProcess[];
   /** All its shards, by number. */
   readonly shards: readonly ActorShard[];
@@ -67,6 +69,8 @@ export interface ActorGroup {
 }
 
 const LIST_MS = 10_000;
+
+const isClient = ({ status }: ActorProcess): number => Number(status === 'client');
 
 /**
  * Lists the groups of actors with their processes, shards and busiest actors. It only reads from the backend, so it
@@ -84,7 +88,8 @@ export async function inspectActors<Tx>(
   });
 }
 
-async function inspectGroup(
+/** Returns an empty list if the group does not exist. */
+export async function inspectGroup(
   { backend: { records } }: Context<unknown>,
   name: string,
   now: number,
@@ -96,7 +101,7 @@ async function inspectGroup(
   const processes: ActorProcess[] = [];
   const hotActors: HotActor[] = [];
   for (const [index, { id, address, status, types, leaseMs }] of members.entries()) {
-    const lease = leases[index] && (JSON.parse(new TextDecoder().decode(leases[index].value)) as LeaseRecord);
+    const lease = leases[index] && decodeLease(leases[index].value);
     const load = lease !== undefined && now - lease.renewedAt < leaseMs ? lease : undefined;
     processes.push({
       id,
@@ -106,6 +111,7 @@ async function inspectGroup(
       shards: shards.filter(({ owner }) => owner === id).length,
       activeActors: load?.activeActors ?? 0,
       callsPerSecond: load?.callsPerSecond ?? 0,
+      subscriptions: load?.subscriptions ?? 0,
       renewedAt: lease && new Date(lease.renewedAt),
     });
     for (const { actor, ...figures } of load?.hot ?? [])
@@ -120,7 +126,7 @@ async function inspectGroup(
   return [
     {
       name,
-      processes: processes.sort((a, b) => (a.address < b.address ? -1 : 1)),
+      processes: processes.sort((a, b) => isClient(a) - isClient(b) || (a.address < b.address ? -1 : 1)),
       shards: shards.map(({ owner, generation, wanted }, shard) => ({
         shard,
         owner,

@@ -1,0 +1,41 @@
+/**
+ * Detects a hot reload that starts the actors again without closing the earlier ones. Both sets then share the shards,
+ * so some actors keep running the old code.
+ */
+import type { ActorType } from '../api/definition.ts';
+import type { Scope } from './scope.ts';
+
+interface Running {
+  /** Identifies the group and its backend. */
+  readonly secret: string;
+  /** The source text of each type's functions. */
+  readonly sources: ReadonlyMap<string, string>;
+}
+
+/** A reload may also load this module again, so the list is not kept in it. */
+const RUNNING: unique symbol = Symbol.for('quorate.actors.running');
+
+const sourceOf = ({ state, migrate, calls, reads, alarms }: ActorType): string =>
+  JSON.stringify([state, migrate, calls, reads, alarms], (_name, value: unknown) =>
+    typeof value === 'function' ? String(value) : value,
+  );
+
+/** Warns if other code for one of `types` is running in this process, and lists these until the scope is stopped. */
+export function warnOfHotReload(scope: Scope, secret: string, types: Iterable<ActorType>): void {
+  // The processes of a simulation share one global object.
+  if (scope.settings.clientOnly || !('secured' in scope.env)) return;
+  const global = globalThis as { [RUNNING]?: Set<Running> };
+  const running = global[RUNNING] ?? new Set();
+  global[RUNNING] = running;
+  const own: Running = { secret, sources: new Map([...types].map((type) => [type.name, sourceOf(type)])) };
+  const siblings = [...running].filter((other) => other.secret === secret);
+  const changed = [...own.sources]
+    .filter(([name, source]) => siblings.some(({ sources }) => (sources.get(name) ?? source) !== source))
+    .map(([name]) => name);
+  if (changed.length > 0) {
+    const message = `this process already hosts ${changed.join(', ')} with different code, as after a hot reload, and some actors will keep running the old code: close the earlier actors before you call startActors() again`;
+    scope.warn('QUORATE_ACTORS', 'reload', message);
+  }
+  running.add(own);
+  scope.stopped.addEventListener('abort', () => running.delete(own));
+}
