@@ -5,7 +5,7 @@ import { memory } from '@quorate/engines/memory';
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { describe, expect, test } from 'vitest';
-import { Gatekeeper } from './cell/gatekeeper.ts';
+import { admittedRequest, Gatekeeper } from './cell/gatekeeper.ts';
 import { decodeLayout } from './control/layout.ts';
 import { LayoutStore } from './control/layout-store.ts';
 import {
@@ -193,8 +193,7 @@ describe('requests', () => {
     const request = (name: string, before: () => Promise<void>): Promise<unknown> =>
       gatekeeper
         .serve(
-          tenant,
-          () => marks.push(name),
+          admittedRequest(tenant, () => marks.push(name)),
           () =>
             before()
               .then(() => sleep(env, 10_000))

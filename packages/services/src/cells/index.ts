@@ -1,4 +1,4 @@
-export { type Cell, type CellOptions, cell } from './cell/cell.ts';
+export { type Cell, type CellOptions, type CellRequest, cell } from './cell/cell.ts';
 export type { CellMiddleware } from './cell/middleware.ts';
 export { WrongCellError } from './cell/wrong-cell-error.ts';
 export { type CellControl, type CellInitOptions, cellControl } from './control/cell-control.ts';

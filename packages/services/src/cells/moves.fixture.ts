@@ -7,7 +7,7 @@ import { sleep } from '@quorate/engines/internal';
 import { MemoryBackend } from '@quorate/engines/memory';
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
-import { Gatekeeper } from './cell/gatekeeper.ts';
+import { admittedRequest, Gatekeeper } from './cell/gatekeeper.ts';
 import { WrongCellError } from './cell/wrong-cell-error.ts';
 import { type CellControl, cellControl } from './control/cell-control.ts';
 import { LayoutStore } from './control/layout-store.ts';
@@ -242,7 +242,7 @@ class Scenario {
     };
     if (refusal === undefined)
       await gatekeeper
-        .serve(tenant, mark, () => this.#append(cell, gatekeeper, tenant, id))
+        .serve(admittedRequest(tenant, mark), () => this.#append(cell, gatekeeper, tenant, id))
         .catch((error: unknown) => refusal ?? Promise.reject(error));
     return refusal === undefined ? { kind: 'served', value: true } : { kind: 'refused', refusal, canReplay: true };
   }

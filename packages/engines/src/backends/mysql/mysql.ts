@@ -101,7 +101,7 @@ export class MysqlBackend implements Backend<MysqlClient> {
     this.leases = new MysqlLeases(client, connection, queryIn, tables);
     this.records = new MysqlRecords(query, tables, expiry);
     this.logs = new MysqlLogs(query, tables);
-    this.actors = new MysqlActors(poolQuery, tables);
+    this.actors = new MysqlActors(query, tables);
     // Rate limits stay off the reserved connection. They bound their own requests by the state of the pool.
     const limits = metered(client, poolQuery);
     this.meters = new MysqlMeters(limits.query, tables, limits.pool);
@@ -142,6 +142,12 @@ export class MysqlBackend implements Backend<MysqlClient> {
   /** Creates or upgrades the tables. Without DDL privileges, or on a replica, it succeeds if version 1 is in place. */
   prepare(): Promise<void> {
     return this.#prepare();
+  }
+
+  /** Keeps one of the pool's connections for renewals and commits. */
+  reserveConnection(id: string, forMs: number): void {
+    if (forMs > 0) this.#connection.hold(id, forMs);
+    else this.#connection.drop(id);
   }
 
   /** Returns the connection that is reserved for lease renewals to the pool. */

@@ -136,7 +136,7 @@ export class PostgresBackend implements Backend<PostgresClient> {
     this.leases = new PostgresLeases({ env, warnings, client, connection, tables, prepares, subscriber });
     this.records = records;
     this.logs = new PostgresLogs(query, tables);
-    this.actors = new PostgresActors(queryOf(client, 'client', { warnings }), tables);
+    this.actors = new PostgresActors(queryOf(client, 'client', { warnings, route }), tables);
     // Rate limits stay off the reserved connection. They bound their own requests by the state of the pool.
     const limits = metered(client, queryOf(client, 'client', { warnings, ...preparing(client, prepares) }), prepares);
     this.meters = new PostgresMeters(
@@ -186,6 +186,12 @@ export class PostgresBackend implements Backend<PostgresClient> {
   /** Creates or upgrades the tables. Without DDL privileges, or on a standby, it succeeds if version 1 is in place. */
   prepare(): Promise<void> {
     return this.#prepare();
+  }
+
+  /** Keeps one of the pool's connections for renewals and commits. */
+  reserveConnection(id: string, forMs: number): void {
+    if (forMs > 0) this.#connection.hold(id, forMs);
+    else this.#connection.drop(id);
   }
 
   /** Returns the connection that is reserved for lease renewals to the pool. */

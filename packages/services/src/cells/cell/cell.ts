@@ -7,7 +7,7 @@ import type { CellStore } from '../ownership/cell-store.ts';
 import { NO_TENANT, problem, refusalResponse, TENANT_HEADER } from '../protocol.ts';
 import { respondOnSocket } from '../respond.ts';
 import { checked, checkTenant, percentDecoded, type TenantFinder, type TenantSource, tenantFinder } from '../tenant.ts';
-import { Gatekeeper } from './gatekeeper.ts';
+import { type AdmittedRequest, Gatekeeper } from './gatekeeper.ts';
 import { type Admit, type CellMiddleware, cellMiddleware, viewOfNodeRequest } from './middleware.ts';
 
 /** Options of {@link cell}. */
@@ -22,6 +22,14 @@ export interface CellOptions extends WarningOptions {
   readonly env?: EngineEnv | undefined;
 }
 
+/** A request that the middleware has admitted, from {@link Cell.of}. It does not depend on the async context. */
+export interface CellRequest<Tx> {
+  /** The request's tenant. It is not authenticated. */
+  readonly tenant: string;
+  /** {@link Cell.guard} for this request and its tenant. It may be destructured. */
+  guard(tx: Tx): Promise<void>;
+}
+
 const OPTIONS: Names<CellOptions> = { tenant: true, env: true, logger: true, onWarning: true };
 const UNCHECKED = problem(503, 'The cell cannot check whether it owns the tenant.');
 
@@ -33,6 +41,7 @@ export class Cell<Tx> {
   readonly middleware: CellMiddleware;
   readonly #gatekeeper: Gatekeeper<Tx>;
   readonly #admit: Admit;
+  readonly #admissions = new WeakMap<object, AdmittedRequest>();
 
   /** @internal */
   constructor(gatekeeper: Gatekeeper<Tx>, findTenant: TenantFinder<unknown>, warnings: Warnings) {
@@ -44,16 +53,36 @@ export class Cell<Tx> {
         const refusal = await gatekeeper.admit(tenant);
         return refusal === undefined ? tenant : refusalResponse(refusal);
       } catch (error) {
-        warnings.once('QUORATE_CELLS', `cannot check whether this cell owns a tenant: ${messageOf(error)}`);
+        warnings.once('QUORATE_CELLS', `cannot check whether this cell owns a tenant: ${messageOf(error)}`, { error });
         return UNCHECKED;
       }
     };
-    this.middleware = cellMiddleware(gatekeeper, this.#admit);
+    this.middleware = cellMiddleware(gatekeeper, this.#admit, this.#admissions);
   }
 
-  /** The tenant of the request that is being handled, or undefined outside a request. It is not authenticated. */
+  /**
+   * Returns the tenant and the guard of a request. Pass the request of `node:http`, Express or Fastify, or the context
+   * of Hono. Throws if the middleware has not admitted it.
+   *
+   * @example
+   * const { tenant, guard } = local.of(request);
+   * await client.query('begin');
+   * await guard(client);
+   */
+  of(request: object): CellRequest<Tx> {
+    const admitted = this.#admissions.get(request);
+    if (admitted === undefined)
+      throw invalid(`of() needs a request that the middleware of this cell has admitted, not ${shown(request)}`);
+    const { tenant } = admitted;
+    return { tenant, guard: (tx) => this.#gatekeeper.guard(tx, tenant, admitted) };
+  }
+
+  /**
+   * The tenant of the current async context, or undefined outside a request and after its response. Prefer {@link of},
+   * because the callbacks of a shared connection may run in the context of another request.
+   */
   get tenant(): string | undefined {
-    return this.#gatekeeper.tenant;
+    return this.#gatekeeper.current?.tenant;
   }
 
   /**
@@ -69,7 +98,7 @@ export class Cell<Tx> {
    */
   async guard(tx: Tx, tenant: string | undefined = this.tenant): Promise<void> {
     if (tenant === undefined)
-      throw invalid('guard() needs a tenant outside a request that the middleware has admitted');
+      throw invalid('guard() needs a tenant outside a request that the middleware has admitted, and after its response: pass one, or use of(request).guard');
     await this.#gatekeeper.guard(tx, checkTenant(tenant));
   }
 

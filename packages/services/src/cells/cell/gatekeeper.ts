@@ -18,7 +18,7 @@ import { WrongCellError } from './wrong-cell-error.ts';
 export const ADMISSION_CACHE_MS = 50;
 const READ_TIMEOUT_MS = 5000;
 
-interface AdmittedRequest {
+export interface AdmittedRequest {
   readonly tenant: string;
   /** Tells the router, through the response, that it may replay the request. */
   readonly mark: (refusal: CellRefusal) => void;
@@ -27,7 +27,19 @@ interface AdmittedRequest {
    * it refused, the request will be replayed, so every other guard of this attempt must refuse too.
    */
   verdict: 'passed' | CellRefusal | undefined;
+  /**
+   * Set when the response has ended. The async context outlives it in whatever the request has opened, such as a pooled
+   * connection whose callbacks later serve other tenants.
+   */
+  hasEnded: boolean;
 }
+
+export const admittedRequest = (tenant: string, mark: AdmittedRequest['mark']): AdmittedRequest => ({
+  tenant,
+  mark,
+  verdict: undefined,
+  hasEnded: false,
+});
 
 /** The current request of each gatekeeper. They share one storage, because each storage slows down every promise. */
 const requests = new AsyncLocalStorage<ReadonlyMap<object, AdmittedRequest>>();
@@ -54,17 +66,18 @@ export class Gatekeeper<Tx> {
     return refusal;
   }
 
-  /** Runs the handler of an admitted request, so that its guards can find it. */
-  serve<T>(tenant: string, mark: AdmittedRequest['mark'], handler: () => T): T {
-    return requests.run(new Map(requests.getStore()).set(this, { tenant, mark, verdict: undefined }), handler);
+  /** Runs code of an admitted request, so that its guards can find it. */
+  serve<T>(request: AdmittedRequest, handler: () => T): T {
+    return requests.run(new Map(requests.getStore()).set(this, request), handler);
   }
 
-  get tenant(): string | undefined {
-    return requests.getStore()?.get(this)?.tenant;
-  }
-
-  async guard(tx: Tx, tenant: string): Promise<void> {
+  /** The request of the current async context, until its response has ended. */
+  get current(): AdmittedRequest | undefined {
     const request = requests.getStore()?.get(this);
+    return request?.hasEnded === false ? request : undefined;
+  }
+
+  async guard(tx: Tx, tenant: string, request: AdmittedRequest | undefined = this.current): Promise<void> {
     // Read through `tx`, because the callers' transactions may occupy every connection of the pool.
     this.#buckets ??= ownershipIn(await this.#store.readLocked(tx, 0)).buckets;
     const ownership = ownershipIn(await this.#store.readLocked(tx, partitionOf(tenant, this.#buckets)));

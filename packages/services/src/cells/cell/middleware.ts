@@ -1,10 +1,11 @@
 /** Connects admission to node:http, Express, Fastify and Hono, none of which is imported. */
+import type { EventEmitter } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { invalid } from '@quorate/engines/internal';
 import { type CellRefusal, formatRefusal, type Problem, REFUSAL_HEADER } from '../protocol.ts';
 import { respond } from '../respond.ts';
 import type { RequestView } from '../tenant.ts';
-import type { Gatekeeper } from './gatekeeper.ts';
+import { type AdmittedRequest, admittedRequest, type Gatekeeper } from './gatekeeper.ts';
 
 /**
  * Middleware for `app.use()` in Express and Hono, and a plugin for `app.register()` in Fastify. With `node:http`, call
@@ -24,6 +25,8 @@ interface FastifyReply {
 }
 
 interface HonoContext {
+  /** Has these members on Node.js. */
+  readonly env?: { readonly incoming?: IncomingMessage; readonly outgoing?: ServerResponse };
   readonly req: { readonly url: string; header(name: string): string | undefined };
   header(name: string, value: string): void;
   body(body: string, status: number, headers: object): unknown;
@@ -44,11 +47,45 @@ function markOn(response: ServerResponse): (refusal: CellRefusal) => void {
   };
 }
 
-export function cellMiddleware<Tx>(gatekeeper: Gatekeeper<Tx>, admit: Admit): CellMiddleware {
+/** @param admissions Receives each admitted request, under the objects by which its framework knows it. */
+export function cellMiddleware<Tx>(
+  gatekeeper: Gatekeeper<Tx>,
+  admit: Admit,
+  admissions: WeakMap<object, AdmittedRequest>,
+): CellMiddleware {
+  const begin = (tenant: string, mark: AdmittedRequest['mark'], ...names: readonly object[]): AdmittedRequest => {
+    const admitted = admittedRequest(tenant, mark);
+    for (const name of names) admissions.set(name, admitted);
+    return admitted;
+  };
+  /** Events are emitted in the async context of the socket, which the requests of many tenants share. */
+  const serveWithListeners = <T>(
+    admitted: AdmittedRequest,
+    request: IncomingMessage,
+    response: ServerResponse,
+    next: () => T,
+  ): T => {
+    for (const emitter of [request, response] as EventEmitter[]) {
+      const { emit } = emitter;
+      emitter.emit = (event, ...args) => {
+        try {
+          return gatekeeper.serve(admitted, () => emit.call(emitter, event, ...args));
+        } finally {
+          if (emitter === response && event === 'close') admitted.hasEnded = true;
+        }
+      };
+    }
+    try {
+      return gatekeeper.serve(admitted, next);
+    } finally {
+      // The client may have disconnected during admission.
+      if (response.closed) admitted.hasEnded = true;
+    }
+  };
   const serveNode = async (request: IncomingMessage, response: ServerResponse, next: () => void): Promise<void> => {
-    const admitted = await admit(viewOfNodeRequest(request, request));
-    if (typeof admitted === 'string') gatekeeper.serve(admitted, markOn(response), next);
-    else respond(response, admitted);
+    const tenant = await admit(viewOfNodeRequest(request, request));
+    if (typeof tenant !== 'string') return respond(response, tenant);
+    serveWithListeners(begin(tenant, markOn(response), request), request, response, next);
   };
   const serveFastify = async (
     request: { raw: IncomingMessage },
@@ -56,7 +93,8 @@ export function cellMiddleware<Tx>(gatekeeper: Gatekeeper<Tx>, admit: Admit): Ce
     done: () => void,
   ): Promise<void> => {
     const admitted = await admit(viewOfNodeRequest(request, request.raw));
-    if (typeof admitted === 'string') gatekeeper.serve(admitted, markOn(reply.raw), done);
+    if (typeof admitted === 'string') 
+      serveWithListeners(begin(admitted, markOn(reply.raw), request, request.raw), request.raw, reply.raw, done);
     else reply.code(admitted.status).headers(admitted.headers).send(admitted.body);
   };
   const serveHono = async (context: HonoContext, next: () => Promise<void>): Promise<unknown> => {
@@ -68,7 +106,14 @@ export function cellMiddleware<Tx>(gatekeeper: Gatekeeper<Tx>, admit: Admit): Ce
     const mark = (latest: CellRefusal): void => {
       refusal = latest;
     };
-    await gatekeeper.serve(admitted, mark, next);
+    const request = begin(admitted, mark, context, context.req);
+    const { incoming, outgoing } = context.env ?? {};
+    if (typeof incoming?.emit === 'function' && typeof outgoing?.emit === 'function')
+      await serveWithListeners(request, incoming, outgoing, next);
+    else
+      await gatekeeper.serve(request, next).finally(() => {
+        request.hasEnded = true;
+      });
     return refusal && context.header(REFUSAL_HEADER, formatRefusal(refusal));
   };
   const middleware: CellMiddleware = (first, second, third) => {
