@@ -213,6 +213,7 @@ export class ActorSystem {
   async #renew(id: number): Promise<void> {
     const { stopped, warn, refreshClock } = this.#scope;
     const previous = this.#lease.id;
+    this.#scope.reserveConnection(2 * this.#scope.settings.leaseMs);
     refreshClock();
     try {
       const result = await this.#lease.renew(this.#host.takeLoad());
@@ -231,7 +232,7 @@ export class ActorSystem {
     } catch (error) {
       this.#renewalError = error;
       if (!isOutage(error))
-        warn('QUORATE_ACTORS', 'renewal', `cannot renew the lease of the actors: ${reasonOf(error)}`);
+        warn('QUORATE_ACTORS', 'renewal', `cannot renew the lease of the actors: ${reasonOf(error)}`, error);
     }
   }
 
@@ -288,6 +289,7 @@ export class ActorSystem {
     this.#host.stop();
     this.#caller.stop();
     await withTimeout(env, LEAVE_MS, 'leaving', () => this.#leave()).catch(() => {});
+    this.#scope.reserveConnection(0);
     await this.#network[Symbol.asyncDispose]();
   }
 

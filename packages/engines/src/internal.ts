@@ -5,6 +5,7 @@ export { PendingSet } from './runtime/async/pending-set.ts';
 export { backoff, backoffSeconds, retry } from './runtime/async/retry.ts';
 export { sleep, sleepUnlessAborted, withTimeout } from './runtime/async/time.ts';
 export { IDLE_POLL_MS, type WaitLoop } from './runtime/async/wait-loop.ts';
+export { attach } from './runtime/attach.ts';
 export type { Context } from './runtime/context.ts';
 export { isOutage, isTransient } from './runtime/errors/classify.ts';
 export { invalid, messageOf, shown } from './runtime/errors/engine-error.ts';
@@ -32,4 +33,4 @@ export {
   clampDuration,
   type Names,
 } from './runtime/validation/arguments.ts';
-export { Warnings } from './runtime/warnings.ts';
+export { Warnings, WarningThrottle } from './runtime/warnings.ts';

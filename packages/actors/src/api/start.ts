@@ -1,5 +1,5 @@
 import type { Coordinator } from '@quorate/engines';
-import { checkFrom, checkKnown, invalid, shown, stopOnAbort } from '@quorate/engines/internal';
+import { attach, checkFrom, checkKnown, invalid, shown, stopOnAbort } from '@quorate/engines/internal';
 import { ActorSystem } from '../actor-system.ts';
 import { type ActorCallOptions, type ActorStub, type ActorType, type AnyActor, checkType } from './definition.ts';
 import { type ActorsOptions, networkSettingsOf, settingsOf } from './options.ts';
@@ -40,9 +40,7 @@ export async function startActors<Types extends Readonly<Record<string, AnyActor
   types: Types,
   options: ActorsOptions = {},
 ): Promise<Actors<Types>> {
-  const context = (shared as Coordinator<unknown> | undefined)?.context;
-  if (context === undefined)
-    throw invalid(`startActors needs a coordinator, such as postgres(pool), not ${shown(shared)}`);
+  const context = attach(shared, 'startActors');
   const entries = entriesOf(types);
   const [settings, network] = [settingsOf(options), networkSettingsOf(options)];
   context.shutdown.closing.throwIfAborted();

@@ -1,4 +1,5 @@
 /** The requests that an actor's owner handles, and its responses. They cross the network as JSON. */
+import { errorDetailsOf, errorFromDetails, parseErrorDetails } from '@quorate/engines/internal';
 import { EngineError, type EngineErrorCode, type EngineErrorReason } from '@quorate/engines';
 import type { CallChain } from '@quorate/patterns/actors';
 import { fieldOf, reasonOf } from '@quorate/patterns/base';
@@ -139,7 +140,7 @@ export const success = (json: string): Outcome => `=${json}`;
 
 export const isSuccess = (outcome: Outcome): boolean => outcome.startsWith('=');
 
-/** Keeps the error's name and message, and its own fields that are strings, numbers or booleans. */
+/** Keeps the error's details, and its own fields that are strings, numbers or booleans. */
 export function failure(error: unknown): Outcome {
   const fields: Record<string, unknown> = {};
   const own = error instanceof Error ? Object.keys(error).slice(0, FIELDS_MAX) : [];
@@ -149,6 +150,9 @@ export function failure(error: unknown): Outcome {
     else if (typeof value === 'number' || typeof value === 'boolean') fields[name] = value;
   }
   fields['message'] ??= reasonOf(error).slice(0, TEXT_MAX);
+  // An older caller copies every field to its error. Under any other name, this one would be enumerable there, and
+  // could reach an HTTP client.
+  fields['stack'] = JSON.stringify(errorDetailsOf(error));
   return `!${toAscii(JSON.stringify(fields))}`;
 }
 
@@ -164,11 +168,19 @@ export const resultOf = (outcome: Outcome): unknown => deserialise(outcome.slice
 
 /** Rebuilds the error of a failure for the caller. `applied` describes the caller's call, not one that it made. */
 export function errorOf(outcome: Outcome, applied: 'not-applied' | 'unknown'): Error {
-  const { name, message, ...fields } = resultOf(outcome) as ErrorFields;
-  if (name !== 'EngineError') return Object.assign(new Error(message), name && { name }, fields, { outcome: applied });
-  return new EngineError(fields['code'] as EngineErrorCode, message, {
+  const { name, message, stack, ...fields } = resultOf(outcome) as ErrorFields;
+  const details = parseErrorDetails(stack);
+  const error = details === undefined ? new Error(message) : errorFromDetails({ ...details, message });
+  if (name !== 'EngineError')
+    return Object.assign(error, name && { name: details?.name ?? name }, fields, { outcome: applied });
+  const { retryAfterMs } = fields;
+  const engineError = new EngineError(fields['code'] as EngineErrorCode, message, {
     reason: fields['reason'] as EngineErrorReason | undefined,
     retryable: fields['retryable'] === true,
     outcome: applied,
+    cause: error.cause,
+    ...(typeof retryAfterMs === 'number' && { retryAfterMs }),
   });
+  if (details?.stack !== undefined) engineError.stack = details.stack;
+  return engineError;
 }

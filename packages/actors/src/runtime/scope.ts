@@ -1,6 +1,5 @@
 import { type ActorStore, EngineError, type RecordStore, type WarningCode } from '@quorate/engines';
-import type { WaitLoop } from '@quorate/engines/internal';
-import { type Context, type Handlers, invalid, withTimeout } from '@quorate/engines/internal';
+import { type Context, type Handlers, invalid, randomId, type WaitLoop, WarningThrottle, withTimeout } from '@quorate/engines/internal';
 import type { Env } from '@quorate/env';
 
 /** The options of `startActors`, with their defaults. */
@@ -43,6 +42,8 @@ export interface Scope {
   refreshClock(): void;
   /** Sends one request to the backend, with a timeout that grows with `attempt`. */
   request<T>(what: string, send: () => Promise<T>, attempt?: number): Promise<T>;
+  /** Keeps a connection of the application's pool for renewals and commits during `forMs`. 0 returns it. */
+  reserveConnection(forMs: number): void;
   /** Await this before refusing a call without I/O, so that a loop of retries cannot starve the event loop. */
   throttleRefusal(): Promise<void>;
   /** Emits a warning, at most once a minute for each `topic`. */
@@ -54,7 +55,6 @@ export const timeoutOf = ({ settings }: Scope, type: { readonly timeoutMs: numbe
   type?.timeoutMs ?? settings.timeoutMs;
 
 const WARNING_INTERVAL_MS = 60_000;
-const TOPICS_MAX = 1000;
 
 export function storeOf({ backend }: Context<unknown>): ActorStore {
   if (backend.actors === undefined)
@@ -72,7 +72,8 @@ export function createScope(context: Context<unknown>, settings: Settings, stopp
     throw invalid('startActors needs a coordinator whose env is complete, with net and tasks');
   const env = context.env as Env;
   const requestMs = Math.min(Math.max(settings.leaseMs / 2, 1000), 5000);
-  const warnedAt = new Map<string, number>();
+  const reservation = backend.reserveConnection === undefined ? '' : randomId(env);
+  const throttle = new WarningThrottle(env.clock, WARNING_INTERVAL_MS);
   return {
     env,
     settings,
@@ -87,13 +88,10 @@ export function createScope(context: Context<unknown>, settings: Settings, stopp
     readClock: backend.now && (() => serverClock.read()),
     refreshClock: () => void serverClock.refresh(),
     request: (what, send, attempt = 1) => withTimeout(env, requestMs * Math.min(attempt, 4), what, send),
+    reserveConnection: (forMs) => backend.reserveConnection?.(reservation, forMs),
     throttleRefusal: () => context.shutdown.throttleRefusal(),
     warn: (code, topic, message, error) => {
-      const now = env.clock.monotonic();
-      if (stopped.aborted || now - (warnedAt.get(topic) ?? Number.NEGATIVE_INFINITY) < WARNING_INTERVAL_MS) return;
-      if (warnedAt.size >= TOPICS_MAX) warnedAt.clear();
-      warnedAt.set(topic, now);
-      warnings.emit(code, message, error);
+      if (!stopped.aborted && throttle.isDue(topic)) warnings.emit(code, message, error);
     },
   };
 }

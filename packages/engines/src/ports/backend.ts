@@ -283,6 +283,11 @@ export interface Backend<Tx = never> extends DueWork {
   readonly migration?: string;
   /** Creates the schema. Must be idempotent. */
   prepare?(): Promise<void>;
+  /**
+   * On a connection pool: keeps a connection for renewals and commits during `forMs`, even if the application occupies
+   * all others. A later call with the same `id` replaces this one, and 0 ends it.
+   */
+  reserveConnection?(id: string, forMs: number): void;
   /** Closes the idle connections that the backend has opened itself. The backend remains usable. */
   disconnect?(): void;
 }

@@ -45,7 +45,7 @@ export class Context<Tx> {
     this.env = env;
     this.warnings = new Warnings(options);
     this.health = new HealthMonitor(env, backend, this.warnings);
-    this.backend = monitored(backend, this.health);
+    this.backend = monitored(backend, this.health, env);
     const handlesSignals = hasRemoteLeases && options.handleSignals !== false;
     this.shutdown = handlesSignals ? new Shutdown(env, sigterm, sigint) : new Shutdown(env);
     this.holdings = this.shutdown.holdings;

@@ -34,6 +34,27 @@ class Reported extends Set<string> {}
 
 const REPORTED_MAX = 1000;
 
+/** Lets a recurring problem be reported again after an interval. */
+export class WarningThrottle {
+  readonly #clock: { monotonic(): number };
+  readonly #intervalMs: number;
+  readonly #reportedAt = new Map<string, number>();
+
+  constructor(clock: { monotonic(): number }, intervalMs: number) {
+    this.#clock = clock;
+    this.#intervalMs = intervalMs;
+  }
+
+  /** Returns true at most once per interval for each `topic`. */
+  isDue(topic: string): boolean {
+    const now = this.#clock.monotonic();
+    if (now - (this.#reportedAt.get(topic) ?? Number.NEGATIVE_INFINITY) < this.#intervalMs) return false;
+    if (this.#reportedAt.size >= REPORTED_MAX) this.#reportedAt.clear();
+    this.#reportedAt.set(topic, now);
+    return true;
+  }
+}
+
 export class Warnings {
   readonly #options: WarningOptions;
 

@@ -1,4 +1,5 @@
 /** The record of one cache key in the backend. */
+import { type ErrorDetails, errorFromDetails } from '../../runtime/errors/error-details.ts';
 import { fieldOf, reasonOf } from '@quorate/patterns/base';
 import type { StoredRecord } from '../../ports/backend.ts';
 import { nameOf, truncate } from '../../runtime/errors/engine-error.ts';
@@ -20,6 +21,8 @@ export interface Entry<V> {
   readonly isFailing?: boolean;
   /** The error of the last load, if no stale value could be served instead. */
   readonly failure?: Failure;
+  /** The stack and causes of `failure`. */
+  readonly errorDetails?: ErrorDetails;
   /** When the loader last failed. */
   readonly failedAt?: number;
 }
@@ -60,4 +63,7 @@ export function failureOf(error: unknown): Failure {
 }
 
 /** Approximates the error of another process. */
-export const errorOf = ({ message, ...fields }: Failure): Error => Object.assign(new Error(message), fields);
+export function errorOf({ message, ...fields }: Failure, details: ErrorDetails | undefined): Error {
+  if (details === undefined) return Object.assign(new Error(message), fields);
+  return Object.assign(errorFromDetails({ ...details, message }), fields, { name: details.name });
+}

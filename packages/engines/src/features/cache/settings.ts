@@ -52,7 +52,7 @@ function reporterFor(
     // The application's listener may be async.
     const notify = async (): Promise<unknown> => listener(key, error);
     notify().catch((thrown: unknown) =>
-      warnings.emit('QUORATE_CACHE', `the onError callback of a cache failed: ${reasonOf(thrown)}`),
+      warnings.emit('QUORATE_CACHE', `the onError callback of a cache failed: ${reasonOf(thrown)}`, thrown),
     );
   };
 }

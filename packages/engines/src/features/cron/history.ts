@@ -1,3 +1,4 @@
+import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import type { JobOutcome, JobRecord, StoredRun } from './job-record.ts';
 
 /** One scheduled run of a job and its outcome. */
@@ -21,6 +22,8 @@ export interface JobRun {
   readonly outcome: JobOutcome;
   /** The error message of the last failed attempt. */
   readonly error?: string;
+  /** The class name, stack and causes of that error. Only the three latest failed runs keep them. */
+  readonly errorDetails?: ErrorDetails;
 }
 
 /** Returns the runs of a record, newest first. */
@@ -29,7 +32,7 @@ export function historyOf(record: JobRecord | undefined): readonly JobRun[] {
 }
 
 export function toJobRun(run: StoredRun): JobRun {
-  const { scheduledAt, missedSince, startedAt, endedAt, attempts, interruptions, outcome, error } = run;
+  const { scheduledAt, missedSince, startedAt, endedAt, attempts, interruptions, outcome, error, errorDetails } = run;
   return {
     scheduledAt: new Date(scheduledAt),
     ...(missedSince !== undefined && { missedSince: new Date(missedSince) }),
@@ -39,5 +42,6 @@ export function toJobRun(run: StoredRun): JobRun {
     ...(interruptions !== undefined && { interruptions }),
     outcome,
     ...(error !== undefined && { error }),
+    ...(errorDetails !== undefined && { errorDetails }),
   };
 }

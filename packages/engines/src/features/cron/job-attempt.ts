@@ -1,7 +1,8 @@
 /** Runs the handler of a job once, and classifies how it ended. */
 
+import { decideRetry } from '../../runtime/errors/retry-decision.ts';
 import { fieldOf, Instant, offAbort, onAbort } from '@quorate/patterns/base';
-import { isPermanent, requestedDelayMs } from '../../runtime/errors/classify.ts';
+import { requestedDelayMs } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Invoke } from '../../runtime/handlers/handlers.ts';
 import { CrashWatch } from '../../runtime/process/crash-watch.ts';
@@ -56,14 +57,17 @@ export async function runAttempt<Tx>(
     return { kind: 'done' };
   } catch (thrown) {
     if (wasAskedToStop() && !job.isStopping) return undefined;
-    const requestedMs = Math.ceil(requestedDelayMs(thrown, job.call === 'cron' ? 3_600_000 : settings.capMs));
+    const requestedMs = Math.ceil(requestedDelayMs(thrown, job.call === 'cron' ? undefined : settings.capMs));
     if (isInterrupted()) return { kind: 'interrupted', retryAfterMs: requestedMs };
     const error =
       uncaughtError !== undefined && wasAskedToStop()
         ? new Error(`the process shut down after an uncaught error: ${uncaughtError}`, { cause: thrown })
         : thrown;
-    if (job.call === 'cron' && isPermanent(error)) return { kind: 'failed', error, retryAfterMs: undefined };
-    return { kind: 'failed', error, retryAfterMs: Math.max(job.retryDelayMs(run.attempts, error), requestedMs) };
+    const delayMs = (): number => job.retryDelayMs(run.attempts, error);
+    // `shared.job()` retries every error, as it always has.
+    if (job.call !== 'cron') return { kind: 'failed', error, retryAfterMs: Math.max(delayMs(), requestedMs) };
+    const decision = decideRetry(error, { hasAttemptsLeft: run.attempts < rules.attemptsMax, delayMs });
+    return { kind: 'failed', error, retryAfterMs: decision.kind === 'retry' ? decision.delayMs : undefined };
   } finally {
     group.handlersRunning -= 1;
     offAbort(stopped, onStopped);

@@ -52,7 +52,7 @@ export class JobDefinition<Tx> {
         return clampDuration(checkFrom('its result', (options.retryDelayMs ?? defaultDelayMs)(failures, error), 0));
       } catch (problem) {
         const message = `retryDelayMs of job ${name} failed, so the default delay is used: ${reasonOf(problem)}`;
-        context.warnings.once('QUORATE_JOB', message, { key: `delay ${name}` });
+        context.warnings.once('QUORATE_JOB', message, { key: `delay ${name}`, error: problem });
         return defaultDelayMs(failures);
       }
     };

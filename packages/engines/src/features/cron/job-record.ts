@@ -5,6 +5,7 @@
  *
  * The property names are part of the stored format. Times are milliseconds since the Unix epoch.
  */
+import { type ErrorDetails, errorDetailsOf } from '../../runtime/errors/error-details.ts';
 import { reasonOf } from '@quorate/patterns/base';
 import { isInstance, nameOf, truncate } from '../../runtime/errors/engine-error.ts';
 import type { Calendar } from './calendar.ts';
@@ -34,6 +35,8 @@ export interface StoredRun {
   readonly interruptions?: number | undefined;
   readonly outcome: JobOutcome;
   readonly error?: string | undefined;
+  /** Only for an error that the handler threw, and only in the latest runs that have one. */
+  readonly errorDetails?: ErrorDetails | undefined;
   /** The fencing token of the instance that is running it. */
   readonly token?: string | undefined;
   readonly retryAt?: number | undefined;
@@ -81,6 +84,8 @@ export const LATE_MS = 60_000;
 
 /** Errors are stored with every run, so they are truncated to this many characters. */
 const ERROR_LENGTH_MAX = 500;
+/** Every instance reads the record, and some backends limit its size. So only this many runs keep `errorDetails`. */
+const DETAILED_RUNS_MAX = 3;
 
 export const CRASHED = 'the process running it exited, or was disconnected or blocked for longer than ttlMs';
 
@@ -235,7 +240,9 @@ export function finish(
 ): JobRecord {
   const run = openRun(record);
   if (run?.token !== token) return record;
-  return replace(record, run, withResult(run, result, now, rules.attemptsMax));
+  const { runs } = replace(record, run, withResult(run, result, now, rules.attemptsMax));
+  const outdated = runs.filter(({ errorDetails }) => errorDetails !== undefined).slice(0, -DETAILED_RUNS_MAX);
+  return { ...record, runs: runs.map((each) => (outdated.includes(each) ? { ...each, errorDetails: undefined } : each)) };
 }
 
 export function withResult(run: StoredRun, result: AttemptResult, now: number, attemptsMax: number): StoredRun {
@@ -251,7 +258,8 @@ export function withResult(run: StoredRun, result: AttemptResult, now: number, a
     case 'not-started':
       return { ...uncounted, startedAt: undefined, retryAt: now };
     case 'failed': {
-      const ended = failed(run, now, errorText(result.error));
+      const errorDetails = result.error === CRASHED ? undefined : errorDetailsOf(result.error);
+      const ended = { ...failed(run, now, errorText(result.error)), errorDetails };
       if (run.attempts >= attemptsMax || result.retryAfterMs === undefined) return ended;
       return { ...ended, outcome: 'retrying', retryAt: now + result.retryAfterMs };
     }

@@ -97,9 +97,9 @@ export class JobReporter {
     return { engine, name: this.#name, scheduledAt: new Date(scheduledAt), attempt: attempts };
   }
 
-  readonly #warnOfFailure = (error: unknown): void => this.#warn(`job ${this.#name} failed: ${errorText(error)}`);
+  readonly #warnOfFailure = (error: unknown): void => this.#warn(`job ${this.#name} failed: ${errorText(error)}`, error);
 
-  #warn(message: string): void {
-    this.#context.warnings.emit('QUORATE_JOB', message);
+  #warn(message: string, error?: unknown): void {
+    this.#context.warnings.emit('QUORATE_JOB', message, error);
   }
 }

@@ -40,6 +40,7 @@ describe('the listings of a coordinator', () => {
           step: 'send',
           direction: 'forward',
           why: 'no stamps',
+          errorDetails: { name: 'Error', message: 'no stamps', stack: expect.stringContaining('lists.test.ts') },
           since,
         },
       ]);

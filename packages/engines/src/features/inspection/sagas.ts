@@ -1,3 +1,5 @@
+import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
+import { errorAt } from '../saga/saga-errors.ts';
 import type { SagaRecord } from '@quorate/patterns/transactions';
 import type { Backend, RecordStore } from '../../ports/backend.ts';
 import { readEach } from '../../runtime/async/read-each.ts';
@@ -31,6 +33,8 @@ export interface SagaStatus {
   readonly isStalled?: true;
   /** The most recent error. */
   readonly why?: string;
+  /** The class name, stack and causes of that error, if they were recorded. */
+  readonly errorDetails?: ErrorDetails;
   /** When the saga started, by the clock of the process that started it. */
   readonly since?: Date;
 }
@@ -59,6 +63,8 @@ export interface SagaEvent {
   readonly result?: unknown;
   /** The error. */
   readonly why?: string;
+  /** The class name, stack and causes of that error, if they were recorded. */
+  readonly errorDetails?: ErrorDetails;
 }
 
 /** An unfinished saga with its input and history, from `shared.admin.inspectSaga()`. */
@@ -121,14 +127,14 @@ export async function inspectSaga(
   return { name, id, ...progressOf(journal, env.clock.wall()), input: begun.input, events: journal.flatMap(eventsOf) };
 }
 
-function eventsOf(entry: Entry): SagaEvent[] {
+function eventsOf(entry: Entry, index: number, entries: readonly Entry[]): SagaEvent[] {
   if (entry.kind === 'begun') return [];
   const event = {
     kind: entry.kind,
     ...(entry.at !== undefined && { at: new Date(entry.at) }),
     ...('step' in entry && { step: entry.step, direction: entry.direction }),
     ...('result' in entry && { result: entry.result }),
-    ...('why' in entry && { why: entry.why }),
+    ...('why' in entry && { why: entry.why, ...errorAt(entries, index) }),
   };
   return [event];
 }
@@ -168,6 +174,7 @@ function progressOf(entries: readonly Entry[], now: number): Omit<SagaStatus, 'n
     ...(started !== undefined && { step: started.step, direction: started.direction, attempts }),
     ...(last.kind === 'started' && now - (last.at ?? now) > warnAfterMs && { isStalled: true }),
     ...(why !== undefined && { why }),
+    ...(why !== CRASHED && errorAt(entries, entries.findLastIndex((entry) => 'why' in entry))),
     ...(at !== undefined && { since: new Date(at) }),
   };
 }

@@ -68,7 +68,7 @@ export async function writeResult<Tx>(context: Context<Tx>, write: ResultWrite):
       const message = `the outcome of ${name} was never stored, so a retry of that key may repeat its work or get a 500`;
       // An outage can affect thousands of keys, so warn at most once a minute.
       const key = `unstored ${Math.floor(env.clock.monotonic() / 60_000)}`;
-      warnings.once('QUORATE_IDEMPOTENCY', `${message}: ${messageOf(last)}`, { key });
+      warnings.once('QUORATE_IDEMPOTENCY', `${message}: ${messageOf(last)}`, { key, error: last });
     });
     write.onBackground?.(ended);
     throw error;

@@ -1,3 +1,4 @@
+import { prepareToForget } from './dead-letter-errors.ts';
 import type { OutboxStore } from '../../ports/outbox-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
@@ -23,7 +24,12 @@ export async function unblockKey(
 ): Promise<number> {
   checkName(key, 'key');
   const store = withTimeouts(context.env, outboxStoreOf(context), timeoutMs);
-  const unpark = (): Promise<number> => store.unpark(outbox, key, action === 'drop');
+  const unpark = async (): Promise<number> => {
+    const forgetErrors = await prepareToForget(context, outbox, key, timeoutMs);
+    const count = await store.unpark(outbox, key, action === 'drop');
+    await forgetErrors();
+    return count;
+  };
   const count = await context.limiters
     .calls('outbox')
     .run(unpark, { what: `${key} of ${outbox}`, shedAfterMs: timeoutMs });

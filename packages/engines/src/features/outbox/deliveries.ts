@@ -16,11 +16,17 @@ const DELIVER = new Operation('outbox.deliver');
 
 type Result = OutboxRelayInput<NumberedMessage> & { readonly kind: 'delivered' | 'failed' };
 
+/** The message that a result is about, and what its delivery threw. */
+export interface Attempted {
+  readonly message: NumberedMessage;
+  readonly error?: unknown;
+}
+
 /** Calls the application's delivery function, with a timeout, and keeps track of the calls in flight. */
 export class Deliveries<Tx, M> {
   readonly #config: RelayConfig<Tx, M>;
   readonly #warnings: RelayWarnings;
-  readonly #onResult: (result: Result, message: NumberedMessage) => void;
+  readonly #onResult: (result: Result, attempted: Attempted) => void;
   readonly #inFlight = new Set<AbortController>();
   readonly #run: HandlerRun;
   #successes = 0;
@@ -29,7 +35,7 @@ export class Deliveries<Tx, M> {
   constructor(
     config: RelayConfig<Tx, M>,
     warnings: RelayWarnings,
-    onResult: (result: Result, message: NumberedMessage) => void,
+    onResult: (result: Result, attempted: Attempted) => void,
   ) {
     this.#config = config;
     this.#warnings = warnings;
@@ -54,7 +60,7 @@ export class Deliveries<Tx, M> {
     const { context, name } = this.#config;
     const { id, key, position } = message;
     if (DELIVER.isObserved) DELIVER.begin({ engine: context.backend.name, name, id, key, attempt })(new Error(why));
-    this.#onResult({ kind: 'failed', position, isPoison: true, why, attempt }, message);
+    this.#onResult({ kind: 'failed', position, isPoison: true, why, attempt }, { message });
   }
 
   abortAll(reason: unknown): void {
@@ -73,19 +79,21 @@ export class Deliveries<Tx, M> {
       this.#warnings.timedOut(id, sendMs, mayHaveQueued ? this.inFlight : undefined);
       // The function may never settle, so its slot is freed now.
       this.#inFlight.delete(controller);
-      this.#onResult({ kind: 'failed', position, isPoison: false, why: 'the delivery timed out', attempt }, message);
+      this.#onResult({ kind: 'failed', position, isPoison: false, why: 'the delivery timed out', attempt }, { message });
     });
     let result: Result = { kind: 'delivered', position };
+    let thrown: unknown;
     try {
       await this.#call({ id, key, body: bodyOf(body) as M, position, attempt, signal: controller.signal }, invoke);
       this.#successes += 1;
     } catch (error) {
+      thrown = error;
       const retryAfterMs = requestedDelayMs(error);
       result = { kind: 'failed', position, isPoison: isPermanent(error), why: reasonOf(error), attempt, retryAfterMs };
     }
     timer[Symbol.dispose]();
     this.#inFlight.delete(controller);
-    this.#onResult(result, message);
+    this.#onResult(result, { message, error: thrown });
     return result.kind === 'delivered';
   }
 

@@ -1,3 +1,5 @@
+import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
+import { withErrors } from './dead-letter-errors.ts';
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import type { OutboxMessage, OutboxStore } from '../../ports/outbox-store.ts';
 import { PendingSet } from '../../runtime/async/pending-set.ts';
@@ -90,6 +92,8 @@ export interface DeadLetter<M = unknown> extends Message<M> {
   readonly id: string;
   /** The error of the last attempt. */
   readonly why: string;
+  /** The class name, stack and causes of that error, if they were recorded. */
+  readonly errorDetails?: ErrorDetails;
   /** Whether it blocks later messages with its key until `redrive()` or `drop()` is called. */
   readonly holdsKey: boolean;
 }
@@ -238,7 +242,8 @@ export class Outbox<Tx = never, M = unknown> {
       this.name,
       limit,
     );
-    return found.map((each) => ({ ...each, body: parsedOrText(each.body) as M }));
+    const letters = await withErrors(this.#context, this.name, found, timeoutMs);
+    return letters.map((each) => ({ ...each, body: parsedOrText(each.body) as M }));
   }
 
   /** @deprecated Use {@link Outbox.deadLetters}. */

@@ -51,6 +51,7 @@ test('persistent delivery failures cause one warning with the error, and brief o
     expect(counts).toEqual([0, 1, 2]);
     expect(warned).toHaveBeenLastCalledWith(expect.stringMatching(/all failed: wrong broker$/), {
       code: 'QUORATE_OUTBOX',
+      detail: expect.stringMatching(/^Error: wrong broker\n +at /),
     });
   }));
 
@@ -69,6 +70,7 @@ test('dead letters cause one warning an hour, with the error', () =>
     expect(counts).toEqual([1, 1, 2]);
     expect(warned).toHaveBeenLastCalledWith(expect.stringMatching(/dead-lettered a message .*: no such customer$/), {
       code: 'QUORATE_OUTBOX',
+      detail: expect.stringMatching(/^Error: no such customer\n +at /),
     });
   }));
 

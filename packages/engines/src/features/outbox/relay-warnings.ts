@@ -1,3 +1,4 @@
+import { WarningThrottle } from '../../runtime/warnings.ts';
 import type { Context } from '../../runtime/context.ts';
 
 /** With the default delays, the attempt after these starts a quarter of a minute after the first. */
@@ -15,11 +16,12 @@ export class RelayWarnings {
   #streak = { failures: 0, isReported: false };
   /** Since when each kind of request has been failing. Other kinds may succeed meanwhile. */
   #stall: { readonly since: Map<string, number>; isReported: boolean } | undefined;
-  readonly #reportedAt = new Map<'dead letter' | 'timeout' | 'queued', number>();
+  readonly #throttle: WarningThrottle;
 
   constructor(context: Context<unknown>, outbox: string) {
     this.#context = context;
     this.#outbox = outbox;
+    this.#throttle = new WarningThrottle(context.env.clock, REPEAT_MS);
   }
 
   delivered(): void {
@@ -27,19 +29,19 @@ export class RelayWarnings {
   }
 
   /** Without this, a wrong address would be reported only an hour later, with the first dead letter. */
-  failed(attempt: number, why: string): void {
+  failed(attempt: number, why: string, error: unknown): void {
     const streak = this.#streak;
     streak.failures += 1;
     if (streak.isReported || Math.min(attempt, streak.failures) <= FAILURES_TOLERATED) return;
     streak.isReported = true;
-    this.#warn(`the last ${streak.failures} deliveries of outbox ${this.#outbox} have all failed: ${why}`);
+    this.#warn(`the last ${streak.failures} deliveries of outbox ${this.#outbox} have all failed: ${why}`, error);
   }
 
   /**
    * @param inFlight Set if other deliveries succeeded meanwhile, so that this one may only have waited for its turn.
    */
   timedOut(id: string, sendMs: number, inFlight: number | undefined): void {
-    if (!this.#isDue(inFlight === undefined ? 'timeout' : 'queued')) return;
+    if (!this.#throttle.isDue(inFlight === undefined ? 'timeout' : 'queued')) return;
     const advice =
       inFlight === undefined
         ? `Message ${id} blocks its key meanwhile: check the receiver, and pass the delivery's signal to its requests`
@@ -47,9 +49,9 @@ export class RelayWarnings {
     this.#warn(`a delivery of outbox ${this.#outbox} timed out after ${sendMs} ms and will be retried. ${advice}`);
   }
 
-  deadLettered(why: string): void {
-    if (this.#isDue('dead letter'))
-      this.#warn(`outbox ${this.#outbox} dead-lettered a message (deadLetters() lists it and any later ones): ${why}`);
+  deadLettered(why: string, error: unknown): void {
+    if (this.#throttle.isDue('dead letter'))
+      this.#warn(`outbox ${this.#outbox} dead-lettered a message (deadLetters() lists it and any later ones): ${why}`, error);
   }
 
   isolating(crashes: number): void {
@@ -79,14 +81,7 @@ export class RelayWarnings {
     );
   }
 
-  #isDue(problem: 'dead letter' | 'timeout' | 'queued'): boolean {
-    const now = this.#context.env.clock.monotonic();
-    if (now - (this.#reportedAt.get(problem) ?? Number.NEGATIVE_INFINITY) < REPEAT_MS) return false;
-    this.#reportedAt.set(problem, now);
-    return true;
-  }
-
-  #warn(message: string): void {
-    this.#context.warnings.emit('QUORATE_OUTBOX', message);
+  #warn(message: string, error?: unknown): void {
+    this.#context.warnings.emit('QUORATE_OUTBOX', message, error);
   }
 }

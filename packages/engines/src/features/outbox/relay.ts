@@ -8,12 +8,13 @@
  * A relay is stale when the table no longer matches what it has read, as after a failover or a manual edit. It then
  * ends, and a new one reads everything again under the same lease.
  */
+import { storeError } from './dead-letter-errors.ts';
 import { OutboxRelay, type OutboxRelayEffect, type OutboxRelayInput } from '@quorate/patterns/transactions';
 import type { NumberedMessage } from '../../ports/outbox-store.ts';
 import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
-import { Deliveries } from './deliveries.ts';
+import { type Attempted, Deliveries } from './deliveries.ts';
 import { PoisonDetector } from './poison-detector.ts';
 import { POLL_MIN_MS, Poller } from './poller.ts';
 import { kernelOptionsOf, type RelayConfig } from './relay-config.ts';
@@ -66,8 +67,8 @@ export class Relay<Tx, M> {
       stale: () => this.#drain('restart'),
       failed: this.#fail,
     });
-    this.#deliveries = new Deliveries(config, this.#warnings, (result, message) => {
-      this.#step(result, message);
+    this.#deliveries = new Deliveries(config, this.#warnings, (result, attempted) => {
+      this.#step(result, attempted);
       this.#endIfDrained();
     });
     this.#poisonDetector = new PoisonDetector(config, lease, this.#warnings);
@@ -139,13 +140,13 @@ export class Relay<Tx, M> {
     this.#end();
   };
 
-  /** @param message The message that a delivery result is about. */
-  #step(input: OutboxRelayInput<NumberedMessage>, message?: NumberedMessage): void {
+  /** @param attempted Set if `input` is the result of a delivery. */
+  #step(input: OutboxRelayInput<NumberedMessage>, attempted?: Attempted): void {
     const { clock, timers } = this.#config.context.env;
     const effects: OutboxRelayEffect<NumberedMessage>[] = [];
     this.#kernel.step(input, clock.monotonic(), effects);
-    if (input.kind === 'failed' && this.#isRunning) this.#warnings.failed(input.attempt ?? 0, input.why);
-    for (const effect of effects) this.#execute(effect, message);
+    if (input.kind === 'failed' && this.#isRunning) this.#warnings.failed(input.attempt ?? 0, input.why, attempted?.error);
+    for (const effect of effects) this.#execute(effect, attempted);
     this.#kernelTimer?.[Symbol.dispose]();
     const { deadline } = this.#kernel;
     this.#kernelTimer = this.#isRunning && deadline !== undefined ? timers.at(deadline, this.#tick) : undefined;
@@ -153,14 +154,14 @@ export class Relay<Tx, M> {
 
   readonly #tick = (): void => this.#step({ kind: 'tick' });
 
-  #execute(effect: OutboxRelayEffect<NumberedMessage>, message: NumberedMessage | undefined): void {
+  #execute(effect: OutboxRelayEffect<NumberedMessage>, attempted: Attempted | undefined): void {
     if (effect.kind === 'acknowledge') {
       this.#warnings.delivered();
-      this.#store.deleteSoon(message!);
+      this.#store.deleteSoon(attempted!.message);
     } else if (!this.#isRunning) return;
     else if (effect.kind === 'read') this.#read(effect).catch(this.#fail);
     else if (effect.kind === 'send') this.#deliver(effect).catch(this.#fail);
-    else this.#queueDeadLetter(effect, message?.position === effect.position ? message.key : undefined);
+    else this.#queueDeadLetter(effect, attempted?.message.position === effect.position ? attempted : undefined);
   }
 
   async #read(effect: Effect<'read'>): Promise<void> {
@@ -194,12 +195,12 @@ export class Relay<Tx, M> {
     });
   }
 
-  #queueDeadLetter(effect: Effect<'park'>, key: string | undefined): void {
+  #queueDeadLetter(effect: Effect<'park'>, attempted: Attempted | undefined): void {
     const { position } = effect;
     if (this.#toDeadLetter.has(position)) return;
     this.#toDeadLetter.add(position);
     const write = (): Promise<void> =>
-      this.#store.exclusively(() => this.#deadLetter(effect, key)).finally(() => this.#toDeadLetter.delete(position));
+      this.#store.exclusively(() => this.#deadLetter(effect, attempted)).finally(() => this.#toDeadLetter.delete(position));
     this.#deadLettering = (this.#toDeadLetter.size === 1 ? write() : this.#deadLettering.then(write)).catch(this.#fail);
   }
 
@@ -207,14 +208,17 @@ export class Relay<Tx, M> {
    * Repeats the write until it has a response, and nothing is read meanwhile. An attempt without a response may have
    * taken effect, and an operator may since have requeued the key under new positions.
    */
-  async #deadLetter(effect: Effect<'park'>, key: string | undefined): Promise<void> {
+  async #deadLetter(effect: Effect<'park'>, attempted: Attempted | undefined): Promise<void> {
     if (this.#isStale || this.#lease.hasEnded) return;
+    const { context, name } = this.#config;
+    const key = attempted?.message.key;
+    if (attempted?.error !== undefined) await storeError(context, name, attempted.message, attempted.error);
     let isFound = await this.#store.deadLetter(effect, key);
     while (isFound === undefined && this.#isRunning) {
       await this.#waitToRetry();
       isFound = await this.#store.deadLetter(effect, key);
     }
-    if (isFound === true) this.#warnings.deadLettered(effect.why);
+    if (isFound === true) this.#warnings.deadLettered(effect.why, attempted?.error);
     if (!this.#isRunning) return;
     if (isFound === true || !effect.holdsKey) this.#step({ kind: 'parked', position: effect.position, isDone: true });
     // A former relay or an operator has deleted it. Nothing blocks the later messages, but this relay has read past

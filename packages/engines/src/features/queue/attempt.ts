@@ -200,7 +200,7 @@ export class Attempt<Tx> implements HandlerRun {
       return clampDuration(checkFrom('its result', settings.retryDelayMs(failures, error), 0));
     } catch (problem) {
       const message = `retryDelayMs of queue ${name} failed, so the default delay is used: ${reasonOf(problem)}`;
-      context.warnings.once('QUORATE_QUEUE', message, { key: `delay ${name}` });
+      context.warnings.once('QUORATE_QUEUE', message, { key: `delay ${name}`, error: problem });
       return settings.defaultDelayMs(failures);
     }
   }

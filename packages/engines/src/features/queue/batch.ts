@@ -38,7 +38,7 @@ export class Batch<Tx> {
       .catch((error: unknown) => {
         if (this.#open.size === 0) {
           const message = `a batch handler of queue ${queue} failed after all its jobs had ended: ${reasonOf(error)}`;
-          context.warnings.once('QUORATE_QUEUE', message, { key: `batch ${queue}` });
+          context.warnings.once('QUORATE_QUEUE', message, { key: `batch ${queue}`, error });
         }
         for (const job of this.#open) job.fail(error);
       });

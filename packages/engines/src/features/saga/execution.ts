@@ -1,5 +1,7 @@
 /** Runs one saga from its journal to its end, under the lease of a slot. */
 
+import { errorDetailsOf } from '../../runtime/errors/error-details.ts';
+import { errorAt, withHiddenError } from './saga-errors.ts';
 import { runSaga, type SagaRecord } from '@quorate/patterns/transactions';
 import { backoffSeconds } from '../../runtime/async/retry.ts';
 import { sleepUnlessAborted } from '../../runtime/async/time.ts';
@@ -95,12 +97,14 @@ async function runSteps<Tx, I, R>(
   const wait = (ms: number): Promise<void> => active.exceptDuring(findings, sleepUnlessAborted(env, ms, lease.signal));
   let last = entries.at(-1);
   let mustReread = false;
+  const journalled = [...entries];
   findings.wasInterrupted = isInterruption(last) || last?.kind === 'started';
 
   const append = async (_log: string, position: number, given: SagaRecord<I, R>): Promise<boolean> => {
     // An interruption does not count as an attempt. After an uncaught error, leave the journal as a crash would.
     if (isInterruption(given) && findings.hasCrashed === true) throw lease.signal.reason;
-    const entry = withRequestedDelay(given, findings.error);
+    const entry = withFailure(given, findings.error);
+    journalled.push(entry);
     [last, findings.error] = [entry, undefined];
     if (entry.kind === 'done') findings.wasInterrupted = false;
     try {
@@ -130,16 +134,27 @@ async function runSteps<Tx, I, R>(
   };
   const plan = planFor(definition, id, begun, lease, findings);
   const end = await runSaga(plan, kernelContext, { id: log, input: begun.input });
-  return mustReread ? { kind: 'reread' } : end;
+  if (mustReread) return { kind: 'reread' };
+  if (end.kind === 'completed' || end.kind === 'superseded') return end;
+  const reason = journalled.findLastIndex(({ kind }) => kind === (end.kind === 'stuck' ? 'stuck' : 'turned'));
+  return withHiddenError(end, errorAt(journalled, reason).errorDetails);
 }
 
 const isInterruption = (entry: SagaRecord<unknown, unknown> | undefined): boolean =>
   entry?.kind === 'unknown' && entry.isInterrupted === true;
 
-/** Journals the error's `retryAfterMs`. A process that takes over waits for all of it, since its clock may differ. */
-function withRequestedDelay<I, R>(entry: SagaRecord<I, R>, error: unknown): SagaRecord<I, R> {
-  const retryAfterMs = entry.kind === 'failed' || entry.kind === 'unknown' ? requestedDelayMs(error) : 0;
-  return retryAfterMs > 0 ? Object.assign({ retryAfterMs }, entry) : entry;
+/**
+ * Journals the error's details and its `retryAfterMs`. A process that takes over waits for all of that, since its clock
+ * may differ.
+ */
+function withFailure<I, R>(entry: SagaRecord<I, R>, error: unknown): SagaRecord<I, R> {
+  if ((entry.kind !== 'failed' && entry.kind !== 'unknown') || error === undefined) return entry;
+  const retryAfterMs = requestedDelayMs(error);
+  return {
+    ...entry,
+    ...(retryAfterMs > 0 && { retryAfterMs }),
+    ...(!isInterruption(entry) && { errorDetails: errorDetailsOf(error) }),
+  };
 }
 
 /**

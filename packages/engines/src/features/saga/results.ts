@@ -1,4 +1,6 @@
 /** Stores and reads how a saga has ended. */
+import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
+import { errorAt, withHiddenError } from './saga-errors.ts';
 import type { SagaEnd, SagaRecord } from '@quorate/patterns/transactions';
 import { isTooLarge } from '../../runtime/errors/classify.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
@@ -6,8 +8,13 @@ import type { HeldSlot } from './held-slot.ts';
 import { decode, encode, readJournal } from './journal.ts';
 import type { SagaDefinition } from './saga-definition.ts';
 
+interface Failure {
+  /** The class name, stack and causes of the error in `why`. Not enumerable, so `JSON.stringify` omits it. */
+  readonly errorDetails?: ErrorDetails | undefined;
+}
+
 /** How a saga ended: `completed`, `compensated` or `stuck`. */
-export type SagaResult<R> = Exclude<SagaEnd<R>, { readonly kind: 'superseded' }>;
+export type SagaResult<R> = Extract<SagaEnd<R>, { readonly kind: 'completed' }> | (Extract<SagaEnd<R>, { readonly kind: 'compensated' }> & Failure) | (Extract<SagaEnd<R>, { readonly kind: 'stuck' }> & Failure);
 
 type Stuck = Extract<SagaResult<never>, { readonly kind: 'stuck' }>;
 
@@ -26,7 +33,7 @@ export async function storeResult<Tx, I, R>(
   end: SagaResult<R>,
 ): Promise<boolean> {
   const [journal, key] = [slot.journal, slot.definition.keys.ended(id)];
-  if (end.kind !== 'completed') return journal.create(key, end).then(() => true);
+  if (end.kind !== 'completed') return journal.create(key, { ...end, errorDetails: end.errorDetails }).then(() => true);
   const results = [...end.results].map(([name, value]) => (value === undefined ? [name] : [name, value]));
   try {
     if (await journal.create(key, { ...end, results })) return true;
@@ -62,7 +69,7 @@ export async function findResult<Tx, I, R>(
   const stored = await records.get(keys.ended(id));
   if (stored === undefined) return (await records.get(keys.stuck(id))) && findStuck(definition, id);
   const end = decode<StoredResult<R>>(stored.value);
-  if (end.kind !== 'completed') return end;
+  if (end.kind !== 'completed') return withHiddenError(end, end.errorDetails);
   const results =
     end.results ??
     (await journalOf(definition, id)).flatMap((entry) =>
@@ -76,9 +83,11 @@ export async function findStuck<Tx, I, R>(
   definition: SagaDefinition<Tx, I, R>,
   id: string,
 ): Promise<Stuck | undefined> {
-  const last = (await journalOf(definition, id)).at(-1);
+  const entries = await journalOf(definition, id);
+  const last = entries.at(-1);
   if (last?.kind !== 'stuck') return undefined;
-  return { kind: 'stuck', step: last.step, direction: last.direction, why: last.why };
+  const stuck: Stuck = { kind: 'stuck', step: last.step, direction: last.direction, why: last.why };
+  return withHiddenError(stuck, errorAt(entries, entries.length - 1).errorDetails);
 }
 
 function journalOf<Tx, I, R>(

@@ -88,7 +88,7 @@ export async function sweepExpired<Tx, I, R>(
     await readEach(due, deleteOne, CONCURRENT_DELETIONS);
   } catch (error) {
     if (lease.signal.aborted || isTransient(error)) return;
-    context.warnings.once('QUORATE_SAGA', `finished sagas of ${name} cannot be deleted: ${reasonOf(error)}`);
+    context.warnings.once('QUORATE_SAGA', `finished sagas of ${name} cannot be deleted: ${reasonOf(error)}`, { error });
   }
 }
 

@@ -1,3 +1,4 @@
+import type { SagaResult } from './results.ts';
 import { reasonOf } from '@quorate/patterns/base';
 import type { SagaCall, SagaDirection, SagaRecord } from '@quorate/patterns/transactions';
 import type { Context } from '../../runtime/context.ts';
@@ -83,21 +84,21 @@ export class SagaReporter {
   }
 
   /** For a saga that was taken over, and so may have no caller to receive that result. */
-  stuck(id: string, { step, direction, why }: { step: string; direction: SagaDirection; why: string }): void {
+  stuck(id: string, { step, direction, why, errorDetails }: Extract<SagaResult<never>, { kind: 'stuck' }>): void {
     const what = describe(step, direction);
-    this.#warnOnce(`stuck ${what}`, `saga ${id} of ${this.#name} is stuck at ${what}, and waits for retry(): ${why}`);
+    this.#warnOnce(`stuck ${what}`, `saga ${id} of ${this.#name} is stuck at ${what}, and waits for retry(): ${why}`, errorDetails);
   }
 
   cannotContinue(id: string, error: unknown): void {
-    this.#warnOnce(reasonOf(error), `saga ${id} of ${this.#name} cannot continue: ${reasonOf(error)}`);
+    this.#warnOnce(reasonOf(error), `saga ${id} of ${this.#name} cannot continue: ${reasonOf(error)}`, error);
   }
 
   unknownSteps({ stepList, message }: Error & { readonly stepList: string }): void {
     this.#warnOnce(stepList, message);
   }
 
-  #warnOnce(key: string, message: string): void {
-    this.#context.warnings.once('QUORATE_SAGA', message + OTHERS, { key, scope: this });
+  #warnOnce(key: string, message: string, error?: unknown): void {
+    this.#context.warnings.once('QUORATE_SAGA', message + OTHERS, { key, scope: this, error });
   }
 }
 

@@ -135,7 +135,9 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     return readEach(await records.list(prefix), async ({ key }) => {
       const id = key.slice(prefix.length);
       const stuck = await findStuck(this.#definition, id);
-      return stuck && { id, step: stuck.step, direction: stuck.direction, why: stuck.why };
+      if (stuck === undefined) return undefined;
+      const { step, direction, why, errorDetails } = stuck;
+      return { id, step, direction, why, ...(errorDetails && { errorDetails }) };
     });
   }
 

@@ -1,3 +1,4 @@
+import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { checkJson } from '../../runtime/validation/arguments.ts';
 
@@ -11,6 +12,8 @@ export interface StuckSaga {
   readonly direction: 'forward' | 'back';
   /** The error of the last attempt. */
   readonly why: string;
+  /** The class name, stack and causes of that error, if they were recorded. */
+  readonly errorDetails?: ErrorDetails;
 }
 
 /** The step and direction at which a saga is expected to be stuck. */

@@ -1,3 +1,6 @@
+import type { EngineEnv } from '../async/time.ts';
+import { StalledRequests } from '../limiter/stalled-requests.ts';
+import { stateOf } from '../process/shared-state.ts';
 import type { Backend } from '../../ports/backend.ts';
 import { intercept, viewOf } from '../intercept.ts';
 import type { HealthMonitor } from './health-monitor.ts';
@@ -12,8 +15,11 @@ const PORTS: readonly PropertyKey[] = [
   'queues',
 ] satisfies PortName[];
 
-/** Returns a live view of `backend` that reports each request to `health`. */
-export function monitored<Tx>(backend: Backend<Tx>, health: HealthMonitor): Backend<Tx> {
+/** Returns a live view of `backend` that reports each request to `health`, and bounds retries on a pool. */
+export function monitored<Tx>(backend: Backend<Tx>, health: HealthMonitor, env: EngineEnv): Backend<Tx> {
+  const pool = backend.meters?.pool;
+  const size = pool?.connectionsMax;
+  const stalled = size === undefined ? undefined : stateOf(pool!, StalledRequests, () => new StalledRequests(env, size));
   const views = new Map<PropertyKey, { readonly port: object; readonly view: object }>();
   const cached = (name: PropertyKey, port: object, create: () => object): object => {
     const known = views.get(name);
@@ -30,9 +36,15 @@ export function monitored<Tx>(backend: Backend<Tx>, health: HealthMonitor): Back
     }
     if (typeof member !== 'object' || member === null) return member;
     if (name === 'transactions') return cached(name, member, () => monitoredTransactions(member, health));
+    if (name === 'actors' && stalled !== undefined)
+      return cached(name, member, () => intercept(member, (...request) => stalled.send(...request)));
     if (!PORTS.includes(name)) return member;
+    // Rate limiters bound their own requests by the state of the pool.
+    const bound = name === 'meters' ? undefined : stalled;
     return cached(name, member, () =>
-      intercept(member, (method, subject, send) => health.observe(name as PortName, method, subject, send())),
+      intercept(member, (method, subject, send) =>
+        health.observe(name as PortName, method, subject, bound ? bound.send(method, subject, send) : send()),
+      ),
     );
   });
 }

@@ -22,20 +22,23 @@ export class BurstLimit implements Scheduler {
 
   run<T>(work: () => T, callers: readonly Abortable[]): T | Promise<Awaited<T>> {
     if (areTimersFaked()) return work();
-    this.#burst ??= { startedAt: realMs(), ended: this.#endOfIteration() };
-    if (realMs() - this.#burst.startedAt <= BURST_MS) return work();
+    const now = realMs();
+    this.#burst ??= { startedAt: now, ended: this.#endOfIteration(now) };
+    if (now - this.#burst.startedAt <= BURST_MS) return work();
     return this.#burst.ended.then(() => {
       for (const caller of callers) caller?.signal?.throwIfAborted();
       return this.run(work, callers);
     }) as Promise<Awaited<T>>;
   }
 
-  #endOfIteration(): Promise<void> {
-    return new Promise((resolve) =>
-      this.#tasks.defer(() => {
+  #endOfIteration(startedAt: number): Promise<void> {
+    return new Promise((resolve) => {
+      const end = (): void => {
         this.#burst = undefined;
         resolve();
-      }),
-    );
+      };
+      // The end of this iteration comes before timers and sockets are served.
+      this.#tasks.defer(() => (realMs() - startedAt > BURST_MS ? this.#tasks.defer(end) : end()));
+    });
   }
 }

@@ -142,7 +142,7 @@ export class Mover {
     try {
       this.#options.onProgress?.(progress);
     } catch (error) {
-      this.#shared.context.warnings.once('QUORATE_CELLS', `onProgress failed: ${messageOf(error)}`);
+      this.#shared.context.warnings.once('QUORATE_CELLS', `onProgress failed: ${messageOf(error)}`, { error });
     }
   }
 

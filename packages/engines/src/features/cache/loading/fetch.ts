@@ -209,7 +209,7 @@ export class Fetch<V> {
     const { stored, record, copy, ageMs } = found;
     if (record?.failure !== undefined) {
       this.#earlierFailure ??= this.#rounds === 1 ? record.attempt : '';
-      if (record.attempt !== this.#earlierFailure) throw errorOf(record.failure);
+      if (record.attempt !== this.#earlierFailure) throw errorOf(record.failure, record.errorDetails);
     }
     this.#firstRevision ??= stored?.revision ?? 0n;
     if (context.env.clock.monotonic() - this.#startedAt > loadMs) {

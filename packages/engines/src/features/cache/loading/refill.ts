@@ -1,4 +1,5 @@
 /** Calls the loader, either for all instances under a lease or for this process alone. */
+import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { failureOf } from '../entry.ts';
 import type { Loader } from '../loader.ts';
@@ -111,7 +112,7 @@ export class Refill<V> {
     const entry = { ...content, ...writerOf(lease), failedAt };
     if (previous === undefined || failedAt - previous.at >= freshMs + staleIfErrorMs) {
       await this.#writer
-        .storeFailure(lease, { ...entry, failure: failureOf(error) }, revision)
+        .storeFailure(lease, { ...entry, failure: failureOf(error), errorDetails: errorDetailsOf(error) }, revision)
         .catch(() => void this.#leases.abandon(lease));
       throw error;
     }
