@@ -1,3 +1,4 @@
+import { inThisAsyncContext } from '../../runtime/process/async-context.ts';
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
@@ -49,16 +50,20 @@ export async function pollChanges<Tx>(
 /** Calls a listener of the application. Its exception becomes an unhandled rejection, and polling continues. */
 export function notify<T>(listener: ((value: T) => void) | undefined, value: T): void {
   try {
-    outsideAll(() => listener?.(value));
+    listener?.(value);
   } catch (error) {
     void Promise.reject(error);
   }
 }
 
-/** Mutes a listener once one of `closing` has aborted, since a poll may still be in flight then. */
+/**
+ * Mutes a listener once one of `closing` has aborted, since a poll may still be in flight then. It keeps the current
+ * async context, because a request's write may be the first to see the changes of others.
+ */
 export function untilClosed<T>(
   listener: ((change: T) => void) | undefined,
   ...closing: readonly AbortSignal[]
 ): (change: T) => void {
-  return (change) => (closing.some(({ aborted }) => aborted) ? undefined : listener?.(change));
+  const call = inThisAsyncContext((change: T) => outsideAll(() => listener?.(change)));
+  return (change) => (closing.some(({ aborted }) => aborted) ? undefined : call(change));
 }

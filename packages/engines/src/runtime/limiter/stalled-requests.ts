@@ -14,7 +14,7 @@ const STALLED_MS = 2000;
 /** The interval at which a request is repeated regardless. */
 const PROBE_MS = 300_000;
 /** These end with their lease, and refusing one would lose it or block others. */
-const NEVER_REFUSED: readonly string[] = ['renew', 'extend', 'release'];
+const NEVER_REFUSED: readonly string[] = ['renew', 'release'];
 
 interface Request {
   readonly method: string;

@@ -16,7 +16,17 @@ const empty = /* @__PURE__ */ capture();
 
 /** Calls `fn` synchronously, without an async context. */
 export function withoutAsyncContext<A extends unknown[], T>(fn: (...args: A) => T, ...args: A): T {
-  if (empty === undefined) return fn(...args);
+  return runIn(empty, fn, args);
+}
+
+/** Returns a function that calls `fn` synchronously in the current async context, wherever it is called from. */
+export function inThisAsyncContext<A extends unknown[], T>(fn: (...args: A) => T): (...args: A) => T {
+  const context = capture();
+  return (...args) => runIn(context, fn, args);
+}
+
+function runIn<A extends unknown[], T>(context: AsyncResource | undefined, fn: (...args: A) => T, args: A): T {
+  if (context === undefined) return fn(...args);
   // Each call gets a copy, so that one that uses `enterWith()` does not change the context of later calls.
-  return empty.runInAsyncScope(capture)!.runInAsyncScope(fn, undefined, ...args);
+  return context.runInAsyncScope(capture)!.runInAsyncScope(fn, undefined, ...args);
 }

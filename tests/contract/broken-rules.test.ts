@@ -1,0 +1,94 @@
+/** Shows that each check of the contract fails when its rule is broken. That for the pool is in the servers' test. */
+import type { Coordinator } from '@quorate/engines';
+import { sleep } from '@quorate/env/async';
+import { expect, test } from 'vitest';
+import { verify } from './contract.fixture.ts';
+import { ACTOR_CALLS, cronJobs, FEATURES, type Feature, QUEUES } from './features.fixture.ts';
+import type { CheckName } from './rules.fixture.ts';
+import { MEMORY } from './trial.fixture.ts';
+
+interface Fault {
+  readonly feature: Feature;
+  readonly sabotage?: (shared: Coordinator) => void;
+  readonly patienceMs?: number;
+  /** The assertion that must notice it. */
+  readonly message: RegExp;
+}
+
+const named = (name: string): Feature => FEATURES.find((feature) => feature.name === name)!;
+
+/** Handlers start at once, in whatever context is current. */
+function bypassHandlers({ context }: Coordinator): void {
+  context.handlers.run = (_, attempt) => attempt((call) => call());
+}
+
+/** Changes how features take part in the shutdown. */
+function joining(change: (participant: Parameters<Coordinator['context']['shutdown']['join']>[0]) => typeof participant) {
+  return ({ context: { shutdown } }: Coordinator): void => {
+    const join = shutdown.join.bind(shutdown);
+    shutdown.join = (participant) => join(change(participant));
+  };
+}
+
+/** Actor calls whose errors are changed on the way to the caller. */
+function failingWith(change: (error: Error) => Error): Feature {
+  return {
+    ...ACTOR_CALLS,
+    async start(application) {
+      const { submit } = await ACTOR_CALLS.start(application);
+      return { submit: (input) => submit(input).catch((error: Error) => Promise.reject(change(error))) };
+    },
+  };
+}
+
+const FAULTS: Record<Exclude<CheckName, 'connections'>, Fault> = {
+  context: { feature: ACTOR_CALLS, sabotage: bypassHandlers, message: /to deeply equal \[\]/ },
+  errors: { feature: failingWith(({ message }) => new Error(message)), message: /to match object/ },
+  hidesStack: { feature: failingWith((error) => Object.assign(error, { trace: error.stack })), message: /not to contain/ },
+  // `shared.job()` ignores `retryable`.
+  retries: { feature: cronJobs('job'), message: /to have a length of 2 but got 6/ },
+  drains: {
+    feature: named('actor alarms'),
+    sabotage: joining((participant) => (participant.handOver ? { handOver: participant.handOver } : participant)),
+    message: /to not be called/,
+  },
+  finishes: {
+    feature: QUEUES,
+    sabotage: joining(({ handOver, ...others }) => (handOver ? { finish: handOver } : others)),
+    message: /actors are closing/,
+  },
+  aborts: {
+    feature: named('locks'),
+    sabotage: ({ context: { holdings } }) => Object.assign(holdings, { add: () => holdings }),
+    message: /isAborted: false/,
+  },
+  retriesLeavePool: {
+    feature: QUEUES,
+    // The backend of a coordinator sends its requests without the runtime's limits.
+    sabotage: ({ context, backend }) => Object.assign(context, { backend }),
+    message: /to be less than 20/,
+  },
+  fairness: {
+    feature: QUEUES,
+    sabotage({ context }) {
+      let last: Promise<unknown> = Promise.resolve();
+      context.handlers.wrapper = (call) => (last = last.then(call, call));
+    },
+    message: /waited in vain/,
+  },
+  yields: { feature: QUEUES, sabotage: bypassHandlers, message: /expected 4 to be less than 4/ },
+  crashes: {
+    feature: named('sagas'),
+    sabotage: ({ context }) => Object.assign(context.suspects, { enter: async () => undefined }),
+    message: /'start', 'start'/,
+  },
+  fakeTimers: {
+    feature: { ...QUEUES, start: (app) => sleep(app.shared.context.env, 10).then(() => QUEUES.start(app)) },
+    patienceMs: 50,
+    message: /'hung' to be 'closed'/,
+  },
+};
+
+test.each(Object.entries(FAULTS))('the check %s fails when its rule is broken', async (name, fault) => {
+  await expect(verify(MEMORY, fault.feature, name as CheckName, fault)).rejects.toThrow(fault.message);
+});

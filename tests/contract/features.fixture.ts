@@ -1,0 +1,309 @@
+/** One entry for each feature that runs the application's code. */
+import type { Capability, Coordinator } from '@quorate/engines';
+import { idempotency } from '@quorate/engines';
+import { services } from '@quorate/services';
+import { cell, cellControl, memoryCellStore } from '@quorate/services/cells';
+import { Hono } from 'hono';
+import { defineActor, startActors } from 'quorate/actors';
+import type { CheckName } from './rules.fixture.ts';
+
+export type Handler = (input: string, signal?: AbortSignal) => unknown;
+
+export interface Application {
+  readonly shared: Coordinator;
+  /** The name of the lock, queue or similar. */
+  readonly name: string;
+  readonly handle: Handler;
+  until(condition: () => unknown): Promise<void>;
+}
+
+export interface Started {
+  /** Makes `handle` run with `input`. Without `stored`, it settles with the outcome. */
+  submit(input: string): Promise<unknown>;
+  /** Reads the outcome through another instance: undefined while there is none, `done`, or the `errorDetails`. */
+  stored?(observer: Coordinator, input: string): Promise<unknown>;
+}
+
+export interface Feature {
+  readonly name: string;
+  readonly capability?: Capability;
+  start(application: Application): Promise<Started>;
+  /** The checks that do not apply, each with the reason. */
+  readonly except: { readonly [check in CheckName]?: string };
+}
+
+/** The lease of every feature. */
+export const TTL_MS = 1500;
+
+const ttlMs = TTL_MS;
+const retries = { attemptsMax: 6, retryDelayMs: () => 10 };
+
+/** For a callback that runs on behalf of a call that the application awaits. */
+const AWAITED = {
+  retries: 'The caller receives the error, and decides.',
+  crashes: 'Nothing runs it again after a crash.',
+  drains: 'Calls keep working during the grace periods, because running work makes them.',
+  finishes: 'The grace period of the job or request that makes the call covers it.',
+};
+
+/** For a listener, which Quorate neither awaits nor repeats. */
+const LISTENER = {
+  errors: 'Its exception becomes an unhandled rejection, unchanged.',
+  hidesStack: 'It has no caller.',
+  retries: 'The next change calls it again.',
+  crashes: 'Nothing runs it again after a crash.',
+  drains: 'Running work needs current values during the grace periods.',
+  finishes: 'Quorate does not await it.',
+  aborts: 'It has no signal, and holds nothing.',
+  connections: 'It holds no lease, and commits nothing.',
+  yields: 'Changes are coalesced, so there is no burst of calls.',
+};
+
+const ACTOR = {
+  retries: 'Actors keep their documented retries: a call is never repeated after an error, and an alarm always is.',
+  crashes: 'Attempts are not counted, so nothing is dead-lettered.',
+};
+
+/** Submits one input at a time, each in its own caller's async context. */
+function oneByOne(submit: Started['submit']): Started['submit'] {
+  let last: Promise<unknown> = Promise.resolve();
+  return (input) => {
+    last = last.catch(() => {}).then(() => submit(input));
+    return last;
+  };
+}
+
+/** A cron job takes no input, so its instances share the current one by the job's name. */
+const cronInputs = new Map<string, string>();
+
+export function cronJobs(call: 'cron' | 'job'): Feature {
+  return {
+    name: 'cron jobs',
+    except: {},
+    async start({ shared, name, handle, until }) {
+      let wasCalled = (): void => {};
+      const options = { cron: '0 0 29 2 *', ttlMs, attemptsMax: 6, ...(call === 'cron' ? retries : { baseMs: 10 }) };
+      const job = await shared[call](name, options, ({ signal }) => {
+        const input = cronInputs.get(name)!;
+        wasCalled();
+        return handle(input, signal);
+      });
+      const submit = async (input: string): Promise<void> => {
+        const called = new Promise<void>((resolve) => (wasCalled = resolve));
+        cronInputs.set(name, input);
+        await until(() => job.runNow());
+        await called;
+      };
+      return {
+        submit: oneByOne(submit),
+        async stored(observer) {
+          const [run] = (await observer.cronJobs()).find((each) => each.name === name)!.runs;
+          return run?.outcome === 'failed' ? run.errorDetails : run?.outcome === 'done' ? 'done' : undefined;
+        },
+      };
+    },
+  };
+}
+
+export const QUEUES: Feature = {
+  name: 'queues',
+  capability: 'queues',
+  except: {},
+  async start({ shared, name, handle }) {
+    const [queue, ids] = [shared.queue<string>(name), new Map<string, string>()];
+    queue.work(({ data, signal }) => handle(data, signal), { ttlMs, ...retries });
+    return {
+      submit: async (input) => ids.set(input, await queue.add(input)),
+      async stored(observer, input) {
+        const job = ids.has(input) ? await observer.queue(name).get(ids.get(input)!) : undefined;
+        return job?.state === 'dead' ? (job.errorDetails ?? job.error) : job?.state === 'completed' ? 'done' : undefined;
+      },
+    };
+  },
+};
+
+function startWorkers({ shared, name, handle }: Application) {
+  const worker = defineActor('worker', {
+    state: () => ({ runs: 0 }),
+    calls: {
+      async run(self) {
+        await handle(self.id, self.signal);
+        self.state.runs++;
+      },
+      schedule: (self) => self.alarm('run', { afterMs: 0 }),
+    },
+    alarms: { run: async (self) => void (await handle(self.id, self.signal)) },
+  });
+  return startActors(shared, { worker }, { group: name, shards: 2, leaseMs: ttlMs, handOverMs: 3000, tls: false });
+}
+
+export const ACTOR_CALLS: Feature = {
+  name: 'actor calls',
+  capability: 'actors',
+  except: { ...ACTOR, drains: AWAITED.drains },
+  async start(application) {
+    const actors = await startWorkers(application);
+    return { submit: (input) => actors.worker(input).run() };
+  },
+};
+
+/** Resolves with the body of the response. */
+const post = async (app: Hono, headers: Record<string, string>): Promise<string> =>
+  (await app.request('/', { method: 'POST', headers })).text();
+
+export const FEATURES: readonly Feature[] = [
+  {
+    name: 'locks',
+    except: AWAITED,
+    start: async ({ shared, name, handle }) => ({
+      submit: (input) => shared.lock(name, { ttlMs }).run(({ signal }) => handle(input, signal)),
+    }),
+  },
+  {
+    name: 'elections',
+    except: AWAITED,
+    start: async ({ shared, name, handle }) => ({
+      submit: (input) => shared.election(name, { ttlMs }).run(({ signal }) => handle(input, signal)),
+    }),
+  },
+  {
+    name: 'semaphores',
+    except: AWAITED,
+    start: async ({ shared, name, handle }) => ({
+      submit: (input) => shared.semaphore(name, { size: 2, ttlMs }).run(({ signal }) => handle(input, signal)),
+    }),
+  },
+  cronJobs('cron'),
+  QUEUES,
+  {
+    name: 'once',
+    except: { ...AWAITED, aborts: 'It has no signal. close() waits for it.' },
+    start: async ({ shared, name, handle }) => ({
+      submit: (input) => shared.once(`${name}/${input}`, () => handle(input)),
+    }),
+  },
+  {
+    name: 'the idempotency middleware',
+    except: {
+      errors: 'It stores the response of the application, never an error.',
+      retries: 'The client retries.',
+      crashes: 'Only the client repeats a request.',
+      drains: 'The HTTP server decides which requests it takes.',
+      aborts: 'A handler has no signal.',
+      yields: 'Each request arrives in an I/O callback of its own.',
+    },
+    async start({ shared, name, handle }) {
+      const app = new Hono().onError((error, c) => c.json(error, 500)).use(idempotency(shared));
+      app.post('/', async (c) => c.json([await handle(c.req.header('input')!)]));
+      return { submit: (input) => post(app, { input, 'idempotency-key': `${name}-${input}` }) };
+    },
+  },
+  {
+    name: 'outboxes',
+    capability: 'outboxes',
+    except: {},
+    async start({ shared, name, handle }) {
+      const [outbox, sent] = [shared.outbox<string>(name), new Set<string>()];
+      const { transactions } = shared.backend;
+      void outbox.relay(({ body, signal }) => handle(body, signal), { ttlMs, ...retries });
+      return {
+        async submit(input) {
+          const send = (tx?: never): Promise<void> => outbox.send(tx as never, { key: input, body: input });
+          await (transactions?.run(send) ?? send());
+          sent.add(input);
+        },
+        async stored(observer, input) {
+          const wasSent = sent.has(input);
+          const [letter] = await observer.outbox(name).deadLetters();
+          if (letter !== undefined) return letter.errorDetails ?? letter.why;
+          return wasSent && (await observer.outboxes()).every((each) => each.name !== name) ? 'done' : undefined;
+        },
+      };
+    },
+  },
+  {
+    name: 'sagas',
+    except: { drains: 'run() is a call that running work makes. Only recovery stops.' },
+    async start({ shared, name, handle }) {
+      const define = (on: Coordinator) =>
+        on.sagas<string>(name, [{ name: 'step', run: ({ input }, { signal }) => handle(input, signal) }], { ttlMs });
+      const [sagas, ended] = [define(shared), new Set<string>()];
+      void sagas.recover({ pollMs: 100 });
+      return {
+        submit: (input) => sagas.run(input, input).finally(() => ended.add(input)),
+        async stored(observer, input) {
+          const result = ended.has(input) ? await define(observer).run(input, input) : undefined;
+          return result?.kind === 'completed' ? 'done' : result && (result.errorDetails ?? result.why);
+        },
+      };
+    },
+  },
+  {
+    name: 'caches',
+    except: { ...AWAITED, yields: 'Each load replaces a call that its caller would have made directly.' },
+    async start({ shared, name, handle }) {
+      const cache = shared.cache(name, async (key, { signal }) => [await handle(key, signal)], { freshMs: 60_000 });
+      return { submit: (input) => cache.get(input) };
+    },
+  },
+  {
+    name: 'watches',
+    except: LISTENER,
+    async start({ shared, name, handle }) {
+      const settings = await shared.settings(name, { input: '' }, { onChange: ({ input }) => void handle(input) });
+      return { submit: oneByOne((input) => settings.set({ input })) };
+    },
+  },
+  ACTOR_CALLS,
+  {
+    name: 'actor alarms',
+    capability: 'actors',
+    except: {
+      ...ACTOR,
+      errors: 'An alarm never fails for good. Its error has the same form as that of a call.',
+      hidesStack: 'It has no caller.',
+    },
+    async start(application) {
+      const actors = await startWorkers(application);
+      return { submit: (input) => actors.worker(input).schedule() };
+    },
+  },
+  {
+    name: 'services',
+    except: LISTENER,
+    async start({ shared, name, handle }) {
+      const [mesh, seen] = [services(shared, { pollMs: 100 }), new Set<string>()];
+      await mesh.watch(name, {
+        onChange(instances) {
+          for (const input of instances.flatMap(({ tags }) => tags))
+            if (seen.size < seen.add(input).size) void handle(input);
+        },
+      });
+      let port = 3000;
+      return { submit: (input) => mesh.register(name, { address: '127.0.0.1', port: port++, tags: [input], drainMs: 0 }) };
+    },
+  },
+  {
+    name: 'cells',
+    except: {
+      errors: 'Errors of a handler go to the framework, unchanged.',
+      retries: 'The router replays a request only if its first guard refused.',
+      crashes: 'Only the client repeats a request.',
+      drains: 'The HTTP server decides which requests it takes.',
+      finishes: 'A cell has no coordinator. Its HTTP server closes first.',
+      aborts: 'A handler has no signal, and holds no lease.',
+      connections: "A guard runs in the application's own transaction.",
+      retriesLeavePool: 'A cell never retries a query.',
+      yields: 'Each request arrives in an I/O callback of its own.',
+    },
+    async start({ shared, name, handle }) {
+      const store = memoryCellStore();
+      const hooks = { copy() {}, verify: () => true, delete() {} };
+      await cellControl(shared, { name, stores: { a: store }, hooks }).init({ a: { addresses: ['127.0.0.1:1'] } }, { buckets: 1 });
+      const local = cell(store, { env: shared.context.env });
+      const app = new Hono().onError((error, c) => c.json(error, 500)).use(local.middleware);
+      app.post('/', async (c) => c.json([local.tenant === local.of(c).tenant && (await handle(local.tenant!))]));
+      return { submit: (input) => post(app, { 'quorate-tenant': input }) };
+    },
+  },
+];

@@ -1,0 +1,4 @@
+import { describeContract } from './contract.fixture.ts';
+import { MEMORY } from './trial.fixture.ts';
+
+describeContract(MEMORY);
