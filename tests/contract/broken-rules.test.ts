@@ -23,7 +23,9 @@ function bypassHandlers({ context }: Coordinator): void {
 }
 
 /** Changes how features take part in the shutdown. */
-function joining(change: (participant: Parameters<Coordinator['context']['shutdown']['join']>[0]) => typeof participant) {
+function joining(
+  change: (participant: Parameters<Coordinator['context']['shutdown']['join']>[0]) => typeof participant,
+) {
   return ({ context: { shutdown } }: Coordinator): void => {
     const join = shutdown.join.bind(shutdown);
     shutdown.join = (participant) => join(change(participant));
@@ -44,7 +46,10 @@ function failingWith(change: (error: Error) => Error): Feature {
 const FAULTS: Record<Exclude<CheckName, 'connections'>, Fault> = {
   context: { feature: ACTOR_CALLS, sabotage: bypassHandlers, message: /to deeply equal \[\]/ },
   errors: { feature: failingWith(({ message }) => new Error(message)), message: /to match object/ },
-  hidesStack: { feature: failingWith((error) => Object.assign(error, { trace: error.stack })), message: /not to contain/ },
+  hidesStack: {
+    feature: failingWith((error) => Object.assign(error, { trace: error.stack })),
+    message: /not to contain/,
+  },
   // `shared.job()` ignores `retryable`.
   retries: { feature: cronJobs('job'), message: /to have a length of 2 but got 6/ },
   drains: {

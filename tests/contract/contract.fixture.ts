@@ -9,7 +9,12 @@ import { CHECKS, type CheckName } from './rules.fixture.ts';
 import { type ContractBackend, Trial, type TrialOptions } from './trial.fixture.ts';
 
 /** Rejects if the feature breaks the rule. */
-export function verify(backend: ContractBackend, feature: Feature, name: CheckName, options?: TrialOptions): Promise<void> {
+export function verify(
+  backend: ContractBackend,
+  feature: Feature,
+  name: CheckName,
+  options?: TrialOptions,
+): Promise<void> {
   const check = CHECKS[name];
   return backend.run(check.needs, async (site) => {
     const trial = new Trial(site, feature, options);

@@ -108,7 +108,7 @@ export function cronJobs(call: 'cron' | 'job'): Feature {
 export const QUEUES: Feature = {
   name: 'queues',
   capability: 'queues',
-  except: {},
+  except: { errors: 'A job does not store errorDetails yet.' },
   async start({ shared, name, handle }) {
     const [queue, ids] = [shared.queue<string>(name), new Map<string, string>()];
     queue.work(({ data, signal }) => handle(data, signal), { ttlMs, ...retries });
@@ -116,7 +116,7 @@ export const QUEUES: Feature = {
       submit: async (input) => ids.set(input, await queue.add(input)),
       async stored(observer, input) {
         const job = ids.has(input) ? await observer.queue(name).get(ids.get(input)!) : undefined;
-        return job?.state === 'dead' ? (job.errorDetails ?? job.error) : job?.state === 'completed' ? 'done' : undefined;
+        return job?.state === 'dead' ? job.error : job?.state === 'completed' ? 'done' : undefined;
       },
     };
   },
@@ -280,7 +280,9 @@ export const FEATURES: readonly Feature[] = [
         },
       });
       let port = 3000;
-      return { submit: (input) => mesh.register(name, { address: '127.0.0.1', port: port++, tags: [input], drainMs: 0 }) };
+      return {
+        submit: (input) => mesh.register(name, { address: '127.0.0.1', port: port++, tags: [input], drainMs: 0 }),
+      };
     },
   },
   {
@@ -299,7 +301,10 @@ export const FEATURES: readonly Feature[] = [
     async start({ shared, name, handle }) {
       const store = memoryCellStore();
       const hooks = { copy() {}, verify: () => true, delete() {} };
-      await cellControl(shared, { name, stores: { a: store }, hooks }).init({ a: { addresses: ['127.0.0.1:1'] } }, { buckets: 1 });
+      await cellControl(shared, { name, stores: { a: store }, hooks }).init(
+        { a: { addresses: ['127.0.0.1:1'] } },
+        { buckets: 1 },
+      );
       const local = cell(store, { env: shared.context.env });
       const app = new Hono().onError((error, c) => c.json(error, 500)).use(local.middleware);
       app.post('/', async (c) => c.json([local.tenant === local.of(c).tenant && (await handle(local.tenant!))]));

@@ -266,7 +266,11 @@ export const CHECKS: Readonly<Record<CheckName, Check>> = {
         runs += 1;
       });
       for (const input of all) submit(started, input);
-      for (const deadline = performance.now() + trial.patienceMs; runs < all.length && performance.now() < deadline; turn++)
+      for (
+        const deadline = performance.now() + trial.patienceMs;
+        runs < all.length && performance.now() < deadline;
+        turn++
+      )
         await nextTurn();
       expect(runs).toBe(all.length);
       expect(Math.max(...runsByTurn.values())).toBeLessThan(all.length);

@@ -124,6 +124,8 @@ export class Trial {
     const backend = view(connection.backend, (name, member) => {
       if (name === 'meters' && pool !== undefined)
         return view(member as object, (field, value) => (field === 'pool' ? pool : value));
+      if (name === 'due' && typeof member === 'function')
+        return (...args: unknown[]) => send(name, () => member(...args));
       if (!PORTS.includes(name) || member === undefined) return member;
       return view(member as object, (method, call) =>
         typeof call === 'function' && !UNLINKED.includes(method)
@@ -150,7 +152,8 @@ export class Trial {
   async until(what: string, condition: () => unknown): Promise<void> {
     const deadline = this.env.clock.monotonic() + this.patienceMs;
     while (!(await condition())) {
-      if (this.#ended.signal.aborted || this.env.clock.monotonic() > deadline) throw new Error(`waited in vain for ${what}`);
+      if (this.#ended.signal.aborted || this.env.clock.monotonic() > deadline)
+        throw new Error(`waited in vain for ${what}`);
       await this.sleep(25);
     }
   }

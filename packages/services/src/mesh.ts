@@ -1,6 +1,7 @@
+import { attach } from '@quorate/engines/internal';
 import type { Agent } from 'node:http';
 import type { Coordinator } from '@quorate/engines';
-import { checkFunction, checkKnown, invalid, shown, stopOnAbort } from '@quorate/engines/internal';
+import { checkFunction, checkKnown, stopOnAbort } from '@quorate/engines/internal';
 import { onAbort } from '@quorate/patterns/base';
 import type { Route } from './balancer/balancer.ts';
 import { formatMetrics } from './balancer/metrics.ts';
@@ -36,9 +37,7 @@ import { ServiceWatch, type ServiceWatchOptions } from './registry/service-watch
  * const response = await mesh.fetch('http://orders/v1/orders/7');
  */
 export function services<Tx>(shared: Coordinator<Tx>, options?: ServicesOptions): Mesh {
-  if (typeof shared?.register !== 'function')
-    throw invalid(`services() needs a coordinator, such as the result of postgres(pool), not ${shown(shared)}`);
-  const { context } = shared as Coordinator<unknown>;
+  const context = attach(shared, 'services()');
   const mesh = new Mesh(shared as Coordinator<unknown>, meshSettings(options), checkTls(options?.tls));
   return stopOnAbort(context, options?.signal, mesh);
 }

@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks';
 import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createServer, request as httpRequest, type IncomingMessage, type Server } from 'node:http';
@@ -23,7 +24,7 @@ import fastify from 'fastify';
 import { Hono } from 'hono';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 
-type Handler = (body: string, headers: IncomingMessage['headers']) => Promise<string>;
+type Handler = (body: string, headers: IncomingMessage['headers'], request: object) => Promise<string>;
 type Framework = (local: Cell<MemoryCellTransaction>, handle: Handler) => Server | Promise<Server>;
 
 // Each has an error handler of its own, which knows nothing about cells.
@@ -31,7 +32,7 @@ const FRAMEWORKS = {
   'node:http': (local, handle) =>
     createServer((request, response) =>
       local.middleware(request, response, async () =>
-        handle(await text(request), request.headers).then(
+        handle(await text(request), request.headers, request).then(
           (result) => response.end(result),
           () => response.writeHead(500).end(),
         ),
@@ -41,7 +42,10 @@ const FRAMEWORKS = {
     createServer(
       express()
         .use(local.middleware, express.text())
-        .post('/', async (request, response) => void response.send(await handle(request.body, request.headers)))
+        .post(
+          '/',
+          async (request, response) => void response.send(await handle(request.body, request.headers, request)),
+        )
         .use((_error: unknown, _request: unknown, response: express.Response, _next: unknown) =>
           response.sendStatus(500),
         ),
@@ -49,12 +53,14 @@ const FRAMEWORKS = {
   async Fastify(local, handle) {
     const app = fastify().setErrorHandler((_error, _request, reply) => reply.code(500).send());
     await app.register(local.middleware);
-    await app.post('/', (request) => handle(request.body as string, request.headers)).ready();
+    await app.post('/', (request) => handle(request.body as string, request.headers, request)).ready();
     return app.server;
   },
   Hono(local, handle) {
     const app = new Hono().onError(() => new Response(null, { status: 500 })).use(local.middleware);
-    app.post('/', async (context) => context.text(await handle(await context.req.text(), context.req.header())));
+    app.post('/', async (context) =>
+      context.text(await handle(await context.req.text(), context.req.header(), context)),
+    );
     return createServer(getRequestListener(app.fetch, { overrideGlobalObjects: false }));
   },
 } satisfies Record<string, Framework>;
@@ -112,6 +118,23 @@ describe.each(Object.entries(FRAMEWORKS))('%s', (_name, framework) => {
     expect(handled).toEqual([]);
   });
 
+  test("ends a request's context with its response, but still offers its tenant explicitly", async () => {
+    const { stores } = await setUp(framework);
+    const local = cell(stores.a, quiet);
+    let read = (): object => ({});
+    const server = await framework(local, async (_body, _headers, request) => {
+      read = AsyncResource.bind(() => ({ implicit: local.tenant, explicit: local.of(request).tenant }));
+      await stores.a.transaction(local.of(request).guard);
+      return JSON.stringify(read());
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    onTestFinished(() => void server.close().closeAllConnections());
+    const response = await post((server.address() as AddressInfo).port, 'x', { 'quorate-tenant': 'acme' });
+    expect(await response.json()).toEqual({ implicit: 'acme', explicit: 'acme' });
+    await vi.waitFor(() => expect(read()).toEqual({ implicit: undefined, explicit: 'acme' }));
+    expect(() => local.of({})).toThrow(expect.objectContaining({ code: 'invalid-argument' }));
+  });
+
   test('replays a POST whose tenant moves between admission and the guard', async () => {
     const { pauses, handled, control, route } = await setUp(framework);
     pauses.handler = () => control.move('acme', 'b');
@@ -119,6 +142,21 @@ describe.each(Object.entries(FRAMEWORKS))('%s', (_name, framework) => {
     expect([response.status, await response.text()]).toEqual([200, 'b']);
     expect(handled).toMatchObject([{ cell: 'b', body: 'order' }]);
   });
+});
+
+test("a cell's context reaches the listeners of the request and of the response", async () => {
+  const local = cell((await setUp()).stores.a, quiet);
+  const seen: unknown[] = [];
+  const server = createServer((request, response) =>
+    local.middleware(request, response, () => {
+      request.resume().on('end', () => response.end(void seen.push(local.tenant)));
+      response.on('close', () => seen.push(local.tenant));
+    }),
+  );
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close().closeAllConnections());
+  await post((server.address() as AddressInfo).port, 'x'.repeat(500_000), { 'quorate-tenant': 'acme' });
+  await vi.waitFor(() => expect(seen).toEqual(['acme', 'acme']));
 });
 
 describe('the router', () => {

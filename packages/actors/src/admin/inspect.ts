@@ -1,3 +1,4 @@
+import { attach } from '@quorate/engines/internal';
 import type { Coordinator, ListOptions } from '@quorate/engines';
 import { type Context, timeOfList, withTimeout } from '@quorate/engines/internal';
 import { partitionOf } from '@quorate/patterns/partitioning';
@@ -80,7 +81,7 @@ export async function inspectActors<Tx>(
   shared: Coordinator<Tx>,
   options?: ListOptions,
 ): Promise<readonly ActorGroup[]> {
-  const context = (shared as Coordinator<unknown>).context;
+  const context = attach(shared, 'inspectActors');
   return withTimeout(context.env, timeOfList('inspectActors', options) ?? LIST_MS, 'listing the actors', async () => {
     const [listed, now] = await Promise.all([context.backend.records.list(ALL_GROUPS), context.serverClock.read()]);
     const names = listed.flatMap(({ key }) => groupOfDirectory(key) ?? []);

@@ -1,5 +1,13 @@
 import { type ActorStore, EngineError, type RecordStore, type WarningCode } from '@quorate/engines';
-import { type Context, type Handlers, invalid, randomId, type WaitLoop, WarningThrottle, withTimeout } from '@quorate/engines/internal';
+import {
+  type Context,
+  type Handlers,
+  invalid,
+  randomId,
+  type WaitLoop,
+  WarningThrottle,
+  withTimeout,
+} from '@quorate/engines/internal';
 import type { Env } from '@quorate/env';
 
 /** The options of `startActors`, with their defaults. */

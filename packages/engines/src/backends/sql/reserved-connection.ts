@@ -95,6 +95,7 @@ export class ReservedConnection<Client> {
   #reserved: { readonly checkout: Checkout<Client>; busySince: Instant | undefined } | undefined;
   /** The latest pending call of `reserve`. */
   #reserving: { readonly since: Instant } | undefined;
+  #reservedInAdvanceAt = Number.NEGATIVE_INFINITY;
   #borrowing = 0;
   #oldestWaiter: { readonly waiter: unknown; readonly since: Instant } | undefined;
   #isTooSmall: boolean;
@@ -135,8 +136,9 @@ export class ReservedConnection<Client> {
 
   /** Sends one statement. While nothing is held, it goes straight to the pool. */
   async run<T>(lane: Lane, send: (client: Client) => Promise<T>): Promise<T> {
-    if (this.#holds.size === 0 || this.#isDisabled || (lane === 'other' && this.#adapter.hasSpare))
-      return send(this.#unreserved.client);
+    if (this.#holds.size === 0 || this.#isDisabled) return send(this.#unreserved.client);
+    if (lane === 'other' && this.#adapter.hasSpare) this.#reserveInAdvance();
+    if (lane === 'other' && this.#adapter.hasSpare) return send(this.#unreserved.client);
     // The caller resumes from its own promise, so the statement runs in the caller's async context.
     const checkout = await new Promise<Checkout<Client>>((resolve, reject) => {
       this.#queues[lane].push({ resolve, reject });
@@ -233,6 +235,15 @@ export class ReservedConnection<Client> {
 
   get #stalledMs(): number {
     return this.#adapter.pipelines === true && !this.#adapter.hasSpare ? STALLED_BEHIND_PIPELINES_MS : STALLED_MS;
+  }
+
+  /** Handlers can fill the pool between two statements, and it would then be too late. */
+  #reserveInAdvance(): void {
+    if (this.#reserved !== undefined || this.#reserving !== undefined) return;
+    const now = this.#env.clock.monotonic();
+    if (now - this.#reservedInAdvanceAt < RESERVE_AGAIN_MS) return;
+    this.#reservedInAdvanceAt = now;
+    this.#reserve(now);
   }
 
   #reserve(now: Instant): void {

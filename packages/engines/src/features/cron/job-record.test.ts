@@ -106,3 +106,19 @@ test('a run requested under a clock far ahead does not affect the time of later 
 test('a long error is truncated between characters', () => {
   expect(errorText(new Error('🙂'.repeat(300)))).toBe(`Error: ${'🙂'.repeat(246)}…`);
 });
+
+test('only the three latest failed runs keep their error details', async () => {
+  const calendar = await calendarOf({ cron: '0 * * * *' });
+  const rules: JobRules = { calendar, missed: 'last', attemptsMax: 1, historyMax: 10 };
+  let record = register(undefined, rules, 1);
+  for (const hour of [1, 2, 3, 4]) {
+    const result: AttemptResult = { kind: 'failed', error: new Error(`hour ${hour}`), retryAfterMs: 0 };
+    record = finish(claim(record, rules, hour * HOUR_MS, 'token').record, 'token', result, hour * HOUR_MS, rules);
+  }
+  expect(record.runs.map(({ errorDetails }) => errorDetails?.message)).toEqual([
+    undefined,
+    'hour 2',
+    'hour 3',
+    'hour 4',
+  ]);
+});

@@ -242,7 +242,10 @@ export function finish(
   if (run?.token !== token) return record;
   const { runs } = replace(record, run, withResult(run, result, now, rules.attemptsMax));
   const outdated = runs.filter(({ errorDetails }) => errorDetails !== undefined).slice(0, -DETAILED_RUNS_MAX);
-  return { ...record, runs: runs.map((each) => (outdated.includes(each) ? { ...each, errorDetails: undefined } : each)) };
+  return {
+    ...record,
+    runs: runs.map((each) => (outdated.includes(each) ? { ...each, errorDetails: undefined } : each)),
+  };
 }
 
 export function withResult(run: StoredRun, result: AttemptResult, now: number, attemptsMax: number): StoredRun {

@@ -97,7 +97,8 @@ export class JobReporter {
     return { engine, name: this.#name, scheduledAt: new Date(scheduledAt), attempt: attempts };
   }
 
-  readonly #warnOfFailure = (error: unknown): void => this.#warn(`job ${this.#name} failed: ${errorText(error)}`, error);
+  readonly #warnOfFailure = (error: unknown): void =>
+    this.#warn(`job ${this.#name} failed: ${errorText(error)}`, error);
 
   #warn(message: string, error?: unknown): void {
     this.#context.warnings.emit('QUORATE_JOB', message, error);

@@ -174,7 +174,11 @@ function progressOf(entries: readonly Entry[], now: number): Omit<SagaStatus, 'n
     ...(started !== undefined && { step: started.step, direction: started.direction, attempts }),
     ...(last.kind === 'started' && now - (last.at ?? now) > warnAfterMs && { isStalled: true }),
     ...(why !== undefined && { why }),
-    ...(why !== CRASHED && errorAt(entries, entries.findLastIndex((entry) => 'why' in entry))),
+    ...(why !== CRASHED &&
+      errorAt(
+        entries,
+        entries.findLastIndex((entry) => 'why' in entry),
+      )),
     ...(at !== undefined && { since: new Date(at) }),
   };
 }

@@ -79,7 +79,10 @@ export class Deliveries<Tx, M> {
       this.#warnings.timedOut(id, sendMs, mayHaveQueued ? this.inFlight : undefined);
       // The function may never settle, so its slot is freed now.
       this.#inFlight.delete(controller);
-      this.#onResult({ kind: 'failed', position, isPoison: false, why: 'the delivery timed out', attempt }, { message });
+      this.#onResult(
+        { kind: 'failed', position, isPoison: false, why: 'the delivery timed out', attempt },
+        { message },
+      );
     });
     let result: Result = { kind: 'delivered', position };
     let thrown: unknown;

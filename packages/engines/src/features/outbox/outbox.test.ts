@@ -198,3 +198,15 @@ test('warns once about message properties other than key and body', async () => 
   await shared.outbox().send(undefined as never, { key: '7', body: 0 }, message, message);
   expect(warn.mock.calls.map(([text]) => text)).toEqual([expect.stringContaining('delayMs: ignored')]);
 });
+
+test("a dead letter's error details last until it is dropped", () =>
+  simulated(async (shared, env, { records }) => {
+    const outbox = shared.outbox('x');
+    void outbox.relay(() => Promise.reject(Object.assign(new TypeError('no address'), { retryable: false })));
+    await outbox.send(undefined, { key: 'a', body: 1 }, { key: 'b', body: 2 });
+    await sleep(env, 1000);
+    await outbox.drop('a');
+    expect(await outbox.deadLetters()).toMatchObject([{ key: 'b', errorDetails: { name: 'TypeError' } }]);
+    expect(await records.list('outbox-error/')).toHaveLength(1);
+    await shared.close();
+  }));

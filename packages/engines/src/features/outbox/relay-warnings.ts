@@ -51,7 +51,10 @@ export class RelayWarnings {
 
   deadLettered(why: string, error: unknown): void {
     if (this.#throttle.isDue('dead letter'))
-      this.#warn(`outbox ${this.#outbox} dead-lettered a message (deadLetters() lists it and any later ones): ${why}`, error);
+      this.#warn(
+        `outbox ${this.#outbox} dead-lettered a message (deadLetters() lists it and any later ones): ${why}`,
+        error,
+      );
   }
 
   isolating(crashes: number): void {

@@ -145,7 +145,8 @@ export class Relay<Tx, M> {
     const { clock, timers } = this.#config.context.env;
     const effects: OutboxRelayEffect<NumberedMessage>[] = [];
     this.#kernel.step(input, clock.monotonic(), effects);
-    if (input.kind === 'failed' && this.#isRunning) this.#warnings.failed(input.attempt ?? 0, input.why, attempted?.error);
+    if (input.kind === 'failed' && this.#isRunning)
+      this.#warnings.failed(input.attempt ?? 0, input.why, attempted?.error);
     for (const effect of effects) this.#execute(effect, attempted);
     this.#kernelTimer?.[Symbol.dispose]();
     const { deadline } = this.#kernel;
@@ -200,7 +201,9 @@ export class Relay<Tx, M> {
     if (this.#toDeadLetter.has(position)) return;
     this.#toDeadLetter.add(position);
     const write = (): Promise<void> =>
-      this.#store.exclusively(() => this.#deadLetter(effect, attempted)).finally(() => this.#toDeadLetter.delete(position));
+      this.#store
+        .exclusively(() => this.#deadLetter(effect, attempted))
+        .finally(() => this.#toDeadLetter.delete(position));
     this.#deadLettering = (this.#toDeadLetter.size === 1 ? write() : this.#deadLettering.then(write)).catch(this.#fail);
   }
 

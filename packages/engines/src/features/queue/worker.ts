@@ -275,7 +275,9 @@ export class Worker<Tx> implements QueueWorker {
     } catch (error) {
       // The health monitor reports outages.
       if (!isOutage(error))
-        context.warnings.once('QUORATE_QUEUE', `the worker of queue ${name} keeps retrying: ${reasonOf(error)}`, { error });
+        context.warnings.once('QUORATE_QUEUE', `the worker of queue ${name} keeps retrying: ${reasonOf(error)}`, {
+          error,
+        });
       throw error;
     }
   }

@@ -14,7 +14,10 @@ interface Failure {
 }
 
 /** How a saga ended: `completed`, `compensated` or `stuck`. */
-export type SagaResult<R> = Extract<SagaEnd<R>, { readonly kind: 'completed' }> | (Extract<SagaEnd<R>, { readonly kind: 'compensated' }> & Failure) | (Extract<SagaEnd<R>, { readonly kind: 'stuck' }> & Failure);
+export type SagaResult<R> =
+  | Extract<SagaEnd<R>, { readonly kind: 'completed' }>
+  | (Extract<SagaEnd<R>, { readonly kind: 'compensated' }> & Failure)
+  | (Extract<SagaEnd<R>, { readonly kind: 'stuck' }> & Failure);
 
 type Stuck = Extract<SagaResult<never>, { readonly kind: 'stuck' }>;
 

@@ -86,7 +86,11 @@ export class SagaReporter {
   /** For a saga that was taken over, and so may have no caller to receive that result. */
   stuck(id: string, { step, direction, why, errorDetails }: Extract<SagaResult<never>, { kind: 'stuck' }>): void {
     const what = describe(step, direction);
-    this.#warnOnce(`stuck ${what}`, `saga ${id} of ${this.#name} is stuck at ${what}, and waits for retry(): ${why}`, errorDetails);
+    this.#warnOnce(
+      `stuck ${what}`,
+      `saga ${id} of ${this.#name} is stuck at ${what}, and waits for retry(): ${why}`,
+      errorDetails,
+    );
   }
 
   cannotContinue(id: string, error: unknown): void {

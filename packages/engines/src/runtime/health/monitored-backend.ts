@@ -19,7 +19,8 @@ const PORTS: readonly PropertyKey[] = [
 export function monitored<Tx>(backend: Backend<Tx>, health: HealthMonitor, env: EngineEnv): Backend<Tx> {
   const pool = backend.meters?.pool;
   const size = pool?.connectionsMax;
-  const stalled = size === undefined ? undefined : stateOf(pool!, StalledRequests, () => new StalledRequests(env, size));
+  const stalled =
+    size === undefined ? undefined : stateOf(pool!, StalledRequests, () => new StalledRequests(env, size));
   const views = new Map<PropertyKey, { readonly port: object; readonly view: object }>();
   const cached = (name: PropertyKey, port: object, create: () => object): object => {
     const known = views.get(name);
@@ -32,6 +33,8 @@ export function monitored<Tx>(backend: Backend<Tx>, health: HealthMonitor, env: 
     if (typeof member === 'function') {
       if (name === 'prepare') return () => health.observeLogin(member.call(backend));
       if (name === 'now') return () => health.observe('clock', name, undefined, member.call(backend));
+      if (name === 'due' && stalled !== undefined)
+        return (...args: unknown[]) => stalled.send(name, 'due work', () => member.apply(backend, args));
       return member.bind(backend);
     }
     if (typeof member !== 'object' || member === null) return member;

@@ -57,10 +57,11 @@ export const outbox: Listing = {
         return [each.name, each.waiting, each.parked, since];
       });
     // Leave out the message bodies, which may be confidential.
-    const letters = (await allDeadLetters(shared, only, time)).map(({ id, key, why, holdsKey }) => ({
+    const letters = (await allDeadLetters(shared, only, time)).map(({ id, key, why, errorDetails, holdsKey }) => ({
       id,
       key,
       why,
+      errorDetails,
       holdsKey,
     }));
     return listed(['ID', 'KEY', 'BLOCKS KEY', 'ERROR'], letters, ({ id, key, why, holdsKey }) => [

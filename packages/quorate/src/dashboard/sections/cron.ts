@@ -3,7 +3,7 @@ import type { Action, Badge, Params, Table, View } from '@quorate/lab/views';
 import { scheduleText } from '../../commands/engines/schedule-text.ts';
 import { conflict, notFound, required, type Section } from '../section.ts';
 import { pageOf } from './paging.ts';
-import { badge, count, elapsed, errorExcerpt, group, link, time } from './values.ts';
+import { badge, count, elapsed, errorBlock, errorExcerpt, group, link, time } from './values.ts';
 
 const TITLE = 'Cron jobs';
 
@@ -90,6 +90,7 @@ function jobView(job: JobStatus): View {
     empty: { title: 'This job has not run yet' },
   };
   const schedule = job.schedule === undefined ? null : scheduleText(job.schedule);
+  const failed = job.runs.find(({ errorDetails }) => errorDetails !== undefined);
   return {
     title: job.name,
     trail: [link(TITLE, {})],
@@ -104,6 +105,7 @@ function jobView(job: JobStatus): View {
         ],
       },
       history,
+      ...errorBlock('Last error', failed?.error, failed?.errorDetails),
     ],
   };
 }

@@ -92,7 +92,7 @@ const deadLetterView = (outbox: string, letter: DeadLetter): View => ({
   actions: actionsOf(outbox, letter).map((action) => ({ ...action, goTo: { outbox } })),
   blocks: [
     { kind: 'facts', facts: [['Key', letter.key]] },
-    ...errorBlock('Last error', letter.why),
+    ...errorBlock('Last error', letter.why, letter.errorDetails),
     ...jsonBlock('Body', letter.body),
   ],
 });

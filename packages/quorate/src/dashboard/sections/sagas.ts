@@ -91,7 +91,7 @@ async function sagaView(shared: Shared, name: string, id: string): Promise<View>
     actions: actionsOf(saga),
     blocks: [
       { kind: 'facts', facts },
-      ...errorBlock('Last error', saga.why),
+      ...errorBlock('Last error', saga.why, saga.errorDetails),
       ...jsonBlock('Input', saga.input),
       history,
     ],

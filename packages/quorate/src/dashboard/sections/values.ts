@@ -1,4 +1,6 @@
 /** Builds the values that views consist of. */
+import type { ErrorDetails } from '@quorate/engines';
+import { formatErrorDetails } from '@quorate/engines/internal';
 import type { Badge, Block, Link, Params, Tone, Value } from '@quorate/lab/views';
 
 /** The length of a payload or an error in a table. */
@@ -30,8 +32,9 @@ export const errorExcerpt = (text: string | undefined): Value =>
 export const jsonExcerpt = (value: unknown): Value =>
   value === undefined ? null : { kind: 'code', text: shortened(JSON.stringify(value)) };
 
-export const errorBlock = (title: string, text: string | undefined): Block[] =>
-  text === undefined ? [] : [{ kind: 'text', title, text, tone: 'bad' }];
+/** Shows the stack and the causes, if they were recorded. */
+export const errorBlock = (title: string, text: string | undefined, details?: ErrorDetails): Block[] =>
+  text === undefined ? [] : [{ kind: 'text', title, text: details ? formatErrorDetails(details) : text, tone: 'bad' }];
 
 export const jsonBlock = (title: string, value: unknown): Block[] =>
   value === undefined ? [] : [{ kind: 'text', title, text: indented(value) }];

@@ -98,7 +98,9 @@ export class Cell<Tx> {
    */
   async guard(tx: Tx, tenant: string | undefined = this.tenant): Promise<void> {
     if (tenant === undefined)
-      throw invalid('guard() needs a tenant outside a request that the middleware has admitted, and after its response: pass one, or use of(request).guard');
+      throw invalid(
+        'guard() needs a tenant outside a request that the middleware has admitted, and after its response: pass one, or use of(request).guard',
+      );
     await this.#gatekeeper.guard(tx, checkTenant(tenant));
   }
 

@@ -93,7 +93,7 @@ export function cellMiddleware<Tx>(
     done: () => void,
   ): Promise<void> => {
     const admitted = await admit(viewOfNodeRequest(request, request.raw));
-    if (typeof admitted === 'string') 
+    if (typeof admitted === 'string')
       serveWithListeners(begin(admitted, markOn(reply.raw), request, request.raw), request.raw, reply.raw, done);
     else reply.code(admitted.status).headers(admitted.headers).send(admitted.body);
   };

@@ -1,3 +1,4 @@
+import { attach } from '@quorate/engines/internal';
 import { checkKnown, invalid, type Names, shown, sleepUnlessAborted } from '@quorate/engines/internal';
 import { CellTable } from '@quorate/patterns/cells';
 import { Mover } from '../mover/mover.ts';
@@ -14,7 +15,7 @@ import {
   declaredCell,
   type Layout,
 } from './layout.ts';
-import { type AnyCoordinator, checkCoordinator, LayoutStore } from './layout-store.ts';
+import { type AnyCoordinator, LayoutStore } from './layout-store.ts';
 import { firstTable, planDrain, planMove, planRebalance } from './plans.ts';
 import { type CellSetStatus, statusMetrics, statusOf } from './status.ts';
 
@@ -197,7 +198,7 @@ function startDrain(layout: Layout, name: string): Layout {
  * await control.move('acme', 'b');
  */
 export function cellControl<Tx>(shared: AnyCoordinator, options: CellControlOptions<Tx> = {}): CellControl {
-  checkCoordinator('cellControl', shared);
+  attach(shared, 'cellControl()');
   const settings = moverSettings(options);
   return new CellControl(shared, new LayoutStore(shared, options.name ?? DEFAULT_SET), settings);
 }

@@ -1,6 +1,6 @@
 /** Keeps a layout in one record of the coordinator's backend, so that a move commits in one write. */
 import { type Coordinator, EngineError, type Fence, type RecordStore } from '@quorate/engines';
-import { invalid, shown, withTimeouts } from '@quorate/engines/internal';
+import { withTimeouts } from '@quorate/engines/internal';
 import { checkLabel, decodeLayout, encodeLayout, type Layout } from './layout.ts';
 
 export const LAYOUTS = 'cells/';
@@ -8,11 +8,6 @@ const CONFLICTS_MAX = 20;
 
 // biome-ignore lint/suspicious/noExplicitAny: cells use no transactions of the coordinator, so any backend fits
 export type AnyCoordinator = Coordinator<any>;
-
-export function checkCoordinator(call: string, shared: AnyCoordinator): void {
-  if (typeof shared?.lock !== 'function')
-    throw invalid(`${call}() needs a coordinator from postgres(), redis() or another backend, not ${shown(shared)}`);
-}
 
 export class LayoutStore {
   readonly name: string;

@@ -1,9 +1,10 @@
+import { attach } from '@quorate/engines/internal';
 import type { ListOptions } from '@quorate/engines';
 import { checkAbove, checkKnown, withTimeouts } from '@quorate/engines/internal';
 import { bucketOfUnit, keyOf, type MoveRecord, type MoveStep } from '@quorate/patterns/cells';
 import { metric, type Sample } from '../metrics.ts';
 import type { DeclaredCell } from './layout.ts';
-import { type AnyCoordinator, checkCoordinator, LAYOUTS, LayoutStore } from './layout-store.ts';
+import { type AnyCoordinator, LAYOUTS, LayoutStore } from './layout-store.ts';
 
 /** A cell and what it owns. */
 export interface CellStatus extends DeclaredCell {
@@ -86,7 +87,7 @@ export function statusMetrics({ name: set, cells, moves, isInterrupted }: CellSe
  * for (const { name, cells, moves } of await listCells(shared)) console.log(name, cells.length, moves.length);
  */
 export async function listCells(shared: AnyCoordinator, options: ListOptions = {}): Promise<readonly CellSetStatus[]> {
-  checkCoordinator('listCells', shared);
+  attach(shared, 'listCells()');
   checkKnown('listCells', options, { timeoutMs: true });
   const { timeoutMs } = options;
   if (timeoutMs !== undefined) checkAbove('timeoutMs', timeoutMs, 0);

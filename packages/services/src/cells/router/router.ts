@@ -1,3 +1,4 @@
+import { attach } from '@quorate/engines/internal';
 import type { IncomingMessage } from 'node:http';
 import { EngineError } from '@quorate/engines';
 import {
@@ -21,7 +22,7 @@ import {
   type RunningProxy,
 } from '../../proxy/proxy-options.ts';
 import { DEFAULT_SET } from '../control/layout.ts';
-import { type AnyCoordinator, checkCoordinator, LayoutStore } from '../control/layout-store.ts';
+import { type AnyCoordinator, LayoutStore } from '../control/layout-store.ts';
 import { checkTenant, type TenantSource, tenantFinder } from '../tenant.ts';
 import { CellRoutes } from './cell-routes.ts';
 import { Dispatcher } from './dispatcher.ts';
@@ -134,7 +135,7 @@ export class TenantRouter implements AsyncDisposable {
  * await router.listen({ port: 8080 });
  */
 export async function cellRouter(shared: AnyCoordinator, options: CellRouterOptions): Promise<TenantRouter> {
-  checkCoordinator('cellRouter', shared);
+  attach(shared, 'cellRouter()');
   checkKnown('cellRouter', options, OPTIONS);
   const findTenant = tenantFinder(options?.tenant);
   const { name = DEFAULT_SET, tableFile: path, pollMs = 1000 } = options;

@@ -154,3 +154,25 @@ test('a very long error message is truncated for other instances', () => {
   expect(failureOf(new Error('x'.repeat(600_000))).message).toHaveLength(20_000);
   expect(failureOf(new Error(`x${'🎈'.repeat(20_000)}`)).message).toHaveLength(19_999);
 });
+
+test("an instance that waits for another's loader receives its error with the stack and the cause", () =>
+  withInstances(2, async (env, ...instances) => {
+    async function fetchRate(): Promise<never> {
+      await sleep(env, 500);
+      throw new RangeError('no rate', { cause: new TypeError('no market') });
+    }
+    const failures = instances.map(({ shared }) =>
+      shared
+        .cache('c', fetchRate, { freshMs: 1000 })
+        .get('a')
+        .catch((error: Error) => error),
+    );
+    const errors = await Promise.all(failures);
+    expect(errors.filter((error) => error instanceof RangeError)).toHaveLength(1);
+    for (const error of errors)
+      expect(error).toMatchObject({
+        name: 'RangeError',
+        stack: expect.stringContaining('fetchRate'),
+        cause: { name: 'TypeError' },
+      });
+  }));
