@@ -3,8 +3,7 @@ import type { Coordinator } from '@quorate/engines';
 import { sleep } from '@quorate/env/async';
 import { expect, test } from 'vitest';
 import { verify } from './contract.fixture.ts';
-import { ACTOR_CALLS, cronJobs, FEATURES, type Feature, QUEUES } from './features.fixture.ts';
-import type { CheckName } from './rules.fixture.ts';
+import { ACTOR_CALLS, type CheckName, cronJobs, FEATURES, type Feature, QUEUES } from './features.fixture.ts';
 import { MEMORY } from './trial.fixture.ts';
 
 interface Fault {

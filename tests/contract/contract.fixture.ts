@@ -4,8 +4,8 @@
  * A new feature adds an entry to features.fixture.ts. A new backend calls `describeContract`.
  */
 import { describe, test } from 'vitest';
-import { FEATURES, type Feature } from './features.fixture.ts';
-import { CHECKS, type CheckName } from './rules.fixture.ts';
+import { type CheckName, FEATURES, type Feature } from './features.fixture.ts';
+import { CHECKS } from './rules.fixture.ts';
 import { type ContractBackend, Trial, type TrialOptions } from './trial.fixture.ts';
 
 /** Rejects if the feature breaks the rule. */

@@ -5,7 +5,22 @@ import { services } from '@quorate/services';
 import { cell, cellControl, memoryCellStore } from '@quorate/services/cells';
 import { Hono } from 'hono';
 import { defineActor, startActors } from 'quorate/actors';
-import type { CheckName } from './rules.fixture.ts';
+
+/** The checks in rules.fixture.ts. */
+export type CheckName =
+  | 'context'
+  | 'errors'
+  | 'hidesStack'
+  | 'retries'
+  | 'drains'
+  | 'finishes'
+  | 'aborts'
+  | 'connections'
+  | 'retriesLeavePool'
+  | 'fairness'
+  | 'yields'
+  | 'crashes'
+  | 'fakeTimers';
 
 export type Handler = (input: string, signal?: AbortSignal) => unknown;
 

@@ -4,23 +4,8 @@ import { setImmediate as nextTurn, setTimeout as realSleep } from 'node:timers/p
 import { errorDetailsOf } from '@quorate/engines/internal';
 import type { Env } from '@quorate/env';
 import { expect, vi } from 'vitest';
-import { ACTOR_CALLS, QUEUES, type Started, TTL_MS } from './features.fixture.ts';
+import { ACTOR_CALLS, type CheckName, QUEUES, type Started, TTL_MS } from './features.fixture.ts';
 import { type Facility, type Instance, type Trial, whenAborted } from './trial.fixture.ts';
-
-export type CheckName =
-  | 'context'
-  | 'errors'
-  | 'hidesStack'
-  | 'retries'
-  | 'drains'
-  | 'finishes'
-  | 'aborts'
-  | 'connections'
-  | 'retriesLeavePool'
-  | 'fairness'
-  | 'yields'
-  | 'crashes'
-  | 'fakeTimers';
 
 interface Check {
   readonly title: string;

@@ -1,7 +1,6 @@
-import { attach } from '@quorate/engines/internal';
 import type { Agent } from 'node:http';
 import type { Coordinator } from '@quorate/engines';
-import { checkFunction, checkKnown, stopOnAbort } from '@quorate/engines/internal';
+import { attach, checkFunction, checkKnown, stopOnAbort } from '@quorate/engines/internal';
 import { onAbort } from '@quorate/patterns/base';
 import type { Route } from './balancer/balancer.ts';
 import { formatMetrics } from './balancer/metrics.ts';

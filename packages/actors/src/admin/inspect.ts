@@ -1,6 +1,5 @@
-import { attach } from '@quorate/engines/internal';
 import type { Coordinator, ListOptions } from '@quorate/engines';
-import { type Context, timeOfList, withTimeout } from '@quorate/engines/internal';
+import { attach, type Context, timeOfList, withTimeout } from '@quorate/engines/internal';
 import { partitionOf } from '@quorate/patterns/partitioning';
 import { type ActorProcessStatus, decodeDirectory } from '../directory/directory.ts';
 import { decodeLease } from '../directory/process-lease.ts';

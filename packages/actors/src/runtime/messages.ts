@@ -1,6 +1,7 @@
 /** The requests that an actor's owner handles, and its responses. They cross the network as JSON. */
-import { errorDetailsOf, errorFromDetails, parseErrorDetails } from '@quorate/engines/internal';
+
 import { EngineError, type EngineErrorCode, type EngineErrorReason } from '@quorate/engines';
+import { errorDetailsOf, errorFromDetails, parseErrorDetails } from '@quorate/engines/internal';
 import type { CallChain } from '@quorate/patterns/actors';
 import { fieldOf, reasonOf } from '@quorate/patterns/base';
 import { deserialise, toAscii } from './values.ts';

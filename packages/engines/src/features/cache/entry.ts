@@ -1,8 +1,9 @@
 /** The record of one cache key in the backend. */
-import { type ErrorDetails, errorFromDetails } from '../../runtime/errors/error-details.ts';
+
 import { fieldOf, reasonOf } from '@quorate/patterns/base';
 import type { StoredRecord } from '../../ports/backend.ts';
 import { nameOf, truncate } from '../../runtime/errors/engine-error.ts';
+import { type ErrorDetails, errorFromDetails } from '../../runtime/errors/error-details.ts';
 import { restore, type TypedJson, typesOf } from './value-types.ts';
 
 /** The stored format. Do not rename its fields. Earlier versions omit most of the optional ones. */

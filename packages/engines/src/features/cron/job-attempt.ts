@@ -1,9 +1,9 @@
 /** Runs the handler of a job once, and classifies how it ended. */
 
-import { decideRetry } from '../../runtime/errors/retry-decision.ts';
 import { fieldOf, Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import { requestedDelayMs } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { decideRetry } from '../../runtime/errors/retry-decision.ts';
 import type { Invoke } from '../../runtime/handlers/handlers.ts';
 import { CrashWatch } from '../../runtime/process/crash-watch.ts';
 import { awaitAll, warnIfUnfinished } from '../../runtime/validation/results.ts';

@@ -5,9 +5,10 @@
  *
  * The property names are part of the stored format. Times are milliseconds since the Unix epoch.
  */
-import { type ErrorDetails, errorDetailsOf } from '../../runtime/errors/error-details.ts';
+
 import { reasonOf } from '@quorate/patterns/base';
 import { isInstance, nameOf, truncate } from '../../runtime/errors/engine-error.ts';
+import { type ErrorDetails, errorDetailsOf } from '../../runtime/errors/error-details.ts';
 import type { Calendar } from './calendar.ts';
 
 /** The prefix of the records and leases of jobs. */

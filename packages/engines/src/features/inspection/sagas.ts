@@ -1,14 +1,14 @@
-import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
-import { errorAt } from '../saga/saga-errors.ts';
 import type { SagaRecord } from '@quorate/patterns/transactions';
 import type { Backend, RecordStore } from '../../ports/backend.ts';
 import { readEach } from '../../runtime/async/read-each.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { checkAbove, checkKnown } from '../../runtime/validation/arguments.ts';
 import { checkInteger } from '../queue/options.ts';
 import { type BegunEntry, readJournal } from '../saga/journal.ts';
+import { errorAt } from '../saga/saga-errors.ts';
 import { SagaKeys } from '../saga/saga-keys.ts';
 import { CRASHED, STEP_STALL_MS, unfinishedAttempts } from '../saga/saga-reporter.ts';
 import type { ListOptions } from './options.ts';

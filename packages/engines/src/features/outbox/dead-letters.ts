@@ -1,9 +1,9 @@
-import { prepareToForget } from './dead-letter-errors.ts';
 import type { OutboxStore } from '../../ports/outbox-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS, withTimeouts } from '../../runtime/intercept.ts';
 import { checkName } from '../../runtime/validation/arguments.ts';
+import { prepareToForget } from './dead-letter-errors.ts';
 import { NewMessages } from './relay-config.ts';
 
 /** Throws `unsupported` if the backend has no outboxes. */

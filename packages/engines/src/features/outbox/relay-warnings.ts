@@ -1,5 +1,5 @@
-import { WarningThrottle } from '../../runtime/warnings.ts';
 import type { Context } from '../../runtime/context.ts';
+import { WarningThrottle } from '../../runtime/warnings.ts';
 
 /** With the default delays, the attempt after these starts a quarter of a minute after the first. */
 const FAILURES_TOLERATED = 4;

@@ -8,12 +8,13 @@
  * A relay is stale when the table no longer matches what it has read, as after a failover or a manual edit. It then
  * ends, and a new one reads everything again under the same lease.
  */
-import { storeError } from './dead-letter-errors.ts';
+
 import { OutboxRelay, type OutboxRelayEffect, type OutboxRelayInput } from '@quorate/patterns/transactions';
 import type { NumberedMessage } from '../../ports/outbox-store.ts';
 import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
+import { storeError } from './dead-letter-errors.ts';
 import { type Attempted, Deliveries } from './deliveries.ts';
 import { PoisonDetector } from './poison-detector.ts';
 import { POLL_MIN_MS, Poller } from './poller.ts';

@@ -1,8 +1,8 @@
-import { inThisAsyncContext } from '../../runtime/process/async-context.ts';
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { inThisAsyncContext } from '../../runtime/process/async-context.ts';
 import { outsideAll } from '../lock/scopes.ts';
 
 /**

@@ -1,17 +1,17 @@
 /** Runs one saga from its journal to its end, under the lease of a slot. */
 
-import { errorDetailsOf } from '../../runtime/errors/error-details.ts';
-import { errorAt, withHiddenError } from './saga-errors.ts';
 import { runSaga, type SagaRecord } from '@quorate/patterns/transactions';
 import { backoffSeconds } from '../../runtime/async/retry.ts';
 import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { isTooLarge, requestedDelayMs } from '../../runtime/errors/classify.ts';
+import { errorDetailsOf } from '../../runtime/errors/error-details.ts';
 import { ActiveSagas } from './active-sagas.ts';
 import type { HeldSlot } from './held-slot.ts';
 import { type BegunEntry, type Claim, encode } from './journal.ts';
 import { planFor } from './plan.ts';
 import { type SagaResult, storeResult, storeStuck } from './results.ts';
 import { retain } from './retention.ts';
+import { errorAt, withHiddenError } from './saga-errors.ts';
 import { unfinishedAttempts } from './saga-reporter.ts';
 import type { StepFindings } from './step-attempt.ts';
 

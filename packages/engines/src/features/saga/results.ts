@@ -1,12 +1,13 @@
 /** Stores and reads how a saga has ended. */
-import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
-import { errorAt, withHiddenError } from './saga-errors.ts';
+
 import type { SagaEnd, SagaRecord } from '@quorate/patterns/transactions';
 import { isTooLarge } from '../../runtime/errors/classify.ts';
+import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import type { HeldSlot } from './held-slot.ts';
 import { decode, encode, readJournal } from './journal.ts';
 import type { SagaDefinition } from './saga-definition.ts';
+import { errorAt, withHiddenError } from './saga-errors.ts';
 
 interface Failure {
   /** The class name, stack and causes of the error in `why`. Not enumerable, so `JSON.stringify` omits it. */

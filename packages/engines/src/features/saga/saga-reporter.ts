@@ -1,7 +1,7 @@
-import type { SagaResult } from './results.ts';
 import { reasonOf } from '@quorate/patterns/base';
 import type { SagaCall, SagaDirection, SagaRecord } from '@quorate/patterns/transactions';
 import type { Context } from '../../runtime/context.ts';
+import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { watchForStall } from '../../runtime/tracing/stalls.ts';
 
@@ -14,6 +14,13 @@ export const STEP_STALL_MS = 600_000;
 const CRASHES_REPORTED = 2;
 
 export const CRASHED = 'the process running it exited, or was disconnected or blocked for longer than ttlMs';
+
+interface Stuck {
+  readonly step: string;
+  readonly direction: SagaDirection;
+  readonly why: string;
+  readonly errorDetails?: ErrorDetails | undefined;
+}
 
 /** The number of attempts at the end of a journal that have no outcome. */
 export function unfinishedAttempts(entries: readonly { readonly kind: string }[]): number {
@@ -84,7 +91,7 @@ export class SagaReporter {
   }
 
   /** For a saga that was taken over, and so may have no caller to receive that result. */
-  stuck(id: string, { step, direction, why, errorDetails }: Extract<SagaResult<never>, { kind: 'stuck' }>): void {
+  stuck(id: string, { step, direction, why, errorDetails }: Stuck): void {
     const what = describe(step, direction);
     this.#warnOnce(
       `stuck ${what}`,

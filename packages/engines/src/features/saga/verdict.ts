@@ -1,5 +1,5 @@
-import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { checkJson } from '../../runtime/validation/arguments.ts';
 
 /** A saga that needs manual intervention. */

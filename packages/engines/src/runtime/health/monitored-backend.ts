@@ -1,8 +1,8 @@
+import type { Backend } from '../../ports/backend.ts';
 import type { EngineEnv } from '../async/time.ts';
+import { intercept, viewOf } from '../intercept.ts';
 import { StalledRequests } from '../limiter/stalled-requests.ts';
 import { stateOf } from '../process/shared-state.ts';
-import type { Backend } from '../../ports/backend.ts';
-import { intercept, viewOf } from '../intercept.ts';
 import type { HealthMonitor } from './health-monitor.ts';
 import type { PortName } from './request.ts';
 

@@ -1,5 +1,4 @@
-import { attach } from '@quorate/engines/internal';
-import { checkKnown, invalid, type Names, shown, sleepUnlessAborted } from '@quorate/engines/internal';
+import { attach, checkKnown, invalid, type Names, shown, sleepUnlessAborted } from '@quorate/engines/internal';
 import { CellTable } from '@quorate/patterns/cells';
 import { Mover } from '../mover/mover.ts';
 import { type CellControlOptions, type MoveOptions, type MoverSettings, moverSettings } from '../mover/options.ts';

@@ -1,6 +1,5 @@
-import { attach } from '@quorate/engines/internal';
 import type { ListOptions } from '@quorate/engines';
-import { checkAbove, checkKnown, withTimeouts } from '@quorate/engines/internal';
+import { attach, checkAbove, checkKnown, withTimeouts } from '@quorate/engines/internal';
 import { bucketOfUnit, keyOf, type MoveRecord, type MoveStep } from '@quorate/patterns/cells';
 import { metric, type Sample } from '../metrics.ts';
 import type { DeclaredCell } from './layout.ts';

@@ -1,7 +1,7 @@
-import { attach } from '@quorate/engines/internal';
 import type { IncomingMessage } from 'node:http';
 import { EngineError } from '@quorate/engines';
 import {
+  attach,
   checkAbove,
   checkFrom,
   checkKnown,

@@ -1,6 +1,7 @@
 /** Calls the loader, either for all instances under a lease or for this process alone. */
-import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
+
 import type { Context } from '../../../runtime/context.ts';
+import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import { failureOf } from '../entry.ts';
 import type { Loader } from '../loader.ts';
 import type { CacheSettings } from '../settings.ts';
