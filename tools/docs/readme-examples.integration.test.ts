@@ -1,13 +1,15 @@
-import { spawnSync } from 'node:child_process';
+import { execFile, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
 import { type RunningNode, startNode } from 'quorate';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { KafkaCluster, kcat, newerLibrary } from '../../tests/peers/engines/kafka-cluster.fixture.ts';
 import { PostgresServer, postgresPrograms } from '../../tests/peers/engines/postgres-server.fixture.ts';
 import { openRepo } from '../check/repo.js';
+import { findSqliteNode } from '../test/sqlite-node.ts';
 import { examplesIn, examplesOf, moduleOf } from './readme-examples.js';
 
 const text = `# A
@@ -96,8 +98,18 @@ describe('the manual', () => {
     import(/* @vite-ignore */ write(`example-${examples.indexOf(example)}.${example.language}`, moduleOf(example)));
   const needsPostgres = ({ labels }: (typeof examples)[number]): boolean => labels.includes('postgres');
   const needsKafka = ({ labels }: (typeof examples)[number]): boolean => labels.includes('kafka');
-  for (const example of examples.filter((each) => !needsPostgres(each)))
+  const needsSqlite = ({ labels }: (typeof examples)[number]): boolean => labels.includes('sqlite');
+  for (const example of examples.filter((each) => !needsPostgres(each) && !needsSqlite(each)))
     test(`${example.path}:${example.line} runs`, () => run(example));
+
+  const sqliteNode = findSqliteNode();
+  describe.skipIf(sqliteNode === undefined)('with SQLite', () => {
+    for (const example of examples.filter(needsSqlite))
+      test(`${example.path}:${example.line} runs`, async () => {
+        const file = write(`example-${examples.indexOf(example)}.${example.language}`, moduleOf(example));
+        await promisify(execFile)(sqliteNode!, [fileURLToPath(file)], { cwd: mkdtempSync(join(dataDir, 'sqlite-')) });
+      });
+  });
 
   const programs = postgresPrograms();
   if (programs === undefined) console.log('skipped: PostgreSQL is not installed (Debian: postgresql)');
@@ -143,6 +155,11 @@ describe('the manual', () => {
     await expect(import(/* @vite-ignore */ write('failing.ts', moduleOf(example!)))).rejects.toThrow('a is 1');
   });
   test('has no type errors in its examples', () => {
+    // The types of Node.js 20 lack this module.
+    write(
+      'typed-sqlite.d.ts',
+      "declare module 'node:sqlite' { export const DatabaseSync: new (path: string, options?: object) => import('quorate/engines/sqlite').SqliteDatabase }",
+    );
     for (const [index, example] of examples.entries()) write(`typed-${index}.${example.language}`, moduleOf(example));
     expect(
       typeErrors(

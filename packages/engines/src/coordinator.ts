@@ -466,7 +466,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * abort. Locks still held after `timeoutMs` are released, which may take up to 5 more seconds. During an outage, or
    * with a very short timeout, leases and registrations may be left to expire.
    *
-   * Your database client stays open. Do not await `close()` inside a job or a delivery, because it waits for them. A
+   * Your own database client stays open. Do not await `close()` inside a job or a delivery, because it waits for them. A
    * second call does not shorten the `jobsMs` and `requestsMs` of the first.
    */
   async close(options: CloseOptions = {}): Promise<void> {

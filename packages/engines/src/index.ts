@@ -129,6 +129,8 @@ export {
   limitRequests,
   type RateLimitMiddleware,
 } from './integrations/http/rate-limit/limit-requests.ts';
+export type { BackendTls } from './open/access.ts';
+export { type OpenBackendOptions, openBackend } from './open/open-backend.ts';
 export type {
   ActorCommit,
   ActorKeyPage,

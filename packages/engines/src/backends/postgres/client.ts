@@ -6,6 +6,7 @@ import { ORM_ADVICE, rejectingQueryFor } from '../sql/foreign-clients.ts';
 import { has } from '../sql/pool.ts';
 import type { Route } from '../sql/reserved-connection.ts';
 import { watchCancels } from './driver/cancelled-waits.ts';
+import { isPglite, isPgliteDatabase, type PgliteClient, sendToPglite } from './driver/pglite.ts';
 import { rowsOfPgResult, withOriginalNames } from './driver/rows.ts';
 import { isRepeatable, stillConflicting, translatingErrors } from './errors.ts';
 
@@ -35,7 +36,7 @@ export interface PostgresJsPool<Own> extends PostgresJsClient {
 }
 
 /** Any supported PostgreSQL pool, connection or transaction. */
-export type PostgresClient = PgClient | PostgresJsClient;
+export type PostgresClient = PgClient | PostgresJsClient | PgliteClient;
 
 export type Row = Readonly<Record<string, unknown>>;
 export type Query = (text: string, params?: unknown[]) => Promise<readonly Row[]>;
@@ -65,7 +66,7 @@ export function queryOf(client: PostgresClient, what: string, options: QueryOpti
   const isPostgresJs = typeof (client as Partial<PostgresJsClient>).unsafe === 'function';
   const rejecting = isPostgresJs ? undefined : rejectingQueryFor(client, what, 'pg or postgres.js');
   if (rejecting !== undefined) return rejecting;
-  const sendOn = isPostgresJs ? sendingWithPostgresJs(client, options) : sendingWithPg(options);
+  const sendOn = isPostgresJs ? sendingWithPostgresJs(client, options) : sendingWithPg(client, options);
   const { route } = options;
   const send: Query = (text, params) =>
     route?.((connection) => sendOn(connection, text, params)) ?? sendOn(client, text, params);
@@ -91,7 +92,7 @@ function checkClient(client: PostgresClient, what: string): void {
   const wanted =
     what === 'tx'
       ? 'a pg client after begin, or the transaction from sql.begin() of postgres.js'
-      : 'a pg.Pool, a pg.Client or a postgres.js client';
+      : 'a pg.Pool, a pg.Client, a postgres.js client or a PGlite database';
   throw invalid(`${what} must be ${wanted}, not ${shown(client)}${ORM_ADVICE}`);
 }
 
@@ -105,7 +106,9 @@ function sendingWithPostgresJs(client: PostgresClient, { prepares, warnings = ne
   };
 }
 
-function sendingWithPg({ prepares }: QueryOptions): Send {
+function sendingWithPg(client: PostgresClient, { prepares }: QueryOptions): Send {
+  if (isPglite(client))
+    return async (_connection, text, params) => rowsOfPgResult(await sendToPglite(client, text, params));
   /** Statement names by text. A backend has a few dozen statements. */
   const names = new Map<string, string>();
   const nameOf = (text: string): string => {
@@ -140,7 +143,9 @@ export function unwrapped(client: PostgresClient): PostgresClient {
 
 /** Whether each statement may get a different connection, and so runs as a transaction of its own. */
 export const isPool = (client: PostgresClient): boolean =>
-  has(client, 'unsafe') ? !(has(client, 'savepoint') || has(client, 'release')) : has(unwrapped(client), 'totalCount');
+  has(client, 'unsafe')
+    ? !(has(client, 'savepoint') || has(client, 'release'))
+    : has(unwrapped(client), 'totalCount') || isPgliteDatabase(client);
 
 /** Keeps Pgpool-II from sending a read to a standby, which may lag. */
 const onPrimary = (text: string): string => (/^(?:select|with)/.test(text) ? `/*NO LOAD BALANCE*/ ${text}` : text);

@@ -37,6 +37,7 @@ import {
 import { preparing } from './driver/automatic-prepares.ts';
 import { type QueryWithin, queryWithin } from './driver/in-transaction.ts';
 import { adaptPgPool } from './driver/pg-pool-adapter.ts';
+import type { PgliteClient, PgliteDatabase } from './driver/pglite.ts';
 import { adaptPostgresJs } from './driver/postgres-js-pool-adapter.ts';
 import { warnOfBinary, watchOpenTransactions } from './driver/unsafe-clients.ts';
 import { PostgresDue } from './due.ts';
@@ -202,7 +203,7 @@ export class PostgresBackend implements Backend<PostgresClient> {
 }
 
 /**
- * Creates a coordinator on PostgreSQL, using your `pg` or postgres.js pool. It works behind a pooler in transaction
+ * Creates a coordinator on PostgreSQL, using your `pg` or postgres.js pool, or PGlite. It works behind a pooler in transaction
  * mode and opens no connections of its own. While it holds or waits for locks, it keeps one of the pool's connections.
  * Call `prepare()` to create its tables.
  *
@@ -220,6 +221,10 @@ export function postgres<Own extends PostgresJsClient>(
   options?: PostgresOptions,
 ): TypedCoordinator<PostgresJsClient, PostgresJsClient & Own>;
 export function postgres(client: PostgresJsClient, options?: PostgresOptions): Coordinator<PostgresJsClient>;
+export function postgres<Own extends PgliteClient>(
+  client: PgliteDatabase<Own>,
+  options?: PostgresOptions,
+): TypedCoordinator<PgliteClient, Own>;
 export function postgres(client: PostgresClient, options?: PostgresOptions): Coordinator<PostgresClient>;
 export function postgres(given: PostgresClient, options: PostgresOptions = {}): Coordinator<PostgresClient> {
   const client = unwrapped(given);

@@ -15,6 +15,7 @@ import { has } from '../sql/pool.ts';
 import { scoped, TransactionScope } from '../sql/transaction-scope.ts';
 import { type PgClient, type PostgresClient, type Query, queryOf } from './client.ts';
 import { isInTransaction, queryWithin } from './driver/in-transaction.ts';
+import { isPgliteDatabase, withPglite } from './driver/pglite.ts';
 import { type PostgresJs, withPostgresJs } from './driver/postgres-js-transaction.ts';
 import { expectCommitted } from './driver/rows.ts';
 import { isInFailedTransaction, isNotQueryable, isReadOnly, translatingErrors } from './errors.ts';
@@ -78,6 +79,7 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
 
   run<T>(work: TransactionWork<PostgresClient, T>): Promise<T> {
     const { client } = this;
+    if (isPgliteDatabase(client)) return withPglite(client, work);
     if (has(client, 'begin')) return withPostgresJs(client as PostgresJs, work, this.#warnings);
     if (has(client, 'totalCount')) return withPool(this.#env, client as unknown as PgPool, work);
     const message =

@@ -27,6 +27,12 @@ const liveLease = (sql: Sql, name: string): Lease | undefined =>
 
 export const isHeld = (sql: Sql, name: string): boolean => liveLease(sql, name) !== undefined;
 
+/** Returns 0 for a free lease, and for one whose TTL a contender must restart because the clock was set back. */
+export function leaseLeftMs(sql: Sql, name: string): number {
+  const [lease, { now }] = [liveLease(sql, name), sql];
+  return lease === undefined || lease.renewed > now ? 0 : lease.renewed + lease.ttl - now;
+}
+
 /** Throws `lease-lost` unless the lease is held. Under the write lock, that stays true until the commit. */
 export function checkFence(sql: Sql, fence: Fence | undefined, advice?: string): void {
   if (fence !== undefined && liveLease(sql, fence.name)?.token !== Number(fence.token)) throw leaseLost(fence, advice);

@@ -54,9 +54,9 @@ const isOver = (sql: Sql, key: string): boolean =>
 export const removeIfOver = (sql: Sql, key: string): boolean =>
   isOver(sql, key) && sql.run('delete from quorate_record where key = ?', key) > 0;
 
-function listRecords(sql: Sql, prefix: string): Listed[] {
-  const text = `select key, revision from quorate_record where ${startsWith('key')} order by key`;
-  const rows = sql.all<{ key: string; revision: number }>(text, prefix, prefix);
+export function listRecords(sql: Sql, prefix: string, limit: number = -1): Listed[] {
+  const text = `select key, revision from quorate_record where ${startsWith('key')} order by key limit ?`;
+  const rows = sql.all<{ key: string; revision: number }>(text, prefix, prefix, limit);
   return rows.map(({ key, revision }) => ({ key, revision: BigInt(revision) }));
 }
 

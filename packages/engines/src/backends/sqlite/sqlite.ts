@@ -12,6 +12,7 @@ import type {
   RecordStore,
   TransactionalStore,
 } from '../../ports/backend.ts';
+import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import type { OutboxStore } from '../../ports/outbox-store.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
 import type { SyncTransactions } from '../../ports/sync-transactions.ts';
@@ -25,6 +26,7 @@ import { sqliteActors } from './actors.ts';
 import { Connection, type SqliteDatabase } from './driver/connection.ts';
 import { checkVersion, driverOf, findDriver } from './driver/drivers.ts';
 import { checkFilesystem } from './driver/file-checks.ts';
+import { answerDue } from './due.ts';
 import { SqliteKvStore } from './kv.ts';
 import { SqliteLeases } from './leases.ts';
 import { sqliteLogs } from './logs.ts';
@@ -119,6 +121,10 @@ export class SqliteBackend implements Backend<SqliteDatabase> {
   /** Opens the transactional key-value API. */
   kv({ env, signal }: { readonly env: KvEnv; readonly signal: AbortSignal }): Kv {
     return new Kv(new SqliteKvStore(this.#database), env, { signal });
+  }
+
+  due(queries: readonly DueQuery[]): Promise<readonly (DueAnswer | undefined)[]> {
+    return this.#database.run((sql) => queries.map((query) => answerDue(sql, query)));
   }
 
   async now(): Promise<number> {

@@ -1,5 +1,4 @@
 /** Finds the database drivers that the application has installed. Quorate depends on none of them. */
-import { createRequire } from 'node:module';
 import { join } from 'node:path';
 
 /** A package that was found, and the `require` that loads it. */
@@ -12,6 +11,10 @@ export interface InstalledPackage {
 /** Where packages are resolved: first in the current directory, then next to Quorate. */
 const defaultOrigins = (): readonly string[] => [join(process.cwd(), 'package.json'), import.meta.url];
 
+/** Not imported by name, because bundlers warn about a `createRequire` whose argument they cannot evaluate. */
+export const requireFrom = (origin: string): NodeJS.Require =>
+  process.getBuiltinModule('node:module').createRequire(origin);
+
 /** Returns the first of these packages that is installed, without loading it. */
 export function findInstalled(
   names: readonly string[],
@@ -20,7 +23,7 @@ export function findInstalled(
   for (const origin of origins) {
     for (const name of names) {
       try {
-        const require = createRequire(origin);
+        const require = requireFrom(origin);
         const path = require.resolve(name);
         return { name, path, load: () => require(path) };
       } catch {

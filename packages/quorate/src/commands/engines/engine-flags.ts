@@ -13,7 +13,7 @@ const CLOSING_MS = 1000;
 
 export function withEngineOptions(command: Command): Command {
   const engine =
-    'URL of the database, with the scheme postgres, redis, valkey, mysql, etcd, consul, zookeeper or quorate';
+    'URL of the database, with the scheme sqlite, postgres, redis, valkey, mysql, etcd, consul, zookeeper or quorate';
   return command
     .addOption(new Option('--engine <url>', engine).env('QUORATE_ENGINE'))
     .option('--prefix <text>', 'the schema, database or key prefix that the application uses, if it sets one');

@@ -1,8 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { EngineError } from '@quorate/engines';
 import { afterAll, expect, test } from 'vitest';
-import { ConnectionClosedError, engineTlsOf, withTlsAdvice } from './engine-tls.ts';
+import { engineTlsOf, withTlsAdvice } from './engine-tls.ts';
 import { openEngine, parseEngineUrl } from './engine-url.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-engine-tls-'));
@@ -50,7 +51,9 @@ test.each([
 });
 
 test('a closed connection gets TLS advice whatever its message', () => {
-  expect(withTlsAdvice(new ConnectionClosedError('any text'), false)).toMatchObject({
+  expect(
+    withTlsAdvice(new EngineError('unavailable', 'any text', { reason: 'connection-closed' }), false),
+  ).toMatchObject({
     message: expect.stringContaining('rediss://'),
   });
 });

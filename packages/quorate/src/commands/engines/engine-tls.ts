@@ -4,26 +4,17 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { BackendTls } from '@quorate/engines';
 import { decodeText, TextEncodingError } from '@quorate/env/node';
 import { SettingsError } from '../../config/settings-error.ts';
 import { type ClientTlsFlags, clientTlsOf } from '../../config/tls-settings.ts';
-
-/** A subset of the options of `tls.connect`. */
-export interface EngineTls {
-  readonly ca?: string;
-  readonly cert?: string;
-  readonly key?: string;
-  readonly servername?: string;
-  /** Trusts an intermediate CA without its root, as the other commands do. */
-  readonly allowPartialTrustChain?: true;
-}
 
 const FILES = { ca: 'ca.crt', cert: 'tls.crt', key: 'tls.key' } as const;
 
 /**
  * Reads the files named by the TLS flags. Returns undefined if no such flag is set. A directory needs only `ca.crt`.
  */
-export function engineTlsOf(flags: ClientTlsFlags): EngineTls | undefined {
+export function engineTlsOf(flags: ClientTlsFlags): BackendTls | undefined {
   const options = clientTlsOf(flags);
   if (options === undefined) return undefined;
   const [servername, ...others] = options.names ?? [];
@@ -61,11 +52,6 @@ function textOf(flag: string, path: string): string {
 export const namingFlags = (message: string): string =>
   message.replace(/\btls\.(ca|cert|key)\b/g, '--tls-$1').replace('tls.servername', '--tls-names');
 
-/** The server closed the connection before the client was ready, and the client library gave no error of its own. */
-export class ConnectionClosedError extends Error {
-  readonly reason = 'connection-closed';
-}
-
 const HUNG_UP = /ECONNRESET|EPIPE|is closed|closed unexpectedly|disconnected before|Cluster is ended/;
 
 /** Advice for the TLS errors that Node.js reports when a Redis client first connects. The first match wins. */
@@ -83,7 +69,7 @@ const HUNG_UP_ADVICE =
 export function withTlsAdvice(error: unknown, usesTls: boolean): unknown {
   if (!(error instanceof Error)) return error;
   const { message } = error;
-  const hasHungUp = error instanceof ConnectionClosedError || HUNG_UP.test(message);
+  const hasHungUp = Object(error).reason === 'connection-closed' || HUNG_UP.test(message);
   const fallback = usesTls ? HUNG_UP_ADVICE : 'if the server requires TLS, use rediss://';
   const specific = usesTls ? ADVICE.find(([words]) => words.test(message))?.[1] : undefined;
   const advice = specific ?? (hasHungUp ? fallback : undefined);

@@ -20,7 +20,9 @@ export function storeCommand(name: string, description: string, examples: readon
   const command = withExamples(new Command(name), examples)
     .description(description)
     .addOption(
-      new Option('--engine <url>', 'URL of a PostgreSQL database to use instead of the cluster').env('QUORATE_ENGINE'),
+      new Option('--engine <url>', 'URL of a PostgreSQL or SQLite database to use instead of the cluster').env(
+        'QUORATE_ENGINE',
+      ),
     )
     .option('--schema <name>', 'the PostgreSQL schema that the application uses, if it sets one')
     .addOption(timeoutOption());

@@ -1,8 +1,7 @@
 /** Chooses the driver, and checks that its version of SQLite is safe for several writers. */
-import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
-import { findInstalled } from '../../support/installed.ts';
+import { findInstalled, requireFrom } from '../../support/installed.ts';
 import type { SqliteDatabase } from './connection.ts';
 
 /** The connection class of a driver. */
@@ -36,7 +35,7 @@ export function checkVersion(driver: Driver): void {
 
 /** The drivers that are present, in order of preference. Each is loaded only when it is needed. */
 function* installedDrivers(): Generator<Driver> {
-  if ('Bun' in globalThis) yield createRequire(join(process.cwd(), 'package.json'))('bun:sqlite').Database;
+  if ('Bun' in globalThis) yield requireFrom(join(process.cwd(), 'package.json'))('bun:sqlite').Database;
   const builtIn = process.getBuiltinModule?.('node:sqlite') as { DatabaseSync: Driver } | undefined;
   if (builtIn !== undefined) yield builtIn.DatabaseSync;
   const better = findInstalled(['better-sqlite3']);

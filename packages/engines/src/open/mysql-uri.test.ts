@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { parseEngineUrl } from './engine-url.ts';
 import { uriForMysql2 } from './mysql-uri.ts';
+import { parseBackendUrl } from './url.ts';
 
 test.each([
   ['ssl-mode=REQUIRED', '{"rejectUnauthorized":false}'],
@@ -18,7 +18,7 @@ test.each([
   ['ssl-mode=DISABLED&ssl-ca=ca.pem', null],
   ['requireSSL=true&verifyServerCertificate=true', '{"rejectUnauthorized":true}'],
 ])('translates %s to the mysql2 ssl option %s', (asked, ssl) => {
-  const uri = uriForMysql2(parseEngineUrl(`mysql://db/shop?${asked}`));
+  const uri = uriForMysql2(parseBackendUrl(`mysql://db/shop?${asked}`));
   expect(new URL(uri).searchParams.get('ssl')).toBe(ssl);
 });
 

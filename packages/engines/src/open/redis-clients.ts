@@ -1,9 +1,6 @@
 /** Connects to a Redis server, or to its whole cluster if the server is a cluster node. */
-import { ConnectionClosedError, type EngineTls } from './engine-tls.ts';
-
-/** A client library loaded at run time. It is untyped because its type declarations may not be installed. */
-// biome-ignore lint/suspicious/noExplicitAny: whichever client the application has
-export type Module = any;
+import { EngineError } from '../runtime/errors/engine-error.ts';
+import type { BackendTls, Module } from './access.ts';
 
 const RECONNECT_MS = 500;
 
@@ -24,7 +21,8 @@ const isNode = (hello: Promise<unknown>): Promise<boolean> =>
 
 function databaseOf(url: URL): number {
   const text = url.pathname.slice(1) || (url.searchParams.get('db') ?? '');
-  if (!/^\d*\/?$/.test(text)) throw new Error('Redis: the database in the URL must be a number');
+  if (!/^\d*\/?$/.test(text))
+    throw new EngineError('invalid-argument', 'Redis: the database in the URL must be a number');
   return Number(text.replace('/', ''));
 }
 
@@ -32,7 +30,7 @@ export async function withIoredis(
   library: Module,
   url: URL,
   timeoutMs: number,
-  given?: EngineTls,
+  given?: BackendTls,
   reconnects = false,
 ): Promise<Connected> {
   const db = databaseOf(url);
@@ -61,7 +59,14 @@ async function ready(client: Module, timeoutMs: number): Promise<Connected> {
     client.once('error', (error: Error & { lastNodeError?: Error }) =>
       reject(new Error(`Redis: ${(error.lastNodeError ?? error).message}`)),
     );
-    client.once('end', () => reject(new ConnectionClosedError('Redis: the connection was closed')));
+    client.once('end', () =>
+      reject(
+        new EngineError('unavailable', 'Redis: the connection was closed', {
+          reason: 'connection-closed',
+          outcome: 'not-applied',
+        }),
+      ),
+    );
   });
   await inTime(isReady, timeoutMs).catch((error: unknown) => {
     // After a rejected SELECT the connection stays open, and would keep the process alive.
@@ -75,7 +80,7 @@ export async function withNodeRedis(
   library: Module,
   address: URL,
   timeoutMs: number,
-  tls?: EngineTls,
+  tls?: BackendTls,
   reconnects = false,
 ): Promise<Connected> {
   // node-redis enables TLS according to the URL scheme.
@@ -86,7 +91,10 @@ export async function withNodeRedis(
   const client = library.createClient({ url: url.href, socket, database, keyPrefix });
   // A version that ignores `keyPrefix` would list another application's keys.
   if (keyPrefix !== undefined && client._keyPrefix === undefined)
-    throw new Error('this version of the redis package does not support keyPrefix: upgrade it, or install ioredis');
+    throw new EngineError(
+      'unsupported',
+      'this version of the redis package does not support keyPrefix: upgrade it, or install ioredis',
+    );
   const one = await connected(client, timeoutMs);
   if (!(await isNode(inTime(one.client.sendCommand(['HELLO']), timeoutMs)))) return one;
   await one.close();

@@ -1,7 +1,7 @@
 /** Translates the TLS parameters of other clients' URLs for mysql2, which would ignore them and connect without TLS. */
 import { readFileSync } from 'node:fs';
 import { decodeText, TextEncodingError } from '@quorate/env/node';
-import { SettingsError } from '../../config/settings-error.ts';
+import { OpenError } from './url.ts';
 
 const ENCRYPTED = { rejectUnauthorized: false };
 const AUTHORITY = /^ssl(ca|rootcert)=(?!system$)./;
@@ -57,6 +57,6 @@ function read<T>(what: string, reading: () => T): T {
     return reading();
   } catch (error) {
     const cause = error instanceof TextEncodingError ? `: ${error.message}` : '';
-    throw new SettingsError(`--engine: ${what} cannot be read${cause}`);
+    throw new OpenError(`the backend URL: ${what} cannot be read${cause}`);
   }
 }

@@ -1,19 +1,11 @@
-/** PostgreSQL clients for a single command. */
-import type { PostgresClient } from '@quorate/engines/postgres';
-import { SettingsError } from '../../config/settings-error.ts';
-import type { Module } from './redis-clients.ts';
+/** PostgreSQL clients from a URL. An application gets the driver's defaults, and a command a small pool. */
+import type { PostgresClient } from '../backends/postgres/index.ts';
+import type { Access, Module } from './access.ts';
+import { OpenError } from './url.ts';
 
 interface Opened {
   readonly client: PostgresClient;
   close(): Promise<unknown>;
-}
-
-interface Access {
-  readonly url: URL;
-  /** The schema. */
-  readonly prefix: string | undefined;
-  readonly timeoutMs: number;
-  readonly isLongRunning?: boolean;
 }
 
 type Ask = (text: string, params?: unknown[]) => PromiseLike<unknown>;
@@ -59,7 +51,7 @@ export function addressForPg({ href, searchParams }: URL): string {
   const database = searchParams.getAll('dbname').at(-1);
   if (!database) return href;
   if (/[#?]/.test(database))
-    throw new SettingsError(
+    throw new OpenError(
       'pg does not accept # or ? in the database name of a URL: remove the name from the URL and set PGDATABASE',
     );
   return href.replace(/^([a-z]+:\/\/[^/?#]*)[^?#]*/, (_all, server) => `${server}/${encodeURI(database)}`);
@@ -68,24 +60,26 @@ export function addressForPg({ href, searchParams }: URL): string {
 export function withPg(pg: Module, access: Access): Opened {
   const pool = new pg.Pool({
     connectionString: addressForPg(access.url),
-    max: CONNECTIONS,
+    ...(access.command && { max: CONNECTIONS }),
     connectionTimeoutMillis: access.timeoutMs,
     // Otherwise connections that died silently would fill the pool.
-    ...(access.isLongRunning && { query_timeout: access.timeoutMs }),
+    ...(access.command?.isLongRunning && { query_timeout: access.timeoutMs }),
   });
   // A connection error also rejects the affected query, which reports it.
   pool.on('error', () => {});
-  pool.query = afterLocks(pool.query.bind(pool), access);
+  if (access.command !== undefined) pool.query = afterLocks(pool.query.bind(pool), access);
   return { client: pool, close: () => pool.end() };
 }
 
 export function withPostgresJs(postgres: Module, access: Access): Opened {
   const { url, timeoutMs } = access;
-  const sql = postgres.default(url.href, {
-    max: CONNECTIONS,
+  const sql = (postgres.default ?? postgres)(url.href, {
+    ...(access.command && { max: CONNECTIONS }),
     connect_timeout: Math.ceil(timeoutMs / 1000),
     onnotice: () => {},
   });
+  const opened = { client: sql, close: () => sql.end({ timeout: 1 }) };
+  if (access.command === undefined) return opened;
   const { unsafe } = sql;
   // postgres.js pipelines queries, and PgBouncer then loses responses. Allow only one query per connection at a time.
   const lasts: Promise<unknown>[] = Array(CONNECTIONS).fill(Promise.resolve());
@@ -95,5 +89,5 @@ export function withPostgresJs(postgres: Module, access: Access): Opened {
     return answer;
   };
   sql.unsafe = afterLocks(ask, access);
-  return { client: sql, close: () => sql.end({ timeout: 1 }) };
+  return opened;
 }

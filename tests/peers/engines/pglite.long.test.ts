@@ -1,0 +1,31 @@
+/** The conformance suite on PGlite. Its cases run one at a time, because they share the database's only session. */
+import { PGlite } from '@electric-sql/pglite';
+import { Coordinator } from '@quorate/engines';
+import { type EngineSubject, engineConformance, PortLink } from '@quorate/engines/conformance';
+import { PostgresBackend, type PostgresClient } from '@quorate/engines/postgres';
+import { createNodeEnv } from '@quorate/env/node';
+import { afterAll, test } from 'vitest';
+import { retryIfPaused } from './awake.fixture.ts';
+
+const TTL_MS = 900;
+/** These make a request while another transaction is open. */
+const NEEDS_TWO_SESSIONS =
+  /older snapshot|guarded transaction blocks|commits late|fails with in-progress while|fails in a nested call/;
+
+const [db, env] = [new PGlite(), createNodeEnv({ restsWhenIdle: true })];
+afterAll(() => db.close());
+let count = 0;
+
+const subjectIn = (schema: string): EngineSubject<PostgresClient> => ({
+  env,
+  ttlMs: TTL_MS,
+  async open() {
+    const [backend, link] = [new PostgresBackend(db, { schema }), new PortLink()];
+    await backend.prepare();
+    const shared = new Coordinator(link.before(backend), env, undefined, { onWarning() {} });
+    return { shared, link, transaction: (work) => db.transaction(work), close: async () => backend.disconnect() };
+  },
+});
+
+for (const each of engineConformance.filter(({ name }) => !NEEDS_TWO_SESSIONS.test(name)))
+  test(each.name, { timeout: 60_000 }, () => retryIfPaused(TTL_MS, () => each.run(subjectIn(`case_${++count}`))));

@@ -1,0 +1,42 @@
+import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { openBackend } from '@quorate/engines';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { LACKS_SQLITE, newPath } from './database.fixture.ts';
+
+const BIN = fileURLToPath(new URL('../../packages/quorate/bin/quorate.js', import.meta.url));
+const start = (...args: string[]) => promisify(execFile)(process.execPath, [BIN, ...args]);
+const quorate = async (...args: string[]): Promise<string> => (await start(...args)).stdout;
+
+describe.skipIf(LACKS_SQLITE)('SQLite by URL', () => {
+  test('openBackend() creates the file, and the command line and the dashboard read it', async () => {
+    const url = `sqlite:${newPath()}`;
+    await using shared = await openBackend(url);
+    await shared.queue('emails').add('a');
+    await shared.kv().set(['greeting'], 'hello');
+    expect(JSON.parse(await quorate('queues', '--json', '--engine', url))).toMatchObject({ name: 'emails' });
+    expect(await quorate('kv', 'get', 'greeting', '--engine', url)).toContain('hello');
+    const running = start('dashboard', '--port', '0', '--engine', url);
+    onTestFinished(() => void running.child.kill('SIGKILL'));
+    const address = await new Promise<string>((resolve) => running.child.stdout!.once('data', resolve));
+    const response = await fetch(`${address.split('\n')[0]}?api=view&section=queues`, {
+      headers: { 'x-quorate-dashboard': '1' },
+    });
+    expect(await response.text()).toContain('emails');
+    running.child.kill('SIGTERM');
+    await running;
+  });
+
+  test('a command with a mistyped path fails, and creates no file', async () => {
+    const path = newPath();
+    await expect(quorate('locks', '--engine', `sqlite:${path}`)).rejects.toThrow(`${path} does not exist`);
+    expect(existsSync(path)).toBe(false);
+  });
+
+  test('the URL can lower the durability', async () => {
+    await using shared = await openBackend(`sqlite:${newPath()}?synchronous=normal`);
+    expect(shared.guarantees.afterFailover).toBe('may-forget');
+  });
+});
