@@ -4,7 +4,7 @@
 //
 //   30 customers try to hold seat 1 at three servers: 1 succeeds
 //   ann holds seat 2 and pays; bob holds seat 3 and does not
-//   a browser at server 3 sees the seats 1, 2, 3 taken
+//   a browser at server 3 sees that bob holds seat 3
 //   server 1 shuts down, and server 2 is killed
 //   the browser sees the unpaid holds expire: {"2":"ann"}
 
@@ -125,7 +125,7 @@ async function main() {
   await servers[2].call('hold', 3, 'bob');
   console.log('ann holds seat 2 and pays; bob holds seat 3 and does not');
   const held = await browser.waitFor((taken) => 3 in taken);
-  console.log(`a browser at server 3 sees the seats ${Object.keys(held).join(', ')} taken`);
+  console.log(`a browser at server 3 sees that ${held[3]} holds seat 3`);
 
   await servers[0].stop('SIGTERM');
   await servers[1].stop('SIGKILL');
