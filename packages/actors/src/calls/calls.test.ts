@@ -137,6 +137,45 @@ describe('the calls that a handler makes', () => {
     });
   });
 
+  test('are refused in a run that a move has abandoned, so that its cleanup cannot undo the next run', async () => {
+    const [release, errors] = [latch(), [] as unknown[]];
+    let runs = 0;
+    const runner = runnerOf(async (self) => {
+      await self.call(counter, 'x').add(1);
+      if (++runs === 1) await release.opened;
+      if (self.signal.aborted)
+        await self
+          .call(counter, 'x')
+          .add(-1)
+          .catch((error) => errors.push(error));
+    });
+    const fleet = new Fleet();
+    const a = await fleet.start('a', { runner, counter }, { handOverMs: 100 });
+    const called = a.begin((actors) => actors.runner('r').call());
+    await fleet.start('b', { runner, counter, added: defineActor('added', { state: () => null, calls: {} }) });
+    await fleet.settle(called);
+    await a.run(release.open);
+    await fleet.wait(100);
+    const count = await a.run((actors) => actors.counter('x').count());
+    expect({ runs, count, errors }).toMatchObject({ runs: 2, count: 1, errors: [{ code: 'lease-lost' }] });
+  });
+
+  test('take effect once although a run that has timed out continues', async () => {
+    const release = latch();
+    let runs = 0;
+    const runner = runnerOf(async (self) => {
+      if (++runs === 1) await release.opened;
+      await self.call(counter, 'x').add(1);
+    });
+    const fleet = new Fleet();
+    const a = await fleet.start('a', { runner, counter }, { timeoutMs: 200 });
+    await a.run((actors) => actors.runner('r').alarm());
+    await fleet.wait(3000);
+    await a.run(release.open);
+    await fleet.wait(100);
+    expect({ runs, count: await a.run((actors) => actors.counter('x').count()) }).toEqual({ runs: 2, count: 1 });
+  });
+
   test('fail if their arguments have changed', async () => {
     const { fleet, runner, result } = await crashDuring('call', (self, run) => self.call(counter, 'x').add(run));
     await fleet.start('b', { runner, counter });

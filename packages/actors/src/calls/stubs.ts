@@ -91,8 +91,11 @@ export class Stubs {
   #send(target: Target, method: string, values: readonly unknown[], trace?: TraceContext): Promise<unknown> {
     const { env, settings } = this.#scope;
     const { type, actor, options, from } = target;
-    const invocation = from?.isRunning ? from : this.#handlers.current;
-    const outer = invocation?.options;
+    const invocation = from?.isRunning ? from : (this.#handlers.current ?? from);
+    const outer = invocation?.isRunning ? invocation.options : undefined;
+    const abandoned = invocation?.isAbandoned ? invocation.options.activation : undefined;
+    // The next owner runs the handler again, and must not have its calls undone by this run's cleanup.
+    if (abandoned?.phase === 'ended') throw abandoned.lostError();
     if (outer === undefined) this.#closing.throwIfAborted();
     const args = serialiseArguments(values, settings.valueBytesMax, () => `the arguments of ${method}()`);
     let request: Outgoing;

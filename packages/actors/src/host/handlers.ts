@@ -47,10 +47,11 @@ export class Handlers {
     this.#storage = handlers.some((handler) => handler.constructor.name === 'AsyncFunction') ? CURRENT : undefined;
   }
 
-  /** The running handler that the current code belongs to, if any. */
+  /** The handler that the current code belongs to, if it is running or abandoned. */
   get current(): Invocation | undefined {
     const invocation = this.#synchronous ?? this.#storage?.getStore();
-    return invocation?.isRunning && invocation.options.scope === this.#scope ? invocation : undefined;
+    if (invocation?.options.scope !== this.#scope) return undefined;
+    return invocation.isRunning || invocation.isAbandoned ? invocation : undefined;
   }
 
   /** Returns a promise only if the handler does, or must wait for the event loop. Never throws or rejects. */
@@ -129,20 +130,25 @@ export class Handlers {
 function awaitHandler(options: RunOptions, invocation: Invocation, result: PromiseLike<unknown>): Promise<unknown> {
   const { scope, activation, call, deadline, onWait } = options;
   return new Promise((resolve, reject) => {
-    const end = (settle: (value: unknown) => void, value: unknown, isAbandoned: boolean): void => {
+    const abandon = (reason: unknown): void => {
       if (!invocation.isRunning) return;
       timer[Symbol.dispose]();
-      invocation.end(isAbandoned ? value : undefined);
+      invocation.abandon(reason);
+      reject(reason);
+    };
+    const end = (settle: (value: unknown) => void, value: unknown): void => {
+      timer[Symbol.dispose]();
+      invocation.end();
       settle(value);
     };
     const timer = scope.env.timers.at(deadline, () => {
       const message = `the handler of ${call.method} in ${activation.key} did not finish in time`;
-      end(reject, new EngineError('timed-out', message, { outcome: 'not-applied' }), true);
+      abandon(new EngineError('timed-out', message, { outcome: 'not-applied' }));
     });
-    onWait?.((reason) => end(reject, reason, true));
+    onWait?.(abandon);
     result.then(
-      (value) => end(resolve, value, false),
-      (error: unknown) => end(reject, error, false),
+      (value) => end(resolve, value),
+      (error: unknown) => end(reject, error),
     );
   });
 }

@@ -50,7 +50,8 @@ export class Invocation {
   readonly self: Self;
   /** The span of this run, for the messages that it sends. */
   trace: TraceContext | undefined;
-  #phase: 'running' | 'ended' = 'running';
+  /** An abandoned handler is still running, but its result will be discarded. */
+  #phase: 'running' | 'abandoned' | 'ended' = 'running';
   #controller: AbortController | undefined;
   /** The state to keep if the handler leaves it as `#unchangedJson`. */
   #stored: StoredState | undefined;
@@ -75,6 +76,10 @@ export class Invocation {
     return this.#phase === 'running';
   }
 
+  get isAbandoned(): boolean {
+    return this.#phase === 'abandoned';
+  }
+
   get signal(): AbortSignal {
     this.#controller ??= new AbortController();
     return this.#controller.signal;
@@ -91,10 +96,13 @@ export class Invocation {
     this.#state = state;
   }
 
-  /** @param reason Aborts the signal, if the handler is still running. */
-  end(reason?: unknown): void {
+  end(): void {
     this.#phase = 'ended';
-    if (reason === undefined) return;
+  }
+
+  /** Aborts the signal. Call `end` when the handler has settled. */
+  abandon(reason: unknown): void {
+    this.#phase = 'abandoned';
     this.#controller ??= new AbortController();
     this.#controller.abort(reason);
   }

@@ -13,6 +13,7 @@ import {
 import { Instant, reasonOf } from '@quorate/patterns/base';
 import type { ActorType } from '../api/definition.ts';
 import {
+  isSuccess,
   type Origin,
   type ReadRequest,
   type Request,
@@ -123,7 +124,13 @@ export class Scheduler {
       { scope, stubOf, activation, type, kind: 'reads', call, origin, chain: undefined, hasCaller: true, deadline },
       { state: activation.committedState, alarms: NONE, outbox: NONE },
     );
-    const finish = ({ outcome }: Run): void => respond({ kind: 'done', outcome, version });
+    // The calls of a handler fail once its actor has moved.
+    const finish = ({ outcome }: Run): void =>
+      respond(
+        activation.phase === 'ended' && !isSuccess(outcome)
+          ? retryLater('it has moved')
+          : { kind: 'done', outcome, version },
+      );
     if (run instanceof Promise) void run.then(finish);
     else finish(run);
   }

@@ -107,6 +107,20 @@ export const actorStoreCases: readonly EngineCase[] = [
     expectEqual(await group.due(0, 5, [1, 17, 33]), ['1 1/0 0', '33 33/0 0'], 'the due rows of three shards');
   }),
 
+  storeCase('a batch of several mebibytes is stored', async (group) => {
+    const [shards, value] = [[0, 1, 2, 3, 4, 5], 'x'.repeat(400_000)];
+    await group.claim(1, ...shards);
+    const commits = shards.map((shard) => ({
+      shard,
+      generation: FIRST + 1,
+      sequence: 1,
+      writes: [write(`${shard}`, value)],
+    }));
+    expectEqual((await group.store.commit(group.name, commits)).includes(false), false, 'whether a commit has failed');
+    const [last] = await group.store.load(group.name, [{ shard: 5, key: '5' }]);
+    expectEqual(last?.length, value.length, 'the length of the last row');
+  }),
+
   storeCase('a takeover and a commit do not interleave', async (group) => {
     await group.claim(1, 0);
     for (let generation = 1; generation <= 10; generation++) {

@@ -76,7 +76,7 @@ async function callWithKey(turn: Turn, request: CallRequest, key: string, deadli
   const origin = (): Origin => ({
     id: digest,
     attempt: outer?.attempt ?? nameOf(id),
-    until: outer?.until ?? scope.now() + KEY_RETENTION_MS,
+    until: outer === undefined ? scope.now() + KEY_RETENTION_MS : Math.max(outer.until, keptUntil(id)),
   });
   const { outcome, effects } = await turn.run({ kind: 'calls', call: request, origin, deadline });
   // The application may use the key of a failed call again.

@@ -15,9 +15,11 @@ import type {
   DueActorRow,
 } from '../../ports/actor-store.ts';
 import { asUnknown, isEngineError } from '../../runtime/errors/engine-error.ts';
+import { allParts } from '../support/partial-writes.ts';
 import type { Query } from './client.ts';
 import { ALL, BY_KEY, bytes, INSERT, withoutSafeUpdates } from './expressions.ts';
 import type { Tables } from './schema.ts';
+import { bytesIn, inStatements } from './statement-size.ts';
 
 export const ACTOR_COLUMNS = `name varbinary(64), shard int, id varbinary(900), value longblob, due_at bigint,
   generation bigint not null, seq bigint not null, primary key (name, shard, id), index due (name, shard, due_at)`;
@@ -59,6 +61,11 @@ on duplicate key update seq = if(generation < values(generation), 0, seq), gener
   }
 
   async commit(group: string, commits: readonly ActorCommit[]): Promise<readonly boolean[]> {
+    const parts = inStatements(commits, ({ writes }) => bytesIn(writes.flatMap(({ key, value }) => [key, value])));
+    return (await allParts(parts.map((part) => this.#commit(group, part)))).flat();
+  }
+
+  async #commit(group: string, commits: readonly ActorCommit[]): Promise<readonly boolean[]> {
     const table = this.#table;
     const rows = commits.flatMap(({ shard, generation, sequence, writes }) => [
       [shard, generation, sequence, bytes(''), null, null],
