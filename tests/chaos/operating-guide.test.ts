@@ -79,6 +79,7 @@ describe.skipIf(process.platform !== 'linux')('the operations manual', () => {
 
   test.each([
     [monitoring, 'Health checks'],
+    [monitoring, 'May I stop this node?'],
     [monitoring, 'Alerts'],
     [monitoring, 'CRDT stores'],
     [nodes, 'Compact history'],
@@ -168,6 +169,7 @@ describe.skipIf(process.platform !== 'linux')('the operations manual', () => {
     test('backup and restore', async () => {
       await follow(backups, 'Back up');
       await follow(backups, 'Restore');
+      await follow(backups, 'Snapshots of the core');
     });
     test('quorum is permanently lost', async () => {
       await prepareOthers();

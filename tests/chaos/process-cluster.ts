@@ -22,6 +22,8 @@ export interface ProcessNode {
   output: string;
 }
 
+type Settings = Record<string, unknown>;
+
 export class ProcessCluster implements AsyncDisposable {
   readonly directory: string;
   readonly nodes: readonly ProcessNode[];
@@ -39,7 +41,7 @@ export class ProcessCluster implements AsyncDisposable {
   }
 
   /** Allocates ports and writes configuration files, without starting any process. */
-  static async prepare(size: number, extra: Record<string, unknown> = {}): Promise<ProcessCluster> {
+  static async prepare(size: number, extra: Settings | ((at: number) => Settings) = {}): Promise<ProcessCluster> {
     const directory = mkdtempSync(join(tmpdir(), 'quorate-chaos-'));
     const ports = await freePorts(size * 3);
     const shapes = Array.from({ length: size }, (_, at) => ({
@@ -50,9 +52,12 @@ export class ProcessCluster implements AsyncDisposable {
       etcdPort: ports[at * 3 + 2]!,
     }));
     const initialCluster = Object.fromEntries(shapes.map(({ name, port }) => [name, `127.0.0.1:${port}`]));
-    const nodes = shapes.map((shape) => {
+    const nodes = shapes.map((shape, at) => {
       const configFile = join(directory, `${shape.name}.json`);
-      writeFileSync(configFile, JSON.stringify({ ...shape, initialCluster, ...extra }));
+      writeFileSync(
+        configFile,
+        JSON.stringify({ ...shape, initialCluster, ...(typeof extra === 'function' ? extra(at) : extra) }),
+      );
       return { ...shape, configFile, child: undefined, output: '' };
     });
     return new ProcessCluster(directory, nodes);

@@ -43,7 +43,7 @@ test('the command line writes, lists, backs up and restores keys', async () => {
   expect((await source.cli('kv', 'backup', file)).out).toContain('saved 2 keys');
   expect(await source.cli('snapshot', 'save', `${file}.snapshot`)).toMatchObject({
     status: 0,
-    err: expect.stringContaining('back it up with quorate kv backup'),
+    err: expect.stringContaining('quorate backup saves every store'),
   });
   expect((await target.cli('kv', 'restore', file)).out).toContain('restored 2 keys');
   expect((await target.cli('kv', 'list')).out).toBe('accounts/ann\t100\n["users",1]\t{"name":"Ann"}\n');

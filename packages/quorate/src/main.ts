@@ -131,6 +131,11 @@ export const GROUPS: readonly Group[] = [
   },
   {
     heading: 'Administration:',
+    names: ['backup', 'restore'],
+    load: async () => (await import('./commands/backup/backup-commands.ts')).backupCommands(),
+  },
+  {
+    heading: 'Administration:',
     names: ['snapshot'],
     load: async () => [(await import('./commands/backup/snapshot.ts')).snapshotCommand()],
   },

@@ -13,11 +13,21 @@ import { coreHealthOf, type NodeHealth, nodeHealthOf, type StopAdvice } from '..
 import { readLeaseId, writeLeaseId } from '../protocol/lease-id.ts';
 import { Operation } from '../protocol/operations.ts';
 import type { Alarm, AlarmRequest, AlarmResponse, MemberRecord } from '../protocol/requests.ts';
-import type { CallOptions, CoreStatus, LeaseStatus, MemberStatus, RemoveMemberOptions } from '../protocol/statuses.ts';
+import type {
+  BackupOptions,
+  CallOptions,
+  CoreStatus,
+  LeaseStatus,
+  MemberStatus,
+  RemoveMemberOptions,
+} from '../protocol/statuses.ts';
 import type { AuthInfo, UserChange, UserSubject } from '../protocol/users.ts';
 import { leaseId, list, text, wholeNumber } from './arguments.ts';
 import { type AskOptions, decodeMembers, type Requester } from './requester.ts';
 import type { ServerLink } from './server-link.ts';
+
+/** A chunk can wait for a range to elect a leader, or for the CRDT stores to synchronize. */
+const BACKUP_CHUNK_TIMEOUT_MS = 60_000;
 
 /**
  * Operator commands for members, alarms, leases, users and backups. Available as `client.cluster`.
@@ -179,7 +189,7 @@ export class ClusterAdministration {
   }
 
   /**
-   * Streams a backup of the whole state in chunks.
+   * Streams a backup of the core in chunks. For all stores, use {@link backup}.
    *
    * Rejects if the connection closes midway; a partial backup is unusable. A server streams at most two backups per
    * client at a time, and refuses more with `too-many-requests`. Ending the iteration frees the slot immediately.
@@ -188,14 +198,37 @@ export class ClusterAdministration {
    * latest writes.
    */
   async *snapshot(options?: CallOptions & { readonly serializable?: boolean }): AsyncGenerator<Uint8Array, void> {
-    const close = (id: number, link: ServerLink): void => this.#closeSnapshot(id, link);
     const operation = options?.serializable === true ? Operation.serializableSnapshot : Operation.snapshot;
-    const { id, link } = await this.#requester.open('snapshot', operation, options, close);
+    yield* this.#stream('snapshot', operation, options);
+  }
+
+  /**
+   * Streams a backup of the core, the transactional key-value store and, if the connected member hosts them, the CRDT
+   * stores. It needs the root role, and counts as one of the two streams of {@link snapshot}.
+   *
+   * Rejects if a store is unavailable, unless it is listed in `without`. `timeoutMs` applies to each chunk, and its
+   * default is one minute.
+   */
+  async *backup({ without = [], ...options }: CallOptions & BackupOptions = {}): AsyncGenerator<Uint8Array, void> {
+    yield* this.#stream('backup', Operation.backup, { timeoutMs: BACKUP_CHUNK_TIMEOUT_MS, ...options }, (w) => {
+      w.boolean(without.includes('kv'));
+      w.boolean(without.includes('crdt'));
+    });
+  }
+
+  async *#stream(
+    what: string,
+    operation: number,
+    options: CallOptions | undefined,
+    encode?: Parameters<Requester['ask']>[4],
+  ): AsyncGenerator<Uint8Array, void> {
+    const close = (id: number, link: ServerLink): void => this.#closeSnapshot(id, link);
+    const { id, link } = await this.#requester.open(what, operation, options, close, encode);
     using _held = this.#requester.hold(link);
     try {
       for (;;) {
         const chunk = await this.#once(
-          'snapshot',
+          what,
           Operation.snapshotNext,
           (reader) => reader.rest(),
           { ...options, only: link },

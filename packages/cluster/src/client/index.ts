@@ -14,7 +14,13 @@ export type {
   TxnResponse,
   WatchEvent,
 } from '../protocol/requests.ts';
-export type { CallOptions, CoreStatus, MemberStatus, RemoveMemberOptions } from '../protocol/statuses.ts';
+export type {
+  BackupOptions,
+  CallOptions,
+  CoreStatus,
+  MemberStatus,
+  RemoveMemberOptions,
+} from '../protocol/statuses.ts';
 export type {
   Access,
   AuthInfo,

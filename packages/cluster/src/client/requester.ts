@@ -126,10 +126,11 @@ export class Requester implements RouterOwner {
     operation: number,
     options: AskOptions | undefined,
     close: (id: number, link: ServerLink) => void,
+    encode?: (writer: ByteWriter) => void,
   ): Promise<{ readonly id: number; readonly link: ServerLink }> {
     const call = new Call<number>(what, operation, 'never', (reader) => reader.uint());
     call.late = (id, link) => close(id as number, link);
-    const id = await this.#ask(call, options);
+    const id = await this.#ask(call, options, encode);
     return { id, link: call.answeredBy! };
   }
 

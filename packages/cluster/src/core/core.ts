@@ -13,7 +13,14 @@ import type {
   WriteRequest,
   WriteResponseOf,
 } from '../protocol/requests.ts';
-import type { CallOptions, CoreStatus, LeaseStatus, MemberStatus, RemoveMemberOptions } from '../protocol/statuses.ts';
+import type {
+  BackupOptions,
+  CallOptions,
+  CoreStatus,
+  LeaseStatus,
+  MemberStatus,
+  RemoveMemberOptions,
+} from '../protocol/statuses.ts';
 import type { AuthInfo, Caller, Principal, UserChange, UserSubject } from '../protocol/users.ts';
 import type { StateView } from './state-view.ts';
 
@@ -99,6 +106,8 @@ export interface Core {
    * which needs no leader but may be stale.
    */
   snapshot(options?: { readonly serializable?: boolean }): AsyncIterable<Uint8Array>;
+  /** Streams a backup of all the node's stores, for `quorate restore`. Absent if there is no node behind this core. */
+  readonly backup?: ((options?: BackupOptions) => AsyncIterable<Uint8Array>) | undefined;
   /** Returns a consistent view of this node's current state. Absent if the state is not in this process. */
   freeze?(): StateView;
 }

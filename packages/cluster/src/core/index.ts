@@ -52,7 +52,14 @@ export type {
   WriteResponseOf,
 } from '../protocol/requests.ts';
 export { RETRY_HINTS, type RetryReason, retryReason } from '../protocol/retry-hints.ts';
-export type { CallOptions, CoreStatus, LeaseStatus, MemberStatus, RemoveMemberOptions } from '../protocol/statuses.ts';
+export type {
+  BackupOptions,
+  CallOptions,
+  CoreStatus,
+  LeaseStatus,
+  MemberStatus,
+  RemoveMemberOptions,
+} from '../protocol/statuses.ts';
 export type {
   Access,
   AuthInfo,

@@ -8,12 +8,17 @@ import type { CreateKernel, GroupOptions } from '../raft/index.ts';
 import { objectionToRangesConfig, type RangesConfig } from '../ranges/settings.ts';
 import type { LogStoreOptions } from '../storage/index.ts';
 
+/** The subdirectory of the data directory that holds the CRDT stores. */
+export const CRDT_DIRECTORY = 'shared';
+
 /** What a node needs from the CRDT stores in its process. `DataNode` implements it. */
 export interface CrdtStores {
   /** The addresses of the live processes that share the stores, including this one. */
   readonly members: readonly string[];
   /** Their part of the node's health. */
   readonly health: HealthSource;
+  /** Their part of a backup. */
+  backup(): AsyncIterable<Uint8Array>;
 }
 
 /** The configuration of one node of the consistent core. */

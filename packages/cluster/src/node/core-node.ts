@@ -40,6 +40,7 @@ import {
 import { NodeTransport } from '../transport/index.ts';
 import type { ClientConnection, ClientHandler } from '../transport/types.ts';
 import { AddressRepair } from './address-repair.ts';
+import { takeBackup } from './backup/take-backup.ts';
 import { logCatchingUp } from './catching-up-log.ts';
 import { type CoreNodeConfig, checkConfig } from './config.ts';
 import { identify, type NodeIdentity, ownRecord } from './identity.ts';
@@ -308,7 +309,12 @@ class RunningNode implements CoreNode {
       areUsersBehind: () => usersFile.isAheadOf(machine.machine.users),
       areUsersUnknown: () => usersFile.isUnknown,
       onCurrent: () => usersFile.caughtUp(machine.machine.users),
-      node: () => this,
+      node: this,
+      backup: (options) =>
+        takeBackup(
+          { clock: this.#env.clock, core: this.#service, ranges: this.#ranges, crdt: this.#config.crdt },
+          options,
+        ),
       confirmQuorum: (voters) => this.#confirmQuorum(voters),
       beforeRemoval: (member) => this.#ranges.release(member),
       onMembers: (members) => membersFile.save(members),

@@ -1,6 +1,8 @@
 export type { HistoryLimits } from '../core/service/compactor.ts';
 export type { Passwords } from '../core/users/passwords.ts';
-export { type CoreNodeConfig, type CrdtStores, NodeConfigError } from './config.ts';
+export { type BackupSummary, includesCrdt, summarizeBackup } from './backup/backup-format.ts';
+export { type RestoreBackupConfig, restoreBackup } from './backup/restore-backup.ts';
+export { type CoreNodeConfig, CRDT_DIRECTORY, type CrdtStores, NodeConfigError } from './config.ts';
 export { type CoreNode, startCoreNode } from './core-node.ts';
 export { clusterIdOf, founderIdOf } from './founder-ids.ts';
 export { logHealth } from './health-log.ts';

@@ -73,8 +73,10 @@ export function crdtSource(core: Core, stores: () => CrdtStores | undefined): He
       if (started === undefined)
         return { store: 'crdt', problems: [notReady('starting', CRDT_STARTING)], usedBytes: null, quotaBytes: null };
       const report = started.health.report();
-      if (started.members.length > 1 || !hasOthers()) return report;
-      return { ...report, problems: [...report.problems, warning('alone', ALONE)] };
+      if (!hasOthers()) return { ...report, problems: report.problems.filter(({ code }) => code !== 'alone') };
+      return started.members.length > 1
+        ? report
+        : { ...report, problems: [...report.problems, warning('alone', ALONE)] };
     },
     lossCost: async () => stores()?.health.lossCost() ?? { kind: 'unknown', reason: CRDT_STARTING },
   };

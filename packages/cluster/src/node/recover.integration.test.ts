@@ -106,18 +106,19 @@ test('keeps the old content, and a second recovery creates a third cluster', asy
   expect(await outcome('twice')).toBe('new');
 });
 
-test('moves the ranges aside, reports that, and starts with an empty key-value store', async () => {
+test('keeps the keys of the ranges, and their old files', async () => {
   {
     await using node = await start('ranges');
     await using client = await node.client({ timeoutMs: 20_000 });
     await client.kv().set(['old'], 1);
   }
-  const { hadRanges, kept } = await recoverDataDirectory(env, founding('ranges'));
+  const { hadRanges, ranges, kept } = await recoverDataDirectory(env, founding('ranges'));
   expect([hadRanges, existsSync(join(kept, 'ranges'))]).toEqual([true, true]);
+  expect(ranges).toMatchObject({ keys: 1, spans: [{ start: '', state: 'kept' }], inconsistentKeys: [] });
   await using node = await start('ranges');
   await using client = await node.client({ timeoutMs: 20_000 });
   await client.kv().set(['new'], 2);
-  expect((await client.kv().getMany([['old'], ['new']])).map(({ value }) => value)).toEqual([null, 2]);
+  expect((await client.kv().getMany([['old'], ['new']])).map(({ value }) => value)).toEqual([1, 2]);
 });
 
 async function freePort(): Promise<number> {

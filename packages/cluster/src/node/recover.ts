@@ -1,17 +1,26 @@
 import type { Env } from '@quorate/env';
+import { FOUNDING_INDEX } from '../raft/offline.ts';
+import { foundedRecord, foundingIn } from '../ranges/founding-record.ts';
+import { foundingOf, foundRanges, type RangesPlan } from '../ranges/offline/found-ranges.ts';
+import { type RangesRecovery, Salvage } from '../ranges/offline/salvage.ts';
+import { SurvivingReplicas } from '../ranges/offline/surviving-replicas.ts';
+import { rangesOf } from '../ranges/routing/router.ts';
+import type { RangesConfig } from '../ranges/settings.ts';
 import { lockDataDirectory, RECOVERY_PLAN, readDataDirectoryOwner } from '../storage/index.ts';
 import { readText, replaceText } from '../storage/text-file.ts';
 import { type CoreNodeConfig, checkFounding, NodeConfigError } from './config.ts';
 import { founder } from './identity.ts';
 import { MembersFile } from './members-file.ts';
 import { freeName, isHalfReplaced, prepareReplacement, type Replacement, replaceData } from './replacement.ts';
-import { FOUNDING_INDEX, foundWith } from './restore.ts';
+import { foundWith } from './restore.ts';
 import { readSurvivor } from './survivor.ts';
 
 /** Options for turning a surviving member's directory into a new one-member cluster after the majority was lost. */
 export interface RecoverConfig extends Pick<CoreNodeConfig, 'name' | 'dataDirectory' | 'clusterToken'> {
   /** This member alone, as name to `host:port`. Start it with the same value afterwards; other nodes then join it. */
   readonly initialCluster: Readonly<Record<string, string>>;
+  /** Opens the storage engine of the transactional key-value store. Called only if the member kept its keys in one. */
+  readonly openEngine?: RangesConfig['openEngine'];
 }
 
 /** The result of {@link recoverDataDirectory}. */
@@ -26,8 +35,10 @@ export interface RecoveryReport {
   readonly uncommitted: number;
   /** Why this member lacks entries that it acknowledged. Absent if it has all of them. */
   readonly damage?: string;
-  /** Present if this member had replicas of the transactional key-value store. That store starts empty. */
+  /** Present if this member had replicas of the transactional key-value store. */
   readonly hadRanges?: true;
+  /** What became of that store. Absent if it was never used. */
+  readonly ranges?: RangesRecovery;
   /** The directory that the old content was moved to. */
   readonly kept: string;
 }
@@ -40,7 +51,8 @@ type Plan = RecoveryReport & Replacement & { readonly origin: string };
  *
  * Keys, history, revisions and leases are kept. Members, alarms and client sessions are reset. The cluster gets a new
  * id, so members of the old one are refused. Writes that only the lost members had are gone, and there is no way to
- * detect them. The transactional key-value store starts empty.
+ * detect them. The transactional key-value store keeps every range of which this member has a replica, and the
+ * other ranges start empty. CRDT stores are left as they are.
  *
  * The old content is untouched until the new one is complete. If the swap is interrupted, no node starts in the
  * directory until this function is called again.
@@ -78,8 +90,30 @@ async function prepare(env: Env, config: RecoverConfig): Promise<void> {
   // The random part makes two recoveries from copies of one directory yield different clusters.
   const origin = `recovered ${owner.clusterId} ${env.random.stream('recovery').uint32()}`;
   const dataDirectory = await prepareReplacement(env.disk, path);
-  const founding = machine.foundingSnapshot(FOUNDING_INDEX);
-  const { clusterId } = await foundWith(env, { ...config, dataDirectory, origin }, founding);
+  await using replicas = await SurvivingReplicas.read(env, `${path}/ranges`, owner, config.openEngine);
+  const salvage = new Salvage(replicas.ranges);
+  const { directory, boundMs } = replicas.directory;
+  // This member's copy of the core may be older than the store.
+  const timestamps =
+    foundingIn((name) => machine.epochRecord(name))?.timestamps ??
+    directory?.timestamps ??
+    (replicas.ranges.length > 0 ? 'oracle' : undefined);
+  const rangesPlan: RangesPlan | undefined = timestamps && {
+    members: [founder(config, origin).nodeId],
+    replicas: 1,
+    timestamps,
+    pinned: (directory === undefined ? [] : rangesOf(directory)).flatMap(({ start, isPinned }) =>
+      isPinned && start !== '' ? start : [],
+    ),
+    boundMs: Math.max(boundMs, salvage.boundMs),
+  };
+  const founding = machine.foundingSnapshot(FOUNDING_INDEX, rangesPlan && [foundedRecord(foundingOf(rangesPlan))]);
+  let ranges: RangesRecovery | undefined;
+  const { clusterId } = await foundWith(env, { ...config, dataDirectory, origin }, founding, async (newOwner) => {
+    if (rangesPlan === undefined) return;
+    const keys = await foundRanges(env, `${dataDirectory}/ranges`, newOwner, rangesPlan, salvage.pages());
+    ranges = { keys, ...salvage.report, unreadable: replicas.unreadable };
+  });
   // The member list lets the node recognise the directory if it is started with its old settings.
   const members = new MembersFile(env, dataDirectory);
   members.save(founder(config, origin).known);
@@ -94,6 +128,7 @@ async function prepare(env: Env, config: RecoverConfig): Promise<void> {
     uncommitted,
     ...(damage === undefined ? {} : { damage }),
     ...((await env.disk.exists(`${path}/ranges`)) ? { hadRanges: true } : {}),
+    ...(ranges === undefined ? {} : { ranges }),
     kept: await freeName(env.disk, `${path}/cluster-${owner.clusterId}`),
     content: await env.disk.list(dataDirectory),
   };

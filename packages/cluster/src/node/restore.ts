@@ -1,7 +1,7 @@
 import { DiskError, type Env } from '@quorate/env';
-import type { SnapshotMark } from '@quorate/patterns/consensus/raft';
 import { foundingSnapshot } from '../core/machine/index.ts';
-import { type DataDirectory, GroupId, openDataDirectory, openLogStore, openSnapshotStore } from '../storage/index.ts';
+import { beginLog, FOUNDING_INDEX, writeFoundingSnapshot } from '../raft/offline.ts';
+import { GroupId, type LogOwner, openDataDirectory, openSnapshotStore } from '../storage/index.ts';
 import { type CoreNodeConfig, checkFounding, NodeConfigError } from './config.ts';
 import { founder } from './identity.ts';
 import { writeOrigin } from './origin.ts';
@@ -21,9 +21,6 @@ export interface Restored {
 }
 
 const CORE_GROUP: GroupId = GroupId.of(0);
-/** The index of the restored snapshot. It is above 0, so that a member with an empty log is sent the snapshot first. */
-export const FOUNDING_INDEX = 1;
-const FIRST: Pick<SnapshotMark, 'index' | 'term'> = { index: FOUNDING_INDEX, term: 1 };
 
 /**
  * Creates the data directory of a founding member of a new cluster from a backup.
@@ -50,45 +47,21 @@ export async function foundWith(
   env: Env,
   config: RestoreConfig,
   founding: AsyncIterable<Uint8Array>,
+  writeOtherStores?: (owner: LogOwner) => Promise<void>,
 ): Promise<Restored> {
   const { clusterId, nodeId, initial } = founder(config, config.origin);
   const owner = { clusterId, nodeId };
   await using directory = await openDataDirectory(env, config.dataDirectory, owner);
-  await writeState(env, directory, owner, { ...FIRST, configuration: initial }, founding);
+  const snapshots = await openSnapshotStore(env, directory.snapshotsPath, owner);
+  const mark = await writeFoundingSnapshot(snapshots, CORE_GROUP, initial.voters, founding);
+  await beginLog(env, directory.logPath, owner, new Map([[CORE_GROUP, mark]]));
+  await writeOtherStores?.(owner);
   // Written last. Without it the cluster id does not match, so an incomplete directory is refused.
   await writeOrigin(env.disk, directory.path, config.origin);
   return owner;
 }
 
-async function writeState(
-  env: Parameters<typeof openLogStore>[0],
-  directory: DataDirectory,
-  owner: { readonly clusterId: number; readonly nodeId: number },
-  mark: SnapshotMark,
-  chunks: AsyncIterable<Uint8Array>,
-): Promise<void> {
-  const snapshots = await openSnapshotStore(env, directory.snapshotsPath, owner);
-  const writer = await snapshots.create(CORE_GROUP, mark);
-  try {
-    for await (const chunk of chunks) await writer.write(chunk);
-    await writer.commit();
-  } catch (error) {
-    await writer.abort().catch(() => {});
-    throw error;
-  }
-  const log = await openLogStore(env, directory.logPath, owner);
-  try {
-    await new Promise<void>((resolve, reject) => {
-      void log.failed.then(reject);
-      const state = { term: mark.term, vote: undefined };
-      log.persist([{ group: CORE_GROUP, restart: mark, entries: [], state, commit: mark.index }], resolve);
-    });
-  } finally {
-    await log.close();
-  }
-}
-
-async function expectEmpty({ disk }: Pick<Env, 'disk'>, path: string): Promise<void> {
+export async function expectEmpty({ disk }: Pick<Env, 'disk'>, path: string): Promise<void> {
   let names: readonly string[] = [];
   try {
     names = await disk.list(path);

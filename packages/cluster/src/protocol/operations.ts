@@ -58,6 +58,8 @@ export const Operation = {
   kv: 29,
   health: 30,
   stopAdvice: 31,
+  /** Opens a stream of all stores, which is then read like a snapshot. */
+  backup: 32,
 } as const;
 export type Operation = (typeof Operation)[keyof typeof Operation];
 

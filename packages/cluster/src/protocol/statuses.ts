@@ -12,6 +12,12 @@ export interface CallOptions {
   readonly timeoutMs?: number;
 }
 
+/** Options of a backup. */
+export interface BackupOptions {
+  /** Stores to leave out, for example because they are unavailable. Default: none. */
+  readonly without?: readonly ('kv' | 'crdt')[] | undefined;
+}
+
 /** Options for removing a member. */
 export interface RemoveMemberOptions extends CallOptions {
   /**

@@ -18,6 +18,17 @@ export interface CoreAccess {
   readonly epochRecord: (name: string) => EpochRecord | undefined;
 }
 
+/** The record of a store whose directory is written together with the core's first snapshot. */
+export function foundedRecord(founding: Founding): EpochRecord {
+  return { name: NAME, epoch: FOUNDED, value: encode(foundingCodec, founding) };
+}
+
+/** Returns undefined if the store has never been used. */
+export function foundingIn(epochRecord: CoreAccess['epochRecord']): Founding | undefined {
+  const record = epochRecord(NAME);
+  return record && decode(foundingCodec, record.value);
+}
+
 export class FoundingRecord {
   readonly #core: CoreAccess['core'];
   readonly #read: () => EpochRecord | undefined;
@@ -37,8 +48,7 @@ export class FoundingRecord {
   }
 
   get founding(): Founding | undefined {
-    const record = this.#read();
-    return record && decode(foundingCodec, record.value);
+    return foundingIn(this.#read);
   }
 
   /** Returns the proposal that won, or undefined if the directory exists. Rejects with a `CoreError`. */

@@ -15,6 +15,7 @@ import { expectCount } from './api/partitioned-access.ts';
 import { expectStoreOptions, type StoreOptions } from './api/store-options.ts';
 import { CounterStore, MapStore, RegisterStore, SetStore } from './api/stores.ts';
 import { TextStore } from './api/text-store.ts';
+import { backUpStores } from './backup.ts';
 import type { Spelling } from './broadcast/channel-encoding.ts';
 import { Channel, PubSub } from './broadcast/channels.ts';
 import { DISK_TIMEOUT_MS } from './disk/disk-timeout.ts';
@@ -291,6 +292,11 @@ export class DataNode implements AsyncDisposable {
   /** The assignment of partitions to processes, for stores with `replicas`. */
   get ring(): RingView {
     return this.#host.partitions.view;
+  }
+
+  /** Streams the data of all stores, including partitions that other processes hold, for a node's backup. */
+  backup(): AsyncIterable<Uint8Array> {
+    return backUpStores(this.#host);
   }
 
   /** Serves an inspection request, as sent by `DataClient`. Throws `TypeError` if it is invalid. */

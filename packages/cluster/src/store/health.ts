@@ -45,12 +45,14 @@ export class CrdtHealth implements HealthSource {
     if ((this.#disk?.waitingMs ?? 0) >= DISK_TIMEOUT_MS) problems.push(notReady('disk-silent', SILENT_DISK));
     const lack = this.#lack();
     if (lack !== undefined) problems.push(lack);
-    const unavailable = partitionFigures === undefined ? 0 : host.partitions.dataLoss.find().partitions;
+    // Partitions that only applications store are their concern.
+    const isReplica = partitionFigures !== undefined && partitionFigures.partitions > 0;
+    const unavailable = isReplica ? host.partitions.dataLoss.find().partitions : 0;
     if (unavailable > 0) {
       const advice = 'start the processes that are down, or see quorate store accept-loss --dry-run';
       problems.push(alarm('unavailable', `${unavailable} partitions of CRDT stores are unavailable: ${advice}`));
     }
-    const short = partitionFigures?.partitionsShort ?? 0;
+    const short = isReplica ? partitionFigures.partitionsShort : 0;
     if (short > 0) problems.push(warning('under-replicated', `${short} partitions of CRDT stores lack a replica`));
     if (host.core.meetsAnother) problems.push(warning('two-clusters', TWO_CORES));
     // Sizes are measured by anti-entropy. Measuring many changed keys here would block the event loop.
@@ -76,7 +78,8 @@ export class CrdtHealth implements HealthSource {
     const catchingUp = (why: string): HealthProblem => notReady('catching-up', `CRDT stores: ${why}`);
     if (!completeness.isReadable || completeness.isArriving) return catchingUp(completeness.obstacle);
     const isPatient = host.monotonic() - this.#startedAt < PATIENCE_MS;
-    if (this.#awaitsFirstPeer && isPatient) return catchingUp('this process is looking for the others');
+    if (this.#awaitsFirstPeer && isPatient)
+      return notReady('alone', 'CRDT stores: this process is looking for the others');
     const partitions = host.partitionRecovery;
     if (partitions === 'recovering') return catchingUp('this process has not recovered its partitions yet');
     if (partitions === undefined) return undefined;

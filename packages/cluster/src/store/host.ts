@@ -151,7 +151,7 @@ export class Host implements StoreHost {
         acceptLossAfterMs,
       });
     // Other nodes may need the partitions on this disk, even if the application never opens their stores.
-    if (this.shares.run !== undefined) void this.partitions;
+    if (this.shares.run !== undefined || [...this.shares].length > 0) void this.partitions;
     const joinAfter = (task: string, delayMs: number): void =>
       this.whileThere(task, () =>
         env.timers.at(Instant.add(env.clock.monotonic(), delayMs), () => {

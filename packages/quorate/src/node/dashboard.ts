@@ -1,6 +1,6 @@
 import type { NodeEnv } from '@quorate/env/node';
 import type { LiveOptions, SiteFile } from '@quorate/gateways/http';
-import { withFooter } from '../commands/backup/snapshot-file.ts';
+import { CLUSTER_BACKUP, withFooter } from '../commands/backup/snapshot-file.ts';
 
 interface Site {
   siteFiles(): Promise<ReadonlyMap<string, SiteFile>>;
@@ -38,5 +38,6 @@ export function livePages(
       }
     },
     copyToFile: withFooter,
+    backupToFile: (chunks) => withFooter(chunks, CLUSTER_BACKUP),
   };
 }

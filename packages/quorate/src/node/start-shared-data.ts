@@ -1,7 +1,9 @@
 /** Starts the shared data component of a cluster node. */
+
 import { resolve } from 'node:path';
 import { parseAddress } from '@quorate/cluster/client';
 import type { Core } from '@quorate/cluster/core';
+import { CRDT_DIRECTORY } from '@quorate/cluster/node';
 import { DataClient, DataNode, StoreDisk } from '@quorate/cluster/store';
 import type { NodeEnv } from '@quorate/env/node';
 import type { LiveData } from '@quorate/gateways/http';
@@ -11,8 +13,6 @@ import { tlsOptionsOf } from '../config/tls-settings.ts';
 import { realDirectory } from '../data-dir/real-directory.ts';
 import { givenKeys, openKeys } from './data-keys.ts';
 
-/** The subdirectory of the data directory that holds the stores. */
-const SHARED = 'shared';
 /** Timeout for the dashboard's queries to other processes. */
 const ASK_MS = 1200;
 
@@ -47,7 +47,10 @@ export async function startSharing(
   const env = keys === undefined ? plainEnv : plainEnv.secured(keys);
   let disk: StoreDisk | undefined;
   try {
-    disk = await StoreDisk.open(env, { cluster, directories: [resolve(realDirectory(settings.dataDir), SHARED)] });
+    disk = await StoreDisk.open(env, {
+      cluster,
+      directories: [resolve(realDirectory(settings.dataDir), CRDT_DIRECTORY)],
+    });
     const advertise = { host: reachable, port };
     const addresses = { listen: { host, port }, advertise, seeds };
     const node = await DataNode.start(env, { cluster, ...addresses, disk, seal: keys, core, ...timeouts });

@@ -325,8 +325,8 @@ export class CoreMachine implements StateMachine {
   }
 
   /** Streams the state for a new cluster that starts at `appliedIndex`. See `foundingSnapshot`. */
-  foundingSnapshot(appliedIndex: number): AsyncIterable<Uint8Array> {
-    return foundingChunks(this.#state, appliedIndex);
+  foundingSnapshot(appliedIndex: number, epochs: readonly EpochRecord[] = []): AsyncIterable<Uint8Array> {
+    return foundingChunks(this.#state, appliedIndex, epochs);
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {

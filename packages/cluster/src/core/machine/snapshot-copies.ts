@@ -1,4 +1,6 @@
+import { ADVANCE_SINCE } from '../../commands/advance.ts';
 import { USERS_SINCE } from '../../commands/users.ts';
+import type { EpochRecord } from '../../protocol/epoch-records.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import { LONG_LEASES_SINCE } from '../../protocol/lease-id.ts';
 import { ALL_KEYS } from './key-range.ts';
@@ -64,23 +66,32 @@ function hashOf(space: Parameters<typeof hashKeySpace>[0]): number {
 
 /**
  * Converts a snapshot into the initial state of a new cluster, at `appliedIndex`. Keys, history, leases and users are
- * kept. Members, alarms, partition owners, sessions and terms are dropped.
+ * kept. Members, alarms, partition owners, sessions and terms are dropped. `epochs` are the records that it starts
+ * with.
  */
 export async function foundingSnapshot(
   chunks: AsyncIterable<Uint8Array>,
   appliedIndex: number,
+  epochs: readonly EpochRecord[] = [],
 ): Promise<AsyncIterable<Uint8Array>> {
-  return foundingChunks(await readSnapshot(chunks), appliedIndex);
+  return foundingChunks(await readSnapshot(chunks), appliedIndex, epochs);
 }
 
 /** Like {@link foundingSnapshot}, for a state that is already in memory. */
-export function foundingChunks(state: CoreState, appliedIndex: number): AsyncIterable<Uint8Array> {
+export function foundingChunks(
+  state: CoreState,
+  appliedIndex: number,
+  epochs: readonly EpochRecord[],
+): AsyncIterable<Uint8Array> {
   const frozen = freezeState(state);
   // Keep the protocol version that all members support if the users, or lease ids above 2^53 − 1, depend on it.
   const since = frozen.users.length > 0 ? Math.max(USERS_SINCE, frozen.commonVersion) : 1;
-  const commonVersion = frozen.commonVersion >= LONG_LEASES_SINCE ? frozen.commonVersion : since;
-  const leftBehind = { members: [], alarms: [], sessions: [], epochs: [] };
-  return snapshotChunks({ ...frozen, ...leftBehind, appliedIndex, epoch: 0, commonVersion });
+  const kept = frozen.commonVersion >= LONG_LEASES_SINCE ? frozen.commonVersion : since;
+  const commonVersion = epochs.length > 0 ? Math.max(kept, ADVANCE_SINCE) : kept;
+  const leftBehind = { members: [], alarms: [], sessions: [], epochs };
+  // That version keeps the order of the changes within each later revision.
+  const placesFrom = commonVersion > kept ? Math.min(frozen.placesFrom, state.space.revision + 1) : frozen.placesFrom;
+  return snapshotChunks({ ...frozen, ...leftBehind, placesFrom, appliedIndex, epoch: 0, commonVersion });
 }
 
 /** Streams the state as a backup, without the token signing key. */

@@ -22,13 +22,12 @@ export class Administration {
   /** Returns the core for the connection's current user. */
   readonly #core: () => Core;
   readonly #answering: ResponseSink;
-  readonly #snapshots: SnapshotStreams;
+  readonly #snapshots: SnapshotStreams = new SnapshotStreams();
 
   constructor(backend: CoreBackend, core: () => Core, answering: ResponseSink) {
     this.#backend = backend;
     this.#core = core;
     this.#answering = answering;
-    this.#snapshots = new SnapshotStreams((serializable) => core().snapshot({ serializable }));
   }
 
   /** Throws `BytesError` for a malformed body, and `CoreError` for an unknown operation. */
@@ -57,8 +56,15 @@ export class Administration {
         });
       case Operation.snapshot:
       case Operation.serializableSnapshot: {
-        const snapshot = this.#snapshots.open(operation === Operation.serializableSnapshot);
+        const snapshot = this.#snapshots.open(
+          core.snapshot({ serializable: operation === Operation.serializableSnapshot }),
+        );
         return this.#answering.answer(id, (w) => w.uint(snapshot));
+      }
+      case Operation.backup: {
+        const without = (['kv', 'crdt'] as const).filter(() => body.boolean());
+        const backup = this.#snapshots.open(core.backup!({ without }));
+        return this.#answering.answer(id, (w) => w.uint(backup));
       }
       case Operation.snapshotNext:
         return this.#answer(id, this.#snapshots.next(body.uint()), (chunk) => (w) => w.raw(chunk));

@@ -175,6 +175,8 @@ function ofOthers(operation: number, body: ByteReader): Asked | undefined {
     case Operation.snapshot:
     case Operation.serializableSnapshot:
       return { command: 'snapshot', isChange: true };
+    case Operation.backup:
+      return { command, isChange: true };
     case Operation.kv:
       return ofKv(clientRequestCodec.read(body));
     case Operation.openSession:

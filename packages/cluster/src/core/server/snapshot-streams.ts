@@ -7,20 +7,15 @@ const EMPTY: Uint8Array = new Uint8Array(0);
 
 /** The snapshots that a client is downloading. It requests each chunk, which provides flow control. */
 export class SnapshotStreams {
-  readonly #open: (serializable: boolean) => AsyncIterable<Uint8Array>;
   readonly #streams: Map<number, AsyncIterator<Uint8Array>> = new Map();
   #next = 1;
 
-  constructor(open: (serializable: boolean) => AsyncIterable<Uint8Array>) {
-    this.#open = open;
-  }
-
   /** Opens a stream and returns its id. Throws `too-many-requests` beyond `STREAMS_MAX`. */
-  open(serializable = false): number {
+  open(chunks: AsyncIterable<Uint8Array>): number {
     if (this.#streams.size >= STREAMS_MAX) throw coreError('too-many-requests');
     const id = this.#next;
     this.#next += 1;
-    this.#streams.set(id, this.#open(serializable)[Symbol.asyncIterator]());
+    this.#streams.set(id, chunks[Symbol.asyncIterator]());
     return id;
   }
 
@@ -30,7 +25,11 @@ export class SnapshotStreams {
     if (stream === undefined)
       throw coreError('invalid-request', { detail: `no snapshot stream with id ${id} is open on this connection` });
     for (;;) {
-      const { value, done } = await stream.next();
+      const { value, done } = await stream.next().catch((error: unknown) => {
+        // A failed generator would otherwise report a regular end next.
+        this.#streams.delete(id);
+        throw error;
+      });
       if (done === true) {
         this.#streams.delete(id);
         return EMPTY;

@@ -1,6 +1,7 @@
 import type { Env } from '@quorate/env';
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import type { MemberRecord } from '../../protocol/requests.ts';
+import type { BackupOptions } from '../../protocol/statuses.ts';
 import type { RaftGroup } from '../../raft/types.ts';
 import type { PeerTransport } from '../../transport/types.ts';
 import type { CoreMeasurements, WholeNode } from '../core.ts';
@@ -42,7 +43,8 @@ export interface CoreServiceParts {
   readonly areUsersUnknown?: () => boolean;
   /** Called whenever a read barrier confirms that this node is up to date. */
   readonly onCurrent?: () => void;
-  readonly node?: () => WholeNode;
+  readonly node?: WholeNode;
+  readonly backup?: (options?: BackupOptions) => AsyncIterable<Uint8Array>;
   /** Asks these voters whether they can vote. Resolves with the reason if no majority can. */
   readonly confirmQuorum?: (voters: readonly NodeId[]) => Promise<string | undefined>;
   /** Called on the leader before it removes a member. A rejection refuses the removal. */

@@ -33,7 +33,7 @@ import type {
   RemoveMemberOptions,
 } from '../../protocol/statuses.ts';
 import { WaitingList } from '../../protocol/waiting-list.ts';
-import type { Core, CoreMeasurements, WatchHandle, WholeNode } from '../core.ts';
+import type { Core, CoreMeasurements, WatchHandle } from '../core.ts';
 import type { CoreMachine } from '../machine/index.ts';
 import type { StateView } from '../state-view.ts';
 import { type Access, asCluster } from '../users/access.ts';
@@ -82,6 +82,8 @@ export class CoreService implements UncheckedCore, CoreBackend {
   readonly leaderLeases: LeaderLeases;
   readonly commonVersion: CommonVersion;
   readonly slices: SlicedJobs;
+  readonly node: Core['node'];
+  readonly backup: Core['backup'];
   readonly #parts: CoreServiceParts;
   readonly #calls: WaitingList;
   readonly #line: LeaderRpc;
@@ -101,6 +103,8 @@ export class CoreService implements UncheckedCore, CoreBackend {
 
   constructor(parts: CoreServiceParts) {
     this.#parts = parts;
+    this.node = parts.node;
+    this.backup = parts.backup;
     const { env, group, transport, clusterId } = parts;
     const { machine } = parts.machine;
     const self = NodeId.of(parts.self.id);
@@ -257,10 +261,6 @@ export class CoreService implements UncheckedCore, CoreBackend {
 
   get measured(): CoreMeasurements | undefined {
     return this.#parts.measured?.();
-  }
-
-  get node(): WholeNode | undefined {
-    return this.#parts.node?.();
   }
 
   get isCurrent(): boolean {

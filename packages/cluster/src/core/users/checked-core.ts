@@ -12,6 +12,7 @@ import type {
   WriteResponseOf,
 } from '../../protocol/requests.ts';
 import type {
+  BackupOptions,
   CallOptions,
   CoreStatus,
   LeaseStatus,
@@ -197,6 +198,12 @@ export class CheckedCore implements Core {
     if (options?.serializable === true) permit(this.access.toAdministration());
     else await this.#administrate();
     yield* this.#core.snapshot(options);
+  }
+
+  async *backup(options?: BackupOptions): AsyncGenerator<Uint8Array, void> {
+    await this.#administrate();
+    if (this.#core.backup === undefined) throw new CoreError('invalid-request', 'this server is not a whole node');
+    yield* this.#core.backup(options);
   }
 
   async #administrate(options?: CallOptions): Promise<void> {

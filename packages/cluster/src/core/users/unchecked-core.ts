@@ -9,6 +9,7 @@ import type { Access } from './access.ts';
 /** The core's methods that `CheckedCore` needs to check permissions at the right moment. */
 export interface UncheckedCore extends Core {
   freeze(): StateView;
+
   keepPlaces(): Promise<void>;
   writeAs(request: WriteRequest, access: Access, options: CallOptions | undefined): Promise<unknown>;
   /** Reads a range, and calls `rejection` at the moment of the read to check permissions. */

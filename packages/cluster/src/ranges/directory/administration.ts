@@ -1,7 +1,7 @@
 /** An operator's requests. Each is repeated until it is answered `ok`, which means that its effect is complete. */
 import type { Directory, Group } from '../protocol/directory.ts';
 import { type Administration, failed, OK, type Reply, retry } from '../protocol/messages.ts';
-import { containsKey, KEY_END } from '../protocol/spans.ts';
+import { containsKey, hexOf, KEY_END } from '../protocol/spans.ts';
 import type { RangeStatus, RangesStatus } from '../protocol/status.ts';
 import { rangesOf } from '../routing/router.ts';
 import { type ClusterView, isTransferring, revise } from './cluster-view.ts';
@@ -84,8 +84,4 @@ function activityOf({ transfers, groups }: Directory, view: ClusterView, range: 
   const transfer = transfers.find(({ from, to }) => from === range.id || to === range.id);
   if (transfer === undefined) return isCopying(range, view) ? 'moving' : 'idle';
   return groups.find(({ id }) => id === transfer.from)!.start === transfer.start ? 'merging' : 'splitting';
-}
-
-function hexOf(key: string): string {
-  return Array.from(key, (byte) => byte.charCodeAt(0).toString(16).padStart(2, '0')).join('');
 }

@@ -18,6 +18,15 @@ export function keyAfter(key: string): string {
   return `${key}\0`;
 }
 
+/** The form in which reports show a key. */
+export function hexOf(key: string): string {
+  return Array.from(key, (byte) => byte.charCodeAt(0).toString(16).padStart(2, '0')).join('');
+}
+
+export function keyOfHex(hex: string): string {
+  return hex.replace(/../g, (digits) => String.fromCharCode(Number.parseInt(digits, 16)));
+}
+
 export function isEmptySpan({ start, end }: Span): boolean {
   return end !== '' && start >= end;
 }

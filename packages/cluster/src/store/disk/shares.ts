@@ -35,6 +35,8 @@ const Item = {
 /** Whether a fully replicated namespace is useful only together with the partitions, and so is stored with them. */
 export const isAboutShares = (namespace: string): boolean => namespace === PLACEMENTS || namespace === KEEPERS;
 
+export const newPartitionRecords = (): Records => new Records({ levels: TREE_LEVELS, cachedMax: CACHED_MAX });
+
 export interface Share {
   readonly place: Place;
   readonly records: Records;
@@ -104,7 +106,7 @@ export class Shares implements Content {
   hold(place: Place): Share {
     const found = this.#shares.get(keyOf(place));
     if (found !== undefined) return found;
-    const records = new Records({ levels: TREE_LEVELS, cachedMax: CACHED_MAX });
+    const records = newPartitionRecords();
     records.keep = (change) => this.#keep((to) => writeChange(place, [change], to));
     const share: Share = { place, records, level: 0 };
     this.#shares.set(keyOf(place), share);

@@ -31,6 +31,7 @@ import { StoreTypes } from './placement/store-types.ts';
 import { ExpirySweep } from './quorum/expiry-sweep.ts';
 import { KeyOrder } from './quorum/key-order.ts';
 import { Listing } from './quorum/listing.ts';
+import { PartitionCopier } from './quorum/partition-copy.ts';
 import { PreviousOwners } from './quorum/previous-owners.ts';
 import { ReadCoalescer } from './quorum/read-coalescer.ts';
 import { Reads, stopped } from './quorum/reads.ts';
@@ -90,6 +91,7 @@ export interface PartitionFigures {
 export class Partitions implements Disposable {
   readonly view: RingView;
   readonly dataLoss: DataLoss;
+  readonly copier: PartitionCopier;
   readonly #decommission: Decommission;
   readonly #nodes: NodeAvailability;
   readonly order: KeyOrder = new KeyOrder();
@@ -156,6 +158,7 @@ export class Partitions implements Disposable {
     this.view = new RingView(ring, holdings);
     this.#earlier = new PreviousOwners(quorum);
     this.#reads = new Reads(quorum, this.#earlier);
+    this.copier = new PartitionCopier(quorum, this.#earlier);
     this.#follow = (followed, follower) => new ChangeSubscription(quorum, followed, follower);
     this.#changeLog = changeLog;
     this.#writes = new Writes(quorum, this.#reads, host.pauses, members);

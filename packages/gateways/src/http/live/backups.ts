@@ -1,8 +1,10 @@
-/** Streams backups for `/copy`, and tracks their progress. */
+/** Streams backups for `/backup` and `/copy`, and tracks their progress. */
+
 import type { ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { type Core, CoreError } from '@quorate/cluster/core';
+import { storesOf } from '../health.ts';
 
 export interface BackupStatus {
   readonly sentBytes: number;
@@ -16,13 +18,16 @@ export interface BackupStatus {
 /** Converts the snapshot stream to the backup file format, which can be checked for completeness. */
 export type ToFile = (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>;
 
+/** `snapshot` holds only the core. */
+export type BackupKind = 'backup' | 'snapshot';
+
 export class Backups {
   readonly #core: Core;
-  readonly #toFile: ToFile;
+  readonly #toFile: Readonly<Record<BackupKind, ToFile>>;
   /** The most recently started backup, or null if there has been none. */
   last: BackupStatus | null = null;
 
-  constructor(core: Core, toFile: ToFile) {
+  constructor(core: Core, toFile: Readonly<Record<BackupKind, ToFile>>) {
     this.#core = core;
     this.#toFile = toFile;
   }
@@ -36,15 +41,17 @@ export class Backups {
   }
 
   /** Streams a backup to the response. `core` carries the permissions of the requesting user. */
-  async send(response: ServerResponse, core: Core = this.#core): Promise<void> {
-    const { name, revision, sizeBytes: ofBytes } = this.#core.status;
+  async send(response: ServerResponse, core: Core, kind: BackupKind): Promise<void> {
+    const { name, revision, sizeBytes } = this.#core.status;
+    const others = kind === 'backup' ? storesOf(this.#core).filter(({ store }) => store !== 'core') : [];
+    const ofBytes = others.reduce((sum, { usedBytes }) => sum + (usedBytes ?? 0), sizeBytes);
     const copy = { sentBytes: 0, ofBytes, state: 'running' as BackupStatus['state'], problem: null as string | null };
     this.last = copy;
-    const chunks = this.#toFile(core.snapshot())[Symbol.asyncIterator]();
+    const chunks = this.#toFile[kind](kind === 'backup' ? core.backup!() : core.snapshot())[Symbol.asyncIterator]();
     try {
       // Read the first chunk before sending headers, so that an early failure still gets an error status.
       let next = await chunks.next();
-      const file = `${name.replace(/[^\w.-]/g, '_')}-${revision}.snapshot`;
+      const file = `${name.replace(/[^\w.-]/g, '_')}-${revision}.${kind}`;
       response.writeHead(200, {
         'content-type': 'application/octet-stream',
         'content-disposition': `attachment; filename="${file}"`,

@@ -6,7 +6,7 @@ import { KvError } from '@quorate/cluster/kv';
 import type { NodeRanges } from '@quorate/cluster/node';
 import type { Log } from '@quorate/env';
 import { queryOf } from '../target.ts';
-import { Backups, type ToFile } from './backups.ts';
+import { type BackupKind, Backups, type ToFile } from './backups.ts';
 import { LiveCalls } from './calls.ts';
 import { ClusterView } from './cluster-view.ts';
 import { DataView, type LiveData } from './data-view.ts';
@@ -42,6 +42,8 @@ export interface LiveOptions {
   readonly ranges?: Pick<NodeRanges, 'administration'> | undefined;
   /** Converts the snapshot stream to a backup file. Default: the stream is sent unchanged. */
   readonly copyToFile?: ToFile;
+  /** The same for a backup of all stores. */
+  readonly backupToFile?: ToFile;
 }
 
 interface PortOptions {
@@ -72,7 +74,14 @@ export class LivePages implements AsyncDisposable {
 
   constructor(
     core: Core,
-    { env, file, ranges, data = () => undefined, copyToFile = (chunks) => chunks }: LiveOptions,
+    {
+      env,
+      file,
+      ranges,
+      data = () => undefined,
+      copyToFile = (chunks) => chunks,
+      backupToFile = (chunks) => chunks,
+    }: LiveOptions,
     port: PortOptions,
   ) {
     this.#audit = port.audit;
@@ -82,7 +91,7 @@ export class LivePages implements AsyncDisposable {
     this.#members = new MemberConnections(env, core.status.clusterId);
     this.#calls = new LiveCalls(core, port);
     this.#writers = new WritePolicy(port.allowedSites);
-    this.#backups = new Backups(core, copyToFile);
+    this.#backups = new Backups(core, { snapshot: copyToFile, backup: backupToFile });
     const view = new ClusterView(
       core,
       (member) => this.#members.status(member),
@@ -107,7 +116,8 @@ export class LivePages implements AsyncDisposable {
       ['/leases', json(async (request) => leasesPage(await coreFor(request)))],
       ['/locks', json(async (request) => locksPage(await coreFor(request)))],
       ['/services', json(async (request) => servicesPage(await coreFor(request)))],
-      ['/copy', (request, response) => this.#copy(request, response)],
+      ['/copy', (request, response) => this.#copy(request, response, 'snapshot')],
+      ['/backup', (request, response) => this.#copy(request, response, 'backup')],
     ]);
     this.#posts = new Map([
       // Also accept POST, because a key may be too long for a URL.
@@ -169,7 +179,7 @@ export class LivePages implements AsyncDisposable {
     return rangesPage(ranges.administration(await this.#logins.principalOf(request)));
   }
 
-  async #copy(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #copy(request: IncomingMessage, response: ServerResponse, kind: BackupKind): Promise<void> {
     // Refuse cross-site requests, because another site could trigger a backup with an image tag.
     if (request.headers['sec-fetch-site'] === 'cross-site')
       return refuse(
@@ -185,11 +195,11 @@ export class LivePages implements AsyncDisposable {
     try {
       const entered = await this.#logins.enter(request);
       core = entered.core;
-      this.#record(request, entered.user, { command: 'snapshot' });
+      this.#record(request, entered.user, { command: kind });
     } catch (error) {
       return refuseFor(request, response, error as Error);
     }
-    await this.#backups.send(response, core);
+    await this.#backups.send(response, core, kind);
   }
 
   async #changeMembers(request: IncomingMessage): Promise<unknown> {

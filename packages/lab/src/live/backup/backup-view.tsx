@@ -9,11 +9,11 @@ export function BackupView({ status: { copy } }: { readonly status: ClusterStatu
   return (
     <section class="card backup-view" aria-label="Backup">
       <p class="hint">
-        A backup is a snapshot of all keys, their history and the leases. To start a new cluster from it, run{' '}
-        <code>quorate snapshot restore</code>.
+        A backup holds the core, the transactional store and, if this node hosts them, the CRDT stores. To start a new
+        cluster from it, run <code>quorate restore</code>.
       </p>
       <p>
-        <a class="button" href={`${NODE}/copy`} download="quorate.snapshot" aria-disabled={isRunning}>
+        <a class="button" href={`${NODE}/backup`} download="quorate.backup" aria-disabled={isRunning}>
           Download a backup
         </a>
       </p>

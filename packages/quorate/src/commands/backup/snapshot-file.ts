@@ -13,9 +13,28 @@ export interface FileFormat {
   readonly name: string;
   /** The command that writes such a file. */
   readonly command: string;
+  /** The command that restores it. */
+  readonly reader: string;
 }
 
-const CORE_SNAPSHOT: FileFormat = { magic: 'QSNAPv01', name: 'snapshot', command: 'quorate snapshot save' };
+const CORE_SNAPSHOT: FileFormat = {
+  magic: 'QSNAPv01',
+  name: 'snapshot',
+  command: 'quorate snapshot save',
+  reader: 'quorate snapshot restore',
+};
+export const KV_BACKUP: FileFormat = {
+  magic: 'QKVBKv01',
+  name: 'key-value backup',
+  command: 'quorate kv backup',
+  reader: 'quorate kv restore',
+};
+export const CLUSTER_BACKUP: FileFormat = {
+  magic: 'QBKUPv01',
+  name: 'backup',
+  command: 'quorate backup',
+  reader: 'quorate restore',
+};
 const MAGIC_BYTES = 8;
 const DIGEST_BYTES = 32;
 const FOOTER_BYTES = MAGIC_BYTES + 8 + DIGEST_BYTES;
@@ -115,6 +134,13 @@ async function readFooter(handle: FileHandle, fileBytes: number, file: string, f
   const bytes = Buffer.alloc(FOOTER_BYTES);
   if (fileBytes >= FOOTER_BYTES) await handle.read(bytes, 0, FOOTER_BYTES, fileBytes - FOOTER_BYTES);
   const digest = bytes.subarray(FOOTER_BYTES - DIGEST_BYTES);
+  const magic = bytes.toString('latin1', 0, MAGIC_BYTES);
+  const other = [CORE_SNAPSHOT, KV_BACKUP, CLUSTER_BACKUP].find((each) => each !== format && each.magic === magic);
+  if (other !== undefined) {
+    throw new SnapshotFileError(
+      `${file} is not a complete ${format.name}: it was written by "${other.command}", so use "${other.reader}"`,
+    );
+  }
   if (!footer(format, fileBytes - Math.min(fileBytes, FOOTER_BYTES), digest).equals(bytes)) {
     throw new SnapshotFileError(
       `${file} is not a complete ${format.name}: it is truncated, or was not written by "${format.command}"`,

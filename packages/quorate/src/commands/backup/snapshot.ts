@@ -1,4 +1,5 @@
 /** `snapshot save`, `snapshot status` and `snapshot restore`: backup and restore of a cluster. */
+
 import { resolve } from 'node:path';
 import { type SnapshotSummary, summarizeSnapshot } from '@quorate/cluster/core/machine';
 import { restoreDataDirectory } from '@quorate/cluster/node';
@@ -9,6 +10,7 @@ import { formatBytes } from '../cluster/status.ts';
 import { explainedInterrupt, withProgress } from '../support/terminal.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
 import { openSnapshotFile } from './etcd-snapshot-file.ts';
+import { type RestoreFlags, withRestoreOptions } from './restore-flags.ts';
 import { saveSnapshotFile } from './snapshot-file.ts';
 
 const WITHOUT_RANGES = 'a snapshot does not include the transactional key-value store';
@@ -17,7 +19,7 @@ const RANGES_TIMEOUT_MS = 2000;
 function saveCommand(): Command {
   return clientCommand(
     'save',
-    'back up the keys, leases and users of a running cluster to a file; shared data and the store of quorate kv are not included',
+    'back up the keys, leases and users of a running cluster to a file; quorate backup also saves the other stores',
     ['quorate snapshot save /var/backups/quorate.snapshot'],
   )
     .argument('<file>', 'file to write; only its owner can read it')
@@ -34,7 +36,7 @@ function saveCommand(): Command {
         // The snapshot is complete, so a cluster that cannot report its ranges is no reason to fail.
         const status = await client.ranges.status({ signal, timeoutMs: RANGES_TIMEOUT_MS }).catch(() => undefined);
         if (status !== undefined && status.ranges.length > 0)
-          process.stderr.write(`warning: ${WITHOUT_RANGES}: back it up with quorate kv backup\n`);
+          process.stderr.write(`warning: ${WITHOUT_RANGES}: quorate backup saves every store\n`);
         return 0;
       });
     });
@@ -87,57 +89,40 @@ const skipHashCheck = (): Option =>
     false,
   );
 
-interface RestoreFlags {
-  readonly config?: string;
-  readonly name?: string;
-  readonly dataDir?: string;
-  readonly initialCluster?: string;
-  readonly clusterToken?: string;
-  readonly attempt?: string;
-  readonly skipHashCheck: boolean;
-}
-
 function restoreCommand(): Command {
-  return new Command('restore')
+  return withRestoreOptions(new Command('restore'))
     .description('create the data directory of one member of a new cluster from a snapshot')
     .argument('<file>', 'a Quorate or etcd snapshot; use the same file for every initial member')
-    .option('--config <file>', 'JSON configuration file, as for serve')
-    .option('--name <text>', 'name of the member')
-    .option('--data-dir <directory>', 'data directory to create; must be empty or not exist')
-    .option('--initial-cluster <cluster>', 'all initial members: name=host:port,…')
-    .option('--cluster-token <text>', 'distinguishes clusters that have the same members')
-    .option(
-      '--attempt <text>',
-      'distinguishes this restore from an earlier one of the same file; use the same value for every member',
-    )
     .addOption(skipHashCheck())
-    .action(async (file: string, { config, skipHashCheck, attempt, ...flags }: RestoreFlags) => {
-      const settings = loadSettings({ flags, environment: {}, file: config });
-      const { name, initialCluster, clusterToken } = settings;
-      const { fileBytes, digest, chunks, etcdUsers } = await openSnapshotFile(file, { skipHashCheck });
-      using env = createNodeEnv({ log: { level: 'warn' } });
-      const dataDirectory = resolve(settings.dataDir);
-      using _ = explainedInterrupt(`${dataDirectory} is incomplete: remove it and run the command again`);
-      const origin = attempt === undefined ? digest : `${digest} ${attempt}`;
-      const given = { name, dataDirectory, initialCluster, clusterToken, origin };
-      const { clusterId } = await restoreDataDirectory(
-        env,
-        given,
-        withProgress('restored', chunks(), formatBytes, fileBytes),
-      );
-      print(`restored ${name} of the new cluster ${clusterId} in ${dataDirectory}`);
-      if (etcdUsers !== undefined && etcdUsers.users.length > 0) {
-        const rule = etcdUsers.enabled ? 'authentication is on, as before' : 'authentication is off, as before';
-        print(`restored ${etcdUsers.users.length} etcd users with their passwords and roles; ${rule}`);
-      }
-      print(`${WITHOUT_RANGES}: if you use it, run quorate kv restore once the cluster is up`);
-      print('repeat this for every initial member, then start them with the same initial cluster and token');
-    });
+    .action(
+      async (file: string, { config, skipHashCheck, attempt, ...flags }: RestoreFlags & { skipHashCheck: boolean }) => {
+        const settings = loadSettings({ flags, environment: {}, file: config });
+        const { name, initialCluster, clusterToken } = settings;
+        const { fileBytes, digest, chunks, etcdUsers } = await openSnapshotFile(file, { skipHashCheck });
+        using env = createNodeEnv({ log: { level: 'warn' } });
+        const dataDirectory = resolve(settings.dataDir);
+        using _ = explainedInterrupt(`${dataDirectory} is incomplete: remove it and run the command again`);
+        const origin = attempt === undefined ? digest : `${digest} ${attempt}`;
+        const given = { name, dataDirectory, initialCluster, clusterToken, origin };
+        const { clusterId } = await restoreDataDirectory(
+          env,
+          given,
+          withProgress('restored', chunks(), formatBytes, fileBytes),
+        );
+        print(`restored ${name} of the new cluster ${clusterId} in ${dataDirectory}`);
+        if (etcdUsers !== undefined && etcdUsers.users.length > 0) {
+          const rule = etcdUsers.enabled ? 'authentication is on, as before' : 'authentication is off, as before';
+          print(`restored ${etcdUsers.users.length} etcd users with their passwords and roles; ${rule}`);
+        }
+        print(`${WITHOUT_RANGES}: if you use it, run quorate kv restore once the cluster is up`);
+        print('repeat this for every initial member, then start them with the same initial cluster and token');
+      },
+    );
 }
 
 export function snapshotCommand(): Command {
   return new Command('snapshot')
-    .description('back up and restore a cluster')
+    .description('back up and restore only the core of a cluster, or import a snapshot of etcd')
     .addCommand(saveCommand())
     .addCommand(statusCommand())
     .addCommand(restoreCommand());

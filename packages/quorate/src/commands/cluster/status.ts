@@ -149,7 +149,7 @@ function notesOf({ store, usedBytes, problems }: StoreHealth): readonly string[]
   if (store === 'core') return [];
   const size = usedBytes === null ? 'size unknown' : formatBytes(usedBytes);
   const codes = problems.map(({ code, severity }) => (severity === 'alarm' ? `alarm ${code}` : code));
-  return usedBytes === 0 && codes.length === 0
+  return !usedBytes && codes.length === 0
     ? []
     : [`${store} ${size}${codes.length === 0 ? '' : ` (${codes.join(', ')})`}`];
 }

@@ -1,6 +1,6 @@
 /** `quorate ranges`: shows and rearranges the ranges of the transactional key-value store. */
 import type { Client } from '@quorate/cluster/client';
-import { decodeKey, KvError } from '@quorate/cluster/kv';
+import { KvError } from '@quorate/cluster/kv';
 import type { RangeStatus, RangesStatus } from '@quorate/cluster/ranges';
 import { Command } from 'commander';
 import { findMember } from '../cluster/members.ts';
@@ -9,7 +9,7 @@ import { columns } from '../support/columns.ts';
 import { pluralize } from '../support/pluralize.ts';
 import { Progress, withSeconds } from '../support/terminal.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
-import { formatKey, parseKey } from '../transactional-kv/notation.ts';
+import { formatEncodedKey, formatKey, parseKey } from '../transactional-kv/notation.ts';
 
 const PROGRESS_EVERY_MS = 500;
 /** Moving a node's replicas takes as long as copying its data. */
@@ -24,15 +24,7 @@ async function run(flags: ClientFlags, work: (client: Client, signal: AbortSigna
 
 const bytesOf = ({ start }: RangeStatus): Uint8Array => Buffer.from(start, 'hex');
 
-function startOf(range: RangeStatus): string {
-  if (range.start === '') return '(first key)';
-  try {
-    return formatKey(decodeKey(bytesOf(range)));
-  } catch (error) {
-    if (!(error instanceof KvError)) throw error;
-    return `0x${range.start}`;
-  }
-}
+const startOf = ({ start }: RangeStatus): string => (start === '' ? '(first key)' : formatEncodedKey(start));
 
 function formatRanges({ timestamps, directoryLeader, ranges, nodes }: RangesStatus): string {
   if (timestamps === undefined) return 'the key-value store has not been used yet, so it has no ranges';

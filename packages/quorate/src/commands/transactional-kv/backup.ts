@@ -7,9 +7,8 @@
  */
 import { KV_LIMITS, type KvMutation, type KvStore } from '@quorate/cluster/kv';
 import { ByteReader, ByteWriter } from '@quorate/patterns/base';
-import { type FileFormat, saveSnapshotFile, verifySnapshotFile } from '../backup/snapshot-file.ts';
+import { KV_BACKUP, saveSnapshotFile, verifySnapshotFile } from '../backup/snapshot-file.ts';
 
-const FORMAT: FileFormat = { magic: 'QKVBKv01', name: 'key-value backup', command: 'quorate kv backup' };
 /** No tuple begins with either byte. */
 const ALL_KEYS = { start: Uint8Array.of(0x00), end: Uint8Array.of(0xff) };
 /** At most 32 MB with the largest values. */
@@ -51,7 +50,7 @@ export async function backUp(
     }
   }
   try {
-    const bytes = await saveSnapshotFile(file, blocks(), FORMAT);
+    const bytes = await saveSnapshotFile(file, blocks(), KV_BACKUP);
     return { keys, bytes };
   } finally {
     snapshot.close();
@@ -69,7 +68,7 @@ export async function restore(
   file: string,
   { signal, onProgress, overwrite }: RestoreOptions,
 ): Promise<number> {
-  const backup = await verifySnapshotFile(file, FORMAT);
+  const backup = await verifySnapshotFile(file, KV_BACKUP);
   const [existing] = await store.read([{ ...ALL_KEYS, limit: 1, reverse: false, keysOnly: true }], { signal });
   if (!overwrite && existing!.length > 0)
     throw new Error(

@@ -3,10 +3,10 @@
  * lacks. A key whose parts are all plain strings can also be written as a path: `accounts/ann`.
  */
 import { inspect } from 'node:util';
-import { type KvKey, KvU64 } from '@quorate/cluster/kv';
+import { decodeKey, formatKey, KvError, type KvKey, KvU64 } from '@quorate/cluster/kv';
 import { InvalidArgumentError } from 'commander';
 
-export { formatKey } from '@quorate/cluster/kv';
+export { formatKey };
 
 interface Tag {
   matches(value: unknown): boolean;
@@ -66,6 +66,16 @@ export function formatValue(value: unknown): string {
     return JSON.stringify(value, replace);
   } catch {
     return JSON.stringify({ $other: inspect(value, { breakLength: Infinity }) });
+  }
+}
+
+/** Formats a key from a report, which is in hexadecimal. A boundary between ranges need not be a whole key. */
+export function formatEncodedKey(hex: string): string {
+  try {
+    return formatKey(decodeKey(Buffer.from(hex, 'hex')));
+  } catch (error) {
+    if (!(error instanceof KvError)) throw error;
+    return `0x${hex}`;
   }
 }
 
