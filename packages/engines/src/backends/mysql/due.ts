@@ -3,7 +3,7 @@ import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import { answerDue, type DueParts, type DueRow } from '../support/due-answers.ts';
 import type { JobStage } from '../support/queue-stages.ts';
 import type { Query, Row } from './client.ts';
-import { ALL, BY_KEY, bytes, microseconds, NOW, rangeOf, SELECT_BY_KEYS } from './expressions.ts';
+import { ALL, BY_KEY, bytes, either, microseconds, NOW, rangeOf, SELECT_BY_KEYS } from './expressions.ts';
 import type { Tables } from './schema.ts';
 
 /** A `select` of `at`, `us`, `name` and `rev`, and its parameters. */
@@ -20,16 +20,19 @@ function dueIn(times: readonly string[], rows: readonly Readonly<Record<string, 
   return [sql, rows.flatMap(Object.values)];
 }
 
+/** In a dependent subquery, MySQL follows an index only if the order names its fixed columns, and MariaDB only if not. */
+const prefixed = (columns: string): string => either('', columns);
+
 const named = ({ at, name }: { at: number; name: string }): Record<string, unknown> => ({ at, wanted: bytes(name) });
 
 function partsOf({ queue, queueJob, outbox, lease, actor, record }: Tables): DueParts<Part> {
   const inStage = (stage: JobStage): string =>
     `${queueJob} force index (by_stage) where queue = wanted and stage = '${stage}'`;
   const earliest = (stage: JobStage): string =>
-    `(select due_at from ${inStage(stage)} and place = 0 order by due_at limit 1) - ${NOW}`;
+    `(select due_at from ${inStage(stage)} and place = 0 order by ${prefixed('queue, stage, place,')} due_at limit 1) - ${NOW}`;
   const claimable = (stage: JobStage): string =>
     `if((select paused from ${queue} ${BY_KEY} where name = wanted limit 1), null, (select 0 from ${inStage(stage)} limit 1))`;
-  const hinted = `(select if(hint is null, null, 0) from ${queueJob} force index (by_hint) where queue = wanted order by hint desc limit 1)`;
+  const hinted = `(select if(hint is null, null, 0) from ${queueJob} force index (by_hint) where queue = wanted order by ${prefixed('queue desc,')} hint desc limit 1)`;
   return {
     queue: (queries) =>
       dueIn(
