@@ -209,6 +209,8 @@ export class Outbox<Tx = never, M = unknown> {
     // The application may close its database client next, which other work still needs during the grace periods.
     if (shutdown.phase === 'draining' && signal?.aborted !== true)
       await new Promise((resolve) => onAbort(shutdown.closing, { handleEvent: () => resolve(undefined) }));
+    // A loop that calls this again after the shutdown must not starve the event loop.
+    if (shutdown.closing.aborted) await shutdown.throttleRefusal();
   }
 
   /** Reports a second relay with another function. One whose signal has aborted no longer counts while it drains. */
