@@ -27,6 +27,21 @@ export function testQueues(port: () => number): void {
 
     testQueueStore(open);
 
+    test('asking what is due reads only the first rows of long queues', async () => {
+      const single = createPool({ host: '127.0.0.1', port: port(), user: 'root', connectionLimit: 1 });
+      const shared = mysql(single, { database: 'queues', onWarning() {} });
+      for (const [name, delayMs] of Object.entries({ longWaiting: 0, longDelayed: 3_600_000 }))
+        await shared.queue(name).addMany(Array.from({ length: 1000 }, (_, data) => ({ data, delayMs })));
+      const rowsRead = async (): Promise<number> => {
+        const [rows] = await single.query(`show session status like 'Handler_read%'`);
+        return (rows as { Value: string }[]).reduce((sum, { Value }) => sum + Number(Value), 0);
+      };
+      const before = await rowsRead();
+      await shared.backend.due!(['longWaiting', 'longDelayed'].map((name) => ({ kind: 'queue', name })));
+      expect((await rowsRead()) - before).toBeLessThan(200);
+      await single.end();
+    });
+
     test('a sample of stored jobs runs in order', async () => {
       await pool.query(`insert into queues.quorate_queue_job
         (id, queue, stage, place, due_at, priority, job_key, key_limit, turn, hint, replaces, attempt, added_at, size, data) values

@@ -124,22 +124,6 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
   testSchema(() => server.port);
   testQueues(() => server.port);
 
-  test('asking what is due reads only the first rows of long queues', async () => {
-    const pool = createPromisePool({ ...settings(server.port), connectionLimit: 1 });
-    const shared = mysql(pool, { database: 'due', onWarning() {} });
-    await shared.prepare();
-    for (const [name, delayMs] of Object.entries({ waiting: 0, delayed: 3_600_000 }))
-      await shared.queue(name).addMany(Array.from({ length: 1000 }, (_, data) => ({ data, delayMs })));
-    const rowsRead = async (): Promise<number> => {
-      const [rows] = await pool.query(`show session status like 'Handler_read%'`);
-      return (rows as { Value: string }[]).reduce((sum, { Value }) => sum + Number(Value), 0);
-    };
-    const before = await rowsRead();
-    await shared.backend.due!(['waiting', 'delayed'].map((name) => ({ kind: 'queue', name })));
-    expect((await rowsRead()) - before).toBeLessThan(200);
-    await pool.end();
-  });
-
   // The remaining tests run on the first server only.
   if (program !== programs[0]) return;
 

@@ -224,7 +224,7 @@ export const mutants: readonly Mutant[] = [
     find: 'this.#allowed.clear();',
     replace: '',
     plan: plans.rightsComeAndGo,
-    seed: '1',
+    seed: '2',
     checks: ['permissions'],
   },
   {

@@ -95,6 +95,27 @@ describe('an idle coordinator', () => {
     }),
   );
 
+  test.each([
+    { slowMs: 2000, pollsMax: 0 },
+    { slowMs: 3500, pollsMax: 1 },
+  ])('polls each queue at most $pollsMax times after one answer that takes $slowMs ms', ({ slowMs, pollsMax }) =>
+    simulated(async (_, env, server) => {
+      let delayMs = 0;
+      const due: Backend['due'] = async (queries) => {
+        const ms = delayMs;
+        delayMs = 0;
+        await sleep(env, ms);
+        return server.due(queries);
+      };
+      const { shared, requests } = remote(env, server, { due });
+      shared.queue('q').work(() => {});
+      await sleep(env, 2500);
+      [requests.length, delayMs] = [0, slowMs];
+      await sleep(env, 30_000);
+      expect(requests.filter((method) => method === 'exchange').length).toBeLessThanOrEqual(pollsMax);
+    }),
+  );
+
   test('on memory() sets only an hourly timer for its queues, and still runs and deletes jobs on time', () =>
     simulated(async (_, env, server) => {
       let timers = 0;

@@ -21,7 +21,8 @@ const UNWRITTEN_POLL_MS = 3_600_000;
 /** The wait before backing off. A notification can precede the commit of the transaction that it announces. */
 const QUIET_MS = 30_000;
 const EARLY_MAX_MS = 5000;
-const TIMEOUT_MS = 1000;
+/** Long enough for a busy server, which the polls of all features would slow down further. */
+const TIMEOUT_MS = 3000;
 /** After a failure, features poll by themselves for this long. */
 const SUSPENDED_MS = 10_000;
 /** A request that hangs occupies a connection, so the next one waits for it, up to this long. */
@@ -223,10 +224,10 @@ export class WaitLoop {
       const { clock } = this.#env;
       const until = clock.monotonic() + HANGING_MAX_MS;
       this.#suspendedUntil = until;
-      const resume = (): void => {
-        if (this.#suspendedUntil === until) this.#suspendedUntil = clock.monotonic() + SUSPENDED_MS;
+      const resumeAfter = (ms: number) => (): void => {
+        if (this.#suspendedUntil === until) this.#suspendedUntil = clock.monotonic() + ms;
       };
-      response.then(resume, resume);
+      response.then(resumeAfter(0), resumeAfter(SUSPENDED_MS));
       return [];
     }
   }
