@@ -1,5 +1,5 @@
 import type { Coordinator } from '@quorate/engines';
-import { checkAbove, checkKnown, invalid, shown } from '@quorate/engines/internal';
+import { attach, checkAbove, checkKnown, invalid, shown } from '@quorate/engines/internal';
 import type { AnyActor } from '../api/definition.ts';
 import { checkGroup } from '../api/options.ts';
 import { decodeRecord } from '../host/record.ts';
@@ -70,7 +70,7 @@ const DELETE_CHUNK_KEYS = 10_000;
  * for await (const { id } of admin.list('cart')) console.log(id, (await admin.get('cart', id))?.state);
  */
 export function actorAdmin<Tx>(shared: Coordinator<Tx>, options: ActorAdminOptions = {}): ActorAdmin {
-  const context = (shared as Coordinator<unknown>).context;
+  const context = attach(shared, 'actorAdmin');
   checkKnown('actorAdmin', options, { group: true, timeoutMs: true });
   const name = checkGroup(options.group ?? 'default');
   const timeoutMs = checkAbove('timeoutMs', options.timeoutMs ?? TIMEOUT_MS, 0);

@@ -201,6 +201,7 @@ export class Outbox<Tx = never, M = unknown> {
     } catch (error) {
       const isClosed = error instanceof EngineError && error.code === 'closed';
       if (!isClosed && signal?.aborted !== true) throw error;
+      if (isClosed) await shutdown.throttleRefusal();
     } finally {
       offAbort(signal, forward);
       participation[Symbol.dispose]();

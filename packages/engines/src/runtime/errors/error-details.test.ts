@@ -62,3 +62,9 @@ test('formatted details show each error with its code and its frames', () => {
     /^PaymentError \[declined\]: the card was declined\n +at chargeCard.*\nCaused by TypeError: no limit\n +at /s,
   );
 });
+
+test('the first stored form can be read', () => {
+  const stored =
+    '{"name":"PaymentError","message":"declined","code":402,"stack":"Error: declined\\n    at pay (pay.js:1:7)","cause":{"name":"AggregateError","message":"","errors":[{"name":"Error","message":"refused","code":"ECONNREFUSED"}]}}';
+  expect(parseErrorDetails(stored)).toEqual(JSON.parse(stored));
+});
