@@ -17,6 +17,7 @@ import { registryCases } from './registry.ts';
 import { sagaCases } from './sagas.ts';
 import { storeCases } from './stores.ts';
 import type { EngineCase } from './subject.ts';
+import { workflowCases } from './workflows.ts';
 import { syncTransactionCases } from './sync-transactions.ts';
 
 /**
@@ -38,6 +39,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
   expiry: expiryCases,
   'rate-limits': limitCases,
   queues: [...queueStoreCases, ...queueFailureCases, ...queueManagementCases, ...queueCases],
+  workflows: workflowCases,
   outboxes: outboxCases,
   actors: actorStoreCases,
   kv: kvCases,

@@ -42,7 +42,8 @@ export interface JournalPage {
 
 /**
  * The methods of a `QueueStore` that workflows need. Each job has a journal, which only the holder of its claim can
- * extend, and an inbox, which anyone can. Both are deleted with the job. A job occurs once at most in a write.
+ * extend, and an inbox, which anyone can. Both are deleted with the job. A job occurs once at most in a write. Such
+ * a job reports no progress, so a store may use that field.
  *
  * A store with these methods must also honour `inboxSeen` and `isAbandoned` in a `QueueOutcome`.
  */

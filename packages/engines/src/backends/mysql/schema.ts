@@ -21,6 +21,8 @@ export interface Tables {
   /** Whether each queue is paused, and the epoch of its key slots. */
   readonly queue: string;
   readonly queueJob: string;
+  /** The journals and inboxes of jobs. */
+  readonly queueList: string;
   /** The rows of durable actors, and the generation of each of their shards. */
   readonly actor: string;
   /** One row for each migration that has been applied. */
@@ -50,6 +52,7 @@ export function tablesIn(database: string | undefined): Tables {
     number: named('outbox_number'),
     queue: named('queue'),
     queueJob: named('queue_job'),
+    queueList: named('queue_list'),
     actor: named('actor'),
     migration: named('migration'),
   };

@@ -21,6 +21,7 @@ export interface Tables {
   readonly queue: string;
   readonly queueJob: string;
   readonly queueHint: string;
+  readonly queueList: string;
   readonly queueListener: string;
   /** The tables of the transactional key-value store. See `kv/tables.ts`. */
   readonly kv: string;
@@ -63,6 +64,7 @@ export function tablesIn(schema: string | undefined, isAutocommit: boolean = fal
     queue: named('queue'),
     queueJob: named('queue_job'),
     queueHint: named('queue_hint'),
+    queueList: named('queue_list'),
     queueListener: named('queue_listener'),
     kv: named('kv'),
     kvHistory: named('kv_history'),

@@ -19,7 +19,7 @@ import { claimed, IS_QUEUED, renewed, SETTLED } from './transitions.ts';
 
 const FENCED = `stage = 'running' and claim_id = claim`;
 const CLAIM_COLUMNS = ['claim', 'new_progress', 'new_options'];
-const SETTLEMENT_COLUMNS = [...CLAIM_COLUMNS, 'kind', 'delay', 'keeps_slot', 'new_error', 'request', 'new_result'];
+const SETTLEMENT_COLUMNS = [...CLAIM_COLUMNS, 'kind', 'delay', 'keeps_slot', 'inbox_seen', 'new_error', 'request', 'new_result'];
 
 /** The candidates that a claim reads in each of its tries, as a multiple of its limit. Other workers take some. */
 const WINDOWS: readonly number[] = [2, 4, 8];
@@ -59,9 +59,10 @@ export async function settle(
 ): Promise<string[]> {
   const fullRowOf = (each: QueueSettlement, result?: string): Given['rows'][number] => [
     ...rowOf(each),
-    each.kind,
+    each.kind === 'complete' && each.isAbandoned ? 'abandon' : each.kind,
     'delayMs' in each ? microseconds(each.delayMs) : 0,
     Number(each.kind === 'release' && !(each.yieldsSlot === true && each.delayMs > 0)),
+    each.kind === 'release' ? each.inboxSeen : undefined,
     // As JSON text, because UTF-8 cannot encode the lone surrogates that a message can contain.
     'error' in each ? JSON.stringify(each.error) : undefined,
     request,

@@ -1,6 +1,8 @@
 /**
  * Job queues in MySQL and MariaDB. `transitions.ts` has the stored format, and `job-table.ts` the rules for locking.
  */
+import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
+import * as journals from './journals.ts';
 import type {
   FinishedJobState,
   NewQueueJob,
@@ -98,6 +100,24 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
   ): Promise<boolean> {
     const table = await this.#producer.tableWithin(tx, queue);
     return (await settle(table, [{ ...claim, kind: 'complete', result }], randomId(this.#options.env))).length === 0;
+  }
+
+  append(queue: string, writes: readonly JournalWrite[], ttlMs: number): Promise<readonly (number | undefined)[]> {
+    return journals.append(this.#table(queue, this.#workerQuery), writes, ttlMs);
+  }
+
+  async appendWithin(tx: MysqlClient, queue: string, write: JournalWrite): Promise<boolean> {
+    return journals.appendWithin(await this.#producer.tableWithin(tx, queue), write);
+  }
+
+  async post(queue: string, writes: readonly InboxWrite[]): Promise<readonly boolean[]> {
+    const posted = await journals.post(this.#table(queue), writes);
+    this.#local.notify(queue);
+    return posted;
+  }
+
+  load(queue: string, reads: readonly JournalRead[]): Promise<JournalPage> {
+    return journals.load(this.#table(queue, this.#workerQuery), reads);
   }
 
   maintain(queue: string, retention: QueueRetention): Promise<boolean> {

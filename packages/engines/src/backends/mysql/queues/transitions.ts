@@ -57,12 +57,16 @@ const finished = (stage: string): Assignments => ({
 
 const REPORTED: Assignments = { progress: 'ifnull(new_progress, progress)', options: 'ifnull(new_options, options)' };
 
+/** The number of records in a job's inbox. See `journals.ts`. */
+export const INBOX_LENGTH = 'ifnull(cast(progress as signed), 0)';
+const HAS_UNSEEN = `if(inbox_seen is null, false, ${INBOX_LENGTH} > inbox_seen)`;
+
 /** Reads the columns of a settlement from the table `given`. The caller adds the result. */
 export const SETTLED: Assignments = {
   ...choose(
-    `kind in ('complete', 'fail') or cancelling`,
-    finished(`case when kind = 'complete' then 'completed' when cancelling then 'cancelled' else 'dead' end`),
-    scheduled(`if(kind = 'release' and delay = 0, added_at, ${NOW} + delay)`, `(keeps_slot or key_limit = 1)`),
+    `kind in ('complete', 'fail', 'abandon') or cancelling`,
+    finished(`case when kind = 'complete' then 'completed' when cancelling or kind = 'abandon' then 'cancelled' else 'dead' end`),
+    scheduled(`if(kind = 'release' and (delay = 0 or ${HAS_UNSEEN}), added_at, ${NOW} + delay)`, `(keeps_slot or key_limit = 1 or ${HAS_UNSEEN})`),
   ),
   attempt: `attempt - (kind = 'release')`,
   settled_by: 'request',
@@ -84,6 +88,12 @@ export const claimed = (ttlUs: number): Assignments => ({
   attempt: 'attempt + 1',
   dedupe_open: 'null',
 });
+
+/** Reads the new length of the inbox, and whether the message is urgent, from the table `given`. */
+export const POSTED: Assignments = {
+  ...choose(`stage = 'delayed' and (is_urgent or started_at is not null)`, scheduled(NOW), {}),
+  progress: `greatest(${INBOX_LENGTH}, new_length)`,
+};
 
 export const PROMOTED: Assignments = scheduled('due_at');
 

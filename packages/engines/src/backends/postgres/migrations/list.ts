@@ -3,7 +3,7 @@
 import type { Migration } from '../../sql/migrations.ts';
 import { actorSchema } from '../actors.ts';
 import { kvSchema } from '../kv/tables.ts';
-import { queuePriorityIndex, queueSchema } from '../queues/tables.ts';
+import { queueListTable, queuePriorityIndex, queueSchema } from '../queues/tables.ts';
 import { quoteLiteral, type Tables } from '../schema.ts';
 import { index, sequence, table } from './steps.ts';
 
@@ -110,4 +110,5 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
   { version: 5, steps: kvSchema(tables) },
   { version: 6, steps: actorSchema(tables) },
   { version: 7, steps: [queuePriorityIndex(tables)] },
+  { version: 8, steps: [queueListTable(tables)] },
 ];

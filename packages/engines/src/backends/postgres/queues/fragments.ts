@@ -29,3 +29,16 @@ export const lengthOf = (column: string): string => `coalesce(octet_length(${col
 /** When a job is due, given expressions for its delay and for its earliest time since the Unix epoch. */
 export const dueAt = (delayMs: string, runAtMs: string): string =>
   `greatest(${after(delayMs)}, to_timestamp(${runAtMs}::float8 / 1000))`;
+
+/** Escapes JSON text to ASCII. A character that the database's encoding lacks would fail a whole batch, forever. */
+export const ascii = (json: string | undefined): string | undefined =>
+  json?.replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
+
+/** The number of records in a job's inbox. See `journals.ts`. */
+export const INBOX_LENGTH = 'coalesce(progress::text::int, 0)';
+
+/** An expression that lowers the idle timeout of the current transaction. */
+export function idleTimeout(ms: number): string {
+  const [name, value] = ["'idle_in_transaction_session_timeout'", `'${Math.min(Math.ceil(ms), 2 ** 31 - 1)}ms'`];
+  return `case when current_setting(${name})::interval not between '1ms' and ${value} then set_config(${name}, ${value}, true) end`;
+}

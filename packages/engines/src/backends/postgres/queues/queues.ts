@@ -1,4 +1,7 @@
 /** Job queues in PostgreSQL. `statements.ts` has the SQL, and `tables.ts` the stored format. */
+import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
+import { ascii } from './fragments.ts';
+import { PostgresJournals } from './journals.ts';
 import type {
   ClaimedQueueJob,
   FinishedJobState,
@@ -90,10 +93,6 @@ const storedOf = (row: StoredRow): StoredQueueJob => ({
   ...(row.abridged && { isAbridged: true }),
 });
 
-/** Escapes JSON text to ASCII. A character that the database's encoding lacks would fail a whole batch, forever. */
-const ascii = (json: string | undefined): string | undefined =>
-  json?.replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
-
 /** The parameter that the statements call `GIVEN`. */
 function byId(claims: readonly (QueueClaim | QueueSettlement)[]): string {
   const entries = claims.map((each) => {
@@ -103,8 +102,9 @@ function byId(claims: readonly (QueueClaim | QueueSettlement)[]): string {
       options: ascii(each.options),
       isPinned: each.isPinned || undefined,
       yields: 'yieldsSlot' in each ? each.yieldsSlot : undefined,
-      kind: 'kind' in each ? each.kind : undefined,
-      delay: 'delayMs' in each ? each.delayMs : undefined,
+      kind: 'isAbandoned' in each && each.isAbandoned ? 'abandon' : 'kind' in each ? each.kind : undefined,
+      seen: 'inboxSeen' in each ? each.inboxSeen : undefined,
+      wanted: 'delayMs' in each ? each.delayMs : undefined,
       result: 'result' in each ? ascii(each.result) : undefined,
       error: 'error' in each ? ascii(JSON.stringify(each.error)) : undefined,
     };
@@ -119,6 +119,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   readonly #tables: Tables;
   readonly #sql: QueueStatements;
   readonly #reading: ReadingStatements;
+  readonly #journals: PostgresJournals;
   readonly #floors: ScanFloors;
   readonly #warnings: Warnings;
   /** For the application's calls. No statement is prepared, because the table's size changes faster than its plans. */
@@ -136,6 +137,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     this.#tables = tables;
     this.#reading = new ReadingStatements(tables);
     this.#sql = new QueueStatements(tables);
+    this.#journals = new PostgresJournals(tables);
     this.#warnings = warnings;
     this.#query = queryOf(client, 'client', { warnings });
     this.#workerQuery = queryOf(client, 'client', { warnings, route: connection.route('other') });
@@ -265,6 +267,22 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   ): Promise<boolean> {
     const given = byId([{ ...claim, kind: 'complete', result }]);
     return (await queryWithin(tx, this.#warnings)(this.#sql.settle(idleMaxMs), [queue, given])).length > 0;
+  }
+
+  append(queue: string, writes: readonly JournalWrite[], ttlMs: number): Promise<readonly (number | undefined)[]> {
+    return this.#journals.append(this.#workerQuery, queue, writes, ttlMs);
+  }
+
+  appendWithin(tx: PostgresClient, queue: string, write: JournalWrite, idleMaxMs: number): Promise<boolean> {
+    return this.#journals.appendWithin(queryWithin(tx, this.#warnings), queue, write, idleMaxMs);
+  }
+
+  post(queue: string, writes: readonly InboxWrite[]): Promise<readonly boolean[]> {
+    return this.#journals.post(this.#query, queue, writes, () => this.#wakeups.notify(queue));
+  }
+
+  load(_queue: string, reads: readonly JournalRead[]): Promise<JournalPage> {
+    return this.#journals.load(this.#workerQuery, reads);
   }
 
   async maintain(queue: string, retention: QueueRetention): Promise<boolean> {

@@ -22,6 +22,7 @@ import {
   IDS,
   IN_QUEUE,
   idIn,
+  idleTimeout,
   inState,
   lengthOf,
   limit,
@@ -151,13 +152,7 @@ select (select json_agg(id) from settled)::text as settled,
    */
   settle(idleMaxMs: number | undefined): string {
     if (idleMaxMs === undefined) return `with ${this.#settle()} select id from settled`;
-    const [name, value] = [
-      "'idle_in_transaction_session_timeout'",
-      `'${Math.min(Math.ceil(idleMaxMs), 2 ** 31 - 1)}ms'`,
-    ];
-    return `with ${this.#settle()} select id,
-  case when current_setting(${name})::interval not between '1ms' and ${value} then set_config(${name}, ${value}, true) end as timeout
-from settled`;
+    return `with ${this.#settle()} select id, ${idleTimeout(idleMaxMs)} as timeout from settled`;
   }
 
   #settle(): string {
@@ -167,8 +162,9 @@ from settled`;
       case when next.state < 'waiting' then ${NOW} when kind = 'release' and delay = 0 then job.added_at else ${after('delay')} end,
       job.attempt - (kind = 'release')::int, given.result::json, coalesce(given.error::json, job.error),
       coalesce(given.progress::json, job.progress), coalesce(given.options::json, job.options)
-    from jsonb_to_record(${GIVEN} -> job.id) as given (kind text, delay float8, yields boolean, result text, error text, progress text, options text),
-      lateral (select case when kind = 'complete' then 'completed' when job.cancelling then 'cancelled' when kind = 'fail' then 'dead'
+    from jsonb_to_record(${GIVEN} -> job.id) as given (kind text, wanted float8, seen int, yields boolean, result text, error text, progress text, options text),
+      lateral (select case when seen is null then wanted when job.progress::text::int > seen then 0 else wanted end as delay) unless_posted,
+      lateral (select case when kind = 'complete' then 'completed' when job.cancelling or kind = 'abandon' then 'cancelled' when kind = 'fail' then 'dead'
         when (kind = 'retry' or (yields and delay > 0)) and job.key_limit > 1 then 'waiting-key' when delay > 0 then 'waiting-time' else 'waiting' end as state) next)
   where ${FENCED} ${CHANGED}
 ), ${this.#hintsFor('settled')}`;

@@ -101,3 +101,14 @@ export const queuePriorityIndex = (tables: Tables): MigrationStep =>
     tables.queueJob,
     `(key, ${QUEUE_NAME}, priority desc, seq, due_at) where state = 'waiting-key' and key_limit > 1`,
   );
+
+/** The journals and inboxes of jobs. See `journals.ts`. */
+export const queueListTable = (tables: Tables): MigrationStep =>
+  table(
+    tables.queueList,
+    `id text collate "C" references ${tables.queueJob} on delete cascade,
+    list text collate "C",
+    position int,
+    record text not null,
+    primary key (id, list, position)`,
+  );

@@ -14,8 +14,9 @@ export const FORMAT = 1;
  * - `jobs`, `data`, `results`: by job id, its {@link JobRecord}, its payload and its result.
  * - `dedupe`: by dedupe key, the id of the job that has not started yet.
  * - `slots`: by key, the number of slots in use.
+ * - `lists`: by `<job id>/<journal or inbox>/<position>`, the records of workflows.
  */
-export const HASHES = ['meta', 'jobs', 'data', 'results', 'dedupe', 'slots'] as const;
+export const HASHES = ['meta', 'jobs', 'data', 'results', 'dedupe', 'slots', 'lists'] as const;
 
 /**
  * Sorted sets that are searched by prefix.
@@ -63,6 +64,9 @@ export interface JobRecord {
   readonly progress?: string;
   /** JSON text, because Lua's parser rejects the lone surrogates that a message can contain. */
   readonly error?: string;
+  /** The number of records in its journal, and in its inbox. */
+  readonly journal?: number;
+  readonly inbox?: number;
 }
 
 const SUFFIXES = [...HASHES, ...INDEXES, ...STAGES];

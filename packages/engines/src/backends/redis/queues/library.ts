@@ -34,6 +34,7 @@ position = tonumber(position) or 0
 local loaded, changed, writes = {}, {}, {}
 
 local function idOf(ref) return string.sub(ref, ${SEQ_DIGITS + 1}) end
+local function recordField(id, list, position) return id .. '/' .. list .. '/' .. position end
 local function seqOf(job) return tonumber(string.sub(job.ref, 1, ${SEQ_DIGITS}), 16) end
 
 local function isFinished(job) return job.stage == 'completed' or job.stage == 'dead' or job.stage == 'cancelled' end

@@ -1,5 +1,8 @@
 /** Job queues in Redis. Each call is one script. `layout.ts` has the stored format. */
 
+import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
+import { pageOf } from '../../support/journal-pages.ts';
+import * as journals from './journals.ts';
 import type {
   FinishedJobState,
   NewQueueJob,
@@ -162,6 +165,18 @@ export class RedisQueues implements QueueStore {
   async extend(queue: string, claims: readonly QueueClaim[], ttlMs: number): Promise<QueueExtension> {
     const reply = await this.#call<Partial<QueueExtension>>(scripts.EXTEND, queue, { claims, ttlMs: Math.ceil(ttlMs) });
     return { lost: reply.lost ?? [], cancelled: reply.cancelled ?? [] };
+  }
+
+  async append(queue: string, writes: readonly JournalWrite[]): Promise<readonly (number | undefined)[]> {
+    return (await this.#call<number[]>(journals.APPEND, queue, writes)).map((length) => (length < 0 ? undefined : length));
+  }
+
+  post(queue: string, writes: readonly InboxWrite[]): Promise<readonly boolean[]> {
+    return this.#change(journals.POST, queue, writes);
+  }
+
+  async load(queue: string, reads: readonly JournalRead[]): Promise<JournalPage> {
+    return pageOf(reads, await this.#call<[number, string | undefined][]>(journals.LOAD, queue, reads));
   }
 
   async maintain(queue: string, retention: QueueRetention): Promise<boolean> {

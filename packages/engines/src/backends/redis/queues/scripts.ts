@@ -60,7 +60,8 @@ local function settle(job, outcome)
   if kind == 'release' then job.attempt = job.attempt - 1 end
   job.error = outcome.error or job.error
   if outcome.result then write(RESULTS, outcome.id, outcome.result) end
-  if kind == 'complete' then return finish(job, 'completed') end
+  if kind == 'complete' then return finish(job, outcome.isAbandoned and 'cancelled' or 'completed') end
+  if outcome.inboxSeen and (job.inbox or 0) > outcome.inboxSeen then outcome.delayMs = 0 end
   if job.cancelling then return finish(job, 'cancelled') end
   if kind == 'fail' then return finish(job, 'dead') end
   local yieldsSlot = kind == 'retry' or (outcome.yieldsSlot and outcome.delayMs > 0)
@@ -140,6 +141,13 @@ const DELETION = `
 local function delete(stage, refs)
   local ids = map(refs, idOf)
   callInParts('zrem', STAGE[stage], refs)
+  local records = {}
+  for i, job in ipairs(redis.call('exists', LISTS) == 1 and load(ids) or {}) do
+    for _, list in ipairs({'journal', 'inbox'}) do
+      for position = 0, (job and job[list] or 0) - 1 do records[#records + 1] = recordField(ids[i], list, position) end
+    end
+  end
+  callInParts('hdel', LISTS, records)
   for _, key in ipairs({JOBS, DATA, RESULTS}) do callInParts('hdel', key, ids) end
   return #ids
 end

@@ -3,9 +3,9 @@ import { after } from '@quorate/env/async';
 import { fieldOf, Instant, reasonOf } from '@quorate/patterns/base';
 import { describeWorkflowCall, type WorkflowCallEvent, type WorkflowCallId } from '@quorate/patterns/transactions';
 import { expectSynchronous } from '../../../ports/sync-transactions.ts';
-import { backoff } from '../../../runtime/async/retry.ts';
+import { backoff, retry } from '../../../runtime/async/retry.ts';
 import { isQuorateError } from '../../../runtime/errors/classify.ts';
-import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { EngineError, isEngineError } from '../../../runtime/errors/engine-error.ts';
 import { type ErrorDetails, errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import { decideRetry } from '../../../runtime/errors/retry-decision.ts';
 import type { HandlerRun, Invoke } from '../../../runtime/handlers/handlers.ts';
@@ -26,6 +26,7 @@ const ATTEMPTS_MAX = 3;
 /** With their delays, these span about an hour. */
 const COMPENSATION_ATTEMPTS_MAX = 20;
 const RUN_MAX_MS = 900_000;
+const CONFLICTS_MAX = 10;
 
 export interface StepRequest {
   readonly call: WorkflowCallId;
@@ -187,11 +188,21 @@ export class StepAttempt implements HandlerRun {
     using slot = await acquireTransactionSlot(env, backend.meters?.pool, Instant.add(this.#startedAt, this.#runMaxMs));
     if (slot === undefined) throw new EngineError('timed-out', 'no connection became free for the transaction');
     if (this.#interruption !== undefined) throw this.#interruption.reason;
-    await transactions!.run(async (tx) => {
+    const attempt = async (tx: unknown): Promise<void> => {
       const value = this.#checked(await slot.run(async () => awaitAll(await work(tx))));
       const write = (await this.#reserve()).writeOf(this.#done(value));
       if (!(await store.port.appendWithin!(tx, store.queue, write, ttlMs))) throw claimLost();
-    });
+    };
+    await retry(env, () => transactions!.run(attempt), { delayMs: 0, retryIf: (error, count) => this.#repeats(error, count) });
+  }
+
+  /** At `repeatable read`, a signal or a renewal during the transaction makes it conflict. That uses no attempt. */
+  #repeats(error: unknown, conflicts: number): boolean {
+    const isConflict = isEngineError(error) && error.reason === 'serialization-failure';
+    if (!isConflict || this.#interruption !== undefined || conflicts > CONFLICTS_MAX) return false;
+    this.#reservation?.end();
+    this.#reservation = undefined;
+    return true;
   }
 
   async #reserve(): Promise<Reservation> {

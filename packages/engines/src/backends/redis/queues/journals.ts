@@ -1,0 +1,58 @@
+/** The scripts of journals and inboxes. The hash `lists` has their records, and a job's record has their lengths. */
+import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX } from '../../support/journal-pages.ts';
+import { type Script, scriptOf } from '../client.ts';
+import { LIBRARY } from './library.ts';
+
+const journalScript = (body: string): Script =>
+  scriptOf(`${LIBRARY}
+local jobs = load(map(input, function(each) return each.id end))
+${body}`);
+
+/** Input: the writes. Returns the length of each inbox, or -1. */
+export const APPEND: Script = journalScript(`
+allowWhenFull()
+local lengths = {}
+for i, job in ipairs(jobs) do
+  local new = input[i]
+  local isHeld = job and job.stage == 'running' and job.claim == new.claimId and not job.cancelling
+  if isHeld and new.position >= (job.journal or 0) then
+    write(LISTS, recordField(new.id, 'journal', new.position), new.record)
+    job.journal, job.crashes, changed[job] = new.position + 1, nil, true
+  end
+  lengths[i] = isHeld and (job.inbox or 0) or -1
+end
+flush()
+return cjson.encode(lengths)`);
+
+/** Input: the writes. Returns whether each was stored. A full server accepts them, because runs need them to finish. */
+export const POST: Script = journalScript(`
+allowWhenFull()
+local posted = {}
+for i, job in ipairs(jobs) do
+  local new = input[i]
+  posted[i] = job and job.stage ~= 'completed' and job.stage ~= 'cancelled'
+  if posted[i] then
+    write(LISTS, recordField(new.id, 'inbox', job.inbox or 0), new.record)
+    job.inbox, changed[job] = (job.inbox or 0) + 1, true
+    if job.stage == 'delayed' and (new.isUrgent or job.started) then schedule(job, now) end
+  end
+end
+commit()
+return cjson.encode(posted)`);
+
+/** Input: the reads. Returns pairs of the index of a read and a record. A pair without a record ends a full page. */
+export const LOAD: Script = journalScript(`
+local rows, size = {}, 0
+for i, job in ipairs(jobs) do
+  local read = input[i]
+  for position = read.from, (job and job[read.list] or 0) - 1 do
+    if #rows == ${PAGE_RECORDS_MAX} or size >= ${PAGE_MAX_BYTES} then
+      rows[#rows + 1] = {i - 1}
+      return cjson.encode(rows)
+    end
+    -- An entry of an unknown kind stops the run, which must not repeat steps that it has recorded.
+    local record = redis.call('hget', LISTS, recordField(read.id, read.list, position)) or '[{"kind":"evicted by Redis"}]'
+    rows[#rows + 1], size = {i - 1, record}, size + #record
+  end
+end
+return rows[1] and cjson.encode(rows) or '[]'`);
