@@ -237,6 +237,24 @@ export const FEATURES: readonly Feature[] = [
     },
   },
   {
+    name: 'workflows',
+    capability: 'workflows',
+    except: {},
+    async start({ shared, name, handle }) {
+      const workflow = shared.workflow(name, async (wf, input: string) => {
+        await wf.step('handle', async ({ signal }) => void (await handle(input, signal)), retries);
+      });
+      workflow.work({ ttlMs });
+      return {
+        submit: (input) => workflow.start(input, input),
+        async stored(observer, input) {
+          const run = await observer.admin.workflow(name).get(input);
+          return run?.state === 'completed' ? 'done' : (run?.errorDetails ?? run?.error);
+        },
+      };
+    },
+  },
+  {
     name: 'sagas',
     except: { drains: 'run() is a call that running work makes. Only recovery stops.' },
     async start({ shared, name, handle }) {

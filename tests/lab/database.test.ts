@@ -116,6 +116,22 @@ describe.skipIf(path === undefined)('the database dashboard, in a browser', { ti
     expect((await queue.counts()).isPaused).toBe(true);
   });
 
+  test('sends a signal to a workflow from its timeline', async () => {
+    const returns = shared.workflow('returns', async (wf) => {
+      await wf.step('print label', () => 'label 12');
+      return wf.receive('parcel');
+    });
+    await using _ = returns.work();
+    await returns.start('order-7');
+    await open('workflows?workflow=returns&run=order-7');
+    await row(page, 'parcel').waitFor();
+    await button(page, 'Send signal').click();
+    await page.getByLabel('Value as JSON').fill('{"grams": 800}');
+    await button(page.getByRole('dialog'), 'Send signal').click();
+    await reported(page, 'Sent parcel');
+    expect(await returns.result('order-7')).toEqual({ grams: 800 });
+  });
+
   test('runs and resumes cron jobs, and retries sagas and outbox messages', async () => {
     await open('cron');
     await button(row(page, 'purge-sessions'), 'Resume').click();

@@ -29,6 +29,13 @@ export interface Action {
   readonly params: Params;
   /** A question that the user must confirm first. */
   readonly confirm?: string;
+  /** Text boxes below the question. What the user enters is added to `params`. */
+  readonly fields?: readonly {
+    readonly name: string;
+    readonly label: string;
+    readonly value: string;
+    readonly isRequired?: boolean;
+  }[];
   /** The view to open afterwards, if the action removes what the current one shows. */
   readonly goTo?: Params;
 }

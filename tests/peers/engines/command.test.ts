@@ -245,6 +245,34 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
     await shared.close();
   });
 
+  test('list, show, signal and terminate the runs of a workflow', async () => {
+    const shared = postgres(pool, { schema: 'flows' });
+    await shared.prepare();
+    const orders = shared.workflow('orders', async (wf, _: string) => {
+      await wf.step('reserve', () => 'shelf 3');
+      return wf.receive('payment');
+    });
+    orders.work();
+    for (const id of ['7', '8']) await orders.start(id, 'confidential');
+    await expect.poll(async () => (await orders.list('waiting')).runs.length, { timeout: 20_000 }).toBe(2);
+    const run = (...args: string[]): Promise<Ended> => ask('workflows', ...args, '--prefix', 'flows');
+    const [all, listed, shown] = await Promise.all([run(), run('orders', '--json'), run('show', 'orders', '7')]);
+    expect(all.out).toMatch(/\norders +0 +0 +2 +0 +0 +0\n$/);
+    expect([objects(listed).length, listed.out.includes('confidential')]).toEqual([2, false]);
+    expect(shown.out).toMatch(/step +reserve +done +0 +\S+ +"shelf 3"\n\S+ +receive +payment +waiting/);
+    const acted = await Promise.all([
+      run('signal', 'orders', '7', 'payment', '{"amount":20}'),
+      run('terminate', 'orders', '8'),
+    ]);
+    expect(acted).toMatchObject([{ status: 0 }, { status: 0 }]);
+    expect(await orders.result('7')).toEqual({ amount: 20 });
+    expect(await run('cancel', 'orders', '8')).toMatchObject({
+      status: 1,
+      err: expect.stringContaining('it is terminated'),
+    });
+    await shared.close();
+  });
+
   test('show a run as abandoned if no process holds its lease', async () => {
     const shared = postgres(pool);
     const job = await shared.job('endless', { everyMs: 3_600_000, ttlMs: 600_000 }, () => new Promise(() => {}));

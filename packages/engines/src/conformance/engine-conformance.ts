@@ -17,8 +17,8 @@ import { registryCases } from './registry.ts';
 import { sagaCases } from './sagas.ts';
 import { storeCases } from './stores.ts';
 import type { EngineCase } from './subject.ts';
-import { workflowCases } from './workflows.ts';
 import { syncTransactionCases } from './sync-transactions.ts';
+import { workflowCases } from './workflows.ts';
 
 /**
  * The cases of each capability, and under `core` those for the required members. On a backend that lacks a capability,

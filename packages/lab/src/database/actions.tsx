@@ -51,7 +51,7 @@ export function useActions(section: string, onSettled: () => void): Actions {
     feedback: (
       <>
         {state.kind === 'confirming' && (
-          <Confirmation action={state.action} onClose={(isYes) => (isYes ? void run(state.action) : dismiss())} />
+          <Confirmation action={state.action} onClose={(confirmed) => (confirmed ? void run(confirmed) : dismiss())} />
         )}
         <div class="toast" role="status">
           {state.kind === 'running' && <p class="notice neutral">Working…</p>}
@@ -73,17 +73,42 @@ export function useActions(section: string, onSettled: () => void): Actions {
 const describeFailure = ({ message, isOutcomeUnknown }: RequestError): string =>
   isOutcomeUnknown ? `The action may have taken effect, so check before you repeat it. ${message}` : message;
 
-function Confirmation({ action, onClose }: { readonly action: Action; onClose(isYes: boolean): void }): JSX.Element {
+/** `onClose` gets the action with the values of its fields, unless the user has gone back. */
+function Confirmation({
+  action,
+  onClose,
+}: {
+  readonly action: Action;
+  onClose(confirmed?: Action): void;
+}): JSX.Element {
   const dialog = useRef<HTMLDialogElement>(null);
   useLayoutEffect(() => dialog.current?.showModal(), []);
+  const inputs = (): HTMLInputElement[] => [...dialog.current!.querySelectorAll('input')];
+  const filled = (): Action => ({
+    ...action,
+    params: { ...action.params, ...Object.fromEntries(inputs().map(({ name, value }) => [name, value])) },
+  });
+  const confirm = (): void => {
+    if (inputs().every((input) => input.reportValidity())) dialog.current?.close('yes');
+  };
   return (
-    <dialog ref={dialog} aria-labelledby="question" onClose={() => onClose(dialog.current?.returnValue === 'yes')}>
+    <dialog
+      ref={dialog}
+      aria-labelledby="question"
+      onClose={() => onClose(dialog.current?.returnValue === 'yes' ? filled() : undefined)}
+    >
       <p id="question">{action.confirm}</p>
+      {action.fields?.map(({ name, label, value, isRequired = false }) => (
+        <label key={name}>
+          {label}
+          <input name={name} defaultValue={value} required={isRequired} autocomplete="off" spellcheck={false} />
+        </label>
+      ))}
       <div class="actions">
         <button type="button" onClick={() => dialog.current?.close()}>
           Go back
         </button>
-        <button type="button" class="danger" onClick={() => dialog.current?.close('yes')}>
+        <button type="button" class="danger" onClick={confirm}>
           {action.label}
         </button>
       </div>

@@ -37,6 +37,8 @@ export type WorkflowCallEvent<E = unknown> =
   | WorkflowOutcome<E>
   /** A sleep or a receive has begun, or a child has been started. */
   | { readonly kind: 'waiting'; readonly untilMs?: number | undefined; readonly workflow?: string | undefined }
+  /** An attempt is taking long. This is optional, and only informs people. */
+  | { readonly kind: 'running' }
   /** An attempt has failed. Without `untilMs`, the run is stuck, and the call gets new attempts when it is resumed. */
   | { readonly kind: 'retry'; readonly error: E; readonly untilMs?: number | undefined };
 

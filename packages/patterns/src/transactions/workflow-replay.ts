@@ -38,9 +38,15 @@ export type WorkflowEffect<E = unknown> =
   | { readonly kind: 'record'; readonly entry: WorkflowEntry<E> }
   /**
    * Run one attempt, and append a `done`, `failed` or `retry` entry for it. A compensation gets the `result` of its
-   * call, if that has one.
+   * call, if that has one. `isAnnounced` is set if the attempt already has a `running` entry.
    */
-  | { readonly kind: 'run'; readonly call: WorkflowCallId; readonly attempt: number; readonly result?: unknown }
+  | {
+      readonly kind: 'run';
+      readonly call: WorkflowCallId;
+      readonly attempt: number;
+      readonly result?: unknown;
+      readonly isAnnounced?: true;
+    }
   /** Ask a running attempt to stop. It still needs its entry. */
   | { readonly kind: 'interrupt'; readonly call: WorkflowCallId; readonly error: E }
   /** Start the child unless it exists, and then append a `waiting` entry for it. */
@@ -71,6 +77,7 @@ interface Call {
   failures: number;
   /** Set once a cancellation has rejected its promise, or its run has been aborted. It is not started again. */
   isAbandoned?: boolean;
+  isAnnounced?: boolean;
   outcome?: WorkflowOutcome<unknown>;
   timer?: Timer | undefined;
 }
@@ -223,7 +230,9 @@ export class WorkflowReplay<E = unknown> {
 
   #applyToCall(entry: WorkflowCallEntry<E>, effects: WorkflowEffect<E>[]): void {
     const call = this.#calls.get(workflowCallKey(entry.call)) ?? this.#recordedCompensation(entry.call);
-    if (call === undefined || call.phase === 'over') {
+    if (call !== undefined && entry.kind === 'running') {
+      call.isAnnounced = true;
+    } else if (call === undefined || call.phase === 'over') {
       this.#mismatch(describeWorkflowCall(entry.call));
     } else if (entry.kind === 'waiting') {
       call.workflow = entry.workflow;
@@ -231,6 +240,7 @@ export class WorkflowReplay<E = unknown> {
     } else if (entry.kind === 'retry') {
       if (entry.untilMs === undefined && call.phase === 'busy')
         this.#stuck = { kind: 'stuck', why: `${describeWorkflowCall(call.id)} keeps failing`, error: entry.error };
+      call.isAnnounced = false;
       call.failures = entry.untilMs === undefined ? 0 : call.failures + 1;
       this.#move(call, entry.untilMs === undefined ? 'new' : 'waiting', entry.untilMs);
     } else if (entry.kind === 'done' || entry.kind === 'failed') {
@@ -340,6 +350,7 @@ export class WorkflowReplay<E = unknown> {
       kind: 'run',
       call: call.id,
       attempt: call.failures + 1,
+      ...(call.isAnnounced === true && { isAnnounced: true }),
       ...(undone?.kind === 'done' && { result: undone.value }),
     };
   }

@@ -35,7 +35,7 @@ export const RELEASE: QueueOutcome = { kind: 'release', delayMs: 0 };
 /** A handler of Quorate's own, such as that of a workflow, which decides how the claim ends. It never rejects. */
 export type OutcomeHandler = (job: HeldJob) => Promise<QueueOutcome | undefined>;
 
-export type HeldJob = Pick<Attempt<never>, 'job' | 'claimId' | 'interruption' | 'onInterrupt'>;
+export type HeldJob = Pick<Attempt<never>, 'job' | 'claimId' | 'renewedAt' | 'interruption' | 'onInterrupt'>;
 
 /** What a worker and its attempts share. */
 export interface WorkerConfig<Tx> {

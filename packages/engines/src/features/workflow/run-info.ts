@@ -62,14 +62,14 @@ export interface WorkflowRunSummary<I = unknown, R = unknown> {
   readonly errorDetails: ErrorDetails | undefined;
 }
 
-/** One call in the timeline of a run. A step appears once its first attempt has ended. */
+/** One call in the timeline of a run. A step appears once an attempt has ended, or has run for a second or two. */
 export interface WorkflowStepInfo {
   /** Which method of `wf` was called, or `compensation`. */
   readonly type: WorkflowCallType;
   /** The name of the call. A compensation has that of the call which it undoes. */
   readonly name: string;
   /** `abandoned` means that the run has ended, or was cancelled, before this call had an outcome. */
-  readonly state: 'waiting' | 'retrying' | 'done' | 'timed-out' | 'failed' | 'abandoned';
+  readonly state: 'running' | 'waiting' | 'retrying' | 'done' | 'timed-out' | 'failed' | 'abandoned';
   /** When it began. */
   readonly startedAt: Date;
   /** When it ended. */
@@ -134,8 +134,7 @@ export function timelineOf(
   const received = new Set<number | undefined>();
   const abandonOpen = (): void => {
     for (const step of steps.values())
-      if (step.state === 'waiting' || step.state === 'retrying')
-        Object.assign(step, { state: 'abandoned', dueAt: undefined });
+      if (step.finishedAt === undefined) Object.assign(step, { state: 'abandoned', dueAt: undefined });
   };
   for (const entry of journal) {
     if (!('call' in entry)) {
@@ -145,6 +144,8 @@ export function timelineOf(
     const { call, atMs } = entry;
     const step = steps.get(workflowCallKey(call)) ?? begun(call, atMs - (entry.tookMs ?? 0));
     steps.set(workflowCallKey(call), step);
+    // A transaction's `running` entry can follow its outcome.
+    if (step.finishedAt !== undefined) continue;
     received.add(entry.message);
     step.dueAt = 'untilMs' in entry && entry.untilMs !== undefined ? new Date(entry.untilMs) : undefined;
     if ('error' in entry) step.failures = [...step.failures, { at: new Date(atMs), error: entry.error }];

@@ -19,6 +19,9 @@ test('counts operations by kind and outcome, with names as labels except for loc
   expect(count('operation="once",name="",outcome="done"')).toMatch(/ 2$/);
   expect(count('operation="job.run",name="report",outcome="failed"')).toMatch(/ 1$/);
   expect(count('operation="saga.step",name="orders",outcome="refused"')).toMatch(/ 1$/);
+  expect(count('operation="workflow.step",name="returns",outcome="done"')).toMatch(/ 2$/);
+  expect(count('operation="workflow.end",name="returns",outcome="done"')).toMatch(/ 1$/);
+  expect(count('operation="workflow.stuck",name="returns",outcome="failed"')).toMatch(/ 1$/);
   expect(text).not.toMatch(/door|charge|bank|EUR|ann/);
   const running = text.split('\n').filter((line) => line.startsWith('quorate_engine_operations_running{'));
   expect(running.length).toBeGreaterThan(7);

@@ -47,13 +47,36 @@ test("each operation is a span, and is the parent of the application's spans wit
   expect(of('limit.take').map(({ attributes }) => attributes['quorate.outcome'])).toEqual(['done', 'refused']);
 });
 
-test('a queued job continues the trace that added it, and not that of its worker', async () => {
+function propagateSpans(): void {
   propagation.setGlobalPropagator({
     fields: () => ['span'],
     inject: (from, carrier, { set }) => set(carrier, 'span', JSON.stringify(trace.getSpanContext(from))),
     extract: (into, { span }) => (span === undefined ? into : trace.setSpanContext(into, JSON.parse(span))),
   });
   onTestFinished(() => propagation.disable());
+}
+
+test('a workflow has one trace across its waits and its children', async () => {
+  propagateSpans();
+  const tracer = new BasicTracerProvider().getTracer('test');
+  using _ = traceOperations({ tracer });
+  await using shared = memory();
+  const traceId = (): string | undefined => trace.getActiveSpan()?.spanContext().traceId;
+  const child = shared.workflow('child', (wf) => wf.step('inner', traceId));
+  const parent = shared.workflow('parent', async (wf) => [
+    await wf.step('before', traceId),
+    await wf.child('child', child, undefined),
+    await wf.step('after', traceId),
+  ]);
+  tracer.startActiveSpan('startup', () => [parent.work(), child.work()]);
+  const start = (id: string) => tracer.startActiveSpan('request', () => parent.start(id).then(traceId));
+  const [first, second] = await Promise.all([start('1'), start('2')]);
+  expect([await parent.result('1'), await parent.result('2')]).toEqual([Array(3).fill(first), Array(3).fill(second)]);
+  expect(first).not.toBe(second);
+});
+
+test('a queued job continues the trace that added it, and not that of its worker', async () => {
+  propagateSpans();
   const exporter = new InMemorySpanExporter();
   const tracer = new BasicTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).getTracer('test');
   await using shared = memory();

@@ -47,6 +47,14 @@ export function everything(within: (what: string) => void = () => {}): Promise<v
     const worker = queue.work(() => {});
     await queue.result(await queue.add(1));
     await worker.stop();
+    const returns = shared.workflow('returns', async (wf, ms: number) => {
+      await wf.step('label', () => {});
+      await wf.sleep('pause', ms);
+    });
+    const runner = returns.work();
+    await Promise.all([returns.start('r-1', 0), returns.start('r-2', null as never)]);
+    await Promise.allSettled([returns.result('r-1'), returns.result('r-2')]);
+    await runner.stop();
     const job = await shared.job('report', { everyMs: 60_000, onError: () => {} }, () => {
       within('job');
       throw new Error('no paper');

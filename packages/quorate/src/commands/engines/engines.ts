@@ -1,4 +1,4 @@
-/** `locks`, `cron`, `queues`, `outbox` and `sagas`: commands that inspect and control what is stored in a backend. */
+/** `locks`, `cron`, `queues` and the other commands that inspect and control what is stored in a backend. */
 import type { Command } from 'commander';
 import { cron } from './cron.ts';
 import { engineCommand, type Listing, listed } from './engine-command.ts';
@@ -6,6 +6,7 @@ import { idempotencyCommand } from './idempotency.ts';
 import { outbox } from './outbox.ts';
 import { queues } from './queues.ts';
 import { sagas } from './sagas.ts';
+import { workflows } from './workflows.ts';
 
 const locks: Listing = {
   name: 'locks',
@@ -31,5 +32,5 @@ const locks: Listing = {
 };
 
 export function engineCommands(): Command[] {
-  return [...[locks, cron, queues, outbox, sagas].map(engineCommand), idempotencyCommand()];
+  return [...[locks, cron, queues, workflows, outbox, sagas].map(engineCommand), idempotencyCommand()];
 }

@@ -7,10 +7,12 @@ import { outboxesSection } from './outboxes.ts';
 import { queuesSection } from './queues/section.ts';
 import { sagasSection } from './sagas.ts';
 import { servicesSection } from './services.ts';
+import { workflowsSection } from './workflows/section.ts';
 
 /** Returns the sections of one dashboard, in the order of its tabs. */
 export const allSections = (): readonly Section[] => [
   queuesSection(),
+  workflowsSection,
   cronSection,
   outboxesSection,
   sagasSection,

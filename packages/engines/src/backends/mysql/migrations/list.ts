@@ -107,7 +107,14 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
   },
   { version: 5, steps: [table(tables.actor, ACTOR_COLUMNS)] },
   { version: 6, steps: [index(tables.queueJob, 'by_line', 'queue, job_key, turn, priority desc')] },
-  { version: 7, steps: [table(tables.queueList,
+  {
+    version: 7,
+    steps: [
+      table(
+        tables.queueList,
         `job varbinary(24) not null, list varbinary(7) not null, position int not null, record longblob not null,
-        primary key (job, list, position), foreign key (job) references ${tables.queueJob} (id) on delete cascade`)] },
+        primary key (job, list, position), foreign key (job) references ${tables.queueJob} (id) on delete cascade`,
+      ),
+    ],
+  },
 ];

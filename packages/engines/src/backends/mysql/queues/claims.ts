@@ -19,7 +19,16 @@ import { claimed, IS_QUEUED, renewed, SETTLED } from './transitions.ts';
 
 const FENCED = `stage = 'running' and claim_id = claim`;
 const CLAIM_COLUMNS = ['claim', 'new_progress', 'new_options'];
-const SETTLEMENT_COLUMNS = [...CLAIM_COLUMNS, 'kind', 'delay', 'keeps_slot', 'inbox_seen', 'new_error', 'request', 'new_result'];
+const SETTLEMENT_COLUMNS = [
+  ...CLAIM_COLUMNS,
+  'kind',
+  'delay',
+  'keeps_slot',
+  'inbox_seen',
+  'new_error',
+  'request',
+  'new_result',
+];
 
 /** The candidates that a claim reads in each of its tries, as a multiple of its limit. Other workers take some. */
 const WINDOWS: readonly number[] = [2, 4, 8];

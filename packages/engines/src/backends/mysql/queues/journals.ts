@@ -24,10 +24,19 @@ const claimsOf = (writes: readonly JournalWrite[]): Given => ({
 });
 
 /** The locking read keeps the claim from passing to a worker that would read the journal before this commits. */
-function insert(table: JobTable, writes: readonly JournalWrite[], onDuplicate: string): Promise<{ readonly count: number }> {
+function insert(
+  table: JobTable,
+  writes: readonly JournalWrite[],
+  onDuplicate: string,
+): Promise<{ readonly count: number }> {
   // A single record is a constant, which unlike a value of `given` may have any size.
   const constant = writes.length === 1 ? [bytes(writes[0]!.record)] : [];
-  const rows = writes.map(({ id, claimId, position, record }) => [id, claimId, position, writes.length === 1 ? '' : record]);
+  const rows = writes.map(({ id, claimId, position, record }) => [
+    id,
+    claimId,
+    position,
+    writes.length === 1 ? '' : record,
+  ]);
   const given: Given = { by: 'id', columns: ['claim', 'new_position', 'new_record'], rows };
   const sql = `${INSERT} into ${table.tables.queueList} (job, list, position, record)
 select id, 'journal', new_position, ${writes.length === 1 ? '?' : 'new_record'} from ${table.joined(given)} and ${HELD} for update ${onDuplicate}`;
@@ -35,7 +44,11 @@ select id, 'journal', new_position, ${writes.length === 1 ? '?' : 'new_record'} 
 }
 
 /** A job that is appending is often locked, and `extend` skips locked jobs. So this renews a claim that needs it. */
-export async function append(table: JobTable, writes: readonly JournalWrite[], ttlMs: number): Promise<(number | undefined)[]> {
+export async function append(
+  table: JobTable,
+  writes: readonly JournalWrite[],
+  ttlMs: number,
+): Promise<(number | undefined)[]> {
   const isLarge = ({ record }: JournalWrite): boolean => Buffer.byteLength(record) > GIVEN_MAX_BYTES;
   for (const part of [writes.filter((write) => !isLarge(write)), ...writes.filter(isLarge).map((write) => [write])])
     if (part.length > 0) await insert(table, part, 'on duplicate key update position = position');
@@ -66,7 +79,9 @@ export async function appendWithin(table: JobTable, write: JournalWrite): Promis
 
 export async function post(table: JobTable, writes: readonly InboxWrite[]): Promise<boolean[]> {
   const positions = await insertMessages(table, writes);
-  const rows = writes.flatMap(({ id, isUrgent }) => (positions.has(id) ? [[id, positions.get(id)! + 1, Number(isUrgent)]] : []));
+  const rows = writes.flatMap(({ id, isUrgent }) =>
+    positions.has(id) ? [[id, positions.get(id)! + 1, Number(isUrgent)]] : [],
+  );
   await table.update({ given: { by: 'id', columns: ['new_length', 'is_urgent'], rows }, where: IS_OPEN }, POSTED);
   return writes.map(({ id }) => positions.has(id));
 }
@@ -80,15 +95,20 @@ async function insertMessages(table: JobTable, writes: readonly InboxWrite[]): P
     const sql = `${SELECT_BY_KEYS} id, ifnull(${last} + 1, 0) as free from ${table.joined(given)} and ${IS_OPEN} ${ALL}`;
     const found = (await table.query(sql, table.parameters(given))).rows;
     const positions = new Map(found.map((row) => [String(row['id']), Number(row['free'])]));
-    const rows = writes.flatMap(({ id, record }) => (positions.has(id) ? [[bytes(id), 'inbox', positions.get(id), bytes(record)]] : []));
+    const rows = writes.flatMap(({ id, record }) =>
+      positions.has(id) ? [[bytes(id), 'inbox', positions.get(id), bytes(record)]] : [],
+    );
     try {
-      if (rows.length > 0) await table.query(`${INSERT} into ${queueList} (job, list, position, record) values ?`, [rows]);
+      if (rows.length > 0)
+        await table.query(`${INSERT} into ${queueList} (job, list, position, record) values ?`, [rows]);
       return positions;
     } catch (error) {
       if (!isDuplicateKey(error)) throw error;
     }
   }
-  throw new EngineError('unavailable', 'MySQL: other processes keep writing to the same inbox', { reason: 'overloaded' });
+  throw new EngineError('unavailable', 'MySQL: other processes keep writing to the same inbox', {
+    reason: 'overloaded',
+  });
 }
 
 /** It reads the sizes first, so that the records of a page are bounded. */
@@ -112,7 +132,9 @@ export async function load(table: JobTable, reads: readonly JournalRead[]): Prom
   // The server would sort the records in a buffer that may be smaller than one of them.
   const [page, pageValues] = from([...ends]);
   const { rows } = await table.query(`${SELECT_BY_KEYS} n, position, record ${page} ${ALL}`, pageValues);
-  const sorted = rows.toSorted((a, b) => Number(a['n']) - Number(b['n']) || Number(a['position']) - Number(b['position']));
+  const sorted = rows.toSorted(
+    (a, b) => Number(a['n']) - Number(b['n']) || Number(a['position']) - Number(b['position']),
+  );
   const found = sorted.map(({ n, record }): [number, string | undefined] => [Number(n), String(record)]);
   return pageOf(reads, cut === undefined ? found : [...found, [cut, undefined]]);
 }

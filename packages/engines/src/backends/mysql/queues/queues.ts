@@ -2,7 +2,6 @@
  * Job queues in MySQL and MariaDB. `transitions.ts` has the stored format, and `job-table.ts` the rules for locking.
  */
 import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
-import * as journals from './journals.ts';
 import type {
   FinishedJobState,
   NewQueueJob,
@@ -28,6 +27,7 @@ import type { MysqlClient, Query } from '../client.ts';
 import { ALL, INSERT } from '../expressions.ts';
 import { claimNext, extend, reclaim, settle } from './claims.ts';
 import { byId, bySeq, JobTable } from './job-table.ts';
+import * as journals from './journals.ts';
 import { deleteFinished, maintain, purge } from './maintenance.ts';
 import { Producer, type ProducerOptions } from './producer.ts';
 import { countJobs, getJobs, listJobs, waitingMs } from './reading.ts';

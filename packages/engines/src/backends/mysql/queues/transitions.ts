@@ -65,8 +65,13 @@ const HAS_UNSEEN = `if(inbox_seen is null, false, ${INBOX_LENGTH} > inbox_seen)`
 export const SETTLED: Assignments = {
   ...choose(
     `kind in ('complete', 'fail', 'abandon') or cancelling`,
-    finished(`case when kind = 'complete' then 'completed' when cancelling or kind = 'abandon' then 'cancelled' else 'dead' end`),
-    scheduled(`if(kind = 'release' and (delay = 0 or ${HAS_UNSEEN}), added_at, ${NOW} + delay)`, `(keeps_slot or key_limit = 1 or ${HAS_UNSEEN})`),
+    finished(
+      `case when kind = 'complete' then 'completed' when cancelling or kind = 'abandon' then 'cancelled' else 'dead' end`,
+    ),
+    scheduled(
+      `if(kind = 'release' and (delay = 0 or ${HAS_UNSEEN}), added_at, ${NOW} + delay)`,
+      `(keeps_slot or key_limit = 1 or ${HAS_UNSEEN})`,
+    ),
   ),
   attempt: `attempt - (kind = 'release')`,
   settled_by: 'request',

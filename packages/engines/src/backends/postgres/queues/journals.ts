@@ -21,7 +21,12 @@ export class PostgresJournals {
   }
 
   /** A job that is appending is often locked, and `extend` skips locked jobs. So this renews a claim that needs it. */
-  async append(query: Query, queue: string, writes: readonly JournalWrite[], ttlMs: number): Promise<(number | undefined)[]> {
+  async append(
+    query: Query,
+    queue: string,
+    writes: readonly JournalWrite[],
+    ttlMs: number,
+  ): Promise<(number | undefined)[]> {
     const statement = `with ${this.#appending()}, renewed as (
   update ${this.#tables.queueJob} set crashes = 0, due_at = greatest(due_at, ${after('$4')})
   where ${idIn(`held where crashes > 0 or due_at < ${after('$5')}`)}
@@ -99,11 +104,17 @@ select id, false, false from ${queueJob} where ${IDS} and ${IS_OPEN} and id not 
   order by n, position limit ${PAGE_RECORDS_MAX + 1}
 ) page order by page.n, position`;
     const rows = await query(statement, [JSON.stringify(reads)]);
-    return pageOf(reads, rows.map((row) => [Number(row['n']) - 1, (row['record'] as string | null) ?? undefined]));
+    return pageOf(
+      reads,
+      rows.map((row) => [Number(row['n']) - 1, (row['record'] as string | null) ?? undefined]),
+    );
   }
 }
 
 function parametersOf(writes: readonly JournalWrite[]): string[] {
   const claims = writes.map(({ id, claimId }) => `"${id}":{"claimId":"${claimId}"}`);
-  return [`{${claims}}`, JSON.stringify(writes.map(({ id, position, record }) => ({ id, position, record: ascii(record) })))];
+  return [
+    `{${claims}}`,
+    JSON.stringify(writes.map(({ id, position, record }) => ({ id, position, record: ascii(record) }))),
+  ];
 }

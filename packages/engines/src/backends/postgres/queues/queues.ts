@@ -1,7 +1,5 @@
 /** Job queues in PostgreSQL. `statements.ts` has the SQL, and `tables.ts` the stored format. */
 import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
-import { ascii } from './fragments.ts';
-import { PostgresJournals } from './journals.ts';
 import type {
   ClaimedQueueJob,
   FinishedJobState,
@@ -33,6 +31,8 @@ import { isLockTimeout } from '../errors.ts';
 import type { Tables } from '../schema.ts';
 import type { Wakeups } from '../wakeups.ts';
 import { ScanFloors } from './floors.ts';
+import { ascii } from './fragments.ts';
+import { PostgresJournals } from './journals.ts';
 import { pinExpiry, pinStatement } from './pins.ts';
 import { ReadingStatements, STORED_STATES } from './reading.ts';
 import { ENDINGS, QueueStatements } from './statements.ts';

@@ -26,7 +26,8 @@ async function withValues(
   const stored = jobs.map(async ({ job, at }): Promise<StoredQueueJob[]> => {
     if (exceeds(job, valueMaxBytes)) return [storedOf(job, undefined, at.now)];
     // In this order, a result is missing only if the payload is too, because the job has been deleted.
-    const result = job.stage === 'completed' || job.resultSize !== undefined ? await textOf(`result/${job.id}`) : undefined;
+    const result =
+      job.stage === 'completed' || job.resultSize !== undefined ? await textOf(`result/${job.id}`) : undefined;
     const data = await textOf(`data/${job.id}`);
     return data === undefined ? [] : [storedOf(job, { data, result }, at.now)];
   });

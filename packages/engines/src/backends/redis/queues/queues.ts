@@ -1,8 +1,6 @@
 /** Job queues in Redis. Each call is one script. `layout.ts` has the stored format. */
 
 import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
-import { pageOf } from '../../support/journal-pages.ts';
-import * as journals from './journals.ts';
 import type {
   FinishedJobState,
   NewQueueJob,
@@ -22,12 +20,14 @@ import { Notifier } from '../../../runtime/async/notifier.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
 import { ChannelProof, ECHO_MS } from '../../support/channel-proof.ts';
+import { pageOf } from '../../support/journal-pages.ts';
 import { CLAIM_MAX, invalidCursor } from '../../support/queue-limits.ts';
 import { isFinished, type JobStage, publicState, WAITING_STAGES } from '../../support/queue-stages.ts';
 import type { ReleaseSubscription } from '../../support/release-subscription.ts';
 import type { Run, Script } from '../client.ts';
 import { type RedisSubscriber, turnsOn } from '../subscriber.ts';
 import { QueueDirectory } from './directory.ts';
+import * as journals from './journals.ts';
 import { type JobRecord, queueKeys, SEQ_DIGITS } from './layout.ts';
 import { ENDINGS } from './library.ts';
 import * as scripts from './scripts.ts';
@@ -168,7 +168,9 @@ export class RedisQueues implements QueueStore {
   }
 
   async append(queue: string, writes: readonly JournalWrite[]): Promise<readonly (number | undefined)[]> {
-    return (await this.#call<number[]>(journals.APPEND, queue, writes)).map((length) => (length < 0 ? undefined : length));
+    return (await this.#call<number[]>(journals.APPEND, queue, writes)).map((length) =>
+      length < 0 ? undefined : length,
+    );
   }
 
   post(queue: string, writes: readonly InboxWrite[]): Promise<readonly boolean[]> {

@@ -127,6 +127,11 @@ export class Activation implements ClaimedRun {
     }
   }
 
+  checkClaim(): void {
+    if (this.definition.context.env.clock.monotonic() - this.#claim.renewedAt >= this.ttlMs)
+      this.#interrupt(false, claimLost());
+  }
+
   readonly #wake = (): void => this.#pause.wake();
 
   /** @param isGraceful Whether the steps that still succeed are recorded. */
@@ -256,7 +261,12 @@ export class Activation implements ClaimedRun {
     const dueAt = untilMs === undefined ? Infinity : now + Math.ceil(untilMs - serverClock.now());
     const at = this.#halt === undefined ? Math.min(dueAt, (Math.floor(now / pollMs) + 1) * pollMs) : Infinity;
     if (at > now) await this.#pause.until(at);
-    if (env.clock.monotonic() >= at) this.#journal.isStale = true;
+    if (env.clock.monotonic() < at) return;
+    this.#journal.isStale = true;
+    for (const step of this.#steps.values()) {
+      const announced = step.announce(pollMs);
+      if (announced !== undefined) this.#track(announced);
+    }
   }
 
   /** Returns true if the run should be suspended now. */

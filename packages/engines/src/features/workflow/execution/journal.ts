@@ -21,6 +21,8 @@ export interface ClaimedRun {
   readonly ttlMs: number;
   /** Whether this worker has stopped executing it. Nothing more is written. */
   readonly isOver: boolean;
+  /** Ends the activation if its claim may have expired, as after a pause of the process. */
+  checkClaim(): void;
 }
 
 /** The next position of the journal, which no other write takes until `end` is called. */

@@ -33,6 +33,7 @@ export interface StepRequest {
   readonly attempt: number;
   /** For a compensation, the result of the call that it undoes. */
   readonly result?: unknown;
+  readonly isAnnounced?: true;
 }
 
 /**
@@ -56,6 +57,7 @@ export class StepAttempt implements HandlerRun {
   /** Held from just before a transaction writes its entry until its outcome is known. */
   #reservation: Reservation | undefined;
   #hasEnded = false;
+  #isAnnounced = false;
 
   constructor(run: ClaimedRun, journal: Journal, task: Task, request: StepRequest) {
     this.#run = run;
@@ -77,6 +79,17 @@ export class StepAttempt implements HandlerRun {
   interrupt(kind: Interruption, reason: unknown): void {
     this.#interruption ??= { kind, reason };
     this.#controller?.abort(this.#interruption.reason);
+  }
+
+  /**
+   * Makes an attempt visible in the timeline once it has run for `afterMs`. A repeat after a crash writes nothing,
+   * because any write makes the store forget the run's crashes.
+   */
+  announce(afterMs: number): Promise<void> | undefined {
+    const tookMs = this.#run.definition.context.env.clock.monotonic() - this.#startedAt;
+    if (tookMs < afterMs || this.#hasEnded || this.#isAnnounced || this.#request.isAnnounced) return undefined;
+    this.#isAnnounced = true;
+    return this.#journal.append(this.#entry({ kind: 'running' }));
   }
 
   /** Resolves when the outcome is durable, or needs no entry. Rejects only if the journal cannot be written. */
@@ -144,6 +157,8 @@ export class StepAttempt implements HandlerRun {
   }
 
   async #perform(invoke: Invoke): Promise<unknown> {
+    // Another worker may already have recorded this step.
+    this.#run.checkClaim();
     if (this.#interruption !== undefined) throw this.#interruption.reason;
     const callback = (this.#isCompensation ? this.#task.compensate : this.#task.work)!;
     if (this.#task.type === 'transaction') return invoke(() => this.#transact((tx) => callback(tx, this.#view())));
@@ -193,7 +208,10 @@ export class StepAttempt implements HandlerRun {
       const write = (await this.#reserve()).writeOf(this.#done(value));
       if (!(await store.port.appendWithin!(tx, store.queue, write, ttlMs))) throw claimLost();
     };
-    await retry(env, () => transactions!.run(attempt), { delayMs: 0, retryIf: (error, count) => this.#repeats(error, count) });
+    await retry(env, () => transactions!.run(attempt), {
+      delayMs: 0,
+      retryIf: (error, count) => this.#repeats(error, count),
+    });
   }
 
   /** At `repeatable read`, a signal or a renewal during the transaction makes it conflict. That uses no attempt. */
