@@ -35,7 +35,8 @@ export async function openNetwork(
   const { clock, timers, tasks, loop, random, net, disk } = keys === undefined ? scope.env : secured!(keys);
   const env: Env = { clock, timers, tasks, loop, random, net: clientOnly ? outboundOnly(net) : net, disk, log };
   try {
-    const peers = await Peers.listen(env, listen);
+    // A sandbox closes the connections of a crashed instance, so they need no frequent pings.
+    const peers = await Peers.listen(env, listen, scope.afterCrash && scope.settings.leaseMs);
     return {
       peers,
       address: { host: advertise.host, port: clientOnly ? 0 : (advertise.port ?? peers.address.port) },

@@ -37,10 +37,11 @@ export class Peers {
   }
 
   /** Rejects with `NetError` if the address cannot be bound. */
-  static async listen(env: Env, listen: Address): Promise<Peers> {
+  static async listen(env: Env, listen: Address, silenceMaxMs?: number): Promise<Peers> {
     const self = NodeId.of(1 + env.random.stream('actors').below(2 ** 48));
     const options = { env, self, listen, clusterId: CLUSTER_ID, frameBytesMax: FRAME_BYTES_MAX };
-    return new Peers(env, await NodeTransport.listen({ ...options, backoff: { maxMs: 500 } }));
+    const pings = silenceMaxMs !== undefined && { silenceMaxMs, pingIntervalMs: silenceMaxMs / 5 };
+    return new Peers(env, await NodeTransport.listen({ ...options, ...pings, backoff: { maxMs: 500 } }));
   }
 
   /** The id of this process. */

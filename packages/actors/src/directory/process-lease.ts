@@ -38,6 +38,11 @@ export class ProcessLease {
 
   constructor(scope: Scope) {
     this.#scope = scope;
+    scope.afterCrash?.(async (records) => {
+      if (this.#current === undefined) return;
+      const key = leaseKey(scope.settings.group, this.#current.id);
+      await records.put(key, undefined, (await records.get(key))?.revision ?? 0n);
+    });
   }
 
   /** Undefined before the first renewal, and after the lease has ended. */

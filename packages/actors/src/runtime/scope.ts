@@ -39,6 +39,8 @@ export interface Scope {
   readonly waitLoop: WaitLoop;
   /** Whether the backend lives in this process. */
   readonly isInProcess: boolean;
+  /** Set in a test's sandbox, where `settings.leaseMs` is longer than the `ttlMs` that the application has set. */
+  readonly afterCrash: ((expire: (records: RecordStore) => Promise<unknown>) => Disposable) | undefined;
   readonly handlers: Handlers;
   /** Aborts when the hand-over has ended, and all background work must stop. */
   readonly stopped: AbortSignal;
@@ -73,8 +75,9 @@ export function storeOf({ backend }: Context<unknown>): ActorStore {
   return backend.actors;
 }
 
-export function createScope(context: Context<unknown>, settings: Settings, stopped: AbortSignal): Scope {
-  const { backend, serverClock, warnings } = context;
+export function createScope(context: Context<unknown>, given: Settings, stopped: AbortSignal): Scope {
+  const { backend, serverClock, warnings, crashDetector } = context;
+  const settings = { ...given, leaseMs: crashDetector?.leaseMs ?? given.leaseMs };
   const store = storeOf(context);
   if (!('net' in context.env && 'tasks' in context.env))
     throw invalid('startActors needs a coordinator whose env is complete, with net and tasks');
@@ -93,6 +96,7 @@ export function createScope(context: Context<unknown>, settings: Settings, stopp
     now: () => Math.floor(serverClock.now()),
     waitLoop: context.waitLoop,
     isInProcess: backend.isInProcess === true,
+    afterCrash: crashDetector && ((expire) => crashDetector.expireAfterCrash(given.leaseMs, ({ records }) => expire(records))),
     readClock: backend.now && (() => serverClock.read()),
     refreshClock: () => void serverClock.refresh(),
     request: (what, send, attempt = 1) => withTimeout(env, requestMs * Math.min(attempt, 4), what, send),

@@ -11,7 +11,7 @@ import { Instant, WallTime } from '@quorate/patterns/base';
 import { DeadlineHeap, type Due } from '@quorate/patterns/leases';
 import { nextIteration, realNow, realTime } from './real-time.ts';
 
-/** The least real time that a timer waits when the clock is not being advanced. */
+/** The least real time before the clock starts to move by itself. */
 const PAUSE_MIN_MS = 250;
 
 interface Timer extends Due {
@@ -36,6 +36,8 @@ export class Timeline {
   #now = 0;
   /** When the clock last moved, in real time. */
   #movedAt: number = realNow();
+  /** Whether the last move was in step with real time, because the test was waiting. */
+  #isRunning = false;
   #isStopped = false;
 
   /** @param startedAt The wall-clock time at the start, in milliseconds since the Unix epoch. */
@@ -103,7 +105,11 @@ export class Timeline {
     const firesAt = timer === undefined ? Infinity : this.#realTimeOf(timer);
     if (Math.min(skipsAt, firesAt) > now) return Math.min(skipsAt, firesAt);
     const time = timer?.dueAt ?? advance!.until;
-    if (time > this.#now || timer === undefined) [this.#now, this.#movedAt] = [Math.max(time, this.#now), now];
+    if (time > this.#now || timer === undefined) {
+      this.#now = Math.max(time, this.#now);
+      this.#movedAt = now;
+      this.#isRunning = skipsAt > now;
+    }
     if (timer === undefined) this.#advances.shift()!.resolve();
     else {
       this.#timers.remove(timer);
@@ -121,6 +127,6 @@ export class Timeline {
   /** When the timer fires if no time is skipped. */
   #realTimeOf({ dueAt, setAt }: Timer): number {
     if (dueAt <= this.#now) return Number.NEGATIVE_INFINITY;
-    return Math.max(setAt, this.#movedAt) + Math.max(dueAt - this.#now, PAUSE_MIN_MS);
+    return Math.max(setAt, this.#movedAt) + Math.max(dueAt - this.#now, this.#isRunning ? 0 : PAUSE_MIN_MS);
   }
 }
