@@ -2,10 +2,12 @@ name: CI
 
 on:
   push:
+    branches: ["**"]
   pull_request:
   schedule:
     - cron: "17 2 * * *"
   workflow_dispatch:
+  workflow_call:
 
 permissions:
   contents: read

@@ -16,6 +16,7 @@ const USAGE = `Usage: npm run docs -- [options]
 
   --port PORT   serve on this port of 127.0.0.1 (default: 5173; 0 picks a free one)
   --build       write the static site to tools/docs/site/dist/html, and exit
+  --base PATH   with --build, the path under which the site will be served (default: /)
 `;
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url));
 const SITE = fileURLToPath(new URL('.', import.meta.url));
@@ -23,7 +24,7 @@ const PAGES = join(SITE, 'dist/pages');
 const HTML = join(SITE, 'dist/html');
 
 const { values } = parseArgs({
-  options: { port: { type: 'string', default: '5173' }, build: { type: 'boolean' }, help: { type: 'boolean' } },
+  options: { port: { type: 'string', default: '5173' }, build: { type: 'boolean' }, base: { type: 'string' }, help: { type: 'boolean' } },
 });
 const port = Number(values.port);
 if (values.help) {
@@ -33,7 +34,7 @@ if (values.help) {
   process.exitCode = 2;
 } else {
   await stagePages();
-  await build(SITE);
+  await build(SITE, values.build && values.base !== undefined ? { base: values.base } : {});
   if (values.build) process.stdout.write(`The site is in ${HTML}\n`);
   else serve();
 }
