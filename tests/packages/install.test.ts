@@ -259,6 +259,17 @@ describe('the type declarations', () => {
     expect(await compile('--lib', 'esnext', '--types', 'node', 'all.mts', 'all.cts')).toBe('');
   });
 
+  test('work with the oldest TypeScript that the manual names', async () => {
+    const manual = readFileSync(join(REPOSITORY, 'docs/integrations/runtimes.md'), 'utf8');
+    const compiler = createProject('compiler');
+    await compiler.npmInstall(`typescript@${/TypeScript (\d+\.\d+)/.exec(manual)![1]}`);
+    project.write('oldest.mts', ENTRY_POINTS.map((name) => `export type {} from '${name}';`).join('\n'));
+    const flags = ['--noEmit', '--strict', '--target', 'es2022', '--module', 'nodenext', '--types', 'node'];
+    const output = await project.run(compiler.path('node_modules/.bin/tsc'), [...flags, 'oldest.mts']).catch(String);
+    // The declarations of peer dependencies have requirements of their own.
+    expect(output.split('\n').filter((line) => /^(node_modules\/quorate|oldest|error)/.test(line))).toEqual([]);
+  });
+
   test.each(['patterns/resilience', 'patterns/sketches', 'ready', 'env'])(
     'of quorate/%s need only the language’s own library',
     async (name) => {

@@ -17,7 +17,7 @@ export class ReportsService implements OnModuleDestroy {
   }
 
   schedule() {
-    return this.shared.job('report', { cron: '0 3 * * *', timeZone: 'Europe/Berlin' }, () => {});
+    return this.shared.cron('report', { cron: '0 3 * * *', timeZone: 'Europe/Berlin' }, () => {});
   }
 
   onModuleDestroy() {
@@ -48,6 +48,112 @@ it('starts a node', async () => {
   await node.stop();
 }, 60_000);`;
 
+const MAIL = `
+import { Controller, Injectable, Module, Post } from '@nestjs/common';
+import { Coordinator, type Queue, type QueueJob } from 'quorate/engines';
+import { Cron, InjectQueue, Interval, Processor, QuorateModule, WorkerHost } from 'quorate/nestjs';
+
+@Injectable()
+export class Mailer {
+  readonly sent: string[] = [];
+  pause: Promise<unknown> = Promise.resolve();
+}
+
+@Processor('emails', { concurrentMax: 1 })
+export class EmailProcessor extends WorkerHost<string, number> {
+  constructor(private readonly mailer: Mailer, private readonly shared: Coordinator) {
+    super();
+  }
+
+  async process(job: QueueJob<string, number>) {
+    await this.mailer.pause;
+    return this.shared.lock('mail').run(() => this.mailer.sent.push(job.data));
+  }
+}
+
+@Controller()
+export class MailController {
+  constructor(@InjectQueue('emails') private readonly emails: Queue<string>) {}
+
+  @Post('signups')
+  signUp() {
+    return this.emails.add('welcome');
+  }
+
+  @Cron('0 3 * * *', { name: 'digest', timeZone: 'Europe/Berlin' })
+  async sendDigest() {
+    await this.emails.add('digest');
+  }
+
+  @Interval(86_400_000)
+  cleanUp() {}
+}
+
+@Module({
+  imports: [QuorateModule.registerQueue({ name: 'emails' })],
+  controllers: [MailController],
+  providers: [Mailer, EmailProcessor],
+})
+export class MailModule {}`;
+
+const MAIL_SPEC = `
+import { type DynamicModule, Module, Scope } from '@nestjs/common';
+import { Test } from '@nestjs/testing';
+import { Coordinator } from 'quorate/engines';
+import { memory } from 'quorate/engines/memory';
+import { CronRegistry, QuorateModule } from 'quorate/nestjs';
+import { sandbox } from 'quorate/testing';
+import request from 'supertest';
+import { EmailProcessor, Mailer, MailModule } from './mail';
+
+async function start(root: DynamicModule) {
+  const module = await Test.createTestingModule({ imports: [root, MailModule] }).compile();
+  return module.createNestApplication().init();
+}
+
+it('runs processors and cron jobs, and injects queues', async () => {
+  const box = sandbox({ now: new Date('2030-01-01T12:00:00Z') });
+  const app = await start(QuorateModule.forRoot({ coordinator: box.instance() }));
+  await request(app.getHttpServer()).post('/signups').expect(201);
+  await box.advance(86_400_000);
+  expect(app.get(Mailer).sent).toEqual(['welcome', 'digest']);
+  expect((await app.get(Coordinator).cronJobs()).map(({ name }) => name)).toEqual(['MailController.cleanUp', 'digest']);
+  expect(await app.get(CronRegistry).getCronJob('digest').history()).toHaveLength(1);
+  await app.close();
+  await box.close();
+});
+
+it('lets a running job finish at shutdown, and then calls afterClose', async () => {
+  @Module({ providers: [{ provide: 'steps', useValue: [] }], exports: ['steps'] })
+  class StepsModule {}
+  const useFactory = (steps: string[]) => ({ coordinator: memory(), afterClose: () => steps.push(...mailer.sent, 'closed') });
+  const app = await start(QuorateModule.forRootAsync({ imports: [StepsModule], inject: ['steps'], useFactory }));
+  const [mailer, emails] = [app.get(Mailer), app.get(Coordinator).queue('emails')];
+  let resume = () => {};
+  mailer.pause = new Promise<void>((resolve) => (resume = resolve));
+  await emails.add('last');
+  while ((await emails.counts()).running === 0) await new Promise((resolve) => setTimeout(resolve, 5));
+  setTimeout(resume, 100);
+  await app.close();
+  expect(app.get('steps')).toEqual(['last', 'closed']);
+});
+
+it('starts no handlers with runHandlers: false', async () => {
+  class Options {
+    createQuorateOptions = () => ({ coordinator: memory(), runHandlers: false });
+  }
+  const app = await start(QuorateModule.forRootAsync({ useClass: Options }));
+  expect(await app.get(Coordinator).cronJobs()).toEqual([]);
+  await app.close();
+});
+
+it('refuses a processor that depends on the request', async () => {
+  const imports = [QuorateModule.forRoot({ coordinator: memory() })];
+  const providers = [EmailProcessor, { provide: Mailer, useClass: Mailer, scope: Scope.REQUEST }];
+  const module = await Test.createTestingModule({ imports, providers }).compile();
+  await expect(module.init()).rejects.toThrow('EmailProcessor.process() cannot run in the background');
+});`;
+
 test('a new NestJS 11 project builds, and tests with its default Jest configuration', async () => {
   const file = await tarball(app);
   await app.npmInstall('@nestjs/cli@11');
@@ -57,7 +163,9 @@ test('a new NestJS 11 project builds, and tests with its default Jest configurat
 
   app.write('shop/src/reports.service.ts', SERVICE);
   app.write('shop/src/reports.service.spec.ts', spec((await freePorts(1))[0]!));
+  app.write('shop/src/mail.ts', MAIL);
+  app.write('shop/src/mail.spec.ts', MAIL_SPEC);
   await app.run('npm', ['--prefix', 'shop', 'run', 'build']);
-  const report = await app.run('npm', ['--prefix', 'shop', '--silent', 'test', '--', '--json', 'reports']);
-  expect(JSON.parse(report)).toMatchObject({ success: true, numPassedTests: 2 });
+  const report = await app.run('npm', ['--prefix', 'shop', '--silent', 'test', '--', '--json', 'reports', 'mail']);
+  expect(JSON.parse(report)).toMatchObject({ success: true, numPassedTests: 6 });
 });

@@ -19,6 +19,7 @@ export function subpaths() {
   return {
     sim: 'sim/index',
     dashboard: 'dashboard/index',
+    nestjs: 'nestjs/index',
     testing: 'testing/index',
     ...Object.fromEntries(names.map((name) => [name, `by-name/${name}`])),
   };

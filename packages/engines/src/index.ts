@@ -120,6 +120,7 @@ export type {
   WorkflowUndo,
 } from './features/workflow/scope.ts';
 export type { Workflow } from './features/workflow/workflow.ts';
+export { type GracefulShutdownOptions, gracefulShutdown } from './integrations/http/graceful-shutdown.ts';
 export { requestTransaction } from './integrations/http/idempotency/exchange.ts';
 export { type ClearIdempotencyKeyOptions, clearIdempotencyKey } from './integrations/http/idempotency/keys.ts';
 export { type IdempotencyMiddleware, idempotency } from './integrations/http/idempotency/middleware.ts';

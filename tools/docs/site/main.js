@@ -24,7 +24,12 @@ const PAGES = join(SITE, 'dist/pages');
 const HTML = join(SITE, 'dist/html');
 
 const { values } = parseArgs({
-  options: { port: { type: 'string', default: '5173' }, build: { type: 'boolean' }, base: { type: 'string' }, help: { type: 'boolean' } },
+  options: {
+    port: { type: 'string', default: '5173' },
+    build: { type: 'boolean' },
+    base: { type: 'string' },
+    help: { type: 'boolean' },
+  },
 });
 const port = Number(values.port);
 if (values.help) {

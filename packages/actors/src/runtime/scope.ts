@@ -96,7 +96,8 @@ export function createScope(context: Context<unknown>, given: Settings, stopped:
     now: () => Math.floor(serverClock.now()),
     waitLoop: context.waitLoop,
     isInProcess: backend.isInProcess === true,
-    afterCrash: crashDetector && ((expire) => crashDetector.expireAfterCrash(given.leaseMs, ({ records }) => expire(records))),
+    afterCrash:
+      crashDetector && ((expire) => crashDetector.expireAfterCrash(given.leaseMs, ({ records }) => expire(records))),
     readClock: backend.now && (() => serverClock.read()),
     refreshClock: () => void serverClock.refresh(),
     request: (what, send, attempt = 1) => withTimeout(env, requestMs * Math.min(attempt, 4), what, send),

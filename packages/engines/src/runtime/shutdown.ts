@@ -92,6 +92,14 @@ export class Shutdown {
     };
   }
 
+  /** Step 1 alone, for a framework that has work of its own to finish before it calls `close`. */
+  stopTakingWork(): void {
+    if (this.#phase !== 'open') return;
+    this.#phase = 'draining';
+    this.#draining.abort(closedError());
+    for (const participant of [...this.#participants]) participant.drain?.();
+  }
+
   /** Runs the sequence. Without anything to wait for in steps 2 and 3, `closing` aborts within this call. */
   async close(timeoutMs: number, graces: Graces): Promise<void> {
     this.#drain(graces);
@@ -112,11 +120,7 @@ export class Shutdown {
 
   /** Steps 1 to 3. */
   #drain(graces: Graces): void {
-    if (this.#phase === 'open') {
-      this.#phase = 'draining';
-      this.#draining.abort(closedError());
-      for (const participant of [...this.#participants]) participant.drain?.();
-    }
+    this.stopTakingWork();
     const waits = this.#waits;
     for (const each of this.#participants)
       if (each.finish !== undefined && !waits.has(each)) waits.set(each, each.finish());

@@ -1,11 +1,10 @@
 /** Starts and stops the server of a proxy, whatever it routes by. */
 import { once } from 'node:events';
 import type { AddressInfo, Server } from 'node:net';
-import type { Context } from '@quorate/engines/internal';
+import { type Context, ServerDrain } from '@quorate/engines/internal';
 import { reasonOf } from '@quorate/patterns/base';
 import { Connections } from '../client/connections.ts';
 import type { Dialer } from '../client/dialer.ts';
-import { ServerDrain } from '../registry/server-drain.ts';
 import { type ExchangeHandler, forwardingServer } from './http-server.ts';
 import type { ListenerSettings, RunningProxy } from './proxy-options.ts';
 

@@ -16,6 +16,7 @@ import {
   invalid,
   type Names,
   randomId,
+  ServerDrain,
   type StopOptions,
   sleepUnlessAborted,
 } from '@quorate/engines/internal';
@@ -27,7 +28,6 @@ import {
 } from '@quorate/patterns/discovery';
 import { checkInteger } from '../options.ts';
 import { boundAddress, localAddress } from './local-address.ts';
-import { ServerDrain } from './server-drain.ts';
 import { serviceKey } from './service-name.ts';
 
 /** The properties of an instance that can change while it is registered. */

@@ -25,9 +25,13 @@ const UNKNOWN_FRAMEWORK = 'idempotency(shared) must be passed to use() of Expres
  *
  * @example
  * app.use(express.json());
- * app.use(idempotency(shared, { sender: (request) => request.user.id }));
+ * app.use(idempotency(shared, { sender: (request: Request) => request.user.id }));
  */
-export function idempotency<Tx>(shared: Coordinator<Tx>, options: IdempotencyOptions = {}): IdempotencyMiddleware {
+// biome-ignore lint/suspicious/noExplicitAny: the request of a framework that is not imported here
+export function idempotency<Tx, R = any>(
+  shared: Coordinator<Tx>,
+  options: IdempotencyOptions<R> = {},
+): IdempotencyMiddleware {
   checkKnown('idempotency', options, OPTION_NAMES);
   if (typeof (shared as Partial<Coordinator<Tx>> | undefined)?.clearOnce !== 'function')
     throw invalid(

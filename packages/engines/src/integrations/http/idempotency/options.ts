@@ -3,8 +3,9 @@ import { retentionFor } from '../../../features/once/retention.ts';
 import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
 import { checkAbove, checkFunction, type Names, warnIfMisread } from '../../../runtime/validation/arguments.ts';
 
-/** Options of the `idempotency` middleware. */
-export interface IdempotencyOptions {
+/** Options of the `idempotency` middleware. `R` is the request of Express or Fastify, or the context of Hono. */
+// biome-ignore lint/suspicious/noExplicitAny: the request of a framework that is not imported here
+export interface IdempotencyOptions<R = any> {
   /** Whether POST and PATCH requests without an `Idempotency-Key` are rejected with 400. Default false. */
   readonly required?: boolean | undefined;
   /**
@@ -15,8 +16,7 @@ export interface IdempotencyOptions {
    * headers; other requests get 422. Set `sender` if those headers can change between retries, or if callers are
    * identified by something else, such as an API key header.
    */
-  // biome-ignore lint/suspicious/noExplicitAny: the request of a framework that is not imported here
-  readonly sender?: ((request: any) => string | Promise<string>) | undefined;
+  readonly sender?: ((request: R) => string | Promise<string>) | undefined;
   /**
    * Runs each POST and PATCH request in a transaction, which the handler gets from `requestTransaction()`. It commits
    * together with the stored response, before that is sent. A status of 400 or more, an error or a crash rolls it back,

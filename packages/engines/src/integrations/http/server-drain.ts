@@ -1,7 +1,6 @@
 import type { Server as HttpServer, IncomingMessage, ServerResponse } from 'node:http';
 import type { Server, Socket } from 'node:net';
-import type { EngineEnv } from '@quorate/engines';
-import { sleepUnlessAborted } from '@quorate/engines/internal';
+import { type EngineEnv, sleepUnlessAborted } from '../../runtime/async/time.ts';
 
 /** The interval at which connections that have become idle are closed. */
 const SWEEP_MS = 50;
