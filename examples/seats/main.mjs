@@ -1,6 +1,7 @@
 // Three processes sell the seats of a concert. The concert is an actor, so no seat is sold twice, and its bookings
 // survive when a process stops or crashes. Each server streams the seat map to browsers as server-sent events.
-// A one-node Quorate cluster is the database; `postgres(pool)` works alike. `node main.mjs` prints:
+// A one-node Quorate cluster is the database; `postgres(pool)` works alike.
+// `node main.mjs` prints:
 //
 //   30 customers try to hold seat 1 at three servers: 1 succeeds
 //   ann holds seat 2 and pays; bob holds seat 3 and does not

@@ -56,6 +56,15 @@ describe('order of calls', () => {
     expect((await fleet.settle(calls)).map((result) => result?.trim())).toEqual([undefined, '2', undefined, '3']);
   });
 
+  test('the owner sends a call back if it has sent back the one before', async () => {
+    const { a, client, id } = await hostsAndClient();
+    await client.run((actors) => actors.doc(id).edit(0));
+    // Only the call with a key has to load a row.
+    next(a, 'actors.load', { loses: 'request' });
+    await client.run((actors) => Promise.all([actors.doc(id, { key: 'k' }).edit(1), actors.doc(id).edit(2)]));
+    expect(await client.run((actors) => actors.doc(id).edits())).toEqual([0, 1, 2]);
+  });
+
   test('concurrent calls without effects write nothing', async () => {
     const { a, client, id } = await hostsAndClient();
     await client.run((actors) => actors.doc(id).edit(0));

@@ -104,7 +104,7 @@ function mismatchOf({ actor, method, key, outer }: CallRequest): EngineError {
   const message =
     outer === undefined
       ? `the key ${key} was used for another call to ${actor}`
-      : `a handler that runs again has called ${method}() of ${actor} with other arguments than in its earlier run: derive them only from its own arguments, its state and self.callId`;
+      : `a handler that runs again has called ${method}() of ${actor} with other arguments than in its earlier run: pass the same arguments in each run`;
   return new EngineError('mismatch', message);
 }
 
