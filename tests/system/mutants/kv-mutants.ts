@@ -91,6 +91,7 @@ export const kvMutants: readonly KvMutant[] = [
     find: 'boundMs: machine.boundMs',
     replace: 'boundMs: 0',
     run: aimed(['kill', 'clock'], {}, 6),
+    from: 71,
   },
   {
     name: 'a deposed oracle issues timestamps',
