@@ -123,7 +123,7 @@ export function cronJobs(call: 'cron' | 'job'): Feature {
 export const QUEUES: Feature = {
   name: 'queues',
   capability: 'queues',
-  except: { errors: 'A job does not store errorDetails yet.' },
+  except: {},
   async start({ shared, name, handle }) {
     const [queue, ids] = [shared.queue<string>(name), new Map<string, string>()];
     queue.work(({ data, signal }) => handle(data, signal), { ttlMs, ...retries });
@@ -131,7 +131,7 @@ export const QUEUES: Feature = {
       submit: async (input) => ids.set(input, await queue.add(input)),
       async stored(observer, input) {
         const job = ids.has(input) ? await observer.queue(name).get(ids.get(input)!) : undefined;
-        return job?.state === 'dead' ? job.error : job?.state === 'completed' ? 'done' : undefined;
+        return job?.state === 'dead' ? job.errorDetails : job?.state === 'completed' ? 'done' : undefined;
       },
     };
   },

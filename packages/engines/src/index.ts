@@ -50,15 +50,29 @@ export type {
   RelayOptions,
   TxOf,
 } from './features/outbox/outbox.ts';
-export type { QueueBatchHandler, QueueBatchJob, QueueHandler, QueueJob, QueueJobInfo } from './features/queue/job.ts';
+export type {
+  QueueAttemptError,
+  QueueBatchHandler,
+  QueueBatchJob,
+  QueueHandler,
+  QueueJob,
+  QueueJobInfo,
+  QueueLogLine,
+} from './features/queue/job.ts';
 export type {
   QueueAddManyOptions,
   QueueAddOptions,
   QueueBatchOptions,
   QueueBulkOptions,
+  QueueCancelAllOptions,
   QueueCountOptions,
+  QueueDelay,
+  QueueDeleteAllOptions,
+  QueueEmptyOptions,
   QueueEntry,
+  QueueFinishedJob,
   QueueJobOptions,
+  QueueJobUpdate,
   QueueListOptions,
   QueueOptions,
   QueueResultOptions,
@@ -67,6 +81,7 @@ export type {
 export type { Queue } from './features/queue/queue.ts';
 export type { QueueSchema, QueueSchemaIssue, QueueSchemaResult } from './features/queue/schema.ts';
 export type { QueueWorker } from './features/queue/worker.ts';
+export type { QueueWorkerInfo } from './features/queue/worker-directory.ts';
 export { limitDispatch } from './features/rate-limit/limit-dispatch.ts';
 export { type Fetch, limitFetch } from './features/rate-limit/limit-fetch.ts';
 export type {
@@ -188,8 +203,10 @@ export type {
   QueueCounts,
   QueueExchange,
   QueueExtension,
+  QueueJobChange,
   QueueJobState,
   QueueOutcome,
+  QueuePin,
   QueueRetention,
   QueueSettlement,
   QueueStore,

@@ -11,6 +11,7 @@ import { expiryCases, onceCases, onceTransactionCases } from './once.ts';
 import { outboxCases } from './outboxes.ts';
 import { queueFailureCases } from './queue-failures.ts';
 import { queueManagementCases } from './queue-management.ts';
+import { queueOperationCases } from './queue-operations.ts';
 import { queueStoreCases } from './queue-store.ts';
 import { queueCases } from './queues.ts';
 import { registryCases } from './registry.ts';
@@ -38,7 +39,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
   ],
   expiry: expiryCases,
   'rate-limits': limitCases,
-  queues: [...queueStoreCases, ...queueFailureCases, ...queueManagementCases, ...queueCases],
+  queues: [...queueStoreCases, ...queueFailureCases, ...queueManagementCases, ...queueCases, ...queueOperationCases],
   workflows: workflowCases,
   outboxes: outboxCases,
   actors: actorStoreCases,

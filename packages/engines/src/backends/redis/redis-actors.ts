@@ -13,7 +13,7 @@ import type {
   DueActorRow,
 } from '../../ports/actor-store.ts';
 import { allParts } from '../support/partial-writes.ts';
-import { type Run, scriptOf } from './client.ts';
+import { isOutOfMemory, type Run, SMALL_BYTES, scriptOf } from './client.ts';
 
 /** Part of the stored format. */
 const TAGS = 16;
@@ -65,8 +65,22 @@ for commit = 1, #KEYS - 2 do
 end
 return results`);
 
-/** For commits that only read or delete. A full server must accept them, or it could not be drained. */
-const COMMIT_WHEN_FULL = scriptOf(ALLOW_WHEN_FULL + COMMIT.text);
+/**
+ * A full server must accept removals, or it could not be drained. A removed actor leaves a small row of receipts. So
+ * this lets commits through that add no row, and make none larger than it is or than `SMALL_BYTES`.
+ */
+const COMMIT_WHEN_FULL = scriptOf(`
+local from, grows = 1, false
+while from < #ARGV do
+  local following = from + 4 + 3 * tonumber(ARGV[from + 3])
+  for i = from + 4, following - 1, 3 do
+    local stored = redis.call('hstrlen', KEYS[2], ARGV[i])
+    grows = grows or #ARGV[i + 1] > (stored > 0 and math.max(stored, ${SMALL_BYTES}) or 0)
+  end
+  from = following
+end
+if not grows then ${ALLOW_WHEN_FULL} end
+${COMMIT.text}`);
 
 /** KEYS: the due times of each shard. ARGV: until, limit, from. Returns a list of keys and times for each shard. */
 const DUE = scriptOf(`
@@ -130,8 +144,11 @@ export class RedisActors implements ActorStore {
   async commit(group: string, commits: readonly ActorCommit[]): Promise<readonly boolean[]> {
     const results = await this.#byTag(group, commits, (tag, part) => {
       const keys = [`${tag}:fences`, `${tag}:rows`, ...part.map(({ shard }) => `${tag}:due:${shard}`)];
-      const storesNothing = part.every(({ writes }) => writes.every(({ value }) => value === undefined));
-      return this.#run(storesNothing ? COMMIT_WHEN_FULL : COMMIT, keys, part.flatMap(argumentsOf));
+      const list = part.flatMap(argumentsOf);
+      return this.#run(COMMIT, keys, list).catch((error: unknown) => {
+        if (!isOutOfMemory(error)) throw error;
+        return this.#run(COMMIT_WHEN_FULL, keys, list);
+      });
     });
     return results.map(isTrue);
   }

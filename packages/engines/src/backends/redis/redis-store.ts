@@ -6,7 +6,7 @@
 import type { Fence, LogStore, RecordStore, StoredRecord } from '../../ports/backend.ts';
 import { type PutResult, putResult } from '../../ports/put-result.ts';
 import { leaseLost } from '../../runtime/errors/engine-error.ts';
-import { isOutOfMemory, type Run, scriptOf } from './client.ts';
+import { isOutOfMemory, type Run, SMALL_BYTES, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';
 import { NEXT_TOKEN } from './redis-leases.ts';
 import { fromText, toText } from './stored-bytes.ts';
@@ -39,7 +39,7 @@ const SWEPT = 10;
  *
  * A deletion's id is kept in a separate key, for longer than a client resends. A new record does not inherit its
  * predecessor's expiry. A full server accepts a script whose first write is a deletion, so a new fenced record starts
- * with one: it is the result of work that has been done.
+ * with one: it is the result of work that has been done. So does a small update, such as a heartbeat.
  */
 const PUT = scriptOf(`${NEXT_TOKEN}${SWEEP}
 local present, id = string.match(redis.call('hget', KEYS[3], ARGV[2]) or '0 ', '^(%d+) (.*)$')
@@ -55,6 +55,7 @@ if ARGV[5] == '' then
   redis.call('set', KEYS[6], '', 'px', 600000)
   return {1, '0'}
 end
+if present ~= '0' and #ARGV[5] <= ${SMALL_BYTES} then redis.call('hdel', KEYS[4], ARGV[2]) end
 local revision = grown(KEYS[2])
 redis.call('hset', KEYS[3], ARGV[2], revision .. ' ' .. ARGV[4])
 redis.call('hset', KEYS[4], ARGV[2], ARGV[5])

@@ -11,6 +11,8 @@ import type { ListOptions } from './options.ts';
 export interface QueueStatus extends QueueCounts {
   /** The name of the queue. */
   readonly name: string;
+  /** For how many milliseconds the longest-waiting job has been due. Undefined if no job waits, or the store cannot tell. */
+  readonly oldestWaitingMs?: number | undefined;
 }
 
 /** Options of {@link Coordinator.queues}. */
@@ -33,7 +35,10 @@ export async function listQueues<Tx>(
     withTimeout(context.env, timeoutMs, 'listing queues', send);
   const queues: QueueStatus[] = [];
   // One at a time, because counting is expensive and shares the application's pool.
-  for (const name of (await request(() => store.names())).filter((each) => each.startsWith(prefix)).toSorted())
-    queues.push({ name, ...(await request(() => store.counts(name, limit))) });
+  for (const name of (await request(() => store.names())).filter((each) => each.startsWith(prefix)).toSorted()) {
+    const counts = await request(() => store.counts(name, limit));
+    const oldestWaitingMs = counts.waiting === 0 ? undefined : await request(async () => store.waitingMs?.(name));
+    queues.push({ name, ...counts, ...(oldestWaitingMs !== undefined && { oldestWaitingMs }) });
+  }
   return queues;
 }

@@ -1,23 +1,31 @@
 /** One claimed job in a worker: runs the handler, and decides how the claim ends. */
 
 import { Instant, type OwnContext, reasonOf } from '@quorate/patterns/base';
-import type { ClaimedQueueJob, QueueClaim, QueueOutcome, QueueStore } from '../../ports/queue-store.ts';
+import type {
+  ClaimedQueueJob,
+  QueueClaim,
+  QueueOutcome,
+  QueueSettlement,
+  QueueStore,
+} from '../../ports/queue-store.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
-import { EngineError, truncate } from '../../runtime/errors/engine-error.ts';
+import { EngineError, invalid, truncate } from '../../runtime/errors/engine-error.ts';
+import { errorDetailsOf } from '../../runtime/errors/error-details.ts';
 import { decideRetry } from '../../runtime/errors/retry-decision.ts';
-import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import type { HandlerRun, Invoke } from '../../runtime/handlers/handlers.ts';
 import type { SuspectTurn } from '../../runtime/handlers/suspects.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { acquireTransactionSlot } from '../../runtime/limiter/transaction-slots.ts';
 import { Operation, type OperationCall } from '../../runtime/tracing/operation.ts';
-import { checkFrom, checkFunction, clampDuration } from '../../runtime/validation/arguments.ts';
+import { checkFrom, checkFunction, checkKnown, clampDuration } from '../../runtime/validation/arguments.ts';
 import { isFailedResponse } from '../../runtime/validation/results.ts';
 import { callSynchronously, syncStoresOf } from '../transactions/sync-stores.ts';
+import { JobHistory } from './history.ts';
 import { COMPLETE_WITHIN, type QueueBatchHandler, type QueueHandler, type QueueJob } from './job.ts';
-import { boundedJson, type StoredOptions, VALUE_MAX_BYTES } from './new-jobs.ts';
-import type { WorkSettings } from './options.ts';
+import { boundedJson, dueOf, optionsIn, type StoredOptions, VALUE_MAX_BYTES } from './new-jobs.ts';
+import type { QueueDelay, WorkSettings } from './options.ts';
+import type { RateLimits } from './rate-limits.ts';
 import { type QueueSchema, validated } from './schema.ts';
 import { noTransactions } from './store.ts';
 
@@ -27,8 +35,6 @@ const RUN = new Operation('queue.run');
 const CRASHES_MAX = 5;
 const PROGRESS_MAX_BYTES = 16_384;
 const ERROR_MAX_LENGTH = 2000;
-/** How long a job is put off if its rate limit cannot be checked. */
-const UNCHECKED_DELAY_MS = 1000;
 
 export const RELEASE: QueueOutcome = { kind: 'release', delayMs: 0 };
 
@@ -50,6 +56,16 @@ export interface WorkerConfig<Tx> {
   readonly settings: WorkSettings;
   /** The async context of the call that started the worker. */
   readonly asyncContext: OwnContext;
+}
+
+/** What the attempts of one worker learn for each other. */
+export interface WorkerState {
+  readonly rateLimits: RateLimits;
+  /**
+   * When claims are pinned. At first the store decides for `job.transaction()`. After a conflict, the transactions are
+   * known to have a snapshot. If it was a handler's own transaction, the claim is pinned before the handler starts.
+   */
+  pins: 'if-needed' | 'transactions' | 'handlers';
 }
 
 /** A handler that returns the result of `fetch` has not succeeded if the status is an error. */
@@ -79,19 +95,42 @@ export class Attempt<Tx> implements HandlerRun {
   suspectTurn: SuspectTurn | undefined;
   /** For an {@link OutcomeHandler}, which must also hear of a lost claim after a shutdown. */
   onInterrupt: ((kind: Interruption, reason: unknown) => void) | undefined;
+  readonly history: JobHistory;
+  /** The error with which the attempt has failed. */
+  error: unknown;
+  /** The latest renewal that includes this claim. */
+  renewal: Promise<void> | undefined;
+  /** A claim is not renewed while it is being pinned. Afterwards, reports wait for its settlement. */
+  pin: 'none' | 'pinning' | 'pinned' = 'none';
   readonly #config: WorkerConfig<Tx>;
+  readonly #shared: WorkerState;
   readonly #options: StoredOptions;
+  #hasStarted = false;
+  #postponement: QueueOutcome | undefined;
   #interruption: { readonly kind: Interruption; readonly reason: unknown } | undefined;
   /** Created on demand, because it costs more than a trivial job. */
   #controller: AbortController | undefined;
 
-  constructor(config: WorkerConfig<Tx>, job: ClaimedQueueJob, claimId: string, claimedAt: Instant) {
+  constructor(
+    config: WorkerConfig<Tx>,
+    shared: WorkerState,
+    job: ClaimedQueueJob,
+    claimId: string,
+    claimedAt: Instant,
+  ) {
     this.#config = config;
+    this.#shared = shared;
     this.job = job;
     this.claimId = claimId;
     this.renewedAt = claimedAt;
     this.since = config.context.env.clock.monotonic();
-    this.#options = (job.options === undefined ? undefined : JSON.parse(job.options)) ?? {};
+    this.#options = optionsIn(job.options);
+    this.history = new JobHistory(this.#options);
+  }
+
+  /** The id by which the application knows the job. */
+  get id(): string {
+    return this.#options.id ?? this.job.id;
   }
 
   get name(): string {
@@ -107,7 +146,27 @@ export class Attempt<Tx> implements HandlerRun {
   }
 
   get claim(): QueueClaim {
-    return { id: this.job.id, claimId: this.claimId, progress: this.progress };
+    const { job, claimId, progress, history, pin } = this;
+    return { id: job.id, claimId, progress, options: history.unsaved, isPinned: pin === 'pinned' || undefined };
+  }
+
+  /** Whether a renewal would store progress or log lines. */
+  get hasReport(): boolean {
+    return this.pin === 'none' && (this.progress ?? this.history.unsaved) !== undefined;
+  }
+
+  /** Records that the store has renewed `claim`. */
+  confirm({ progress, options, isPinned }: QueueClaim): void {
+    if (isPinned) return;
+    if (this.progress === progress) this.progress = undefined;
+    this.history.confirm(options);
+  }
+
+  settlement(outcome: QueueOutcome): QueueSettlement {
+    const { dedupeKey } = this.#options;
+    const hasNeverStarted = !this.#hasStarted && this.job.attempt === 1 && this.#options.errors === undefined;
+    const keepsDedupeKey = outcome.kind === 'release' && dedupeKey !== undefined && hasNeverStarted;
+    return { ...this.claim, ...outcome, ...(keepsDedupeKey && { dedupeKey }) };
   }
 
   get runMaxMs(): number {
@@ -147,18 +206,25 @@ export class Attempt<Tx> implements HandlerRun {
 
   /** Never rejects. Resolves with undefined if the claim should be left to expire, which counts as a crash. */
   async run(handler: QueueHandler<unknown, unknown, Tx>): Promise<QueueOutcome | undefined> {
-    const { context, settings } = this.#config;
+    const { context } = this.#config;
+    const { rateLimits, pins } = this.#shared;
     const { crashes, key } = this.job;
-    if (crashes >= CRASHES_MAX) return this.#deadLetter(`its worker crashed or stalled ${crashes} times`);
-    if (settings.keyRateLimit !== undefined && key !== undefined) {
-      const delayMs = await this.#rateLimitDelayMs(key);
-      if (delayMs > 0) return { kind: 'release', delayMs };
+    if (crashes >= CRASHES_MAX) {
+      const text = `its worker crashed or stalled ${crashes} times`;
+      this.#record(new EngineError('refused', text, { reason: 'job-failed' }));
+      return this.#deadLetter(text);
+    }
+    if (rateLimits.appliesTo(key)) {
+      const delayMs = await rateLimits.refusal(key);
+      if (delayMs !== undefined) return { kind: 'release', delayMs };
     }
     if (this.suspectTurn !== undefined) await this.suspectTurn.ready;
     try {
+      if (pins === 'handlers') await this.#pin();
       const result = await context.handlers.run(this, (invoke) => this.#callHandler(handler, invoke));
-      return { kind: 'complete', result: this.#resultText(result) };
+      return this.#postponement ?? { kind: 'complete', result: this.#resultText(result) };
     } catch (error) {
+      if (this.#postponement !== undefined) return this.#postponement;
       if (this.#interruption === undefined) return this.failure(error);
       return this.#wasAskedToStop ? RELEASE : undefined;
     }
@@ -172,6 +238,7 @@ export class Attempt<Tx> implements HandlerRun {
   /** Decides between a retry and a dead letter. */
   failure(error: unknown): QueueOutcome {
     const { context, name, settings } = this.#config;
+    this.#record(error);
     const failures = this.job.attempt - this.job.crashes;
     const text = truncate(reasonOf(error), ERROR_MAX_LENGTH);
     const decision = decideRetry(error, {
@@ -179,18 +246,19 @@ export class Attempt<Tx> implements HandlerRun {
       delayMs: () => this.#retryDelayMs(failures, error),
     });
     if (decision.kind === 'give-up') return this.#deadLetter(text, error);
-    const message = `job ${this.job.id} of queue ${name} failed and will be retried: ${text}`;
+    const message = `job ${this.id} of queue ${name} failed and will be retried: ${text}`;
     context.warnings.once('QUORATE_QUEUE', message, { key: `retry ${name} ${text}`, error });
     return { kind: 'retry', error: text, delayMs: decision.delayMs };
   }
 
+  #record(error: unknown): void {
+    this.error = error;
+    this.history.fail(this.job.attempt, this.#config.context.env.clock.wall(), errorDetailsOf(error));
+  }
+
   #deadLetter(error: string, thrown?: unknown): QueueOutcome {
     const { context, name } = this.#config;
-    context.warnings.emit(
-      'QUORATE_QUEUE',
-      `job ${this.job.id} of queue ${name} is being dead-lettered: ${error}`,
-      thrown,
-    );
+    context.warnings.emit('QUORATE_QUEUE', `job ${this.id} of queue ${name} is being dead-lettered: ${error}`, thrown);
     return { kind: 'fail', error };
   }
 
@@ -205,26 +273,14 @@ export class Attempt<Tx> implements HandlerRun {
     }
   }
 
-  /** A refused job keeps its key's slot while it is put off, so the backlog of the key is not claimed in vain. */
-  async #rateLimitDelayMs(key: string): Promise<number> {
-    const { context, name, settings } = this.#config;
-    const consume = (): Promise<{ readonly waitMs: number }> =>
-      context.backend.meters!.consumeWithin!(`queue/${fingerprintOf([name, key])}`, 1, settings.keyRateLimit!);
-    try {
-      return (await withTimeout(context.env, REQUEST_TIMEOUT_MS, `rate limit of queue ${name}`, consume)).waitMs;
-    } catch (error) {
-      const message = `queue ${name} cannot check its keyRateLimit, so jobs with a key are put off: ${reasonOf(error)}`;
-      context.warnings.once('QUORATE_QUEUE', message, { key: `rate limit ${name}` });
-      return UNCHECKED_DELAY_MS;
-    }
-  }
-
   #callHandler(handler: QueueHandler<unknown, unknown, Tx>, invoke: Invoke): Promise<unknown> {
     const { context, name, schema } = this.#config;
-    const { id, key, attempt, data } = this.job;
+    const { key, attempt, data } = this.job;
+    const { id } = this;
     const callOnce = async (): Promise<unknown> => {
       const payload = schema === undefined ? JSON.parse(data) : await validated(schema, data, 'the payload');
       if (this.#interruption !== undefined) throw this.#interruption.reason;
+      this.#hasStarted = true;
       return checkResponse(await handler(this.#view(payload)));
     };
     // In a batch, `handler` only joins the one call of the application's function.
@@ -234,7 +290,7 @@ export class Attempt<Tx> implements HandlerRun {
     const call: OperationCall<'queue.run'> = { engine: context.backend.name, name, id, key, attempt, traceContext };
     return RUN.trace(call, () =>
       run().catch((error: unknown) => {
-        if (this.#wasAskedToStop) call.isInterrupted = true;
+        if (this.#wasAskedToStop || this.#postponement !== undefined) call.isInterrupted = true;
         throw error;
       }),
     );
@@ -242,10 +298,10 @@ export class Attempt<Tx> implements HandlerRun {
 
   /** Its functions are bound, so that a handler can destructure it. */
   #view(data: unknown): QueueJob<unknown, unknown, Tx> {
-    const { id, key, attempt } = this.job;
+    const { key, attempt } = this.job;
     const signal = (): AbortSignal => this.signal;
     return {
-      id,
+      id: this.id,
       key,
       attempt,
       data,
@@ -255,10 +311,46 @@ export class Attempt<Tx> implements HandlerRun {
       progress: (value) => {
         this.progress = boundedJson('progress', value, PROGRESS_MAX_BYTES);
       },
+      log: (message) => {
+        const text = typeof message === 'string' ? message : reasonOf(message);
+        this.history.log(attempt, this.#config.context.env.clock.wall(), text);
+      },
+      postpone: (until) => this.#postpone(until),
       transaction: (work) => this.#transaction(work),
       complete: (tx, result) => this.#completeWithin(tx, result),
       [COMPLETE_WITHIN]: (tx, result) => this.#completeSynchronously(tx, result),
     };
+  }
+
+  #postpone(until: QueueDelay): never {
+    checkKnown('job.postpone', until, { delayMs: true, runAt: true });
+    if ((until?.delayMs ?? until?.runAt) === undefined) throw invalid('job.postpone() needs { delayMs } or { runAt }');
+    const { delayMs, runAtMs = 0 } = dueOf(until);
+    // Without any delay, the job would go back to the front, and could keep all others from running.
+    const waitMs = clampDuration(Math.max(1, delayMs, runAtMs - this.#config.context.serverClock.now()));
+    this.#postponement = { kind: 'release', delayMs: waitMs, yieldsSlot: true };
+    throw new EngineError('refused', `job ${this.id} of queue ${this.name} was postponed`, { reason: 'job-postponed' });
+  }
+
+  /** Keeps the worker's own renewals from conflicting with a transaction that is about to begin. */
+  async #pin(): Promise<void> {
+    const { context, name, store, settings } = this.#config;
+    if (store.pin === undefined || this.pin !== 'none') return;
+    const terms = {
+      ttlMs: settings.ttlMs,
+      maxMs: clampDuration(this.runMaxMs + settings.ttlMs),
+      isForced: this.#shared.pins !== 'if-needed',
+    };
+    let isPinned = false;
+    this.pin = 'pinning';
+    try {
+      await this.renewal;
+      isPinned = await withTimeout(context.env, REQUEST_TIMEOUT_MS, `request for queue ${name}`, () =>
+        store.pin!(name, this.claim, terms),
+      );
+    } finally {
+      this.pin = isPinned ? 'pinned' : 'none';
+    }
   }
 
   /** The work has been done, so a result that cannot be stored must not make it run again. */
@@ -288,6 +380,7 @@ export class Attempt<Tx> implements HandlerRun {
     if (slot === undefined)
       throw new EngineError('timed-out', 'no connection became free for the transaction', { outcome: 'not-applied' });
     try {
+      await this.#pin();
       this.signal.throwIfAborted();
       return await transactions.run(async (tx) => {
         const result = await slot.run(() => work(tx));
@@ -303,7 +396,13 @@ export class Attempt<Tx> implements HandlerRun {
     const { context, name, store } = this.#config;
     if (store.completeWithin === undefined) throw noTransactions(context);
     this.mayBeCompleted = true;
-    if (await store.completeWithin(tx, name, this.claim, this.#resultText(result), idleMaxMs)) return;
+    try {
+      if (await store.completeWithin(tx, name, this.claim, this.#resultText(result), idleMaxMs)) return;
+    } catch (error) {
+      if (error instanceof EngineError && error.reason === 'serialization-failure' && this.#shared.pins !== 'handlers')
+        this.#shared.pins = idleMaxMs === undefined ? 'handlers' : 'transactions';
+      throw error;
+    }
     throw this.#claimLost();
   }
 
@@ -314,7 +413,7 @@ export class Attempt<Tx> implements HandlerRun {
   }
 
   #claimLost(): EngineError {
-    const message = `job ${this.job.id} of queue ${this.#config.name} is no longer claimed by this attempt: roll back this transaction`;
+    const message = `job ${this.id} of queue ${this.#config.name} is no longer claimed by this attempt: roll back this transaction`;
     return new EngineError('lease-lost', message);
   }
 }

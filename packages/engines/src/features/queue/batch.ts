@@ -1,10 +1,12 @@
 /** One call of a batch handler. Every job remains an attempt of its own, so it ends as soon as its outcome is known. */
 
 import { reasonOf } from '@quorate/patterns/base';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { HandlerRun, Invoke } from '../../runtime/handlers/handlers.ts';
 import { awaitAll } from '../../runtime/validation/results.ts';
 import { checkResponse, type WorkerConfig } from './attempt.ts';
 import type { QueueBatchHandler, QueueBatchJob, QueueJob } from './job.ts';
+import type { QueueDelay } from './options.ts';
 
 type Job<Tx> = QueueBatchJob<unknown, unknown, Tx>;
 
@@ -52,10 +54,18 @@ export class Batch<Tx> {
         this.#open.delete(job);
         this.#abortIfUnwanted();
       };
-      const { transaction } = single;
+      const { transaction, postpone } = single;
       const job: Job<Tx> = Object.assign(single, {
         succeed: (result?: unknown) => end(resolve, result),
         fail: (error: unknown) => end(reject, error),
+        postpone(until: QueueDelay) {
+          try {
+            postpone(until);
+          } catch (error) {
+            if (!(error instanceof EngineError && error.reason === 'job-postponed')) throw error;
+            end(reject, error);
+          }
+        },
         async transaction(work: (tx: Tx) => unknown) {
           const result = await transaction(work);
           end(resolve, result);

@@ -51,14 +51,20 @@ export class ClaimedJobs<Tx> {
     return this.#prefetched.size + this.#running.size + this.ended.size === 0;
   }
 
+  get runningCount(): number {
+    return this.#running.size;
+  }
+
   get hasPrefetched(): boolean {
     return this.#prefetched.size > 0;
   }
 
   /** How many more jobs to claim. */
   get room(): number {
-    const { concurrentMax, sizeMax } = this.#config.settings;
-    const callsAhead = Math.floor(this.#prefetch.size(concurrentMax * sizeMax) / sizeMax);
+    const { concurrentMax, sizeMax, queueConcurrentMax } = this.#config.settings;
+    // A prefetched job would count towards the limit of the queue while another worker could run it.
+    const callsAhead =
+      queueConcurrentMax !== undefined ? 0 : Math.floor(this.#prefetch.size(concurrentMax * sizeMax) / sizeMax);
     return (concurrentMax - this.#calls + callsAhead) * sizeMax - this.#prefetched.size;
   }
 
@@ -171,7 +177,7 @@ export class ClaimedJobs<Tx> {
     this.#timer ??= this.#config.context.env.timers.at(Instant.add(this.#now, this.#tickMs), () => {
       this.#timer = undefined;
       this.#checkDeadlines();
-      if (!this.#isRenewing) void this.#renew();
+      if (!this.#isRenewing) this.#renew();
       this.#watch();
     });
   }
@@ -195,26 +201,31 @@ export class ClaimedJobs<Tx> {
 
   #lose(attempt: Attempt<Tx>): void {
     if (attempt.mayBeCompleted) return;
-    const message = `the claim on job ${attempt.job.id} of queue ${this.#config.name} was not renewed in time`;
+    const message = `the claim on job ${attempt.id} of queue ${this.#config.name} was not renewed in time`;
     attempt.interrupt('lost', new EngineError('lease-lost', message));
     if (this.#prefetched.has(attempt)) this.#end(attempt, RELEASE);
   }
 
-  async #renew(): Promise<void> {
-    const { context, name, store, settings } = this.#config;
+  #renew(): void {
+    const { settings } = this.#config;
     const sentAt = this.#now;
     const intervalMs = settings.ttlMs / 3;
     const all = [...this.#prefetched, ...this.#running.keys(), ...this.ended.keys()];
     const isDue = all.some(({ renewedAt }) => sentAt - renewedAt >= intervalMs);
     // Claims that will be due soon go along, so that they are renewed in batches.
-    const due = all.filter(
-      (each) => each.progress !== undefined || (isDue && sentAt - each.renewedAt >= intervalMs / 2),
-    );
+    const due = all.filter((each) => each.hasReport || (isDue && sentAt - each.renewedAt >= intervalMs / 2));
     if (due.length === 0) return;
     // A job that was lost and claimed again has two attempts here. Only the later one can be renewed.
     const latest = new Map(all.toSorted((a, b) => a.renewedAt - b.renewedAt).map((each) => [each.job.id, each]));
-    const attempts = due.filter((each) => latest.get(each.job.id) === each && !each.isLost);
+    const attempts = due.filter((each) => latest.get(each.job.id) === each && !each.isLost && each.pin !== 'pinning');
     if (attempts.length === 0) return;
+    const renewal = this.#extend(attempts, sentAt, intervalMs);
+    for (const attempt of attempts) attempt.renewal = renewal;
+  }
+
+  /** Never rejects. */
+  async #extend(attempts: readonly Attempt<Tx>[], sentAt: Instant, intervalMs: number): Promise<void> {
+    const { context, name, store, settings } = this.#config;
     const claims = attempts.map(({ claim }) => claim);
     this.#isRenewing = true;
     try {
@@ -222,11 +233,11 @@ export class ClaimedJobs<Tx> {
       const response = await withTimeout(context.env, Math.min(intervalMs, REQUEST_TIMEOUT_MS), name, extend);
       const [lost, cancelled] = [new Set(response.lost), new Set(response.cancelled)];
       for (const [index, attempt] of attempts.entries()) {
-        if (attempt.progress === claims[index]!.progress) attempt.progress = undefined;
+        attempt.confirm(claims[index]!);
         attempt.isLost = lost.has(attempt.job.id);
         if (attempt.isLost) this.#lose(attempt);
         else attempt.renewedAt = sentAt;
-        if (cancelled.has(attempt.job.id)) attempt.interrupt('cancelled', cancellation(name, attempt.job.id));
+        if (cancelled.has(attempt.job.id)) attempt.interrupt('cancelled', cancellation(name, attempt.id));
       }
     } catch {
       // The next tick tries again. The health monitor reports outages, and the worker reports refusals.

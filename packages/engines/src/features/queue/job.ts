@@ -1,5 +1,8 @@
 /** The views of a job that the application gets. */
 import type { QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
+import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
+import { optionsIn } from './new-jobs.ts';
+import type { QueueDelay } from './options.ts';
 
 /** The key of the method behind `shared.within(tx).complete(job)`. @internal */
 export const COMPLETE_WITHIN: unique symbol = Symbol('complete');
@@ -18,6 +21,16 @@ export interface QueueJob<D = unknown, R = unknown, Tx = never, Own extends Tx =
   readonly signal: AbortSignal;
   /** Reports progress: any JSON value of up to 16 KiB. It is stored in the background, and `get()` returns it. */
   progress(value: unknown): void;
+  /** Adds a line of up to 2,000 characters to the job's log, which `get()` returns. The latest 16 KiB are kept. */
+  log(message: string): void;
+  /**
+   * Ends this attempt by throwing, and runs the job again later. The attempt does not count, even if the handler
+   * catches the error. An ordered key stays held back meanwhile.
+   *
+   * @example
+   * if (!(await isReady(job.data))) job.postpone({ delayMs: 60_000 });
+   */
+  postpone(until: QueueDelay): void;
   /**
    * Runs `work` in a transaction that also completes the job, so that its writes take effect exactly once. What `work`
    * returns is the job's result. Rolls back and rejects with `lease-lost` if the worker has lost its claim. Rejects
@@ -41,6 +54,8 @@ export type QueueHandler<D = unknown, R = unknown, Tx = never, Own extends Tx = 
 /** A job in a batch. Only its first outcome counts. */
 export interface QueueBatchJob<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx>
   extends QueueJob<D, R, Tx, Own> {
+  /** Runs this job again later, without counting the attempt. Unlike that of a single job, it returns. */
+  postpone(until: QueueDelay): void;
   /** Completes this job now, without waiting for the rest of the batch. */
   succeed(result?: R): void;
   /** Fails this job now. It is retried or dead-lettered as if its own handler had thrown `error`. */
@@ -56,6 +71,24 @@ export type QueueBatchHandler<D = unknown, R = unknown, Tx = never, Own extends 
   batch: { readonly signal: AbortSignal },
 ) => void | Promise<void>;
 
+/** One line from `job.log()`. */
+export interface QueueLogLine {
+  /** The attempt that wrote it. */
+  readonly attempt: number;
+  /** When it was written, on the worker's clock. */
+  readonly at: Date;
+  /** The text. */
+  readonly message: string;
+}
+
+/** The error of one attempt. Older ones lose their stack and causes if a job's errors exceed 20 KiB. */
+export interface QueueAttemptError extends ErrorDetails {
+  /** The attempt that failed. The count starts over after a redrive. */
+  readonly attempt: number;
+  /** When it failed, on the worker's clock. */
+  readonly at: Date;
+}
+
 /** A snapshot of a job, from {@link Queue.get} or {@link Queue.list}. */
 export interface QueueJobInfo<D = unknown, R = unknown> {
   /** The id that `add()` returned. */
@@ -66,7 +99,7 @@ export interface QueueJobInfo<D = unknown, R = unknown> {
   readonly data: D;
   /** The key that it was added with. */
   readonly key: string | undefined;
-  /** The priority that it was added with. */
+  /** Its priority. */
   readonly priority: number;
   /** The number of attempts so far, including one that is running. */
   readonly attempts: number;
@@ -84,26 +117,41 @@ export interface QueueJobInfo<D = unknown, R = unknown> {
   readonly progress: unknown;
   /** What the handler returned. */
   readonly result: R | undefined;
-  /** The error of the last failed attempt. */
+  /** The message of the last failed attempt. */
   readonly error: string | undefined;
+  /** The same error with its class name, code, stack and causes. */
+  readonly errorDetails: ErrorDetails | undefined;
+  /** The errors of the failed attempts, oldest first. */
+  readonly errors: readonly QueueAttemptError[];
+  /** The lines from `job.log()`, oldest first. */
+  readonly log: readonly QueueLogLine[];
+  /** True if `valueMaxBytes` has left out the payload and the result. `data` is then null. */
+  readonly isAbridged?: true;
 }
 
 const dateOf = (ms: number | undefined): Date | undefined => (ms === undefined ? undefined : new Date(ms));
-const parsed = (text: string | undefined): unknown => (text === undefined ? undefined : JSON.parse(text));
+export const parsed = (text: string | undefined): unknown => (text === undefined ? undefined : JSON.parse(text));
 
-export const infoOf = <D, R>(job: StoredQueueJob): QueueJobInfo<D, R> => ({
-  id: job.id,
-  state: job.state,
-  data: parsed(job.data) as D,
-  key: job.key,
-  priority: job.priority,
-  attempts: job.attempt,
-  crashes: job.crashes,
-  addedAt: new Date(job.addedAtMs),
-  runAt: dateOf(job.runAtMs),
-  startedAt: dateOf(job.startedAtMs),
-  finishedAt: dateOf(job.finishedAtMs),
-  progress: parsed(job.progress),
-  result: parsed(job.result) as R | undefined,
-  error: job.error,
-});
+export function infoOf<D, R>(job: StoredQueueJob): QueueJobInfo<D, R> {
+  const { id = job.id, errors = [], log = [] } = optionsIn(job.options);
+  return {
+    id,
+    state: job.state,
+    data: parsed(job.data) as D,
+    key: job.key,
+    priority: job.priority,
+    attempts: job.attempt,
+    crashes: job.crashes,
+    addedAt: new Date(job.addedAtMs),
+    runAt: dateOf(job.runAtMs),
+    startedAt: dateOf(job.startedAtMs),
+    finishedAt: dateOf(job.finishedAtMs),
+    progress: parsed(job.progress),
+    result: parsed(job.result) as R | undefined,
+    error: job.error,
+    errorDetails: errors.at(-1)?.error,
+    errors: errors.map(({ attempt, at, error }) => ({ attempt, at: new Date(at), ...error })),
+    log: log.map(({ attempt, at, message }) => ({ attempt, at: new Date(at), message })),
+    ...(job.isAbridged === true && { isAbridged: true }),
+  };
+}

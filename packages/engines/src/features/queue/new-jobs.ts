@@ -2,8 +2,10 @@
 import { type NewQueueJob, PRIORITY_MAX } from '../../ports/queue-store.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { checkAbove, checkFrom, checkJson, checkName, clampDuration } from '../../runtime/validation/arguments.ts';
+import { storedIdOf } from './job-ids.ts';
 import { checkInteger, type QueueJobOptions } from './options.ts';
 
 /** The limit of a payload or a result, as JSON. */
@@ -22,10 +24,34 @@ export interface StoredOptions {
   readonly runMaxMs?: number | undefined;
   /** The trace context of the call that added the job. */
   readonly trace?: Readonly<Record<string, string>> | undefined;
+  /** The id that the application chose. */
+  readonly id?: string | undefined;
+  /** A claim frees the dedupe key in the store. The worker passes it back if the job does not start. */
+  readonly dedupeKey?: string | undefined;
+  readonly log?: readonly StoredLogLine[] | undefined;
+  readonly errors?: readonly StoredError[] | undefined;
 }
 
+export interface StoredLogLine {
+  readonly attempt: number;
+  /** In milliseconds since the Unix epoch. */
+  readonly at: number;
+  readonly message: string;
+}
+
+export interface StoredError extends Omit<StoredLogLine, 'message'> {
+  readonly error: ErrorDetails;
+}
+
+export const optionsIn = (text: string | undefined): StoredOptions =>
+  (text === undefined ? undefined : JSON.parse(text)) ?? {};
+
+/** Returns the id by which the application knows a job that it has just added. `storedId` may be that of a twin. */
+export const addedId = ({ isNamed, options }: NewQueueJob, storedId: string): string =>
+  isNamed ? optionsIn(options).id! : storedId;
+
 const encoder = new TextEncoder();
-const byteLength = (text: string): number => encoder.encode(text).length;
+export const byteLength = (text: string): number => encoder.encode(text).length;
 
 const tooLarge = (message: string): EngineError =>
   new EngineError('invalid-argument', message, { reason: 'too-large' });
@@ -38,27 +64,56 @@ export function boundedJson(what: string, value: unknown, maxBytes: number): str
   throw tooLarge(`${what} must be at most ${maxBytes} bytes of JSON, not ${sizeBytes}: store it elsewhere`);
 }
 
-/** @param what The name of the payload in error messages. */
-export function newJob(env: EngineEnv, what: string, data: unknown, options: QueueJobOptions): NewQueueJob {
-  const { key, keyConcurrentMax, dedupeKey, debounce = false, runAt, attemptsMax, runMaxMs } = options;
+/**
+ * @param what The name of the payload in error messages.
+ * @param queue Needed only with the option `id`.
+ */
+export function newJob(
+  env: EngineEnv,
+  what: string,
+  data: unknown,
+  options: QueueJobOptions,
+  queue: string = '',
+): NewQueueJob {
+  const { id, key, keyConcurrentMax, dedupeKey, debounce = false, attemptsMax, runMaxMs } = options;
   if (keyConcurrentMax !== undefined && key === undefined) throw invalid('keyConcurrentMax needs a key');
   if (typeof debounce !== 'boolean') throw invalid(`debounce must be true or false, not ${shown(debounce)}`);
   if (debounce && dedupeKey === undefined) throw invalid('debounce needs a dedupeKey');
-  if (runAt !== undefined && options.delayMs !== undefined) throw invalid('set either delayMs or runAt, not both');
+  if (id !== undefined && dedupeKey !== undefined) throw invalid('set either id or dedupeKey, not both');
+  if (id !== undefined && checkName(id, 'id') === '') throw invalid('id must not be empty');
   if (attemptsMax !== undefined) checkInteger('attemptsMax', attemptsMax, 1);
   if (runMaxMs !== undefined) checkAbove('runMaxMs', runMaxMs, 0);
-  const stored: StoredOptions = { attemptsMax, runMaxMs };
+  const stored: StoredOptions = {
+    attemptsMax,
+    runMaxMs,
+    id,
+    dedupeKey: dedupeKey === undefined ? undefined : checkName(dedupeKey, 'dedupeKey'),
+  };
   return {
-    id: randomId(env),
+    id: id === undefined ? randomId(env) : storedIdOf(queue, id),
+    ...(id !== undefined && { isNamed: true }),
     data: boundedJson(what, data, VALUE_MAX_BYTES),
-    options: (attemptsMax ?? runMaxMs) === undefined ? undefined : JSON.stringify(stored),
-    priority: checkInteger('priority', options.priority ?? 0, -PRIORITY_MAX, PRIORITY_MAX),
-    delayMs: clampDuration(checkFrom('delayMs', options.delayMs ?? 0, 0)),
-    runAtMs: runAt === undefined ? undefined : timeOf(runAt),
+    options: (attemptsMax ?? runMaxMs ?? id ?? dedupeKey) === undefined ? undefined : JSON.stringify(stored),
+    priority: checkPriority(options.priority ?? 0),
+    ...dueOf(options),
     key: key === undefined ? undefined : checkName(key, 'key'),
     keyConcurrentMax: checkInteger('keyConcurrentMax', keyConcurrentMax ?? 1, 1, 1000),
-    dedupeKey: dedupeKey === undefined ? undefined : checkName(dedupeKey, 'dedupeKey'),
+    dedupeKey,
     replaces: debounce,
+  };
+}
+
+export const checkPriority = (priority: number): number =>
+  checkInteger('priority', priority, -PRIORITY_MAX, PRIORITY_MAX);
+
+export function dueOf({
+  delayMs,
+  runAt,
+}: Pick<QueueJobOptions, 'delayMs' | 'runAt'>): Pick<NewQueueJob, 'delayMs' | 'runAtMs'> {
+  if (runAt !== undefined && delayMs !== undefined) throw invalid('set either delayMs or runAt, not both');
+  return {
+    delayMs: clampDuration(checkFrom('delayMs', delayMs ?? 0, 0)),
+    runAtMs: runAt === undefined ? undefined : timeOf(runAt),
   };
 }
 
@@ -74,7 +129,7 @@ function timeOf(runAt: Date): number {
 }
 
 /**
- * Merges the jobs that share a dedupe key, as if they had been added one by one. `positions` has the index in
+ * Merges the jobs that share an id or a dedupe key, as if they had been added one by one. `positions` has the index in
  * `distinct` for each of `jobs`.
  */
 export function toBatch(jobs: readonly NewQueueJob[]): { distinct: NewQueueJob[]; positions: number[] } {
@@ -82,15 +137,16 @@ export function toBatch(jobs: readonly NewQueueJob[]): { distinct: NewQueueJob[]
   if (total((text) => text.length * 3) > BATCH_MAX_BYTES && total(byteLength) > BATCH_MAX_BYTES)
     throw tooLarge('the payloads of one addMany() must total at most 16 MiB: split it');
   const distinct: NewQueueJob[] = [];
-  const byDedupeKey = new Map<string, number>();
+  const byIdentity = new Map<string, number>();
   const positions = jobs.map((job) => {
     const { dedupeKey, data, delayMs, runAtMs, replaces } = job;
-    const twin = dedupeKey === undefined ? undefined : byDedupeKey.get(dedupeKey);
+    const identity = job.isNamed ? `id ${job.id}` : dedupeKey === undefined ? undefined : `dedupe ${dedupeKey}`;
+    const twin = identity === undefined ? undefined : byIdentity.get(identity);
     if (twin !== undefined) {
       if (replaces) distinct[twin] = { ...distinct[twin]!, data, delayMs, runAtMs, replaces };
       return twin;
     }
-    if (dedupeKey !== undefined) byDedupeKey.set(dedupeKey, distinct.length);
+    if (identity !== undefined) byIdentity.set(identity, distinct.length);
     return distinct.push(job) - 1;
   });
   return { distinct, positions };

@@ -32,13 +32,28 @@ export interface QueueOptions<In = unknown, D = In> {
   readonly timeoutMs?: number | undefined;
 }
 
-/** The options of one job. */
-export interface QueueJobOptions {
+/** When a job may start. Set one of the two. */
+export interface QueueDelay {
   /** The job does not start until this many milliseconds have passed. */
   readonly delayMs?: number | undefined;
   /** The job does not start before this time, on the server's clock. */
   readonly runAt?: Date | undefined;
-  /** An integer from -1,000 to 1,000. A higher priority runs first, but never reorders a key. Default 0. */
+}
+
+/** What {@link Queue.update} changes. The job keeps what is left out. */
+export interface QueueJobUpdate extends QueueDelay {
+  /** The new priority, from -1,000 to 1,000. */
+  readonly priority?: number | undefined;
+}
+
+/** The options of one job. */
+export interface QueueJobOptions extends QueueDelay {
+  /**
+   * The job's id, such as an order number. Nothing is added while the queue has a job with this id, in any state, so
+   * `add()` is idempotent for as long as the job is kept. By default the id is random.
+   */
+  readonly id?: string | undefined;
+  /** An integer from -1,000 to 1,000. A higher priority runs first, but never reorders an ordered key. Default 0. */
   readonly priority?: number | undefined;
   /**
    * Jobs with the same key run one at a time, in the order in which they were added. A delayed or retrying job holds
@@ -75,10 +90,26 @@ export interface QueueEntry<D = unknown> extends QueueJobOptions {
   readonly data: D;
 }
 
+/** A job that has just finished, as `onCompleted` and `onDeadLetter` receive it. */
+export interface QueueFinishedJob<D = unknown> {
+  /** The id that `add()` returned. */
+  readonly id: string;
+  /** The payload as it was added, after a JSON round trip. */
+  readonly data: D;
+  /** The key that the job was added with. */
+  readonly key: string | undefined;
+  /** The number of its last attempt. */
+  readonly attempt: number;
+}
+
 /** Options of {@link Queue.work}. */
-export interface QueueWorkOptions extends StopOptions {
+export interface QueueWorkOptions<D = unknown, R = unknown> extends StopOptions {
   /** How many jobs this worker runs at once, up to 10,000. Default 10. */
   readonly concurrentMax?: number | undefined;
+  /** This worker starts no job while so many of the queue are running in all processes. Set it on every worker. */
+  readonly queueConcurrentMax?: number | undefined;
+  /** Starts at most `max` attempts in any `windowMs`, across all workers. Set it on every worker. */
+  readonly queueRateLimit?: Quota | undefined;
   /** The number of failed attempts before a job is dead-lettered. Default 20, which takes about an hour. */
   readonly attemptsMax?: number | undefined;
   /**
@@ -97,26 +128,54 @@ export interface QueueWorkOptions extends StopOptions {
    * 30 idle seconds where notifications are known to arrive.
    */
   readonly pollMs?: number | undefined;
-  /** How long completed and cancelled jobs are kept, in milliseconds. At least a minute. Default one hour. */
+  /** How long completed and cancelled jobs are kept, in milliseconds. 0 deletes them as they finish. Default one hour. */
   readonly keepMs?: number | undefined;
-  /** How long dead letters are kept, in milliseconds. At least a minute. Default 14 days. */
+  /** How long dead letters are kept, in milliseconds. Default 14 days. */
   readonly keepDeadMs?: number | undefined;
+  /** Keeps only this many of the latest completed jobs, and as many cancelled ones. Unlimited by default. */
+  readonly keepMax?: number | undefined;
+  /** Keeps only this many of the latest dead letters. Unlimited by default. */
+  readonly keepDeadMax?: number | undefined;
+  /** Called when a job that this worker ran has been stored as completed. A crash in between skips the call. */
+  readonly onCompleted?: ((job: QueueFinishedJob<D>, result: R) => unknown) | undefined;
+  /** Called with the last error when this worker has dead-lettered a job. A crash in between skips the call. */
+  readonly onDeadLetter?: ((job: QueueFinishedJob<D>, error: unknown) => unknown) | undefined;
 }
 
 /** Options of {@link Queue.workBatches}. All except these two apply to each job. */
-export interface QueueBatchOptions extends QueueWorkOptions {
+export interface QueueBatchOptions<D = unknown, R = unknown> extends QueueWorkOptions<D, R> {
   /** The maximum number of jobs in a batch, up to 1,000. A worker does not wait for a batch to fill. Default 100. */
   readonly sizeMax?: number | undefined;
   /** How many batches this worker runs at once. Default 1. */
   readonly concurrentMax?: number | undefined;
 }
 
-/** Options of {@link Queue.redriveAll} and {@link Queue.purge}, which change up to 1,000 jobs per request. */
+/** Options of {@link Queue.redriveAll} and the other methods that change up to 1,000 jobs per request. */
 export interface QueueBulkOptions {
-  /** Called after each request with the number of jobs changed so far, and the number that were found at the start. */
+  /** Called after each request with the number of jobs handled so far, and the number that were found at the start. */
   readonly onProgress?: ((done: number, total: number) => void) | undefined;
   /** Stops before the next request. The jobs that were already changed stay so. */
   readonly signal?: AbortSignal | undefined;
+}
+
+/** Options of {@link Queue.cancelAll}. */
+export interface QueueCancelAllOptions extends QueueBulkOptions {
+  /** Cancels only the jobs in this state. By default it cancels both. */
+  readonly state?: 'waiting' | 'delayed' | undefined;
+  /** Cancels only the jobs with this key. */
+  readonly key?: string | undefined;
+}
+
+/** Options of {@link Queue.deleteAll}. */
+export interface QueueDeleteAllOptions extends QueueBulkOptions {
+  /** How long to wait for running jobs to stop before rejecting with `timed-out`, in milliseconds. Default 60,000. */
+  readonly waitMaxMs?: number | undefined;
+}
+
+/** Options of {@link QueueWorker.stopWhenEmpty}. */
+export interface QueueEmptyOptions {
+  /** Also waits for delayed jobs, for retries, and for the jobs of other workers. Default false. */
+  readonly includeDelayed?: boolean | undefined;
 }
 
 /** Options of {@link Queue.result}. */
@@ -133,6 +192,8 @@ export interface QueueListOptions {
   readonly limit?: number | undefined;
   /** The `next` of the previous page. */
   readonly cursor?: string | undefined;
+  /** A job whose payload or result is larger than this is listed without either, as `isAbridged`. */
+  readonly valueMaxBytes?: number | undefined;
 }
 
 /** Options of {@link Queue.counts}. */
@@ -142,6 +203,7 @@ export interface QueueCountOptions {
 }
 
 export const JOB_OPTIONS: Names<QueueJobOptions> = {
+  id: true,
   delayMs: true,
   runAt: true,
   priority: true,
@@ -163,15 +225,22 @@ const WORK_OPTIONS: Names<QueueWorkOptions> = {
   pollMs: true,
   keepMs: true,
   keepDeadMs: true,
+  keepMax: true,
+  keepDeadMax: true,
+  queueConcurrentMax: true,
+  queueRateLimit: true,
+  onCompleted: true,
+  onDeadLetter: true,
   signal: true,
 };
 
-/** A repeated `add` is recognised by its ids, so they must outlive its retries. */
-const KEEP_MIN_MS = 60_000;
 const HOUR_MS = 3_600_000;
+const COUNT_MAX = 1_000_000_000;
 const RUNNING_MAX = 10_000;
 
-export interface WorkSettings extends QueueRetention {
+export interface WorkSettings
+  extends QueueRetention,
+    Pick<QueueWorkOptions, 'queueConcurrentMax' | 'queueRateLimit' | 'onCompleted' | 'onDeadLetter'> {
   /** The number of handler calls at once. */
   readonly concurrentMax: number;
   /** The number of jobs per handler call. */
@@ -203,6 +272,11 @@ function commonSettings(env: EngineEnv, options: QueueWorkOptions): WorkSettings
   const defaultDelayMs = backoff(env, { baseMs: 1000, capMs: 300_000, jitter: { kind: 'around', part: 0.25 } });
   const retryDelayMs = boundOption(options, 'retryDelayMs') ?? defaultDelayMs;
   checkFunction('retryDelayMs', retryDelayMs);
+  const [onCompleted, onDeadLetter] = [boundOption(options, 'onCompleted'), boundOption(options, 'onDeadLetter')];
+  if (onCompleted !== undefined) checkFunction('onCompleted', onCompleted);
+  if (onDeadLetter !== undefined) checkFunction('onDeadLetter', onDeadLetter);
+  const count = (name: 'queueConcurrentMax' | 'keepMax' | 'keepDeadMax', min: number): number | undefined =>
+    options[name] === undefined ? undefined : checkInteger(name, options[name], min, COUNT_MAX);
   return {
     concurrentMax: checkInteger('concurrentMax', options.concurrentMax ?? 10, 1, RUNNING_MAX),
     sizeMax: 1,
@@ -210,20 +284,27 @@ function commonSettings(env: EngineEnv, options: QueueWorkOptions): WorkSettings
     retryDelayMs,
     defaultDelayMs,
     runMaxMs: checkAbove('runMaxMs', options.runMaxMs ?? HOUR_MS / 4, 0),
-    keyRateLimit: options.keyRateLimit === undefined ? undefined : checkQuota(options.keyRateLimit),
+    keyRateLimit: checkQuota('keyRateLimit', options.keyRateLimit),
+    queueRateLimit: checkQuota('queueRateLimit', options.queueRateLimit),
+    queueConcurrentMax: count('queueConcurrentMax', 1),
     ttlMs: clampDuration(checkFrom('ttlMs', options.ttlMs ?? 10_000, 100)),
     pollMs: clampDuration(checkAbove('pollMs', options.pollMs ?? IDLE_POLL_MS, 0)),
     backsOff: options.pollMs === undefined,
-    keepMs: clampDuration(checkFrom('keepMs', options.keepMs ?? HOUR_MS, KEEP_MIN_MS)),
-    keepDeadMs: clampDuration(checkFrom('keepDeadMs', options.keepDeadMs ?? 14 * 24 * HOUR_MS, KEEP_MIN_MS)),
+    keepMs: clampDuration(checkFrom('keepMs', options.keepMs ?? HOUR_MS, 0)),
+    keepDeadMs: clampDuration(checkFrom('keepDeadMs', options.keepDeadMs ?? 14 * 24 * HOUR_MS, 0)),
+    keepMax: count('keepMax', 0),
+    keepDeadMax: count('keepDeadMax', 0),
+    onCompleted,
+    onDeadLetter,
   };
 }
 
-function checkQuota(quota: Quota): Quota {
-  checkKnown('keyRateLimit', quota, { max: true, windowMs: true });
+function checkQuota(name: string, quota: Quota | undefined): Quota | undefined {
+  if (quota === undefined) return undefined;
+  checkKnown(name, quota, { max: true, windowMs: true });
   return {
-    max: checkInteger('keyRateLimit.max', quota.max, 1, 10_000),
-    windowMs: clampDuration(checkFrom('keyRateLimit.windowMs', quota.windowMs, 1)),
+    max: checkInteger(`${name}.max`, quota.max, 1, 10_000),
+    windowMs: clampDuration(checkFrom(`${name}.windowMs`, quota.windowMs, 1)),
   };
 }
 

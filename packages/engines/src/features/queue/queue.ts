@@ -8,19 +8,14 @@ import { asUnknown, EngineError, invalid, shown } from '../../runtime/errors/eng
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { stopOnAbort } from '../../runtime/stop-signal.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
-import {
-  boundOption,
-  checkAbove,
-  checkFrom,
-  checkFunction,
-  checkKnown,
-  checkName,
-} from '../../runtime/validation/arguments.ts';
+import { checkAbove, checkFrom, checkFunction, checkKnown, checkName } from '../../runtime/validation/arguments.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import { syncStoresOf } from '../transactions/sync-stores.ts';
 import type { OutcomeHandler, WorkerConfig } from './attempt.ts';
+import { BulkChange, FINISHED, PAGE_MAX, QUEUED } from './bulk.ts';
 import { infoOf, type QueueBatchHandler, type QueueHandler, type QueueJobInfo } from './job.ts';
-import { BATCH_MAX, newJob, toBatch, withTraceContext } from './new-jobs.ts';
+import { storedIdsOf } from './job-ids.ts';
+import { addedId, BATCH_MAX, checkPriority, dueOf, newJob, toBatch, withTraceContext } from './new-jobs.ts';
 import {
   batchSettings,
   checkInteger,
@@ -30,8 +25,11 @@ import {
   type QueueAddOptions,
   type QueueBatchOptions,
   type QueueBulkOptions,
+  type QueueCancelAllOptions,
   type QueueCountOptions,
+  type QueueDeleteAllOptions,
   type QueueEntry,
+  type QueueJobUpdate,
   type QueueListOptions,
   type QueueOptions,
   type QueueResultOptions,
@@ -42,19 +40,17 @@ import {
 import { PendingAdds, sequencesOf } from './pending-adds.ts';
 import { Results } from './results.ts';
 import { checkSchema, type QueueSchema, validated, validateSynchronously } from './schema.ts';
-import { noTransactions, queueStoreOf } from './store.ts';
+import { lacks, noTransactions, queueStoreOf } from './store.ts';
 import { type QueueWorker, Worker } from './worker.ts';
+import { listWorkers, type QueueWorkerInfo } from './worker-directory.ts';
 
 const ADD = new Operation('queue.add');
 
 const ADD_OPTIONS = { ...JOB_OPTIONS, tx: true } as const;
 const ENTRY_FIELDS = { ...JOB_OPTIONS, data: true } as const;
 const BULK_OPTIONS = { onProgress: true, signal: true } as const;
-const FINISHED: readonly FinishedJobState[] = ['completed', 'dead', 'cancelled'];
 const STATES: readonly QueueJobState[] = ['waiting', 'delayed', 'running', ...FINISHED];
 const ADD_ATTEMPTS = 3;
-/** The number of jobs in a page, in a request of `redrive` or `purge`, and per `timeoutMs` of `addMany`. */
-const PAGE_MAX = 1000;
 
 /**
  * A distributed job queue. Any process can add jobs, and each job runs on one worker at a time, at least once. `D` is
@@ -87,13 +83,13 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    */
   async add(data: In, options: QueueAddOptions<Tx> = {}): Promise<string> {
     checkKnown('queue.add', options, ADD_OPTIONS);
-    const job = newJob(this.#context.env, 'data', data, options);
+    const job = newJob(this.#context.env, 'data', data, options, this.name);
     const { tx } = options;
     const [id] = await this.#inTurn([job], tx, async () => {
       if (this.#schema !== undefined) await validated(this.#schema, job.data, 'data');
       return this.#add([job], tx);
     });
-    return id!;
+    return addedId(job, id!);
   }
 
   /**
@@ -112,7 +108,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
         for (const [index, { data }] of jobs.entries()) await validated(this.#schema, data, `entries[${index}].data`);
       return distinct.length === 0 ? [] : this.#add(distinct, tx);
     });
-    return positions.map((position) => ids[position]!);
+    return positions.map((position) => addedId(distinct[position]!, ids[position]!));
   }
 
   /** @internal */
@@ -126,7 +122,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     try {
       const ids = queues.add(this.name, withTraceContext(distinct, call.traceContext));
       endTrace?.();
-      return positions.map((position) => ids[position]!);
+      return positions.map((position) => addedId(distinct[position]!, ids[position]!));
     } catch (error) {
       endTrace?.(error);
       throw error;
@@ -138,7 +134,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     if (entries.length > BATCH_MAX) throw invalid(`addMany() takes at most ${BATCH_MAX} jobs, not ${entries.length}`);
     return Array.from(entries, (entry: QueueEntry<In>, index) => {
       checkKnown('an entry of queue.addMany', entry ?? null, ENTRY_FIELDS);
-      return newJob(this.#context.env, `entries[${index}].data`, entry.data, entry);
+      return newJob(this.#context.env, `entries[${index}].data`, entry.data, entry, this.name);
     });
   }
 
@@ -178,9 +174,13 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    * @example
    * emails.work((job) => send(job.data, { signal: job.signal }), { concurrentMax: 20 });
    */
-  work(handler: QueueHandler<D, R, Tx, Own>, options: QueueWorkOptions = {}): QueueWorker {
+  work(handler: QueueHandler<D, R, Tx, Own>, options: QueueWorkOptions<In, R> = {}): QueueWorker {
     checkFunction('handler', handler);
-    return this.#startWorker({ kind: 'single', run: handler }, workSettings(this.#context.env, options), options);
+    return this.#startWorker(
+      { kind: 'single', run: handler },
+      workSettings(this.#context.env, options as QueueWorkOptions),
+      options,
+    );
   }
 
   /**
@@ -190,9 +190,13 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    * @example
    * events.workBatches((jobs, { signal }) => insertAll(jobs.map((job) => job.data), { signal }), { sizeMax: 500 });
    */
-  workBatches(handler: QueueBatchHandler<D, R, Tx, Own>, options: QueueBatchOptions = {}): QueueWorker {
+  workBatches(handler: QueueBatchHandler<D, R, Tx, Own>, options: QueueBatchOptions<In, R> = {}): QueueWorker {
     checkFunction('handler', handler);
-    return this.#startWorker({ kind: 'batch', run: handler }, batchSettings(this.#context.env, options), options);
+    return this.#startWorker(
+      { kind: 'batch', run: handler },
+      batchSettings(this.#context.env, options as QueueBatchOptions),
+      options,
+    );
   }
 
   /** @internal */
@@ -208,11 +212,14 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   #startWorker(
     handler: { readonly kind: WorkerConfig<Tx>['handler']['kind']; readonly run: unknown },
     settings: WorkSettings,
-    { signal }: QueueWorkOptions,
+    { signal }: QueueWorkOptions<In, R>,
   ): QueueWorker {
     const context = this.#context;
-    if (settings.keyRateLimit !== undefined && context.backend.meters?.consumeWithin === undefined)
-      throw new EngineError('unsupported', `${context.backend.name} does not support keyRateLimit`);
+    for (const option of ['keyRateLimit', 'queueRateLimit'] as const)
+      if (settings[option] !== undefined && context.backend.meters?.consumeWithin === undefined)
+        throw lacks(context, option);
+    if (settings.queueConcurrentMax !== undefined && this.#store.limitsRunning !== true)
+      throw lacks(context, 'queueConcurrentMax');
     context.shutdown.closing.throwIfAborted();
     const config = {
       context,
@@ -228,23 +235,25 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
 
   /** Returns a job, or undefined if it does not exist or is no longer kept. */
   async get(id: string): Promise<QueueJobInfo<In, R> | undefined> {
-    checkName(id, 'id');
-    const [job] = await this.#request(() => this.#store.get(this.name, [id]));
+    const ids = storedIdsOf(this.name, id);
+    const [job] = await this.#request(() => this.#store.get(this.name, ids));
     return job && infoOf(job);
   }
 
   /**
    * Waits for a job to complete, and returns what its handler returned, after a JSON round trip. Rejects with `refused`
-   * and the reason `job-failed`, `job-cancelled` or `not-found` if there will be no result.
+   * and the reason `job-failed`, `job-cancelled` or `not-found` if there will be no result. The `cause` of
+   * `job-failed` is the handler's last error.
    */
   async result(id: string, options: QueueResultOptions = {}): Promise<R> {
     checkKnown('queue.result', options, { waitMaxMs: true, signal: true });
     const result = await this.#context.state(Results).wait({
       queue: this.name,
-      id: checkName(id, 'id'),
+      id,
+      storedIds: storedIdsOf(this.name, id),
       waitMaxMs: checkFrom('waitMaxMs', options.waitMaxMs ?? 60_000, 0),
       signal: options.signal,
-      read: (ids) => this.#request(() => this.#store.get(this.name, ids)),
+      read: (ids, valueMaxBytes) => this.#request(() => this.#store.get(this.name, ids, valueMaxBytes)),
     });
     return (result === undefined ? undefined : JSON.parse(result)) as R;
   }
@@ -253,47 +262,98 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    * Cancels a job, and returns false if it has finished or does not exist. If it is running, its `signal` aborts within
    * a third of the worker's `ttlMs`. A handler that resolves nevertheless completes the job.
    */
-  async cancel(id: string): Promise<boolean> {
-    checkName(id, 'id');
-    return (await this.#request(() => this.#store.cancel(this.name, [id]))) > 0;
+  cancel(id: string): Promise<boolean> {
+    return this.#changeOne(id, (ids) => this.#store.cancel(this.name, ids));
+  }
+
+  /**
+   * Cancels the waiting and delayed jobs, and returns their number. One that starts during the call may be asked to stop.
+   *
+   * @example
+   * await emails.cancelAll({ key: 'acme' });
+   */
+  async cancelAll(options: QueueCancelAllOptions = {}): Promise<number> {
+    checkKnown('queue.cancelAll', options, { ...BULK_OPTIONS, state: true, key: true });
+    const states = options.state === undefined ? QUEUED : [checkState(options.state, QUEUED)];
+    return this.#inBulk(options).cancel(states, options.key === undefined ? undefined : checkName(options.key, 'key'));
+  }
+
+  /**
+   * Changes the delay or the priority of a job. Returns false unless it is waiting or delayed.
+   *
+   * @example
+   * await reminders.update(id, { runAt: meeting.startsAt });
+   */
+  async update(id: string, update: QueueJobUpdate): Promise<boolean> {
+    checkKnown('queue.update', update, { delayMs: true, runAt: true, priority: true });
+    const due = (update?.delayMs ?? update?.runAt) === undefined ? undefined : dueOf(update);
+    const priority = update?.priority === undefined ? undefined : checkPriority(update.priority);
+    if ((due ?? priority) === undefined) throw invalid('update() needs delayMs, runAt or priority');
+    if (this.#store.update === undefined) throw lacks(this.#context, 'changing a job');
+    return this.#changeOne(id, (ids) => this.#store.update!(this.name, ids, { priority, due }));
+  }
+
+  /** Ends the delay of a job, also that before a retry. Returns false unless it is waiting or delayed. */
+  runNow(id: string): Promise<boolean> {
+    return this.update(id, { delayMs: 0 });
+  }
+
+  /**
+   * Deletes a job, so that its id can be used again. Returns false if it does not exist or is running. To delete a
+   * running job, cancel it and wait until it has stopped.
+   */
+  async delete(id: string): Promise<boolean> {
+    if (this.#store.delete === undefined) throw lacks(this.#context, 'deleting a job');
+    const ids = storedIdsOf(this.name, id);
+    const [job] = await this.#request(() => this.#store.get(this.name, ids, 0));
+    if (job === undefined || job.state === 'running') return false;
+    const isCancelled = (await this.#request(() => this.#store.cancel(this.name, [job.id]))) > 0;
+    if ((await this.#request(() => this.#store.delete!(this.name, [job.id]))) > 0) return true;
+    // A worker with `keepMs: 0` may have been quicker.
+    return isCancelled && (await this.#request(() => this.#store.get(this.name, [job.id], 0))).length === 0;
+  }
+
+  /**
+   * Deletes the whole queue, and returns the number of jobs. It cancels running jobs and waits for them to stop. The
+   * queue is not paused afterwards. Stop the producers first, because jobs that are added meanwhile may stay.
+   */
+  async deleteAll(options: QueueDeleteAllOptions = {}): Promise<number> {
+    checkKnown('queue.deleteAll', options, { ...BULK_OPTIONS, waitMaxMs: true });
+    return this.#inBulk(options).deleteAll(checkFrom('waitMaxMs', options.waitMaxMs ?? 60_000, 0));
   }
 
   /** Makes one dead letter run again, with a fresh count of attempts. Returns false if the job is not a dead letter. */
-  async redrive(id: string): Promise<boolean> {
-    checkName(id, 'id');
-    return (await this.#request(() => this.#store.redrive(this.name, [id]))) > 0;
+  redrive(id: string): Promise<boolean> {
+    return this.#changeOne(id, (ids) => this.#store.redrive(this.name, ids));
   }
 
   /** Makes all dead letters run again, and returns their number. */
   async redriveAll(options: QueueBulkOptions = {}): Promise<number> {
     checkKnown('queue.redriveAll', options, BULK_OPTIONS);
-    return this.#inPages('dead', options, (limit) => this.#store.redrive(this.name, limit));
+    return this.#inBulk(options).redrive();
   }
 
   /** Deletes the completed, dead or cancelled jobs, and returns their number. */
   async purge(state: FinishedJobState, options: QueueBulkOptions = {}): Promise<number> {
     checkKnown('queue.purge', options, BULK_OPTIONS);
-    return this.#inPages(checkState(state, FINISHED), options, (limit) => this.#store.purge(this.name, state, limit));
+    return this.#inBulk(options).purge(checkState(state, FINISHED));
   }
 
-  /** Stops at the initial count, because workers may add to the state as fast as it is emptied. */
-  async #inPages(
-    state: FinishedJobState,
-    options: QueueBulkOptions,
-    change: (limit: number) => Promise<number>,
-  ): Promise<number> {
-    const onProgress = boundOption(options, 'onProgress');
-    if (onProgress !== undefined) checkFunction('onProgress', onProgress);
-    const total = (await this.counts())[state];
-    let done = 0;
-    while (done < total) {
-      options.signal?.throwIfAborted();
-      const count = await this.#request(() => change(Math.min(PAGE_MAX, total - done)));
-      if (count === 0) break;
-      done += count;
-      onProgress?.(done, total);
-    }
-    return done;
+  async #changeOne(id: string, change: (ids: readonly string[]) => Promise<number>): Promise<boolean> {
+    const ids = storedIdsOf(this.name, id);
+    return (await this.#request(() => change(ids))) > 0;
+  }
+
+  #inBulk(options: QueueBulkOptions): BulkChange {
+    return new BulkChange(
+      { env: this.#context.env, name: this.name, store: this.#store, request: (send) => this.#request(send) },
+      options,
+    );
+  }
+
+  /** Lists the workers of this queue in all processes. One appears a second after its start. */
+  async workers(): Promise<readonly QueueWorkerInfo[]> {
+    return (await listWorkers(this.#context, this.#timeoutMs)).filter(({ queue }) => queue === this.name);
   }
 
   /** Stops all workers from claiming jobs until `resume()`. Claimed jobs still run, and jobs can still be added. */
@@ -313,16 +373,21 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     return this.#request(() => this.#store.counts(this.name, limit));
   }
 
-  /** Lists the jobs in a state. Finished jobs come latest first. Pass `next` as the `cursor` of the following page. */
+  /**
+   * Lists the jobs in a state. Finished jobs come latest first. Pass `next` as the `cursor` of the following page. A page
+   * ends early at 16 MiB. A job that stays in the state is never skipped, but may be listed twice.
+   */
   async list(
     state: QueueJobState,
     options: QueueListOptions = {},
   ): Promise<{ readonly jobs: readonly QueueJobInfo<In, R>[]; readonly next: string | undefined }> {
     checkState(state, STATES);
-    checkKnown('queue.list', options, { limit: true, cursor: true });
+    checkKnown('queue.list', options, { limit: true, cursor: true, valueMaxBytes: true });
     const limit = checkInteger('limit', options.limit ?? 100, 1, PAGE_MAX);
     const cursor = options.cursor === undefined ? undefined : checkName(options.cursor, 'cursor');
-    const { jobs, next } = await this.#request(() => this.#store.list(this.name, state, limit, cursor));
+    const valueMaxBytes =
+      options.valueMaxBytes === undefined ? undefined : checkInteger('valueMaxBytes', options.valueMaxBytes, 0);
+    const { jobs, next } = await this.#request(() => this.#store.list(this.name, state, limit, cursor, valueMaxBytes));
     return { jobs: jobs.map((job) => infoOf(job)), next };
   }
 

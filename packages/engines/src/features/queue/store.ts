@@ -10,3 +10,6 @@ export function queueStoreOf<Tx>({ backend }: Context<Tx>): QueueStore<Tx> {
 
 export const noTransactions = <Tx>({ backend }: Context<Tx>): EngineError =>
   new EngineError('unsupported', `queues on ${backend.name} cannot take part in a transaction`);
+
+export const lacks = <Tx>({ backend }: Context<Tx>, what: string): EngineError =>
+  new EngineError('unsupported', `${backend.name} does not support ${what}`);

@@ -2,19 +2,25 @@
 
 import { WakeableWait } from '@quorate/env/async';
 import { type Instant, reasonOf } from '@quorate/patterns/base';
-import type { QueueClaimRequest, QueueExchange, QueueOutcome } from '../../ports/queue-store.ts';
+import type { QueueClaimRequest, QueueExchange, QueueOutcome, QueueSettlement } from '../../ports/queue-store.ts';
 import { PendingSet } from '../../runtime/async/pending-set.ts';
 import { backoff, retry } from '../../runtime/async/retry.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import { followWakeups } from '../../runtime/async/wakeups.ts';
 import type { Context } from '../../runtime/context.ts';
-import { isOutage } from '../../runtime/errors/classify.ts';
+import { isOutage, isTransient } from '../../runtime/errors/classify.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Holding } from '../../runtime/holdings.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { randomId } from '../../runtime/random-id.ts';
-import { Attempt, type WorkerConfig } from './attempt.ts';
+import { checkKnown } from '../../runtime/validation/arguments.ts';
+import { Attempt, type WorkerConfig, type WorkerState } from './attempt.ts';
 import { ClaimedJobs } from './claimed-jobs.ts';
-import { Results } from './results.ts';
+import { Hooks } from './hooks.ts';
+import type { QueueEmptyOptions } from './options.ts';
+import { RateLimits } from './rate-limits.ts';
+import { Results, type Status } from './results.ts';
+import { WorkerDirectory } from './worker-directory.ts';
 
 /** A running worker, from {@link Queue.work}. */
 export interface QueueWorker extends AsyncDisposable {
@@ -23,6 +29,14 @@ export interface QueueWorker extends AsyncDisposable {
    * inside a handler. `shared.close()` stops all workers.
    */
   stop(): Promise<void>;
+  /**
+   * Stops as soon as this worker has no job and can claim none, and resolves then. It is for scripts and serverless
+   * functions. Delayed jobs, including retries, are left for a later run. Rejects if the backend refuses the worker.
+   *
+   * @example
+   * await emails.work(send).stopWhenEmpty();
+   */
+  stopWhenEmpty(options?: QueueEmptyOptions): Promise<void>;
 }
 
 /** The workers of one coordinator. */
@@ -39,6 +53,8 @@ export class Workers {
 
 /** Old finished jobs are deleted at this interval. */
 const CLEANUP_MS = 10_000;
+/** The interval with a limit on their number, which would otherwise be far exceeded. */
+const COUNTED_CLEANUP_MS = 250;
 /** The pause if maintenance has achieved nothing, because the due jobs are locked by a transaction. */
 const CONTENDED_MS = 25;
 /** While prefetched jobs are left, settlements wait this long for them. */
@@ -56,9 +72,20 @@ type Phase = 'working' | 'draining' | 'stopped';
 
 type Ended<Tx> = readonly [Attempt<Tx>, QueueOutcome];
 
+/** How a job has finished, for the callers of `result()` in this process. With `keepMs: 0` they could not read it. */
+function statusAfter<Tx>(attempt: Attempt<Tx>, outcome: QueueOutcome): Status | undefined {
+  if (outcome.kind === 'complete')
+    return outcome.isAbandoned ? undefined : { state: 'completed', result: outcome.result };
+  return outcome.kind === 'fail'
+    ? { state: 'dead', error: outcome.error, options: attempt.history.unsaved }
+    : undefined;
+}
+
 export class Worker<Tx> implements QueueWorker {
   readonly #config: WorkerConfig<Tx>;
   readonly #jobs: ClaimedJobs<Tx>;
+  readonly #shared: WorkerState;
+  readonly #hooks: Hooks<Tx>;
   readonly #stopped = new AbortController();
   readonly #done: Promise<void>;
   #phase: Phase = 'working';
@@ -73,12 +100,16 @@ export class Worker<Tx> implements QueueWorker {
   #jobsWatch: Disposable | undefined;
   #retentionWatch: Disposable | undefined;
   readonly #pause: WakeableWait;
+  /** Set by `stopWhenEmpty`. */
+  #emptying: (QueueEmptyOptions & { refusal?: unknown }) | undefined;
 
   constructor(config: WorkerConfig<Tx>) {
     this.#config = config;
     this.#pause = new WakeableWait(config.context.env);
     this.#jobs = new ClaimedJobs(config, () => this.#pause.wake());
-    const { context, name } = config;
+    const { context, name, settings } = config;
+    this.#shared = { rateLimits: new RateLimits(context, name, settings), pins: 'if-needed' };
+    this.#hooks = new Hooks(config);
     // As a holding, the worker is interrupted by `close()` and SIGTERM, and is released when their time is up.
     const holding: Holding = {
       name: `the jobs of queue ${name}`,
@@ -96,20 +127,33 @@ export class Worker<Tx> implements QueueWorker {
     context.holdings.add(holding);
     if (context.shutdown.phase !== 'open') this.#drain();
     void this.#listen();
-    this.#done = this.#loop().finally(() => {
+    const { concurrentMax, queueConcurrentMax, queueRateLimit } = settings;
+    const report = { queue: name, concurrentMax, queueConcurrentMax, queueRateLimit };
+    const unlist = context.state(WorkerDirectory).add(() => ({ ...report, running: this.#jobs.runningCount }));
+    const end = async (): Promise<void> => {
       this.#phase = 'stopped';
       this.#jobs.clear();
       this.#stopped.abort();
       this.#jobsWatch?.[Symbol.dispose]();
       this.#retentionWatch?.[Symbol.dispose]();
+      await Promise.all([unlist(), this.#hooks.running.emptied()]);
       workers.delete(this);
       context.holdings.delete(holding);
-    });
+    };
+    this.#done = this.#loop().then(end, (error: unknown) => end().then(() => Promise.reject(error)));
   }
 
   stop(): Promise<void> {
     this.#drain();
     return this.#done;
+  }
+
+  async stopWhenEmpty(options: QueueEmptyOptions = {}): Promise<void> {
+    checkKnown('worker.stopWhenEmpty', options, { includeDelayed: true });
+    this.#emptying ??= { ...options };
+    this.#lookForJobs();
+    await this.#done;
+    if ('refusal' in this.#emptying) throw this.#emptying.refusal;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -130,6 +174,11 @@ export class Worker<Tx> implements QueueWorker {
     return this.#phase === 'working' && this.#jobs.room > 0;
   }
 
+  /** When to ask for jobs next. */
+  get #nextClaim(): number {
+    return this.#wantsJobs ? Math.max(this.#claimAt, this.#shared.rateLimits.resumesAt) : Number.POSITIVE_INFINITY;
+  }
+
   async #loop(): Promise<void> {
     const { closed } = this.#config.context.shutdown;
     // No handler may run before `work()` has returned.
@@ -139,11 +188,13 @@ export class Worker<Tx> implements QueueWorker {
       if (this.#jobs.ended.size > 0 && this.#jobs.hasPrefetched)
         await this.#pauseUntil(this.#now + GATHER_MS, () => !this.#jobs.hasPrefetched);
       // Settlements go before maintenance, which would take a finished job with an expired claim for a crash.
-      if (this.#jobs.ended.size > 0 || (this.#wantsJobs && this.#now >= this.#claimAt)) await this.#exchange();
+      if (this.#jobs.ended.size > 0 || this.#now >= this.#nextClaim) await this.#exchange();
       if (this.#now >= this.#nextMaintenance) await this.#maintain();
       if (this.#jobs.ended.size === 0 && (this.#phase === 'working' || !this.#jobs.isEmpty))
-        await this.#pauseUntil(Math.min(this.#nextMaintenance, this.#wantsJobs ? this.#claimAt : Infinity));
+        await this.#pauseUntil(Math.min(this.#nextMaintenance, this.#nextClaim));
     }
+    const owesCleanup = this.#cleanupMs < CLEANUP_MS && this.#cleanUpAt < Number.POSITIVE_INFINITY;
+    if (owesCleanup && !closed.aborted) await this.#maintain();
   }
 
   get #nextMaintenance(): number {
@@ -158,7 +209,7 @@ export class Worker<Tx> implements QueueWorker {
   async #exchange(): Promise<void> {
     const { context, name, store, settings } = this.#config;
     const ended = this.#nextSettlements();
-    const settlements = ended.map(([attempt, outcome]) => ({ ...attempt.claim, ...outcome }));
+    const settlements = ended.map(([attempt, outcome]) => attempt.settlement(outcome));
     const claim = this.#claimRequest(ended.length === this.#jobs.ended.size);
     let [sentAt, isRepeat] = [this.#now, false];
     const firstSentAt = sentAt;
@@ -171,15 +222,15 @@ export class Worker<Tx> implements QueueWorker {
     };
     const response = await retry(context.env, send, {
       delayMs: backoff(context.env, { baseMs: 50, capMs: 1000, jitter: { kind: 'equal' } }),
-      // A stopping worker gives up when its claims have expired, or at once if it has nothing to report.
-      retryIf: () => this.#phase === 'working' || (ended.length > 0 && this.#now - firstSentAt < settings.ttlMs),
+      retryIf: (error) => {
+        if (error instanceof EngineError && error.reason === 'too-large') this.#dropLargestResult(settlements);
+        else this.#stopIfRefused(error);
+        // A stopping worker gives up when its claims have expired, or at once if it has nothing to report.
+        return this.#phase === 'working' || (ended.length > 0 && this.#now - firstSentAt < settings.ttlMs);
+      },
       signals: [context.shutdown.closed],
     }).catch(() => undefined);
-    const results = context.state(Results);
-    for (const [attempt] of ended) {
-      this.#jobs.ended.delete(attempt);
-      results.notify(attempt.job.id);
-    }
+    this.#forget(ended, response?.rejected);
     if (response === undefined) return;
     if (ended.length > 0) this.#cleanUpSoon();
     // A repeated settlement is also rejected if the first one was applied.
@@ -187,7 +238,8 @@ export class Worker<Tx> implements QueueWorker {
     const { jobs, dueInMs = Number.POSITIVE_INFINITY } = response;
     // Settlements can make jobs claimable that the same request did not see.
     const mayHaveMore = jobs.length > 0 || ended.some(([, { kind }]) => kind !== 'complete') || claim === undefined;
-    if (mayHaveMore) this.#claimAt = Number.NEGATIVE_INFINITY;
+    if (mayHaveMore || (this.#emptying && ended.length > 0)) this.#claimAt = Number.NEGATIVE_INFINITY;
+    else if (this.#emptying) await this.#stopIfEmpty(this.#emptying, dueInMs);
     else {
       const options = { pollMs: settings.pollMs, backsOff: settings.backsOff, since: sentAt };
       this.#jobsWatch = context.waitLoop.watch({ kind: 'queue', name }, options, this.#lookForJobs);
@@ -195,8 +247,52 @@ export class Worker<Tx> implements QueueWorker {
     const pauseMs = this.#hasJustMaintained && jobs.length + ended.length === 0 ? CONTENDED_MS : 0;
     this.#maintainAt = this.#now + Math.max(dueInMs, pauseMs);
     this.#hasJustMaintained = false;
-    const attempts = jobs.map((job) => new Attempt(this.#config, job, claim!.claimId, sentAt));
+    const attempts = jobs.map((job) => new Attempt(this.#config, this.#shared, job, claim!.claimId, sentAt));
     this.#jobs.add(attempts, this.#phase === 'working');
+  }
+
+  /** @param rejected Undefined if the exchange has failed. */
+  #forget(ended: readonly Ended<Tx>[], rejected: readonly string[] | undefined): void {
+    const results = this.#config.context.state(Results);
+    const rejectedIds = new Set(rejected);
+    for (const [attempt, outcome] of ended) {
+      const isApplied = rejected !== undefined && !rejectedIds.has(attempt.job.id);
+      this.#jobs.ended.delete(attempt);
+      results.notify(attempt.job.id, isApplied ? statusAfter(attempt, outcome) : undefined);
+      if (rejected !== undefined) this.#hooks.settled(attempt, outcome, isApplied);
+    }
+  }
+
+  /** The work has been done, so a result that the server refuses must not keep the worker repeating its request. */
+  #dropLargestResult(settlements: QueueSettlement[]): void {
+    const { context, name } = this.#config;
+    const lengths = settlements.map((each) => (each.kind === 'complete' ? (each.result?.length ?? 0) : 0));
+    const index = lengths.indexOf(Math.max(1, ...lengths));
+    if (index < 0) return;
+    settlements[index] = { ...settlements[index]!, kind: 'complete', result: undefined };
+    const message = `a job of queue ${name} was completed without its result, because the server refuses requests of that size`;
+    context.warnings.once('QUORATE_JSON', message, { key: `queue result ${name}` });
+  }
+
+  /** Called when a claim has found no job. A wake-up during that request or a due job means that there may be more. */
+  async #stopIfEmpty({ includeDelayed }: QueueEmptyOptions, dueInMs: number): Promise<void> {
+    const { name, store, settings } = this.#config;
+    const isIdle =
+      this.#jobs.isEmpty && dueInMs > 0 && this.#claimAt > this.#now && Number.isFinite(this.#maintainedAt);
+    this.#claimAt = Math.min(this.#claimAt, this.#now + settings.pollMs);
+    if (!isIdle) return;
+    if (includeDelayed === true) {
+      const counts = await this.#request(() => store.counts(name, 1)).catch(() => undefined);
+      if (counts === undefined || (counts.waiting + counts.delayed + counts.running > 0 && !counts.isPaused)) return;
+    }
+    this.#drain();
+  }
+
+  /** A worker outlasts any error, except in a script that waits for it to finish. */
+  #stopIfRefused(error: unknown): void {
+    if (this.#emptying === undefined || isTransient(error)) return;
+    this.#emptying.refusal ??= error;
+    this.#drain();
   }
 
   #nextSettlements(): Ended<Tx>[] {
@@ -213,11 +309,13 @@ export class Worker<Tx> implements QueueWorker {
 
   /** @param settlesAll False if settlements are left over. They must not pile up, so nothing is claimed. */
   #claimRequest(settlesAll: boolean): Omit<QueueClaimRequest, 'isRepeat'> | undefined {
-    if (!this.#wantsJobs || !settlesAll) return undefined;
+    const { resumesAt, claimMax } = this.#shared.rateLimits;
+    if (!this.#wantsJobs || !settlesAll || this.#now < resumesAt) return undefined;
     const { context, settings } = this.#config;
     const { room, hasSuspect } = this.#jobs;
     const acceptsSuspect = !hasSuspect && context.suspects.admitsClaim();
-    return { claimId: randomId(context.env), limit: room, ttlMs: settings.ttlMs, acceptsSuspect };
+    const { ttlMs, queueConcurrentMax: runningMax } = settings;
+    return { claimId: randomId(context.env), limit: Math.min(room, claimMax), ttlMs, acceptsSuspect, runningMax };
   }
 
   #warnOfRejected(ended: readonly Ended<Tx>[], rejected: readonly string[]): void {
@@ -226,23 +324,24 @@ export class Worker<Tx> implements QueueWorker {
     const [late] =
       ended.find(([each, { kind }]) => ids.has(each.job.id) && kind !== 'release' && !each.mayBeCompleted) ?? [];
     if (late === undefined) return;
-    const message = `job ${late.job.id} of queue ${name} ended after its claim had expired, so it may run twice: raise ttlMs if handlers block the event loop`;
+    const message = `job ${late.id} of queue ${name} ended after its claim had expired, so it may run twice: raise ttlMs if handlers block the event loop`;
     context.warnings.emit('QUORATE_QUEUE', message);
   }
 
   async #maintain(): Promise<void> {
     const { name, store, settings } = this.#config;
-    const { keepMs, keepDeadMs } = settings;
+    const { keepMs, keepDeadMs, keepMax, keepDeadMax } = settings;
     try {
-      const hasMore = await this.#request(() => store.maintain(name, { keepMs, keepDeadMs }));
+      const hasMore = await this.#request(() => store.maintain(name, { keepMs, keepDeadMs, keepMax, keepDeadMax }));
       this.#maintainedAt = this.#now;
       this.#cleanUpAt = hasMore ? this.#now : Number.POSITIVE_INFINITY;
-      this.#watchRetention();
+      if (this.#phase === 'working') this.#watchRetention();
       // The next exchange reports when more is due.
       this.#maintainAt = Number.POSITIVE_INFINITY;
       this.#claimAt = Number.NEGATIVE_INFINITY;
       this.#hasJustMaintained = true;
-    } catch {
+    } catch (error) {
+      this.#stopIfRefused(error);
       this.#maintainAt = this.#cleanUpAt = this.#now + settings.pollMs;
     }
   }
@@ -250,7 +349,12 @@ export class Worker<Tx> implements QueueWorker {
   /** A busy worker deletes old jobs without asking whether there are any. */
   #cleanUpSoon(): void {
     this.#retentionWatch?.[Symbol.dispose]();
-    this.#cleanUpAt = Math.min(this.#cleanUpAt, this.#maintainedAt + CLEANUP_MS);
+    this.#cleanUpAt = Math.min(this.#cleanUpAt, this.#maintainedAt + this.#cleanupMs);
+  }
+
+  get #cleanupMs(): number {
+    const { keepMs, keepDeadMs, keepMax, keepDeadMax } = this.#config.settings;
+    return Math.min(keepMs, keepDeadMs, (keepMax ?? keepDeadMax) === undefined ? CLEANUP_MS : COUNTED_CLEANUP_MS);
   }
 
   #watchRetention(): void {

@@ -1,1 +1,2 @@
 export { measureOperations } from './metrics.ts';
+export { measureQueues, type QueueSource } from './queues.ts';

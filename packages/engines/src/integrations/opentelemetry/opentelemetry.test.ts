@@ -94,6 +94,13 @@ test('a queued job continues the trace that added it, and not that of its worker
   const spans = exporter.getFinishedSpans();
   const [add, run] = [SpanKind.PRODUCER, SpanKind.CONSUMER].map((kind) => spans.findLast((span) => span.kind === kind));
   expect(add?.attributes).toMatchObject({ 'quorate.name': 'emails', 'quorate.count': 1 });
+  const messaging = { 'messaging.system': 'quorate', 'messaging.destination.name': 'emails' };
+  expect(add?.attributes).toMatchObject({ ...messaging, 'messaging.operation.type': 'send' });
+  expect(run?.attributes).toMatchObject({
+    ...messaging,
+    'messaging.operation.type': 'process',
+    'messaging.message.id': id,
+  });
   expect(run?.parentSpanContext?.spanId).toBe(add?.spanContext().spanId);
 });
 

@@ -38,6 +38,20 @@ function attributesOf(call: OperationCall): Attributes {
   return attributes;
 }
 
+/** The semantic conventions for messaging, by which tracing tools recognise the producers and consumers of a queue. */
+function messagingAttributesOf(kind: OperationKind, call: OperationCall): Attributes {
+  if (kind !== 'queue.add' && kind !== 'queue.run') return {};
+  const { id, count = 1 } = call as Partial<OperationCall<'queue.add'> & OperationCall<'queue.run'>>;
+  return {
+    'messaging.system': 'quorate',
+    'messaging.destination.name': call.name,
+    'messaging.operation.type': kind === 'queue.add' ? 'send' : 'process',
+    'messaging.operation.name': kind === 'queue.add' ? 'add' : 'run',
+    ...(id !== undefined && { 'messaging.message.id': id }),
+    ...(count > 1 && { 'messaging.batch.message_count': count }),
+  };
+}
+
 /** A low-cardinality value for `error.type`. */
 const typeOf = (error: Error): string =>
   [fieldOf(error, 'code'), fieldOf(error, 'name')].find((each) => typeof each === 'string') ?? '_OTHER';
@@ -105,7 +119,7 @@ export function traceOperations(options: TraceOptions = {}): Disposable {
     const span = tracer.startSpan(
       `quorate ${kind}`,
       {
-        attributes: attributesOf(call),
+        attributes: { ...attributesOf(call), ...messagingAttributesOf(kind, call) },
         kind: SPAN_KINDS[kind] ?? SpanKind.INTERNAL,
         root: isBackground(kind, call.name),
       },

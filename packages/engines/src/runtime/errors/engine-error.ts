@@ -49,6 +49,7 @@ export type EngineErrorCode =
  * - `job-cancelled`: the queue's job has been cancelled.
  * - `run-failed`, `run-cancelled`, `run-stuck`: the workflow's run has no result. Terminated runs count as cancelled.
  * - `run-finished`: the workflow's run has ended, so it cannot receive a signal.
+ * - `job-postponed`: thrown by `job.postpone()`, to end the handler.
  * - `no-instances`: the service has no healthy instance.
  * - `circuit-open`: all instances of the service are failing, so requests are refused for a while.
  * - `call-cycle`: an actor call would wait for itself, or its chain of calls is too long.
@@ -79,6 +80,7 @@ export type EngineErrorReason =
   | 'run-cancelled'
   | 'run-stuck'
   | 'run-finished'
+  | 'job-postponed'
   | 'no-instances'
   | 'circuit-open'
   | 'schema-mismatch'

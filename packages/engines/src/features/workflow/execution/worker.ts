@@ -23,7 +23,11 @@ const KEEP_MS = 30 * 86_400_000;
 const FOREIGN_DELAY_MIN_MS = 250;
 const FOREIGN_DELAY_MAX_MS = 30_000;
 
-export function startWorker(definition: Definition, store: RunStore, options: WorkflowWorkOptions): QueueWorker {
+export function startWorker(
+  definition: Definition,
+  store: RunStore,
+  options: WorkflowWorkOptions,
+): Omit<QueueWorker, 'stopWhenEmpty'> {
   checkKnown('workflow.work', options, OPTIONS);
   const { context, name } = definition;
   const { concurrentMax, ttlMs = 10_000, pollMs = 1000, keepMs = KEEP_MS } = options;

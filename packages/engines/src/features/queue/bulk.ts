@@ -1,0 +1,138 @@
+/** Changes to many jobs. Each request is atomic and bounded, so they can be interrupted and repeated. */
+import type { FinishedJobState, QueueCounts, QueueJobState, QueueStore } from '../../ports/queue-store.ts';
+import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
+import { boundOption, checkFunction } from '../../runtime/validation/arguments.ts';
+import type { QueueBulkOptions } from './options.ts';
+
+/** The number of jobs in a page, in one request of a bulk change, and per `timeoutMs` of `addMany`. */
+export const PAGE_MAX = 1000;
+
+export const FINISHED: readonly FinishedJobState[] = ['completed', 'dead', 'cancelled'];
+/** Delayed jobs come first, because they may become due meanwhile. */
+export const QUEUED: readonly ('delayed' | 'waiting')[] = ['delayed', 'waiting'];
+
+/** How often `deleteAll` looks whether the running jobs have ended. */
+const RUNNING_POLL_MS = 100;
+/** Longer than any retention, so that `maintain` only ends expired claims. */
+const FOREVER_MS = 1e12;
+
+export interface BulkTarget {
+  readonly env: EngineEnv;
+  readonly name: string;
+  readonly store: Omit<QueueStore, 'add' | 'completeWithin'>;
+  request<T>(send: () => Promise<T>): Promise<T>;
+}
+
+/** One bulk change. It stops at the initial counts, because a state may fill as fast as it is emptied. */
+export class BulkChange {
+  readonly #target: BulkTarget;
+  readonly #signal: AbortSignal | undefined;
+  readonly #onProgress: QueueBulkOptions['onProgress'];
+  #done = 0;
+  #total = 0;
+
+  constructor(target: BulkTarget, options: QueueBulkOptions) {
+    this.#target = target;
+    this.#signal = options.signal;
+    this.#onProgress = boundOption(options, 'onProgress');
+    if (this.#onProgress !== undefined) checkFunction('onProgress', this.#onProgress);
+  }
+
+  async redrive(): Promise<number> {
+    const { name, store } = this.#target;
+    return this.#inPages((await this.#begin(['dead'])).dead, (limit) => store.redrive(name, limit));
+  }
+
+  async purge(state: FinishedJobState): Promise<number> {
+    const { name, store } = this.#target;
+    return this.#inPages((await this.#begin([state]))[state], (limit) => store.purge(name, state, limit));
+  }
+
+  /** Progress counts the jobs that were looked at, whether or not they have the key. */
+  async cancel(states: readonly QueueJobState[], key: string | undefined): Promise<number> {
+    await this.#begin(states);
+    let cancelled = 0;
+    for (const state of states) cancelled += await this.#cancelIn(state, key, (count) => this.#report(count));
+    return cancelled;
+  }
+
+  /** The queue is paused meanwhile, so that no job starts only to be cancelled. */
+  async deleteAll(waitMaxMs: number): Promise<number> {
+    const { env, name, store } = this.#target;
+    const { isPaused } = await this.#begin([...QUEUED, 'running', ...FINISHED]);
+    await this.#request(() => store.setPaused(name, true));
+    try {
+      for (const state of [...QUEUED, 'running'] as const) await this.#cancelIn(state, undefined);
+      const deadline = env.clock.monotonic() + waitMaxMs;
+      for (;;) {
+        await this.#request(() => store.maintain(name, { keepMs: FOREVER_MS, keepDeadMs: FOREVER_MS }));
+        const counts = await this.#counts();
+        for (const state of FINISHED) await this.#inPages(counts[state], (limit) => store.purge(name, state, limit));
+        if (counts.running === 0) break;
+        if (env.clock.monotonic() >= deadline) throw stillRunning(name, counts.running, waitMaxMs);
+        await sleep(env, RUNNING_POLL_MS, this.#signal);
+      }
+    } catch (error) {
+      await this.#target.request(() => store.setPaused(name, isPaused)).catch(() => {});
+      throw error;
+    }
+    await this.#target.request(() => store.setPaused(name, false));
+    return this.#done;
+  }
+
+  async #cancelIn(state: QueueJobState, key: string | undefined, onPage?: (count: number) => void): Promise<number> {
+    const { name, store } = this.#target;
+    let cancelled = 0;
+    let cursor: string | undefined;
+    // A job of another key can be listed twice, if it gets its slot meanwhile.
+    let left = (await this.#counts())[state] * (key === undefined ? 1 : 2);
+    while (left > 0) {
+      const { jobs, next } = await this.#request(() => store.list(name, state, PAGE_MAX, cursor, 0));
+      const ids = jobs.filter((job) => key === undefined || job.key === key).map(({ id }) => id);
+      if (ids.length > 0) cancelled += await this.#request(() => store.cancel(name, ids));
+      onPage?.(jobs.length);
+      left = next === undefined ? 0 : left - jobs.length;
+      cursor = next;
+    }
+    return cancelled;
+  }
+
+  async #inPages(total: number, change: (limit: number) => Promise<number>): Promise<number> {
+    let done = 0;
+    while (done < total) {
+      const count = await this.#request(() => change(Math.min(PAGE_MAX, total - done)));
+      if (count === 0) break;
+      done += count;
+      this.#report(count);
+    }
+    return done;
+  }
+
+  async #begin(states: readonly QueueJobState[]): Promise<QueueCounts> {
+    const counts = await this.#counts();
+    this.#total = states.reduce((sum, state) => sum + counts[state], 0);
+    return counts;
+  }
+
+  #counts(): Promise<QueueCounts> {
+    const { name, store } = this.#target;
+    return this.#request(() => store.counts(name, Number.MAX_SAFE_INTEGER));
+  }
+
+  #report(count: number): void {
+    this.#done += count;
+    this.#onProgress?.(Math.min(this.#done, this.#total), this.#total);
+  }
+
+  async #request<T>(send: () => Promise<T>): Promise<T> {
+    this.#signal?.throwIfAborted();
+    return this.#target.request(send);
+  }
+}
+
+const stillRunning = (queue: string, count: number, waitMaxMs: number): EngineError =>
+  new EngineError(
+    'timed-out',
+    `${count} cancelled jobs of queue ${queue} are still running after ${waitMaxMs} ms, and all others are deleted: stop their workers, then try again`,
+  );

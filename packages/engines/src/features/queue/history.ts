@@ -1,0 +1,71 @@
+/** The log and the errors of a job. They are stored in its options, which earlier releases keep and ignore. */
+import { truncate } from '../../runtime/errors/engine-error.ts';
+import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
+import { byteLength, type StoredError, type StoredLogLine, type StoredOptions } from './new-jobs.ts';
+
+/** With the job's other options, these stay below the 48 KiB that every store accepts. */
+const LOG_MAX_BYTES = 16_384;
+const ERRORS_MAX_BYTES = 20_480;
+const LINE_MAX_LENGTH = 2000;
+/** What remains of the message of an older error. */
+const SUMMARY_MAX_LENGTH = 200;
+
+const sizeOf = (value: unknown): number => byteLength(JSON.stringify(value));
+
+const summaryOf = ({ name, message, code }: ErrorDetails): ErrorDetails => ({
+  name,
+  message: truncate(message, SUMMARY_MAX_LENGTH),
+  ...(code !== undefined && { code }),
+});
+
+/** Drops the first entries until the others fit. The last one always stays. */
+function latest<T>(entries: readonly T[], maxBytes: number): readonly T[] {
+  let [sizeBytes, start] = [sizeOf(entries), 0];
+  while (sizeBytes > maxBytes && start < entries.length - 1) sizeBytes -= sizeOf(entries[start++]) + 1;
+  return entries.slice(start);
+}
+
+/** Older errors lose their stacks and causes first, so that as many attempts as possible stay listed. */
+function fitted(errors: StoredError[]): readonly StoredError[] {
+  for (let index = 0; index < errors.length - 1 && sizeOf(errors) > ERRORS_MAX_BYTES; index++)
+    errors[index] = { ...errors[index]!, error: summaryOf(errors[index]!.error) };
+  return latest(errors, ERRORS_MAX_BYTES);
+}
+
+/** A handler may log in a tight loop, so lines are only trimmed in bulk until the log is stored. */
+const LINES_MAX = 1000;
+
+export class JobHistory {
+  #options: StoredOptions;
+  #lines: StoredLogLine[] = [];
+  #unsaved: string | undefined;
+
+  constructor(options: StoredOptions) {
+    this.#options = options;
+  }
+
+  /** The job's options as JSON text, if they have changed since the store last confirmed them. */
+  get unsaved(): string | undefined {
+    if (this.#lines.length > 0)
+      this.#change({ log: latest([...(this.#options.log ?? []), ...this.#lines.splice(0)], LOG_MAX_BYTES) });
+    return this.#unsaved;
+  }
+
+  confirm(saved: string | undefined): void {
+    if (this.#unsaved === saved) this.#unsaved = undefined;
+  }
+
+  log(attempt: number, atMs: number, message: string): void {
+    if (this.#lines.length === LINES_MAX) this.#lines.splice(0, LINES_MAX / 2);
+    this.#lines.push({ attempt, at: Math.floor(atMs), message: truncate(message, LINE_MAX_LENGTH) });
+  }
+
+  fail(attempt: number, atMs: number, error: ErrorDetails): void {
+    this.#change({ errors: fitted([...(this.#options.errors ?? []), { attempt, at: Math.floor(atMs), error }]) });
+  }
+
+  #change(fields: StoredOptions): void {
+    this.#options = { ...this.#options, ...fields };
+    this.#unsaved = JSON.stringify(this.#options);
+  }
+}

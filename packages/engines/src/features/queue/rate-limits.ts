@@ -1,0 +1,68 @@
+/** The rate limits of a worker. They are counted in the backend, after a job has been claimed. */
+import { reasonOf } from '@quorate/patterns/base';
+import type { Quota } from '../../ports/backend.ts';
+import { QUEUE_LIMIT_PREFIX } from '../../ports/queue-store.ts';
+import { withTimeout } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
+import { fingerprintOf } from '../../runtime/fingerprint.ts';
+import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import type { WorkSettings } from './options.ts';
+
+/** How long a job is put off if its rate limit cannot be checked. */
+const UNCHECKED_DELAY_MS = 1000;
+
+export class RateLimits {
+  /** The worker starts and claims no job before this time, because the limit of the queue is used up. */
+  resumesAt: number = Number.NEGATIVE_INFINITY;
+  /** The most jobs to claim at once. It starts over after each refusal, so that few are claimed in vain. */
+  claimMax: number;
+  readonly #context: Context<unknown>;
+  readonly #queue: string;
+  readonly #settings: WorkSettings;
+
+  constructor(context: Context<unknown>, queue: string, settings: WorkSettings) {
+    this.#context = context;
+    this.#queue = queue;
+    this.#settings = settings;
+    this.claimMax = settings.queueRateLimit?.max ?? Number.POSITIVE_INFINITY;
+  }
+
+  appliesTo(key: string | undefined): boolean {
+    const { queueRateLimit, keyRateLimit } = this.#settings;
+    return queueRateLimit !== undefined || (keyRateLimit !== undefined && key !== undefined);
+  }
+
+  /**
+   * Returns undefined if a job may start, and otherwise the delay with which to release it. Over the queue's limit, it
+   * goes back to the front. Over its key's limit, it keeps its slot, so that the key's backlog is not claimed in vain.
+   */
+  async refusal(key: string | undefined): Promise<number | undefined> {
+    const { queueRateLimit, keyRateLimit } = this.#settings;
+    const { clock } = this.#context.env;
+    if (queueRateLimit !== undefined) {
+      if (clock.monotonic() < this.resumesAt) return 0;
+      const waitMs = await this.#consume('queueRateLimit', `all/${fingerprintOf([this.#queue])}`, queueRateLimit);
+      this.claimMax = waitMs > 0 ? 1 : Math.min(this.claimMax + 1, queueRateLimit.max);
+      if (waitMs > 0) {
+        this.resumesAt = clock.monotonic() + waitMs;
+        return 0;
+      }
+    }
+    if (keyRateLimit === undefined || key === undefined) return undefined;
+    return (await this.#consume('keyRateLimit', fingerprintOf([this.#queue, key]), keyRateLimit)) || undefined;
+  }
+
+  /** Returns how long to wait, or 0 if the attempt has been counted. */
+  async #consume(option: string, name: string, quota: Quota): Promise<number> {
+    const { env, backend, warnings } = this.#context;
+    const consume = (): Promise<{ readonly waitMs: number }> =>
+      backend.meters!.consumeWithin!(QUEUE_LIMIT_PREFIX + name, 1, quota);
+    try {
+      return (await withTimeout(env, REQUEST_TIMEOUT_MS, `rate limit of queue ${this.#queue}`, consume)).waitMs;
+    } catch (error) {
+      const message = `queue ${this.#queue} cannot check its ${option}, so jobs are put off: ${reasonOf(error)}`;
+      warnings.once('QUORATE_QUEUE', message, { key: `rate limit ${this.#queue}` });
+      return UNCHECKED_DELAY_MS;
+    }
+  }
+}
