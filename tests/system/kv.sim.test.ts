@@ -28,6 +28,21 @@ describe('the transactional key-value store', () => {
   );
 
   if (IS_LONG) {
+    test('survives a node whose ranges return to an older state', async () => {
+      const marks = new Set<string>();
+      for (let seed = 1; seed <= 10; seed++) {
+        const result = await new KvRun({
+          ...RUN,
+          families: ['old-disk'],
+          timestamps: 'oracle',
+          seed: String(seed),
+        }).run();
+        expect({ seed, violations: result.violations }).toEqual({ seed, violations: [] });
+        for (const mark of result.marks.keys()) marks.add(mark);
+      }
+      expect([...marks]).toEqual(expect.arrayContaining(['range rolled back', 'rollback noticed']));
+    }, 240_000);
+
     test('the same seed gives the same run', async () => {
       const run = () => new KvRun({ ...RUN, timestamps: 'oracle', seed: '7' }).run();
       expect((await run()).digest).toBe((await run()).digest);

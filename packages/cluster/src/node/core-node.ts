@@ -180,15 +180,16 @@ class RunningNode implements CoreNode {
     });
     this.#ranges = this.#createRanges(directory, machine);
     this.#started.push(() => this.#ranges.close());
-    const { crdt } = this.#config;
+    const { crdt, joinAs } = this.#config;
+    const becomesVoter = joinAs !== 'learner' && !waits;
     this.#monitor = new HealthMonitor(this.#env.tasks, this.#identity.nodeId, [
-      coreSource(this.#service, this.#rollCall),
+      coreSource(this.#service, this.#rollCall, becomesVoter),
       this.#ranges.health,
       ...(crdt === undefined ? [] : [crdtSource(this.#service, crdt)]),
     ]);
     this.#server = new NativeServer(this.#env, this.#service, this.#config.audit, kvServer(this.#ranges));
     this.#started.push(async () => this.#server?.stop());
-    this.#startMembershipTasks(machine, group, remembered, this.#config.joinAs !== 'learner' && !waits);
+    this.#startMembershipTasks(machine, group, remembered, becomesVoter);
     await this.#ranges.open();
     this.#env.log.info('node started', {
       node: this.#config.name,

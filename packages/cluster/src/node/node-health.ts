@@ -49,9 +49,16 @@ export class HealthMonitor {
   }
 }
 
-export function coreSource(core: Core, rollCall: RollCall): HealthSource {
+/** With `becomesVoter`, the node is not ready as a learner, because the cluster tolerates no further failure yet. */
+export function coreSource(core: Core, rollCall: RollCall, becomesVoter: boolean): HealthSource {
   return {
-    report: () => coreHealthOf(core.status, core.isCurrent),
+    report() {
+      const { status } = core;
+      const report = coreHealthOf(status, core.isCurrent);
+      const isLearner = status.raft.configuration.learners.some((id) => id === status.memberId);
+      if (!becomesVoter || !isLearner) return report;
+      return { ...report, problems: [...report.problems, notReady('joining', 'this node is not a voter yet')] };
+    },
     async lossCost() {
       const { memberId } = core.status;
       const cost = lossCostOf(await rollCall.call([memberId, ...core.members.map(({ id }) => id)]), CORE, memberId);

@@ -45,6 +45,7 @@ export interface RangeHealthParts {
   readonly rollCall: RollCall;
   /** Whether this node's copy of the core is up to date, and with it `record`. */
   readonly isCoreCurrent: () => boolean;
+  readonly isMember: (node: number) => boolean;
 }
 
 /** What keeps a node from being ready. */
@@ -59,6 +60,8 @@ export class RangeHealth implements HealthSource {
   /** `since` is when the node last lacked something of its own. */
   #state: { readonly kind: 'returning'; since: Instant } | { readonly kind: 'caught-up' };
   #live: readonly number[] = [];
+  /** Whether the node started without replicas. Undefined until the directory arrives. */
+  #isNew: boolean | undefined;
   /** When each group was last known to have a leader, or was first seen. */
   #ledAt = new Map<number, Instant>();
 
@@ -68,8 +71,9 @@ export class RangeHealth implements HealthSource {
   }
 
   synced({ live, leaders }: Sync, { groups }: Directory): void {
-    const { clock, self } = this.#parts;
+    const { clock, self, replicas } = this.#parts;
     const now = clock.monotonic();
+    this.#isNew ??= !replicas.isOpen;
     const led = new Set(leaders.map(({ group }) => group));
     this.#ledAt = new Map(groups.map(({ id }) => [id, led.has(id) ? now : (this.#ledAt.get(id) ?? now)]));
     // A new leader of the directory knows of no live node at first.
@@ -116,7 +120,7 @@ export class RangeHealth implements HealthSource {
   }
 
   #obstacle(): Obstacle | undefined {
-    const { self, settings, record, router, replicas } = this.#parts;
+    const { self, record, router, replicas } = this.#parts;
     const { directory } = router;
     if (directory === undefined) {
       if (!record.exists) return undefined;
@@ -140,23 +144,42 @@ export class RangeHealth implements HealthSource {
       const isProgressing = behind.some(({ id }) => replicas.get(id)!.status.leader !== undefined);
       return { message: `this node is catching up with ${namesOf(behind)}`, mayLapse: !isProgressing };
     }
-    if (directory.draining.includes(self)) return undefined;
-    const due = directory.groups.filter((each) => each.replicas.length < settings.replicas && !own.includes(each));
+    return this.#missingReplicas(directory);
+  }
+
+  /** A node that replaces a member has nothing assigned at first. It must not pass for a replacement until it is one. */
+  #missingReplicas({ groups, draining }: Directory): Obstacle | undefined {
+    const { self, settings, isMember } = this.#parts;
+    const orphaned = groups.filter(({ hosts }) => !hosts.every(isMember));
+    if (orphaned.length > 0) {
+      const isProgressing = this.#isNew === true && orphaned.some(({ id }) => !this.#isLeaderless(id));
+      return {
+        message: `a removed member's replicas of ${namesOf(orphaned)} are being replaced`,
+        mayLapse: !isProgressing,
+      };
+    }
+    if (draining.includes(self)) return undefined;
+    const due = groups.filter(({ replicas, hosts }) => replicas.length < settings.replicas && !hosts.includes(self));
     return due.length === 0 ? undefined : { message: `this node is about to receive ${namesOf(due)}`, mayLapse: true };
+  }
+
+  #isLeaderless(group: number): boolean {
+    const now = this.#parts.clock.monotonic();
+    return now - (this.#ledAt.get(group) ?? now) >= LEADERLESS_MS;
   }
 
   #alarms(): readonly HealthProblem[] {
     const { clock, settings, record, router, replicas } = this.#parts;
     const problems: HealthProblem[] = [];
     const now = clock.monotonic();
-    const isLeaderless = (id: number): boolean => now - (this.#ledAt.get(id) ?? now) >= LEADERLESS_MS;
+
     const advice = 'start the members that are down';
     const state = this.#state;
     const hasGivenUp = state.kind === 'returning' && now - state.since >= PATIENCE_MS;
-    if (router.directory === undefined ? record.isFounded && hasGivenUp : isLeaderless(DIRECTORY_GROUP)) {
+    if (router.directory === undefined ? record.isFounded && hasGivenUp : this.#isLeaderless(DIRECTORY_GROUP)) {
       problems.push(alarm('no-leader', `the directory of ranges has no reachable leader: ${advice}`));
     } else {
-      const leaderless = router.directory?.groups.filter(({ id }) => isLeaderless(id)) ?? [];
+      const leaderless = router.directory?.groups.filter(({ id }) => this.#isLeaderless(id)) ?? [];
       if (leaderless.length > 0) problems.push(alarm('no-leader', `no leader for ${namesOf(leaderless)}: ${advice}`));
     }
     if (replicas.sizeBytes > settings.quotaBytes) {
@@ -172,8 +195,7 @@ export class RangeHealth implements HealthSource {
     if (directory === undefined) return [];
     const problems: HealthProblem[] = [];
     const isAway = (node: number): boolean => node !== self && !this.#live.includes(node);
-    const short =
-      this.#live.length === 0 ? [] : this.#hosted(directory).filter(({ replicas }) => replicas.some(isAway));
+    const short = this.#live.length === 0 ? [] : this.#hosted(directory).filter(({ hosts }) => hosts.some(isAway));
     if (short.length > 0) problems.push(warning('under-replicated', `a replica of ${namesOf(short)} is unreachable`));
     if (directory.draining.includes(self))
       problems.push(warning('draining', 'this node is being drained of its ranges'));

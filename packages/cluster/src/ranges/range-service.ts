@@ -121,6 +121,7 @@ export class RangeService {
       ...parts,
       clock: env.clock,
       self: transport.self,
+      isMember: (node) => core.members.some(({ id }) => id === node),
       settings: this.#settings,
       record: this.#record,
       router: this.#router,

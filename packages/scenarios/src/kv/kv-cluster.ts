@@ -29,7 +29,7 @@ export class KvCluster {
   /** Called when a node has started. */
   onStarted: ((name: string, node: CoreNode) => void) | undefined;
   readonly #options: KvClusterOptions;
-  readonly #engines = new SimulatedEngines();
+  readonly engines: SimulatedEngines = new SimulatedEngines();
 
   constructor(world: World, options: KvClusterOptions) {
     this.#options = options;
@@ -87,7 +87,7 @@ export class KvCluster {
       ranges: {
         ...ranges,
         clockBound: timestamps === 'commit-wait' ? clockBound : undefined,
-        openEngine: hasEngine === true ? (directory) => this.#engines.open(env, name, directory) : undefined,
+        openEngine: hasEngine === true ? (directory) => this.engines.open(env, name, directory) : undefined,
       },
     });
     if (machine.incarnation !== incarnation || !machine.isRunning) return node;

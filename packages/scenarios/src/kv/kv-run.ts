@@ -2,14 +2,17 @@
  * One simulation of the transactional key-value store, derived from one seed. Clients run transactions and an operator
  * splits, merges and moves ranges, under faults. The healed cluster must then serve reads and finish all that it began.
  */
+
 import type { Client } from '@quorate/cluster/client';
 import type { ReplicaSummary } from '@quorate/cluster/ranges';
 import type { Env } from '@quorate/env';
+import { LostDataError } from '@quorate/patterns/consensus/raft';
 import { drawProfile, type FaultFamily, Nemesis, type Profile, planFaults, worldOptions } from '@quorate/sim/nemesis';
 import { World } from '@quorate/sim/world';
 import { withCompounds } from '../core/compound-faults.ts';
 import { nodeNames } from '../core/core-cluster.ts';
 import { type Violation, Violations } from '../core/violations.ts';
+import { DiskRollback } from './disk-rollback.ts';
 import { KvCluster } from './kv-cluster.ts';
 import { attempt, type KvOutcomes, KvWorkload, sleep } from './kv-workload.ts';
 import { drawKvShape, type KvShape } from './shape.ts';
@@ -22,7 +25,7 @@ const CLOCK_OFFSET_MS = 15;
 /** Errors that may end a process: failures of its disk, the network or the cluster. Any other error is a bug. */
 const EXPECTED_ERRORS = ['StorageError', 'DiskError', 'NetError', 'CoreError', 'ProcessEnded'];
 /** The world also marks every log message, which would drown these. */
-const MARKS = new Set(['split', 'merge', 'drain', 'snapshot received']);
+const MARKS = new Set(['split', 'merge', 'drain', 'snapshot received', 'range rolled back', 'rollback noticed']);
 
 /** Options of {@link KvRun}. */
 export interface KvSeedOptions {
@@ -70,6 +73,7 @@ export class KvRun {
   readonly #violations: Violations;
   readonly #cluster: KvCluster;
   readonly #workload: KvWorkload;
+  #rollback: DiskRollback | undefined;
 
   /** Prepares the run. */
   constructor(options: KvSeedOptions) {
@@ -116,6 +120,7 @@ export class KvRun {
     const nemesis = this.#makeNemesis();
     await world.run({ until: () => violations.any, forMs: this.#options.seconds * 1000 });
     workload.end();
+    this.#rollback?.end();
     nemesis.heal();
     await world.run({ until: () => workload.isIdle || violations.any, forMs: RECOVERY_MS });
     if (!violations.any && !workload.isIdle)
@@ -149,13 +154,14 @@ export class KvRun {
       hasLostData = true;
       return true;
     };
+    const faults = withCompounds(this.#profile, planFaults(this.#profile), ['operator']);
+    this.#rollback = new DiskRollback(this.#world, cluster, faults, mayLoseData);
     return new Nemesis(this.#world, {
       nodes: cluster.names,
-      faults: withCompounds(this.#profile, planFaults(this.#profile), ['operator']),
+      faults: faults.filter(({ kind }) => kind !== 'old-disk'),
       // Faults that begin together must hit the same leader.
       leader: () => cluster.leaders[Math.floor(this.#world.nowMs) % cluster.leaders.length],
-      // An older copy of a disk cannot be told from a lagging node in every group at once.
-      mayForget: (_, what) => what === 'all' && mayLoseData(),
+      mayForget: mayLoseData,
       mayFlip: (path) => (path.includes('/log/') || path.includes('/snapshots/')) && mayLoseData(),
     });
   }
@@ -203,6 +209,8 @@ export class KvRun {
   #ended(name: string, error: unknown): void {
     let reason = error instanceof Error ? error : new Error(String(error));
     while (reason.cause instanceof Error) reason = reason.cause;
+    if (reason instanceof LostDataError && this.#rollback?.rewound.has(name) === true)
+      return this.#world.mark('rollback noticed');
     const isNode = this.#profile.nodes.includes(name);
     if (!isNode || !EXPECTED_ERRORS.includes(reason.name))
       this.#violations.report('no-crash', `${name} crashed with ${reason.stack}`);

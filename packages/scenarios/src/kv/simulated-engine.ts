@@ -13,6 +13,12 @@ type Entries = Map<string, EngineEntry>;
 export class SimulatedEngines {
   readonly #byMachine = new Map<string, Entries>();
 
+  /** Copies a machine's engine, and returns a function that puts the copy back. */
+  copy(machine: string): () => void {
+    const entries = new Map(this.#byMachine.get(machine));
+    return () => void this.#byMachine.set(machine, entries);
+  }
+
   async open(env: Env, machine: string, directory: string): Promise<RangeEngine> {
     if (!(await env.disk.exists(directory))) {
       this.#byMachine.set(machine, new Map());

@@ -1,9 +1,12 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { DataNode, StoreDisk } from '../../store/index.ts';
 import { type App, addressOf, SimCluster } from '../cluster.fixture.ts';
 import { recoverDataDirectory, restoreBackup, startCoreNode, summarizeBackup } from '../index.ts';
 import { openPasswords } from '../passwords.fixture.ts';
 
+/** The checksum that the command line appends. */
+const FOOTER_BYTES = 48;
 const storage = { zeroAheadBytes: 0 };
 
 async function collect(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array[]> {
@@ -75,6 +78,18 @@ describe('a backup', () => {
       }));
       expect(found).toEqual({ visits: 3, parts: keys });
     }));
+
+  test('in format 1 can be restored', () => {
+    const file = readFileSync(new URL('testdata/v1.backup', import.meta.url));
+    const content = Uint8Array.from(file.subarray(0, -FOOTER_BYTES));
+    return new SimCluster({ nodes: 0, trace: 'off' }).run(async (app) => {
+      const [data] = await startMembers(app, ['a'], [content]);
+      await using client = await app.connect({ endpoints: ['a:7410'] });
+      expect((await client.get('greeting'))?.value).toEqual(new TextEncoder().encode('hello'));
+      expect((await client.kv().get(['accounts', 'ann'])).value).toBe(100);
+      expect(data!.ask({ ask: 'keys', store: 'quorate/redis' }).keys).toEqual(['visits']);
+    });
+  });
 
   test('does not start a store that was never used, and needs the root role', () =>
     new SimCluster({ nodes: 1, trace: 'off', config: { storage, passwords: openPasswords } }).run(async (app) => {

@@ -219,7 +219,8 @@ export class DirectoryLeader {
         members,
         replicas: settings.replicas,
       });
-      if (objection !== undefined) return failed('invalid-argument', `the drain is not safe: ${objection}`);
+      if (objection !== undefined)
+        return failed('invalid-argument', `the drain is not safe, and starts only if it is forced: ${objection}`);
     }
     // The commit fails if the directory has changed meanwhile, and the request is then repeated.
     const isCommitted = await this.#commit(answer);

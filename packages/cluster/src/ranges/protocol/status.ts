@@ -64,6 +64,8 @@ export interface ReplicaSummary {
   readonly isCatchingUp: boolean;
   /** The index of the last log entry that it has applied. */
   readonly appliedIndex: number;
+  /** The index of the last entry in its log. */
+  readonly lastIndex: number;
   /** The approximate size of its keys and values, including old versions. */
   readonly sizeBytes: number;
   /** The number of keys. */

@@ -61,6 +61,7 @@ export class Replicas {
         isLeader: status.role === 'leader',
         isCatchingUp: status.damaged || status.commitIndex === 0,
         appliedIndex: status.appliedIndex,
+        lastIndex: status.lastIndex,
         sizeBytes: state?.versions.usage.sizeBytes ?? 0,
         keys: state?.versions.usage.keys ?? 0,
         locks: state?.locks.size ?? 0,

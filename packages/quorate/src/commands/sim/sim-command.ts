@@ -8,6 +8,7 @@ import { type MeasureTyped, readMeasure, refuseParts, withMeasureOptions } from 
 import { measureStore } from './measure-store.ts';
 import { readSeed, simulate } from './simulate.ts';
 import { measureKv, simulateKv } from './simulate-kv.ts';
+import { simulateOperations } from './simulate-operations.ts';
 import { readStoreFaults, simulateStore } from './simulate-store.ts';
 
 interface Typed {
@@ -28,6 +29,7 @@ interface Typed {
 
 const NODES_MAX = 9;
 const MEASURED_NODES_MAX = 64;
+const STEPS_MAX = 100;
 const USERS_MAX = 100;
 const JOBS_MAX = 256;
 
@@ -118,11 +120,25 @@ export function simCommand(): Command {
     )
     .option('--json', 'print one line of JSON per run, with its digest', false)
     .action(runKv);
+  const operations = new Command('operations')
+    .description(
+      'simulate restarts, disk replacements, membership changes, backups and restores under load; exits with 1 if a write is lost',
+    )
+    .option('--seeds <count>', 'number of runs, each with its own seed', wholeNumber(1, 1_000_000), 20)
+    .option('--seed <seed>', 'first seed: a number, 0x…, or a full commit hash (default: random)', seed)
+    .option('--steps <count>', 'number of procedures in each run', wholeNumber(1, STEPS_MAX), 5)
+    .option('--json', 'print one line of JSON per run, with its digest', false)
+    .action((typed: Pick<Typed, 'seeds' | 'seed' | 'json'> & { readonly steps: number }) =>
+      untilInterrupted(typed.json, (output, signal) =>
+        simulateOperations({ ...typed, seed: firstSeed(typed) }, output, signal),
+      ),
+    );
   return new Command('sim')
     .description('run deterministic simulations with fault injection')
     .addCommand(core)
     .addCommand(withMeasureOptions(store))
-    .addCommand(kv);
+    .addCommand(kv)
+    .addCommand(operations);
 }
 
 async function runKv(

@@ -13,7 +13,7 @@ interface Asked extends KvSeedOptions {
   readonly json: boolean;
 }
 
-interface Output {
+export interface Output {
   out(line: string): void;
   progress(line: string): void;
 }
@@ -89,11 +89,11 @@ export async function measureKv(
   return 0;
 }
 
-function add(totals: Map<string, number>, counts: Iterable<readonly [string, number]>): void {
+export function add(totals: Map<string, number>, counts: Iterable<readonly [string, number]>): void {
   for (const [name, count] of counts) totals.set(name, (totals.get(name) ?? 0) + count);
 }
 
-function listOf(counts: ReadonlyMap<string, number>): string {
+export function listOf(counts: ReadonlyMap<string, number>): string {
   return (
     [...counts]
       .sort(([, a], [, b]) => b - a)

@@ -16,7 +16,7 @@ const REMEDIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     'member-exists':
       'quorate member list shows the existing member; to replace it, first run quorate member remove NAME',
     'unhealthy-cluster':
-      'quorate health --cluster shows which member is down: start it, or first run quorate member remove NAME',
+      'quorate health --cluster shows which member is down: start it, or first run quorate member remove NAME; if its data is gone, see quorate recover --help',
     'learner-not-ready': "quorate status shows the learner's lag: retry when it has caught up",
     'bad-leader-transferee': 'quorate status shows the members: choose a voter that is up to date',
     'user-empty':
