@@ -31,7 +31,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
   members            failure detection time and false positives among up to 1,000 simulated members
   partitioning       balance, key movement and lookup cost of the key placement methods
   patterns           each pattern compared with its npm peers
-  queue              the job queue compared with BullMQ, graphile-worker and pg-boss; needs Redis or PostgreSQL
+  queue              the job queue compared with BullMQ, graphile-worker, pg-boss, plainjob and liteque; needs a database
   ready              each function of quorate/ready compared with its npm peers and with the pattern it wraps
   services           the proxy, mesh.fetch, DNS and health queries compared with their peers
   shuffle-sharding   shard overlap and blast radius
@@ -41,7 +41,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
   --short      run a smaller, quicker version
   --runs N     measurements per implementation (default: 5, or 9 for patterns and ready)
   --only a,b   run only these groups (patterns and ready; for store: writes, reads, restart, growth;
-               for queue: redis, postgres, drain, add, latency, keys, and on request backlog, long-transaction;
+               for queue: redis, postgres, sqlite, drain, add, latency, keys, and on request backlog, long-transaction;
                for services: proxy, fetch, dns, health;
                for actors: calls, peers, pauses, memory;
                for kv: bank, hot, ycsb, latency, and on request disk;

@@ -1,8 +1,9 @@
-/** Compares the job queue with BullMQ on Redis, and with graphile-worker and pg-boss on PostgreSQL. */
+/** Compares the job queue with BullMQ on Redis, graphile-worker and pg-boss on PostgreSQL, and two peers on SQLite. */
 import { type Figure, median, table } from '../core/report.ts';
 import { type Measure, measureAlternating } from '../engines/measure.ts';
 import { CONTENDERS, type Contender, type ServerKind } from './contenders.ts';
 import { Site } from './site.ts';
+import { benchSqlite } from './sqlite/main.ts';
 import { Workers } from './workers.ts';
 import {
   BULK,
@@ -18,7 +19,7 @@ import {
 export interface QueueBenchOptions {
   readonly runs: number;
   readonly short: boolean;
-  /** Rows and servers. Without a row, those in `USUAL_ROWS` run. Without a server, both do. */
+  /** Rows and servers. Without a row, those in `USUAL_ROWS` run. Without a server, all do. */
   readonly only: readonly string[];
 }
 
@@ -103,7 +104,7 @@ async function measureRow(
 }
 
 export async function benchQueue(options: QueueBenchOptions, print: (text: string) => void): Promise<number> {
-  const known = [...ROWS, ...Object.keys(SERVERS)];
+  const known = [...ROWS, ...Object.keys(SERVERS), 'sqlite'];
   const unknown = options.only.find((name) => !known.includes(name));
   if (unknown !== undefined) {
     print(`bench: --only accepts ${known.join(', ')}, got ${unknown}`);
@@ -115,7 +116,8 @@ export async function benchQueue(options: QueueBenchOptions, print: (text: strin
   const workers = new Workers(WORKERS);
   const figures: Figure[] = [];
   let hasServer = false;
-  for (const kind of kinds.length > 0 ? kinds : Object.values(SERVERS)) {
+  const isAll = kinds.length === 0 && !options.only.includes('sqlite');
+  for (const kind of isAll ? Object.values(SERVERS) : kinds) {
     const site = await Site.start(kind);
     if (site === undefined) {
       print(`Skipping ${kind}: it is not installed`);
@@ -127,6 +129,11 @@ export async function benchQueue(options: QueueBenchOptions, print: (text: strin
     await site.stop();
   }
   await workers.stop();
+  if (isAll || options.only.includes('sqlite')) {
+    const onSqlite = await benchSqlite({ ...options, rows: rows.length > 0 ? rows : USUAL_ROWS, print });
+    hasServer ||= onSqlite !== undefined;
+    figures.push(...(onSqlite ?? []).map(againstBestPeer));
+  }
   if (figures.length > 0) print(`\n${table(figures)}`);
   return hasServer ? 0 : 2;
 }

@@ -223,8 +223,10 @@ export const FEATURES: readonly Feature[] = [
       void outbox.relay(({ body, signal }) => handle(body, signal), { ttlMs, ...retries });
       return {
         async submit(input) {
-          const send = (tx?: never): Promise<void> => outbox.send(tx as never, { key: input, body: input });
-          await (transactions?.run(send) ?? send());
+          const message = { key: input, body: input };
+          const send = (tx?: never): Promise<void> => outbox.send(tx as never, message);
+          const sending = shared.backend.syncTransactions?.run((tx) => shared.within(tx).send(outbox, message));
+          await (sending ?? transactions?.run(send) ?? send());
           sent.add(input);
         },
         async stored(observer, input) {

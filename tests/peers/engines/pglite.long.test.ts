@@ -2,7 +2,7 @@
 import { PGlite } from '@electric-sql/pglite';
 import { Coordinator } from '@quorate/engines';
 import { type EngineSubject, engineConformance, PortLink } from '@quorate/engines/conformance';
-import { PostgresBackend, type PostgresClient } from '@quorate/engines/postgres';
+import { type PgliteClient, postgres } from '@quorate/engines/postgres';
 import { createNodeEnv } from '@quorate/env/node';
 import { afterAll, test } from 'vitest';
 import { retryIfPaused } from './awake.fixture.ts';
@@ -12,20 +12,25 @@ const TTL_MS = 900;
 const NEEDS_TWO_SESSIONS =
   /older snapshot|guarded transaction blocks|commits late|fails with in-progress while|fails in a nested call/;
 
+/** There is no connection that could lose the response to a commit. */
+const NEEDS_A_NETWORK = /^a retry after a lost response/;
+
 const [db, env] = [new PGlite(), createNodeEnv({ restsWhenIdle: true })];
 afterAll(() => db.close());
 let count = 0;
 
-const subjectIn = (schema: string): EngineSubject<PostgresClient> => ({
+const subjectIn = (schema: string): EngineSubject<PgliteClient> => ({
   env,
   ttlMs: TTL_MS,
   async open() {
-    const [backend, link] = [new PostgresBackend(db, { schema }), new PortLink()];
-    await backend.prepare();
+    const [backend, link] = [postgres(db, { schema }).backend, new PortLink()];
+    await backend.prepare?.();
     const shared = new Coordinator(link.before(backend), env, undefined, { onWarning() {} });
-    return { shared, link, transaction: (work) => db.transaction(work), close: async () => backend.disconnect() };
+    return { shared, link, transaction: (work) => db.transaction(work), close: async () => backend.disconnect?.() };
   },
 });
 
-for (const each of engineConformance.filter(({ name }) => !NEEDS_TWO_SESSIONS.test(name)))
+for (const each of engineConformance.filter(
+  ({ name }) => !NEEDS_TWO_SESSIONS.test(name) && !NEEDS_A_NETWORK.test(name),
+))
   test(each.name, { timeout: 60_000 }, () => retryIfPaused(TTL_MS, () => each.run(subjectIn(`case_${++count}`))));

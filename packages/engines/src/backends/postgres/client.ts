@@ -6,7 +6,7 @@ import { ORM_ADVICE, rejectingQueryFor } from '../sql/foreign-clients.ts';
 import { has } from '../sql/pool.ts';
 import type { Route } from '../sql/reserved-connection.ts';
 import { watchCancels } from './driver/cancelled-waits.ts';
-import { isPglite, isPgliteDatabase, type PgliteClient, sendToPglite } from './driver/pglite.ts';
+import { isPglite, isPgliteDatabase, sendToPglite } from './driver/pglite.ts';
 import { rowsOfPgResult, withOriginalNames } from './driver/rows.ts';
 import { isRepeatable, stillConflicting, translatingErrors } from './errors.ts';
 
@@ -36,7 +36,7 @@ export interface PostgresJsPool<Own> extends PostgresJsClient {
 }
 
 /** Any supported PostgreSQL pool, connection or transaction. */
-export type PostgresClient = PgClient | PostgresJsClient | PgliteClient;
+export type PostgresClient = PgClient | PostgresJsClient;
 
 export type Row = Readonly<Record<string, unknown>>;
 export type Query = (text: string, params?: unknown[]) => Promise<readonly Row[]>;

@@ -226,8 +226,8 @@ export function postgres<Own extends PgliteClient>(
   options?: PostgresOptions,
 ): TypedCoordinator<PgliteClient, Own>;
 export function postgres(client: PostgresClient, options?: PostgresOptions): Coordinator<PostgresClient>;
-export function postgres(given: PostgresClient, options: PostgresOptions = {}): Coordinator<PostgresClient> {
-  const client = unwrapped(given);
+export function postgres(given: PostgresClient | PgliteClient, options: PostgresOptions = {}): Coordinator<unknown> {
+  const client = unwrapped(given as PostgresClient);
   const own = owning(options?.subscriber);
   if (own !== undefined)
     for (const name of ['schema', 'prepares'] as const) warnIfInherited(new Warnings(options), options, name);

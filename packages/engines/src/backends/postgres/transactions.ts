@@ -79,7 +79,7 @@ export class PostgresTransactions implements Transactions<PostgresClient> {
 
   run<T>(work: TransactionWork<PostgresClient, T>): Promise<T> {
     const { client } = this;
-    if (isPgliteDatabase(client)) return withPglite(client, work);
+    if (isPgliteDatabase(client)) return withPglite(client, work as TransactionWork<object, T>);
     if (has(client, 'begin')) return withPostgresJs(client as PostgresJs, work, this.#warnings);
     if (has(client, 'totalCount')) return withPool(this.#env, client as unknown as PgPool, work);
     const message =

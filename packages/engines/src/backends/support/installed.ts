@@ -4,7 +4,8 @@ import { join } from 'node:path';
 /** A package that was found, and the `require` that loads it. */
 export interface InstalledPackage {
   readonly name: string;
-  readonly path: string;
+  /** Whether this process has loaded it already. */
+  readonly isLoaded: boolean;
   load(): unknown;
 }
 
@@ -25,7 +26,7 @@ export function findInstalled(
       try {
         const require = requireFrom(origin);
         const path = require.resolve(name);
-        return { name, path, load: () => require(path) };
+        return { name, isLoaded: path in require.cache, load: () => require(path) };
       } catch {
         // It is not installed here, or a bundler has removed `import.meta.url`.
       }

@@ -11,8 +11,7 @@ import { isInFailedTransaction, translatingErrors } from '../errors.ts';
 /** A `PGlite` database, or a transaction from its `transaction()`. */
 export interface PgliteClient {
   /** Runs one statement. */
-  // biome-ignore lint/suspicious/noExplicitAny: the caller of PGlite chooses the type of the rows
-  query(text: string, params?: unknown[]): Promise<{ rows: any[] }>;
+  query(text: string, params?: unknown[]): Promise<{ rows: unknown[] }>;
   /** Runs several statements without parameters. */
   exec(text: string): Promise<{ rows: unknown[] }[]>;
 }

@@ -36,9 +36,11 @@ export function checkVersion(driver: Driver): void {
 /** The drivers that are present, in order of preference. Each is loaded only when it is needed. */
 function* installedDrivers(): Generator<Driver> {
   if ('Bun' in globalThis) yield requireFrom(join(process.cwd(), 'package.json'))('bun:sqlite').Database;
+  const better = findInstalled(['better-sqlite3']);
+  // The application may open the same file with it, and two builds of SQLite cannot see each other's locks.
+  if (better?.isLoaded === true) yield better.load() as Driver;
   const builtIn = process.getBuiltinModule?.('node:sqlite') as { DatabaseSync: Driver } | undefined;
   if (builtIn !== undefined) yield builtIn.DatabaseSync;
-  const better = findInstalled(['better-sqlite3']);
   if (better !== undefined) yield better.load() as Driver;
 }
 

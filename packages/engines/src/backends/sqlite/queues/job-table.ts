@@ -11,8 +11,8 @@ import {
   type JobTable,
   type JobValues,
 } from '../../support/queue-model/job-table.ts';
-import { currentValue } from '../counters.ts';
 import type { Sql } from '../driver/connection.ts';
+import { decodeJob, encodeJob } from './job-record.ts';
 
 const forEachIndex = (text: (range: string, index: JobIndex) => string): Record<string, string> =>
   Object.fromEntries(
@@ -22,18 +22,25 @@ const forEachIndex = (text: (range: string, index: JobIndex) => string): Record<
 const SCAN = forEachIndex((range, index) => `select record from ${range} order by ${index} limit ?`);
 const SCAN_REVERSED = forEachIndex((range, index) => `select record from ${range} order by ${index} desc limit ?`);
 const COUNT = forEachIndex((range) => `select count(*) as count from (select 1 from ${range} limit ?)`);
+const LAST_POSITION = `select max(ifnull((select value from quorate_counter where name = 'job'), 0),
+  ifnull((select max(seq) from quorate_job), 0)) as last`;
 const UPDATE =
   'update quorate_job set stage = ?, turn = ?, dedupe = ?, record = ?, result = ifnull(?, result) where seq = ?';
+/** SQLite opens the index of every column that an update names. */
+const UPDATE_STAGE = 'update quorate_job set stage = ?, record = ?, result = ifnull(?, result) where seq = ?';
 const INSERT =
   'insert into quorate_job (stage, turn, dedupe, record, result, seq, queue, id) values (?, ?, ?, ?, ?, ?, ?, ?)';
+
+const seqOf = (job: Job): number => Number.parseInt(job.seq, 16);
 
 export class SqliteJobTable implements JobTable {
   readonly #sql: Sql;
   readonly #queue: string;
-  /** The row ids of the jobs that this call has read or written. */
-  readonly #rows = new Map<string, number>();
+  /** The jobs that this call has read or written, as they are stored. */
+  readonly #jobs = new Map<string, Job>();
   #position: number | undefined;
-  #hasPut = false;
+  /** Whether a stored position may be above every row id. */
+  #needsCounter = false;
 
   constructor(sql: Sql, queue: string) {
     this.#sql = sql;
@@ -50,13 +57,13 @@ export class SqliteJobTable implements JobTable {
   }
 
   nextPosition(): number {
-    this.#position = (this.#position ?? currentValue(this.#sql, 'job')) + 1;
+    this.#position = (this.#position ?? this.#sql.get<{ last: number }>(LAST_POSITION)!.last) + 1;
     return this.#position;
   }
 
-  /** Stores the last position, which all queues share. Call it at the end. */
+  /** Stores the last position, which all queues share. Call it at the end. A plain `add` saves that page. */
   finish(): void {
-    if (this.#hasPut && this.#position !== undefined)
+    if (this.#needsCounter && this.#position !== undefined)
       this.#sql.run("replace into quorate_counter values ('job', ?)", this.#position);
   }
 
@@ -71,13 +78,16 @@ export class SqliteJobTable implements JobTable {
 
   put(job: Job, values?: JobValues): void {
     const { stage, turn = null, dedupe = null } = indexKeys(job);
-    const [record, result, seq] = [JSON.stringify(job), values?.result ?? null, Number.parseInt(job.seq, 16)];
-    const isNew = values?.data !== undefined && !this.#rows.has(job.id);
+    const [record, result, seq] = [encodeJob(job), values?.result ?? null, seqOf(job)];
+    const before = this.#jobs.get(job.id);
+    const isNew = before === undefined && values?.data !== undefined;
+    const isInStageOnly = before !== undefined && (turn ?? dedupe ?? before.turn ?? before.dedupe) === undefined;
     if (isNew) this.#sql.run(INSERT, stage!, turn, dedupe, record, result, seq, this.#queue, job.id);
+    else if (isInStageOnly) this.#sql.run(UPDATE_STAGE, stage!, record, result, seq);
     else this.#sql.run(UPDATE, stage!, turn, dedupe, record, result, seq);
     if (values?.data !== undefined) this.#sql.run('replace into quorate_job_data values (?, ?)', seq, values.data);
-    this.#rows.set(job.id, seq);
-    this.#hasPut = true;
+    this.#jobs.set(job.id, job);
+    this.#needsCounter ||= !isNew || job.place !== job.seq;
   }
 
   value(id: string, name: keyof JobValues): string | undefined {
@@ -102,7 +112,7 @@ export class SqliteJobTable implements JobTable {
     this.#sql.run('delete from quorate_job where seq = ?', seq);
     this.#sql.run('delete from quorate_job_data where seq = ?', seq);
     this.#sql.run('delete from quorate_job_list where seq = ?', seq);
-    this.#rows.delete(id);
+    this.#jobs.delete(id);
   }
 
   scan({ index, from, to }: JobRange, limit: number, isReversed = false): Job[] {
@@ -116,13 +126,13 @@ export class SqliteJobTable implements JobTable {
   }
 
   #parse({ record }: { readonly record: string }): Job {
-    const job: Job = JSON.parse(record);
-    this.#rows.set(job.id, Number.parseInt(job.seq, 16));
+    const job = decodeJob(record);
+    this.#jobs.set(job.id, job);
     return job;
   }
 
   #rowOf(id: string): number | null {
-    if (!this.#rows.has(id)) this.get(id);
-    return this.#rows.get(id) ?? null;
+    const job = this.#jobs.get(id) ?? this.get(id);
+    return job === undefined ? null : seqOf(job);
   }
 }

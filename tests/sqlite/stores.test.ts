@@ -1,0 +1,45 @@
+import { readFileSync } from 'node:fs';
+import { defineActor, startActors } from 'quorate/actors';
+import { describe, expect, test } from 'vitest';
+import {
+  compareWithModel,
+  expectSampleRuns,
+  expectWakeUps,
+  testQueueStore,
+} from '../peers/engines/queue-store.fixture.ts';
+import { connect, LACKS_SQLITE, newPath, openApplication } from './database.fixture.ts';
+
+describe.skipIf(LACKS_SQLITE)('the SQLite queue store', () => {
+  const path = newPath();
+  const open = async () => (await openApplication(path)).shared;
+
+  testQueueStore(open);
+
+  test('wakes an idle worker, also for delayed jobs', () => expectWakeUps(open));
+
+  test('follows the model in queues that share the table', async () => {
+    const { queues } = (await openApplication(newPath(), { synchronous: 'normal' })).shared.backend;
+    await Promise.all([2, 3, 4].map((seed) => compareWithModel(queues!, seed)));
+  });
+});
+
+test.skipIf(LACKS_SQLITE)('a SQLite file of schema version 1 opens whole', async () => {
+  const path = newPath();
+  const db = connect(path);
+  db.exec(readFileSync(new URL('testdata/v1.sql', import.meta.url), 'utf8'));
+  db.close();
+  const { shared } = await openApplication(path);
+  const cart = defineActor('cart', {
+    state: () => ({ items: [] as string[] }),
+    calls: {},
+    reads: { items: (self) => self.state.items },
+  });
+  const actors = await startActors(shared, { cart });
+  expect({
+    result: await shared.once('order', () => 'again'),
+    value: (await shared.kv().get(['greeting'])).value,
+    outboxes: await shared.outboxes(),
+    items: await actors.cart('ann').items(),
+  }).toMatchObject({ result: 'placed', value: 'hello', outboxes: [{ name: 'events', waiting: 1 }], items: ['tea'] });
+  await expectSampleRuns(async () => shared);
+});
