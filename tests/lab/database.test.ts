@@ -132,6 +132,22 @@ describe.skipIf(path === undefined)('the database dashboard, in a browser', { ti
     expect(await returns.result('order-7')).toEqual({ grams: 800 });
   });
 
+  test('sorts queues, acts on selected jobs, and deletes a queue', async () => {
+    const queue = shared.queue('reminders');
+    await queue.addMany(['a', 'b', 'c'].map((id) => ({ id, data: id, delayMs: 3_600_000 })));
+    await open('queues');
+    await page.getByRole('combobox', { name: 'Order' }).selectOption('dead');
+    await page.waitForURL(/sort=dead/);
+    await open('queues?queue=reminders&state=delayed');
+    await page.getByRole('checkbox', { name: 'Select all on this page' }).check();
+    await page.getByRole('checkbox', { name: 'Select b', exact: true }).uncheck();
+    await button(page, 'Run now (2)').click();
+    await reported(page, 'Applied to 2 jobs');
+    expect((await queue.list('delayed')).jobs).toMatchObject([{ id: 'b' }]);
+    await confirm(page, page, 'Delete queue');
+    await reported(page, 'Deleted reminders with 3 jobs');
+  });
+
   test('runs and resumes cron jobs, and retries sagas and outbox messages', async () => {
     await open('cron');
     await button(row(page, 'purge-sessions'), 'Resume').click();

@@ -99,6 +99,10 @@ export interface Table {
   /** The value of the parameter `page` for the following page. */
   readonly next?: string | undefined;
   readonly actions?: readonly Action[];
+  /** Gives the rows checkboxes. These actions get the ids of the checked rows in the parameter `rows`, as JSON. */
+  readonly selectionActions?: readonly Action[];
+  /** The orders in which the rows can be shown. Each sets the parameter `sort`, and the first is the default. */
+  readonly sorts?: readonly { readonly id: string; readonly label: string }[];
 }
 
 export type Block =

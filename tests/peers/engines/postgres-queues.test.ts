@@ -262,7 +262,7 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
     const run = (line: string) =>
       quorate(['queues', ...line.split(' ').filter(Boolean), '--engine', engine, '--prefix', 'cli']);
 
-    expect((await run('')).out).toMatch(/^NAME +WAITING.*\nemails +0 +1 +0 +0 +3 +0 +no\n$/);
+    expect((await run('')).out).toMatch(/^NAME +WAITING.*\nemails +0 +1 +0 +0 +3 +0 +no +-\n$/);
     const page = await run('emails --state dead --limit 2 --json');
     expect(
       page.out
@@ -271,12 +271,19 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
         .map((line) => JSON.parse(line).state),
     ).toEqual(['dead', 'dead']);
     expect([page.out.includes('secret'), page.err]).toEqual([false, expect.stringContaining('--limit')]);
-    expect((await run(`show emails ${dead}`)).out).toMatch(/^data +"secret"\n.*^error +bounced\\u001b/ms);
+    expect((await run(`show emails ${dead}`)).out).toMatch(
+      /^data +"secret"\n.*^error +bounced\\u001b.*^attempt 1 failed.*^ +at /ms,
+    );
     expect(await run(`retry emails ${delayed}`)).toMatchObject({
       status: 1,
       err: expect.stringContaining('is delayed'),
     });
-    for (const line of ['cancel emails --all', 'purge emails waiting', 'retry emails --all --limit 1'])
+    for (const line of [
+      'cancel emails --all --limit 1',
+      'delete emails --all --key k',
+      'purge emails waiting',
+      'retry emails --all --limit 1',
+    ])
       expect(await run(line), line).toMatchObject({ status: 2 });
     for (const line of [`retry emails ${dead}`, `cancel emails ${delayed}`, 'purge emails cancelled', 'pause emails'])
       expect(await run(line), line).toMatchObject({ status: 0 });
@@ -286,7 +293,14 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
       count: 2,
     });
     expect(await queue.counts()).toMatchObject({ waiting: 3, delayed: 0, dead: 0, cancelled: 0, isPaused: true });
+    await queue.addMany(['a', 'a', 'b'].map((key, index) => ({ data: 0, id: `job-${index}`, key, delayMs: HOUR_MS })));
+    expect((await run('update emails job-2 --priority -5 --delay 0')).out).toBe(
+      'job job-2 of queue emails: waiting, priority -5\n',
+    );
+    expect((await run('cancel emails --all --state delayed --key a')).out).toBe('queue emails: cancelled 2 jobs\n');
+    expect(await run('run emails job-0')).toMatchObject({ status: 1, err: expect.stringContaining('is cancelled') });
     expect((await run('resume emails')).out).toBe('queue emails: resumed\n');
+    expect((await run('delete emails --all')).out).toBe('queue emails: deleted 6 jobs\n');
     await shared.close();
   });
 

@@ -1,7 +1,6 @@
-import { useSignal } from '@preact/signals';
+import { type Signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useLayoutEffect } from 'preact/hooks';
-import { TableHead } from '../parts/table-head.tsx';
 import type { Table } from '../views.ts';
 import { ActionButtons } from './actions.tsx';
 import { useScope } from './scope.ts';
@@ -9,17 +8,29 @@ import { ValueView } from './value-view.tsx';
 
 export function TableView({ table }: { readonly table: Table }): JSX.Element {
   const { route } = useScope();
-  const { title, rows, empty, search, actions = [] } = table;
+  const { title, rows, empty, search, sorts, actions = [], selectionActions = [] } = table;
+  const checked = useSignal<readonly string[]>([]);
+  useLayoutEffect(() => {
+    checked.value = [];
+  }, [JSON.stringify(route)]);
+  // A row that has left the page must not be changed unseen.
+  const selected = rows.map(({ id }) => id).filter((id) => checked.value.includes(id));
+  const onSelected = selectionActions.map((action) => ({
+    ...action,
+    label: `${action.label} (${selected.length})`,
+    params: { ...action.params, rows: JSON.stringify(selected) },
+  }));
   const term = search === undefined ? undefined : route.params['search'];
   return (
     <div class="card">
       <div class="toolbar">
         <h3>{title}</h3>
         {search !== undefined && <SearchBox label={search} />}
-        <ActionButtons actions={actions} />
+        {sorts !== undefined && <Sorts sorts={sorts} />}
+        <ActionButtons actions={selected.length > 0 ? onSelected : actions} />
       </div>
       {rows.length > 0 ? (
-        <Rows table={table} />
+        <Rows table={table} checked={checked} />
       ) : (
         <div class="empty">
           <strong>{term === undefined ? empty.title : `Nothing matches “${term}”`}</strong>
@@ -31,16 +42,49 @@ export function TableView({ table }: { readonly table: Table }): JSX.Element {
   );
 }
 
-function Rows({ table: { title, columns, rows } }: { readonly table: Table }): JSX.Element {
+interface RowsProps {
+  readonly table: Table;
+  readonly checked: Signal<readonly string[]>;
+}
+
+function Rows({ table: { title, columns, rows, selectionActions = [] }, checked }: RowsProps): JSX.Element {
   const { isReadOnly } = useScope();
   const hasActions = !isReadOnly && rows.some(({ actions = [] }) => actions.length > 0);
+  const isSelectable = !isReadOnly && selectionActions.length > 0;
+  const checkbox = (label: string, ids: readonly string[]): JSX.Element => (
+    <input
+      type="checkbox"
+      aria-label={label}
+      checked={ids.every((id) => checked.value.includes(id))}
+      onChange={({ currentTarget }) => {
+        checked.value = [...checked.value.filter((id) => !ids.includes(id)), ...(currentTarget.checked ? ids : [])];
+      }}
+    />
+  );
   return (
     <section class="scrolls" aria-label={title} tabindex={0}>
       <table class={hasActions ? 'list with-actions' : 'list'}>
-        <TableHead columns={hasActions ? [...columns, 'Actions'] : columns} />
+        <thead>
+          <tr>
+            {isSelectable && (
+              <td>
+                {checkbox(
+                  'Select all on this page',
+                  rows.map(({ id }) => id),
+                )}
+              </td>
+            )}
+            {(hasActions ? [...columns, 'Actions'] : columns).map((column) => (
+              <th key={column} scope="col">
+                {column}
+              </th>
+            ))}
+          </tr>
+        </thead>
         <tbody>
           {rows.map(({ id, cells, actions = [] }) => (
             <tr key={id}>
+              {isSelectable && <td>{checkbox(`Select ${id}`, [id])}</td>}
               {cells.map((cell, position) => (
                 <td key={position}>
                   <ValueView value={cell} />
@@ -56,6 +100,26 @@ function Rows({ table: { title, columns, rows } }: { readonly table: Table }): J
         </tbody>
       </table>
     </section>
+  );
+}
+
+function Sorts({ sorts }: { readonly sorts: NonNullable<Table['sorts']> }): JSX.Element {
+  const { route, hrefOf } = useScope();
+  const { sort = sorts[0]?.id, page: _page, ...others } = route.params;
+  return (
+    <select
+      aria-label="Order"
+      value={sort}
+      onChange={({ currentTarget }) => {
+        location.hash = hrefOf({ ...others, sort: currentTarget.value });
+      }}
+    >
+      {sorts.map(({ id, label }) => (
+        <option key={id} value={id}>
+          {label}
+        </option>
+      ))}
+    </select>
   );
 }
 

@@ -94,6 +94,10 @@ test.each<[Params, number]>([
   [{ api: 'view', section: 'queues', search: 'a'.repeat(9000) }, 414],
   [{ ...PAUSE, action: 'constructor' }, 404],
   [{ ...PAUSE, action: 'purge', state: 'waiting' }, 400],
+  [{ api: 'view', section: 'queues', sort: 'constructor' }, 400],
+  [{ ...PAUSE, action: 'cancel-all', state: 'dead' }, 400],
+  [{ ...PAUSE, action: 'selection', each: 'cancel', rows: '{' }, 400],
+  [{ ...PAUSE, action: 'selection', each: 'constructor', rows: '[]' }, 400],
   [{ ...PAUSE, action: 'redrive', job: 'gone' }, 409],
   [{ api: 'action', section: 'cron', action: 'run', job: 'gone' }, 404],
 ])('bad request %# is refused with a message', async (params, status) => {
@@ -131,6 +135,24 @@ describe('large queues', () => {
     const second = await tableOf('queues', { queue: 'emails', search: 'needle', page: first.next! });
     expect([second.rows.map((row) => row.id), second.next]).toEqual([[id], undefined]);
     expect(JSON.stringify(await viewOf('queues', { queue: 'emails' })).length).toBeLessThan(30_000);
+  });
+
+  test('a refresh reads no large payload or result', async () => {
+    const queue = shared.queue('emails');
+    await queue.addMany(Array(30).fill({ data: 'x'.repeat(100_000) }));
+    await queue.work(({ data }) => data).stopWhenEmpty();
+    const list = vi.spyOn(shared.backend.queues!, 'list');
+    expect((await tableOf('queues', { queue: 'emails', state: 'completed' })).rows).toHaveLength(25);
+    expect(JSON.stringify(list.mock.settledResults).length).toBeLessThan(30_000);
+  });
+
+  test('queues are sorted by their dead letters across pages', async () => {
+    for (let index = 10; index < 40; index++) await shared.queue(`q${index}`).add(1, { attemptsMax: 1 });
+    await shared
+      .queue('q39')
+      .work(() => Promise.reject(new Error('no')))
+      .stopWhenEmpty();
+    expect((await tableOf('queues', { sort: 'dead' })).rows.slice(0, 2)).toMatchObject([{ id: 'q39' }, { id: 'q10' }]);
   });
 
   test('browsers that show the same view share one read', async () => {

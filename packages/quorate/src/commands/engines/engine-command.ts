@@ -14,6 +14,9 @@ export interface ListingFlags {
   readonly state?: string;
   readonly limit?: number;
   readonly group?: string;
+  readonly key?: string;
+  readonly priority?: number;
+  readonly delay?: number;
 }
 
 interface EngineFlags extends ConnectionFlags, ListingFlags {
@@ -50,6 +53,8 @@ export interface Action {
   readonly isLong?: boolean;
   /** Whether it accepts `--limit`. */
   readonly hasLimit?: boolean;
+  /** The flags that only this action accepts, or that it shares with the listing. */
+  readonly flags?: readonly (keyof ListingFlags)[];
   /** `args` lacks its last element with `--all`. Returns what to print, without and with `--json`. A listing returns `objects`. */
   run(
     shared: Coordinator<never>,
@@ -140,7 +145,13 @@ function workOf(listing: Listing, args: readonly string[], flags: EngineFlags): 
   const limited = listing.actions?.find(({ hasLimit }) => hasLimit);
   if (limited !== undefined && flags.limit !== undefined && first !== limited.name)
     throw new SettingsError(`--limit applies only to quorate ${listing.name} ${usageOf(limited)}`);
-  if (limited === undefined && args.length !== 1 && (flags.state ?? flags.limit) !== undefined)
+  const own = listing.actions?.find(({ name }) => name === first && args.length > 1)?.flags ?? [];
+  for (const action of listing.actions ?? [])
+    for (const flag of action.flags ?? [])
+      if (flag !== 'state' && flags[flag] !== undefined && !own.includes(flag))
+        throw new SettingsError(`--${flag} applies only to quorate ${listing.name} ${usageOf(action)}`);
+  const state = own.includes('state') ? undefined : flags.state;
+  if (limited === undefined && args.length !== 1 && (state ?? flags.limit) !== undefined)
     throw new SettingsError(`--state and --limit apply only to quorate ${listing.name} <${listing.argument[0]}>`);
   if (rest.length === 0 && flags.all !== true)
     return {

@@ -70,6 +70,7 @@ async function sample(
   const oldestMs = (): number => finishes.at(-1)?.atMs ?? nowMs;
   const rest = await scan(queue, state, {
     jobsMax,
+    valueMaxBytes: 0,
     visit(jobs) {
       finishes.push(...jobs.map(finishOf));
       return oldestMs() >= wantedFromMs;

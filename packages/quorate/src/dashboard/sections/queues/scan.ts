@@ -1,7 +1,7 @@
 import type { Queue, QueueJobInfo, QueueJobState } from '@quorate/engines';
 
 /** A payload can have a mebibyte, so the first request is small and shows how large they are. */
-const FIRST_REQUEST_JOBS = 25;
+const FIRST_REQUEST_JOBS = 5;
 const REQUEST_JOBS_MAX = 500;
 const SCAN_CHARACTERS_MAX = 8 * 1024 ** 2;
 const SCAN_MS_MAX = 2000;
@@ -14,6 +14,8 @@ export interface ScannedJob extends QueueJobInfo {
 export interface Scan {
   readonly cursor?: string | undefined;
   readonly jobsMax: number;
+  /** Larger payloads and results are not read. */
+  readonly valueMaxBytes?: number;
   /** Receives each batch, and returns false to stop. */
   visit(jobs: readonly ScannedJob[]): boolean;
 }
@@ -25,15 +27,16 @@ export interface Scan {
 export async function scan(
   queue: Pick<Queue, 'list'>,
   state: QueueJobState,
-  { cursor, jobsMax, visit }: Scan,
+  { cursor, jobsMax, valueMaxBytes, visit }: Scan,
 ): Promise<string | undefined> {
   const deadline = performance.now() + SCAN_MS_MAX;
   let [read, characters] = [0, 0];
   for (let limit = Math.min(FIRST_REQUEST_JOBS, jobsMax); ; ) {
-    const { jobs, next } = await queue.list(state, { limit, cursor });
+    const { jobs, next } = await queue.list(state, { limit, cursor, valueMaxBytes });
     const batch = jobs.map((job) => ({ ...job, json: JSON.stringify(job.data) ?? '' }));
     read += batch.length;
-    for (const { json, result } of batch) characters += json.length + (JSON.stringify(result)?.length ?? 0);
+    for (const { json, result, log, errors } of batch)
+      characters += json.length + JSON.stringify([result, log, errors]).length;
     const affordable = Math.floor(((SCAN_CHARACTERS_MAX - characters) * Math.max(1, read)) / Math.max(1, characters));
     limit = Math.min(4 * limit, REQUEST_JOBS_MAX, jobsMax - read, affordable);
     cursor = next;
