@@ -127,7 +127,7 @@ class SqliteBench {
     for (const child of children) await send(child, { kind: 'open', contender: contender.name, path, level });
     const startedAt = machineMs();
     const until = contender === QUORATE ? Number.MAX_VALUE : startedAt + this.#size.peerMs;
-    const reports = await Promise.all(children.map((child) => send(child, { kind: 'work', until, idleMs: 500 })));
+    const reports = await Promise.all(children.map((child) => send(child, { kind: 'work', until, idleMs: 1000 })));
     rmSync(path);
     const handled = reports.reduce((sum, each) => sum + each.handled, 0);
     if (contender === QUORATE && handled !== this.#size.jobs)
