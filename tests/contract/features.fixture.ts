@@ -239,6 +239,29 @@ export const FEATURES: readonly Feature[] = [
     },
   },
   {
+    name: 'streams',
+    capability: 'streams',
+    except: {},
+    async start({ shared, name, handle }) {
+      const [stream, sent] = [shared.stream<string>(name, { partitions: 256 }), new Set<string>()];
+      const options = { ttlMs, ...retries, whenPoisoned: 'skip' } as const;
+      stream.consume('group', ({ body, signal }) => handle(body, signal), options);
+      return {
+        async submit(input) {
+          await stream.append([{ key: input, body: input }]);
+          sent.add(input);
+        },
+        async stored(observer, input) {
+          const wasSent = sent.has(input);
+          const [group] = await observer.stream(name).groups();
+          for await (const { key, failure } of observer.stream(name).deadLetters('group').read())
+            if (key === input) return failure!.errorDetails;
+          return wasSent && group?.lag === 0 ? 'done' : undefined;
+        },
+      };
+    },
+  },
+  {
     name: 'workflows',
     capability: 'workflows',
     except: {},

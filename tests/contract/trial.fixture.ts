@@ -84,7 +84,7 @@ interface InstanceOptions {
   readonly poolSize?: number;
 }
 
-const PORTS: readonly PropertyKey[] = ['leases', 'records', 'logs', 'queues', 'outboxes', 'actors'];
+const PORTS: readonly PropertyKey[] = ['leases', 'records', 'logs', 'queues', 'streams', 'outboxes', 'actors'];
 /** Methods of ports that send no request, or return a stream. */
 const UNLINKED: readonly PropertyKey[] = ['hadWaiters', 'renewalLagMs', 'released', 'watch', 'wakeups', 'endings'];
 

@@ -4,7 +4,7 @@ import { type Backend, EngineError } from '@quorate/engines';
 import type { SqliteDatabase } from '@quorate/engines/sqlite';
 import { Driver, startProcess } from './database.fixture.ts';
 
-const PORTS = ['leases', 'records', 'logs', 'meters', 'actors', 'outboxes', 'queues'] as const;
+const PORTS = ['leases', 'records', 'logs', 'meters', 'actors', 'outboxes', 'queues', 'streams'] as const;
 const STREAMS = ['released', 'watch', 'wakeups', 'endings'];
 
 const PROGRAM = `

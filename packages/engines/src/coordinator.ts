@@ -36,6 +36,9 @@ import { Settings, type SettingsOptions } from './features/registry/settings.ts'
 import { type SagaOptions, Sagas } from './features/saga/sagas.ts';
 import type { Step } from './features/saga/steps.ts';
 import { Semaphore, type SemaphoreOptions } from './features/semaphore/semaphore.ts';
+import type { StreamOptions } from './features/stream/options.ts';
+import { listStreams, type StreamStatus } from './features/stream/status.ts';
+import { Stream } from './features/stream/stream.ts';
 import { runTransaction } from './features/transactions/transaction.ts';
 import { Within } from './features/transactions/within.ts';
 import type { WorkflowOptions } from './features/workflow/options.ts';
@@ -362,6 +365,24 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   /** Lists the queues that contain jobs or are paused, sorted by name, with the number of jobs in each state. */
   queues(options?: QueuesOptions): Promise<readonly QueueStatus[]> {
     return listQueues(this.#context, options);
+  }
+
+  /**
+   * Returns an event stream: a partitioned log that several groups consume independently. `E` is the type of the
+   * bodies, which a `schema` can supply. Throws `unsupported` on etcd, Consul and ZooKeeper.
+   *
+   * @example
+   * const orders = shared.stream<{ type: string }>('orders');
+   * await orders.append([{ key: order.id, body: { type: 'paid' } }]);
+   * orders.consume('mail', (event) => sendMail(event.body));
+   */
+  stream<E = unknown, In = E>(name: string, options?: StreamOptions<In, E>): Stream<E, Tx, Tx, In> {
+    return Stream.open(this.#context, name, options);
+  }
+
+  /** Lists the streams, sorted by name, with the position and lag of each group. */
+  async streams(options?: ListOptions): Promise<readonly StreamStatus[]> {
+    return listStreams(this.#context, timeOfList('streams', options));
   }
 
   /**

@@ -106,6 +106,29 @@ export type {
 } from './features/saga/sagas.ts';
 export type { Step, StepCall, StepTools, StepUndo } from './features/saga/steps.ts';
 export type { Semaphore, SemaphoreOptions } from './features/semaphore/semaphore.ts';
+export type { StreamConsumer } from './features/stream/consuming/consumer.ts';
+export type {
+  StreamBatch,
+  StreamBatchHandler,
+  StreamDelivery,
+  StreamEntry,
+  StreamEvent,
+  StreamHandler,
+} from './features/stream/events.ts';
+export type {
+  StreamAppendOptions,
+  StreamConsumeOptions,
+  StreamOptions,
+  StreamReadOptions,
+  StreamStart,
+} from './features/stream/options.ts';
+export type {
+  StreamGroupStatus,
+  StreamPartitionStatus,
+  StreamProgress,
+  StreamStatus,
+} from './features/stream/status.ts';
+export type { Stream } from './features/stream/stream.ts';
 export type { Within } from './features/transactions/within.ts';
 export type {
   WorkflowOptions,
@@ -231,6 +254,16 @@ export type {
   Sharing,
   WatchableStore,
 } from './ports/sharing.ts';
+export type {
+  NewStreamEvent,
+  StoredStreamEvent,
+  StreamAppend,
+  StreamRange,
+  StreamRecord,
+  StreamState,
+  StreamStore,
+  StreamWrite,
+} from './ports/stream-store.ts';
 export type { Synchronous, SyncStores, SyncTransactions } from './ports/sync-transactions.ts';
 export type {
   Claimed,

@@ -86,7 +86,7 @@ export const GROUPS: readonly Group[] = [
   },
   {
     heading: 'Locks, jobs and workflows in your database:',
-    names: ['locks', 'cron', 'queues', 'workflows', 'outbox', 'sagas', 'idempotency'],
+    names: ['locks', 'cron', 'queues', 'streams', 'workflows', 'outbox', 'sagas', 'idempotency'],
     load: async () => (await import('./commands/engines/engines.ts')).engineCommands(),
   },
   {

@@ -60,6 +60,29 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
     expect((await ask('kv', 'get', 'accounts/ann', '--schema', 'restored')).out).toContain('100');
   });
 
+  test('list streams, print their events, and move or continue a group', async () => {
+    const shared = postgres(pool, { schema: 'logs', onWarning() {} });
+    await shared.prepare();
+    const orders = shared.stream<number>('orders');
+    await orders.append([1, 2, 3].map((body) => ({ key: 'ann\u001b', body })));
+    orders.consume('mail', () => Promise.reject(new Error('no mail')), { attemptsMax: 1 });
+    await expect.poll(() => orders.groups(), { timeout: 20_000 }).toMatchObject([{ stopped: 1 }]);
+    await shared.close();
+    const run = (...args: string[]): Promise<Ended> => ask('streams', ...args, '--prefix', 'logs');
+    const [list, groups, tail, mistyped] = await Promise.all([
+      run('list'),
+      run('groups', 'orders'),
+      run('tail', 'orders', '--limit', '2'),
+      run('seek', 'orders', 'male', 'latest'),
+    ]);
+    expect(list.out).toMatch(/orders +16 +3 +3 +1 +3 +1/);
+    expect(groups.out).toMatch(/mail +0 +3 +\d+ +1 +no mail/);
+    expect(tail.out).toMatch(/^2 +\S+ +ann[ -~]+ 2\n3 .* 3\n$/);
+    expect(mistyped).toMatchObject({ status: 1, err: expect.stringContaining('has no group male') });
+    expect(objects(await run('skip', 'orders', 'mail', '--json'))).toMatchObject([{ count: 1 }]);
+    expect(objects(await run('seek', 'orders', 'mail', '3', '--json'))).toMatchObject([{ position: 2, lag: 1 }]);
+  });
+
   test('list and clear the key of an interrupted request', async () => {
     const shared = postgres(pool, { schema: 'requests' });
     await shared.prepare();

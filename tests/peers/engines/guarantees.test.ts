@@ -20,6 +20,7 @@ const FEATURES: Readonly<Record<Capability, string>> = {
   expiry: '`keepMs` (record expiry)',
   'rate-limits': '[Rate limits](../database/rate-limiting.md)',
   queues: '[Job queues](../database/queues.md)',
+  streams: '[Event streams](../database/streams.md)',
   workflows: '[Workflows](../database/workflows.md)',
   outboxes: '[Outbox](../database/outbox.md)',
   actors: '[Actors](../database/actors.md)',

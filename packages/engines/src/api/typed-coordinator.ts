@@ -4,6 +4,8 @@ import type { QueueOptions } from '../features/queue/options.ts';
 import type { Queue } from '../features/queue/queue.ts';
 import type { SagaOptions, Sagas } from '../features/saga/sagas.ts';
 import type { Step } from '../features/saga/steps.ts';
+import type { StreamOptions } from '../features/stream/options.ts';
+import type { Stream } from '../features/stream/stream.ts';
 import type { WorkflowOptions } from '../features/workflow/options.ts';
 import type { WorkflowFunction } from '../features/workflow/scope.ts';
 import type { Workflow } from '../features/workflow/workflow.ts';
@@ -19,6 +21,8 @@ export interface TypedCoordinator<Tx, Own extends Tx> extends Coordinator<Tx> {
   transaction<T>(work: (tx: Own) => T | Promise<T>): Promise<T>;
   /** See {@link Coordinator.queue}. */
   queue<D = unknown, R = unknown, In = D>(name: string, options?: QueueOptions<In, D>): Queue<D, R, Tx, Own, In>;
+  /** See {@link Coordinator.stream}. */
+  stream<E = unknown, In = E>(name: string, options?: StreamOptions<In, E>): Stream<E, Tx, Own, In>;
   /** See {@link Coordinator.workflow}. */
   workflow<I = void, R = unknown>(
     name: string,

@@ -17,6 +17,7 @@ import { queueCases } from './queues.ts';
 import { registryCases } from './registry.ts';
 import { sagaCases } from './sagas.ts';
 import { storeCases } from './stores.ts';
+import { streamCases } from './streams.ts';
 import type { EngineCase } from './subject.ts';
 import { syncTransactionCases } from './sync-transactions.ts';
 import { workflowCases } from './workflows.ts';
@@ -41,6 +42,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
   'rate-limits': limitCases,
   queues: [...queueStoreCases, ...queueFailureCases, ...queueManagementCases, ...queueCases, ...queueOperationCases],
   workflows: workflowCases,
+  streams: streamCases,
   outboxes: outboxCases,
   actors: actorStoreCases,
   kv: kvCases,

@@ -6,6 +6,7 @@ import type { DueWork } from './due-work.ts';
 import type { OutboxStore } from './outbox-store.ts';
 import type { QueueStore } from './queue-store.ts';
 import type { LogStore, RecordStore } from './record-store.ts';
+import type { StreamStore } from './stream-store.ts';
 import type { SyncTransactions } from './sync-transactions.ts';
 import type { Transactions } from './transactions.ts';
 
@@ -262,6 +263,8 @@ export interface Backend<Tx = never> extends DueWork {
   readonly meters?: RateLimitStore;
   /** Job queues. Without them, `queue()` is not supported. */
   readonly queues?: QueueStore<Tx>;
+  /** Event streams. Without them, `stream()` is not supported. */
+  readonly streams?: StreamStore<Tx>;
   /** Opens the transactional key-value API, which `signal` closes. Without this method, `kv()` is not supported. */
   kv?(context: { readonly env: KvEnv; readonly signal: AbortSignal }): Kv;
   /** The storage of durable actors. Without it, `startActors()` is not supported. */

@@ -6,7 +6,7 @@ import type { Backend } from './backend.ts';
  *
  * - `expiry`: `records.expire`, for `keepMs`.
  * - `rate-limits`: `meters`.
- * - `queues`, `outboxes`, `actors`, `kv`: the member of that name.
+ * - `queues`, `streams`, `outboxes`, `actors`, `kv`: the member of that name.
  * - `workflows`: the methods of `JournalStore` in `queues`.
  * - `guard`: `joined`, for fencing and writes in a transaction that the application has begun.
  * - `transactions`: `transactions` and `joined`, for asynchronous callbacks that Quorate runs in a transaction.
@@ -16,6 +16,7 @@ export type Capability =
   | 'expiry'
   | 'rate-limits'
   | 'queues'
+  | 'streams'
   | 'workflows'
   | 'outboxes'
   | 'actors'
@@ -29,6 +30,7 @@ const IS_PROVIDED: Readonly<Record<Capability, <Tx>(backend: Backend<Tx>) => boo
   'rate-limits': ({ meters }) => meters !== undefined,
   queues: ({ queues }) => queues !== undefined,
   workflows: ({ queues }) => queues?.append !== undefined,
+  streams: ({ streams }) => streams !== undefined,
   outboxes: ({ outboxes }) => outboxes !== undefined,
   actors: ({ actors }) => actors !== undefined,
   kv: ({ kv }) => kv !== undefined,

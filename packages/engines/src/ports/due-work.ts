@@ -6,6 +6,8 @@
  * - `queue`: a job can be claimed, or `QueueStore.maintain` can make one claimable.
  * - `retention`: a finished job is older than `keepMs`, or a dead letter older than `keepDeadMs`.
  * - `outbox`: it has a message that is not a dead letter.
+ * - `stream`: it has events without a position, its head differs from `head`, or the versions of the records in `set`
+ *   do not add up to `versions`.
  * - `lease`: it is free.
  * - `alarms`: a row of one of these actor shards is due within `withinMs`.
  * - `records`: nothing is ever due. The answer lists the first `limit` records with this prefix, in key order.
@@ -13,6 +15,13 @@
 export type DueQuery =
   | { readonly kind: 'queue' | 'outbox' | 'lease'; readonly name: string }
   | { readonly kind: 'retention'; readonly name: string; readonly keepMs: number; readonly keepDeadMs: number }
+  | {
+      readonly kind: 'stream';
+      readonly name: string;
+      readonly head: number;
+      readonly set: string;
+      readonly versions: number;
+    }
   | { readonly kind: 'alarms'; readonly group: string; readonly shards: readonly number[]; readonly withinMs: number }
   | { readonly kind: 'records'; readonly prefix: string; readonly limit: number };
 

@@ -2,12 +2,14 @@
  * Transactions on a database whose driver is synchronous, such as SQLite. Such a transaction ends when its callback
  * returns, so an asynchronous call would miss it.
  */
+
 import { fieldOf } from '@quorate/patterns/base';
 import { type EngineError, invalid } from '../runtime/errors/engine-error.ts';
 import type { JournalWrite } from './journal-store.ts';
 import type { OutboxMessage } from './outbox-store.ts';
 import type { NewQueueJob, QueueClaim } from './queue-store.ts';
 import type { LogStore, RecordStore } from './record-store.ts';
+import type { StreamAppend, StreamWrite } from './stream-store.ts';
 import type { TransactionCallback } from './transactions.ts';
 
 /** The methods of a store, returning their results directly and throwing their errors. */
@@ -31,6 +33,13 @@ export interface SyncStores {
   readonly outboxes: {
     /** Stores messages in order. */
     append(outbox: string, messages: readonly OutboxMessage[]): void;
+  };
+  /** The writes of `StreamStore`, if the backend has one. */
+  readonly streams?: {
+    /** Stores events in order. */
+    append(stream: string, append: StreamAppend): void;
+    /** Changes a record. Returns false unless it has the expected version. */
+    swap(stream: string, write: StreamWrite): boolean;
   };
   /** The writes of `QueueStore`. */
   readonly queues: {

@@ -50,6 +50,7 @@ export class LossyLink {
       meters: this.#through(engine.meters),
       outboxes: this.#through(engine.outboxes),
       queues: this.#through(engine.queues),
+      streams: this.#through(engine.streams),
       actors: this.#through(engine.actors),
       now: () => this.ask(() => engine.now()),
       leases: {

@@ -5,6 +5,7 @@ import type { Backend, Fence, Guarantees, LogStore, RateLimitStore, RecordStore 
 import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import type { OutboxStore } from '../../ports/outbox-store.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
+import type { StreamStore } from '../../ports/stream-store.ts';
 import { dueThroughStores } from '../support/due-through-stores.ts';
 import { MemoryActors } from './memory-actors.ts';
 import { MemoryLeases } from './memory-leases.ts';
@@ -12,6 +13,7 @@ import { MemoryMeters } from './memory-meters.ts';
 import { MemoryOutboxes } from './memory-outboxes.ts';
 import { MemoryQueues } from './memory-queues.ts';
 import { MemoryRecords } from './memory-records.ts';
+import { MemoryStreams } from './memory-streams.ts';
 import { MemoryWrites } from './memory-writes.ts';
 
 class MemoryLogs implements LogStore {
@@ -60,6 +62,7 @@ export class MemoryBackend implements Backend {
   readonly actors: ActorStore;
   readonly outboxes: OutboxStore<never>;
   readonly queues: QueueStore;
+  readonly streams: StreamStore;
 
   readonly #clock: Clock;
   readonly #writes = new MemoryWrites();
@@ -73,6 +76,7 @@ export class MemoryBackend implements Backend {
     this.actors = this.#writes.observe(new MemoryActors());
     this.meters = new MemoryMeters(env.clock);
     this.queues = this.#writes.observe(new MemoryQueues(env.clock));
+    this.streams = this.#writes.observe(new MemoryStreams(env.clock));
     this.outboxes = this.#writes.observe(new MemoryOutboxes(this.leases));
   }
 

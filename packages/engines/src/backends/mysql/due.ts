@@ -25,7 +25,17 @@ const prefixed = (columns: string): string => either('', columns);
 
 const named = ({ at, name }: { at: number; name: string }): Record<string, unknown> => ({ at, wanted: bytes(name) });
 
-function partsOf({ queue, queueJob, outbox, lease, actor, record }: Tables): DueParts<Part> {
+function partsOf({
+  stream,
+  streamEvent,
+  streamRecord,
+  queue,
+  queueJob,
+  outbox,
+  lease,
+  actor,
+  record,
+}: Tables): DueParts<Part> {
   const inStage = (stage: JobStage): string =>
     `${queueJob} force index (by_stage) where queue = wanted and stage = '${stage}'`;
   const earliest = (stage: JobStage): string =>
@@ -52,6 +62,20 @@ function partsOf({ queue, queueJob, outbox, lease, actor, record }: Tables): Due
       dueIn(
         [`(select 0 from ${outbox} force index (next) where name = wanted and why is null limit 1)`],
         queries.map(named),
+      ),
+    stream: (queries) =>
+      dueIn(
+        [
+          `if((select last from ${stream} ${BY_KEY} where name = wanted limit 1) = head, null, 0)`,
+          `if((select coalesce(sum(version), 0) from ${streamRecord} ${BY_KEY} where stream = wanted and name = wanted_set) = versions, null, 0)`,
+          `(select 0 from ${streamEvent} force index (by_pos) where stream = wanted and pos is null limit 1)`,
+        ],
+        queries.map((query) => ({
+          ...named(query),
+          head: query.head,
+          wanted_set: bytes(query.set),
+          versions: query.versions,
+        })),
       ),
     lease: (queries) =>
       dueIn(

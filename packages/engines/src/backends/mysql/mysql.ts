@@ -13,6 +13,7 @@ import type {
 import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import type { OutboxStore } from '../../ports/outbox-store.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
+import type { StreamStore } from '../../ports/stream-store.ts';
 import type { Transactions } from '../../ports/transactions.ts';
 import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
@@ -42,7 +43,9 @@ import { MysqlQueues } from './queues/queues.ts';
 import { MysqlRecords } from './records.ts';
 import { tablesIn } from './schema.ts';
 import { checkDurability, warnIfMultiPrimary } from './server-checks.ts';
+import { MysqlStreams } from './streams.ts';
 import { MysqlTransactions, poolOf } from './transactions.ts';
+import { LocalWakeups } from './wakeups.ts';
 
 const OPTIONS: Names<MysqlOptions> = { database: true, ...BACKEND_OPTIONS };
 
@@ -72,6 +75,7 @@ export class MysqlBackend implements Backend<MysqlClient> {
   readonly transactions: Transactions<MysqlClient>;
   readonly outboxes: OutboxStore<MysqlClient>;
   readonly queues: QueueStore<MysqlClient>;
+  readonly streams: StreamStore<MysqlClient>;
   readonly migration: string;
   readonly #query: Query;
   readonly #due: MysqlDue;
@@ -122,6 +126,13 @@ export class MysqlBackend implements Backend<MysqlClient> {
       query: poolQuery,
       queryIn,
       transactions: this.transactions,
+    });
+    this.streams = new MysqlStreams({
+      tables,
+      query: poolQuery,
+      consumerQuery: query,
+      transactions: this.transactions,
+      wakeups: new LocalWakeups(env, connection),
     });
     this.#due = new MysqlDue(query, tables);
     this.joined = {

@@ -16,9 +16,11 @@ import type {
   OutboxStatus,
   OutboxStore,
 } from '../../ports/outbox-store.ts';
-import { countFitting, cutAt } from '../../ports/outbox-store.ts';
+import { cutAt } from '../../ports/outbox-store.ts';
 import type { Transactions } from '../../ports/transactions.ts';
+import { readFitting } from './bounded-read.ts';
 import { repeatOnConflict } from './client.ts';
+import { underCounter } from './counter-update.ts';
 import { ZERO_IF_WITHIN } from './driver/in-transaction.ts';
 import { ALL, bytes, INSERT, SELECT_BY_KEYS, withoutSafeUpdates } from './expressions.ts';
 
@@ -107,7 +109,6 @@ from ${this.#free} and pos is null order by seq limit ?`;
     return this.readOf(outbox, position, limit, key === undefined ? undefined : [key], sizeMax);
   }
 
-  /** Small bodies are returned by the first read. If there are larger ones, it yields their sizes for a second read. */
   async readOf(
     outbox: string,
     position: number,
@@ -122,13 +123,8 @@ from ${this.#free} and pos is null order by seq limit ?`;
       const next = `select pos, id, word, ${columns} from ${this.#free} and pos > ? and why is null ${ofKeys} order by pos limit ?`;
       return (await this.#parts.query(next, [...values, most])).rows;
     };
-    const share = Math.floor(sizeMax / Math.max(1, limit));
-    const seen = await read(`length(body) as size, if(length(body) <= ${share}, body, null) as body`, limit);
-    const sizes = seen.map(({ size }) => Number(size));
-    if (sizes.every((size) => size <= share)) return seen.map(numberedOf);
-    const count = countFitting(sizes, sizeMax);
-    const found = (await read('body', count)).map(numberedOf);
-    return count < sizes.length ? cutAt(found, count) : found;
+    const { rows, isCut } = await readFitting(read, limit, sizeMax);
+    return isCut ? cutAt(rows.map(numberedOf), rows.length) : rows.map(numberedOf);
   }
 
   /**
@@ -141,10 +137,7 @@ from ${this.#free} and pos is null order by seq limit ?`;
     expectPool();
     let last = Number(found[0]!['last'] ?? 0);
     if (last === 0) await query(`${INSERT} ignore into ${tables.number} (name, last) values (?, 0)`, [name]);
-    // The counter is joined last. If it comes before the list, MySQL updates only the first message.
-    const number = (rows: string): string => `update ${this.#fenced}
-straight_join (select name from ${tables.number} where name = ? and last = ? limit 1 for update) seen
-straight_join ${rows} straight_join ${tables.number} n force index (primary) on n.name = seen.name
+    const number = (rows: string): string => `update ${this.#fenced} straight_join ${underCounter(tables.number, rows)}
 set n.last = ?, pos = ? + place where pos is null`;
     for (let at = 0; at < found.length; at += ROWS_MAX) {
       const [part, from] = [found.slice(at, at + ROWS_MAX), Math.max(last, readTo)];

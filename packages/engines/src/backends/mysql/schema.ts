@@ -25,6 +25,10 @@ export interface Tables {
   readonly queueList: string;
   /** The rows of durable actors, and the generation of each of their shards. */
   readonly actor: string;
+  /** The counters, events and records of event streams. */
+  readonly stream: string;
+  readonly streamEvent: string;
+  readonly streamRecord: string;
   /** One row for each migration that has been applied. */
   readonly migration: string;
 }
@@ -54,6 +58,9 @@ export function tablesIn(database: string | undefined): Tables {
     queueJob: named('queue_job'),
     queueList: named('queue_list'),
     actor: named('actor'),
+    stream: named('stream'),
+    streamEvent: named('stream_event'),
+    streamRecord: named('stream_record'),
     migration: named('migration'),
   };
 }

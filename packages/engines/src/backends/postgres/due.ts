@@ -1,4 +1,5 @@
 /** Answers `Backend.due` with one statement. Each lookup reads the first entry of an index range, and locks no row. */
+
 import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import { answerDue, type DueParts, type DueRow } from '../support/due-answers.ts';
 import type { Query, Row } from './client.ts';
@@ -7,6 +8,8 @@ import { prefixCondition } from './expressions.ts';
 import { topicOf } from './outboxes.ts';
 import { RANK } from './queues/tables.ts';
 import type { Tables } from './schema.ts';
+import { unsequenced } from './streams/statements.ts';
+import { streamTopic } from './streams/streams.ts';
 import type { Wakeups } from './wakeups.ts';
 
 /** A `select` of `at`, `ms`, `key` and `rev`. It reads `rows`, which it gets as `q` with the given `columns`. */
@@ -21,7 +24,8 @@ const msUntil = (time: string): string => `(extract(epoch from ${time}) - extrac
 const dueIn = (ms: string) => (given: string) =>
   `select at, (${ms})::text as ms, null::text as key, null::text as rev from ${given}`;
 
-function partsOf({ queue, queueJob, queueHint, outbox, lease, actor, record }: Tables): DueParts<Part> {
+function partsOf(tables: Tables): DueParts<Part> {
+  const { queue, queueJob, queueHint, outbox, lease, actor, record } = tables;
   const earliest = (from: string): string => `(select due_at from ${from} order by due_at limit 1)`;
   const inState = (state: string): string =>
     earliest(`${queueJob} where queue = q.name and state = '${state}' and ${RANK} = 0`);
@@ -50,6 +54,13 @@ function partsOf({ queue, queueJob, queueHint, outbox, lease, actor, record }: T
       columns: 'name text',
       rows,
       select: dueIn(`coalesce(${message('pos is null', 'seq')}, ${message('pos is not null', 'pos')})`),
+    }),
+    stream: (rows) => ({
+      columns: 'name text, head bigint, set text, versions numeric',
+      rows,
+      select: dueIn(`case when (select s.head from ${tables.stream} s where s.name = q.name) = q.head
+    and (select coalesce(sum(version), 0) from ${tables.streamRecord} r where stream = q.name and r.name = q.set) = versions
+    then (${unsequenced(tables, 'q.name', '0', 1)}) else 0 end`),
     }),
     lease: (rows) => ({
       columns: 'name text',
@@ -93,6 +104,7 @@ export class PostgresDue {
   answer(queries: readonly DueQuery[]): Promise<(DueAnswer | undefined)[]> {
     const isNotified = (query: DueQuery): boolean =>
       (query.kind === 'queue' && this.#wakeups.reaches(query.name)) ||
+      (query.kind === 'stream' && this.#wakeups.reaches(streamTopic(query.name))) ||
       (query.kind === 'outbox' && this.#wakeups.reaches(topicOf(query.name)));
     return answerDue(queries, this.#parts, (parts) => this.#send(parts), isNotified);
   }

@@ -51,7 +51,9 @@ export const isNotQueryable = (error: unknown): error is Error =>
 export function isRepeatable(error: unknown): boolean {
   const code = codeOf(error);
   // `on conflict` can miss the copy of an index that is being rebuilt concurrently. The copy may have its final name.
-  if (code === UNIQUE_VIOLATION) return /_cc(?:new|old)|quorate_(?!outbox)\w+_pkey/.test(messageOf(error));
+  // An append to a stream that has raced with its own repetition finds that one the next time.
+  if (code === UNIQUE_VIOLATION)
+    return /_cc(?:new|old)|quorate_stream_event_append|quorate_(?!outbox)\w+_pkey/.test(messageOf(error));
   return [SERIALIZATION_FAILURE, DEADLOCK, UNKNOWN_PREPARED_STATEMENT, IN_FAILED_TRANSACTION].includes(code as string);
 }
 

@@ -15,6 +15,7 @@ import type {
 } from '../../ports/outbox-store.ts';
 import { cutAt } from '../../ports/outbox-store.ts';
 import { EngineError, leaseLost } from '../../runtime/errors/engine-error.ts';
+import { countFitting } from './bounded-read.ts';
 import type { PostgresClient, Query, Row } from './client.ts';
 import type { QueryWithin } from './driver/in-transaction.ts';
 import { isUntranslatable } from './errors.ts';
@@ -92,14 +93,12 @@ numbers as materialized (
 select not exists (select from fresh) or exists (select from held) as may, exists (select from behind) as behind,
   exists (select from fresh) or exists (select from ${onward}) as waits, (select has from turn) as turn`;
     // `is true` keeps the keys a hashed filter on the index scan. As a join, a planner that expects few rows would
-    // search once per key. Bodies are decompressed only up to the first that does not fit.
+    // search once per key.
     this.#readOf = `with found as materialized (
   select pos, id, key, body from ${onward} where why is null and ${isFree}
     and ($4::text is null or (key in (select json_array_elements_text($4::text::json) collate "C")) is true) order by pos limit $3::int
 ), fitting as materialized (
-  select n - 1 as count from (
-    select row_number() over w as n, sum(octet_length(body::text)) over w as size from found window w as (order by pos rows unbounded preceding)
-  ) s where size > $5::bigint and n > 1 limit 1
+  ${countFitting('$5::bigint')}
 )
 select pos::text as pos, id, key, body::text as body, exists (select from fitting) as cut
 from (select * from found order by pos limit (select count from fitting)) f order by f.pos`;

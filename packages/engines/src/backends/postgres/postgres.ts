@@ -13,6 +13,7 @@ import type {
 import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import type { OutboxStore } from '../../ports/outbox-store.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
+import type { StreamStore } from '../../ports/stream-store.ts';
 import type { Transactions } from '../../ports/transactions.ts';
 import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
@@ -54,6 +55,7 @@ import { PostgresOutboxes } from './outboxes.ts';
 import { PostgresQueues } from './queues/queues.ts';
 import { expiryTableCheck, PostgresRecords } from './records.ts';
 import { tablesIn } from './schema.ts';
+import { PostgresStreams } from './streams/streams.ts';
 import { PostgresTransactions } from './transactions.ts';
 import { Wakeups } from './wakeups.ts';
 
@@ -99,6 +101,7 @@ export class PostgresBackend implements Backend<PostgresClient> {
   readonly transactions: Transactions<PostgresClient>;
   readonly outboxes: OutboxStore<PostgresClient>;
   readonly queues: QueueStore<PostgresClient>;
+  readonly streams: StreamStore<PostgresClient>;
   readonly migration: string;
   readonly #wakeups: Wakeups;
   readonly #kvStore: PostgresKvStore;
@@ -155,6 +158,8 @@ export class PostgresBackend implements Backend<PostgresClient> {
     // These statements are never prepared, because the table can grow from empty to millions between two analyses.
     this.outboxes = new PostgresOutboxes(queryOf(client, 'client', { warnings, route }), within, tables, wakeups);
     this.queues = new PostgresQueues({ env, warnings, client, connection, tables, wakeups });
+    const consumerQuery = queryOf(client, 'client', { warnings, route });
+    this.streams = new PostgresStreams({ query: unprepared, consumerQuery, within, tables, wakeups });
     this.#due = new PostgresDue(queryOf(client, 'client', { warnings, route }), tables, wakeups);
     this.#kvStore = new PostgresKvStore({
       env,

@@ -31,6 +31,10 @@ export interface Tables {
   /** The rows of durable actors, and the generation of each of their shards. */
   readonly actor: string;
   readonly actorShard: string;
+  /** The counters, events and records of event streams. */
+  readonly stream: string;
+  readonly streamEvent: string;
+  readonly streamRecord: string;
   /** One row for each migration that has been applied. */
   readonly migration: string;
   /** An expression for statements that need not wait for the disk: `ASYNC_COMMIT` or `DURABLE`. */
@@ -72,6 +76,9 @@ export function tablesIn(schema: string | undefined, isAutocommit: boolean = fal
     kvPin: named('kv_pin'),
     actor: named('actor'),
     actorShard: named('actor_shard'),
+    stream: named('stream'),
+    streamEvent: named('stream_event'),
+    streamRecord: named('stream_record'),
     migration: named('migration'),
     asyncCommit: isAutocommit ? ASYNC_COMMIT : DURABLE,
     lockTimeout: isAutocommit ? LOCK_TIMEOUT : NO_LOCK_TIMEOUT,

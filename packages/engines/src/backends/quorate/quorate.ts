@@ -1,6 +1,7 @@
 import { Kv, type KvEnv } from '@quorate/cluster/kv';
 import { Coordinator } from '../../coordinator.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
+import type { StreamStore } from '../../ports/stream-store.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { BACKEND_OPTIONS } from '../../runtime/options.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
@@ -9,6 +10,7 @@ import { Warnings } from '../../runtime/warnings.ts';
 import { KeyspaceEngine, type KeyspaceOptions } from '../keyspace/keyspace-engine.ts';
 import { ClientKeyspace, type QuorateClient } from './client.ts';
 import { QuorateQueues } from './queues/queues.ts';
+import { QuorateStreams } from './streams.ts';
 
 const OPTIONS: Names<QuorateOptions> = { prefix: true, queueBacklogMax: true, ...BACKEND_OPTIONS };
 
@@ -27,6 +29,7 @@ const TTL_MIN_MS = 1000;
 /** The backend behind {@link quorate}. */
 export class QuorateBackend extends KeyspaceEngine {
   readonly queues: QueueStore;
+  readonly streams: StreamStore;
   readonly #client: QuorateClient;
   readonly #hasPrefix: boolean;
 
@@ -36,6 +39,7 @@ export class QuorateBackend extends KeyspaceEngine {
     const { prefix = 'quorate', queueBacklogMax = 100_000, env = processEnv() } = options;
     super('quorate', new ClientKeyspace(client), { prefix, env }, TTL_MIN_MS);
     this.queues = new QuorateQueues(env, client, prefix, checkFrom('queueBacklogMax', queueBacklogMax, 1));
+    this.streams = new QuorateStreams(env, client, prefix);
     this.#client = client;
     this.#hasPrefix = options.prefix !== undefined;
   }

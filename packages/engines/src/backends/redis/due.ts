@@ -5,6 +5,7 @@
  * the other keys on the wrong server. So tags share a script only if their servers have reported the same `run_id`.
  * Redis Cluster refuses a script with several tags, and then each tag gets its own.
  */
+
 import { LruMap } from '@quorate/patterns/resilience';
 import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import { isOutage } from '../../runtime/errors/classify.ts';
@@ -16,6 +17,7 @@ import { WHO } from './one-server.ts';
 import { FORMAT, queueKey } from './queues/layout.ts';
 import type { RedisQueues } from './queues/queues.ts';
 import { dueKeysByTag } from './redis-actors.ts';
+import { streamKeys } from './streams/scripts.ts';
 
 /** Reads keys that share a hash tag. `kind` names its function in the script, which gets the keys and `input`. */
 interface Probe {
@@ -52,6 +54,14 @@ function probe.queue(keys)
 end
 function probe.scores(keys, afterMs)
   for i, key in ipairs(keys) do firstOf(key, afterMs[i]) end
+end
+function probe.stream(keys, input)
+  local head, offsets = unpack(redis.call('hmget', keys[1], 'head', 'offsets'))
+  local versions = 0
+  for slot = 0, offsets and #cjson.decode(offsets) - 1 or -1 do
+    versions = versions + tonumber(string.match(redis.call('hget', keys[5], slot .. ' ' .. input.set) or '0', '^%d+'))
+  end
+  if (tonumber(head) or 0) ~= input.head or versions ~= input.versions then dueIn(0) end
 end
 function probe.lease(keys)
   local left = redis.call('pttl', keys[1])
@@ -102,6 +112,8 @@ function partsOf(prefix: string, keys: Keys): DueParts<Probe[]> {
           input: due.map(() => -withinMs),
         })),
       ),
+    stream: (queries) =>
+      queries.map(({ at, kind, name, ...input }) => ({ at, kind, keys: streamKeys(prefix, name), input })),
     lease: (queries) => queries.map(({ at, kind, name }) => ({ at, kind, keys: [keys.lease(name)] })),
     records: (queries) =>
       queries.map(({ at, kind, ...input }) => ({ at, kind, keys: [keys.index, keys.revisions], input })),

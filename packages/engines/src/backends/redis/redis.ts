@@ -5,6 +5,7 @@ import type { Backend, Guarantees, LeaseStore, LogStore, RateLimitStore, RecordS
 import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
 import type { SharedChannel, SharedPresence, SharedSession, SharedTypes, Sharing } from '../../ports/sharing.ts';
+import type { StreamStore } from '../../ports/stream-store.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
@@ -25,6 +26,7 @@ import { RedisLeases } from './redis-leases.ts';
 import { RedisMeters } from './redis-meters.ts';
 import { RedisLogs, RedisRecords, withSweepWhenFull } from './redis-store.ts';
 import { RedisSharing } from './sharing/redis-sharing.ts';
+import { RedisStreams } from './streams/streams.ts';
 import { type RedisSubscriber, turnsOn } from './subscriber.ts';
 
 const OPTIONS: Names<RedisOptions> = { prefix: true, eviction: true, subscriber: true, ...BACKEND_OPTIONS };
@@ -70,6 +72,7 @@ export class RedisBackend implements Backend {
   readonly logs: LogStore;
   readonly meters: RateLimitStore;
   readonly queues: QueueStore;
+  readonly streams: StreamStore;
   readonly actors: ActorStore;
   readonly #check: () => Promise<void>;
   readonly #asksInfo: boolean;
@@ -106,6 +109,7 @@ export class RedisBackend implements Backend {
     this.meters = new RedisMeters(write, keys);
     const queues = new RedisQueues(env, run, prefix, subscriber);
     this.queues = queues;
+    this.streams = new RedisStreams(env, run, prefix, subscriber);
     this.#due = new RedisDue({ run, prefix, keys, queues, asksInfo: this.#asksInfo });
     this.sharing = new RedisSharing(env, run, prefix, subscriber, epochOf(client), warnings);
   }

@@ -67,6 +67,17 @@ const MIGRATIONS: readonly Migration[] = [
         'seq integer not null, list text not null, position integer not null, record text not null, primary key (seq, list, position)',
       ),
       keyedTable('paused', 'queue text primary key'),
+      keyedTable('stream', 'name text primary key, tail text not null'),
+      table(
+        'stream_event',
+        'stream text not null, position integer not null, part integer not null, part_pos integer not null, time integer not null, append_id text, id text not null, key text not null, headers text not null, body text not null, primary key (stream, position)',
+      ),
+      index('stream_event', 'part', '(stream, part, part_pos)'),
+      index('stream_event', 'append', '(append_id) where append_id is not null'),
+      keyedTable(
+        'stream_record',
+        'stream text not null, name text not null, slot integer not null, version integer not null, value text not null, primary key (stream, name, slot)',
+      ),
       table('kv', `key blob primary key, ${KV_ENTRY}`),
       index('kv', 'expiry', '(expires) where expires is not null'),
       table('kv_history', `ended integer not null, key blob not null, ${KV_ENTRY}`),

@@ -15,6 +15,7 @@ import type {
 import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import type { OutboxStore } from '../../ports/outbox-store.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
+import type { StreamStore } from '../../ports/stream-store.ts';
 import type { SyncTransactions } from '../../ports/sync-transactions.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { BACKEND_OPTIONS, type BackendOptions } from '../../runtime/options.ts';
@@ -35,6 +36,7 @@ import { SqliteOutboxes } from './outboxes.ts';
 import { SqliteQueues } from './queues/queues.ts';
 import { WatchedRecords } from './records.ts';
 import { MIGRATION_SCRIPT, migrate } from './schema.ts';
+import { SqliteStreams } from './streams.ts';
 import { fileOf, SqliteTransactions } from './transactions.ts';
 
 /** Options of {@link sqlite}. */
@@ -95,6 +97,7 @@ export class SqliteBackend implements Backend<SqliteDatabase> {
   readonly actors: ActorStore;
   readonly outboxes: OutboxStore<SqliteDatabase>;
   readonly queues: QueueStore<SqliteDatabase>;
+  readonly streams: StreamStore<SqliteDatabase>;
   readonly joined: TransactionalStore<SqliteDatabase>;
   readonly syncTransactions: SyncTransactions<SqliteDatabase>;
   readonly migration: string = MIGRATION_SCRIPT;
@@ -114,6 +117,7 @@ export class SqliteBackend implements Backend<SqliteDatabase> {
     this.actors = sqliteActors(database);
     this.outboxes = new SqliteOutboxes(database, joining);
     this.queues = new SqliteQueues(database, joining);
+    this.streams = new SqliteStreams(database, joining);
     this.joined = transactions.joined;
     this.syncTransactions = transactions;
   }

@@ -1,4 +1,5 @@
 /** Work inside the application's transactions, and transactions around its callbacks. */
+
 import { realpathSync } from 'node:fs';
 import type { TransactionalStore } from '../../ports/backend.ts';
 import { expectSynchronous, type SyncStores, type SyncTransactions } from '../../ports/sync-transactions.ts';
@@ -13,6 +14,7 @@ import { appendToLog, readLog, removeLog, sqliteLogs } from './logs.ts';
 import { appendMessages } from './outboxes.ts';
 import { addJobs, appendRecord, completeJob } from './queues/queues.ts';
 import { getRecord, putRecord, type Runner, removeIfOver, SqliteRecords } from './records.ts';
+import { appendEvents, swapRecord } from './streams.ts';
 
 const SYNCHRONOUS_LEVELS = { normal: 1, full: 2 } as const;
 
@@ -92,6 +94,7 @@ export class SqliteTransactions implements SyncTransactions<SqliteDatabase> {
       isHeld: bound(isHeld),
       records: { get: bound(getRecord), put: bound(putRecord), removeIfOver: bound(removeIfOver) },
       logs: { append: bound(appendToLog), read: bound(readLog), remove: bound(removeLog) },
+      streams: { append: bound(appendEvents), swap: bound(swapRecord) },
       outboxes: { append: bound(appendMessages) },
       queues: { add: bound(addJobs), complete: bound(completeJob), append: bound(appendRecord) },
     };

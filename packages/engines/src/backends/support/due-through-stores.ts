@@ -1,10 +1,13 @@
 /** Answers `Backend.due` with the ordinary methods of the stores, for backends in which a read is not a request. */
+
 import type { Backend } from '../../ports/backend.ts';
 import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import type { QueueStore } from '../../ports/queue-store.ts';
+import type { StreamStore } from '../../ports/stream-store.ts';
 
 type Stores = Pick<Backend<never>, 'leases' | 'records' | 'outboxes' | 'actors'> & {
   readonly queues?: Pick<QueueStore, 'counts' | 'exchange' | 'list'>;
+  readonly streams?: Pick<StreamStore, 'load'>;
 };
 
 /** Alarms beyond this are not read, and the caller asks again after this time. */
@@ -33,7 +36,7 @@ export function dueThroughStores(
 }
 
 async function dueInMsOf(
-  { queues, outboxes, leases, actors }: Stores,
+  { queues, streams, outboxes, leases, actors }: Stores,
   now: number,
   query: DueQuery,
 ): Promise<number | undefined> {
@@ -54,6 +57,11 @@ async function dueInMsOf(
   }
   if (query.kind === 'outbox' && outboxes?.list !== undefined)
     return (await outboxes.list()).some(({ name, waiting }) => name === query.name && waiting > 0) ? 0 : Infinity;
+  if (query.kind === 'stream' && streams !== undefined) {
+    const state = await streams.load(query.name, [query.set]);
+    const versions = state?.records.reduce((sum, { version }) => sum + version, 0);
+    return state?.head === query.head && versions === query.versions && !state.hasUnsequenced ? Infinity : 0;
+  }
   if (query.kind === 'lease' && leases.held !== undefined)
     return (await leases.held(query.name)).find(({ name }) => name === query.name)?.leftMs ?? 0;
   if (query.kind === 'alarms' && actors !== undefined) {

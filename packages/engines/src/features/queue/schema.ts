@@ -25,6 +25,8 @@ export interface QueueSchema<In = unknown, Out = In> {
   };
 }
 
+type Owner = 'queue' | 'stream';
+
 const ISSUES_SHOWN = 5;
 const ISSUE_MAX_LENGTH = 200;
 
@@ -38,22 +40,27 @@ export function checkSchema(schema: QueueSchema): QueueSchema {
  * Returns the schema's output for a payload. It takes the JSON text, so that `add()` checks exactly the value that the
  * worker will see.
  */
-export async function validated(schema: QueueSchema, json: string, what: string): Promise<unknown> {
-  return outputOf(await schema['~standard'].validate(JSON.parse(json)), what);
+export async function validated(
+  schema: QueueSchema,
+  json: string,
+  what: string,
+  owner: Owner = 'queue',
+): Promise<unknown> {
+  return outputOf(await schema['~standard'].validate(JSON.parse(json)), what, owner);
 }
 
 /** Like `validated`, inside a synchronous transaction. Refuses a schema that validates asynchronously. */
-export function validateSynchronously(schema: QueueSchema, json: string, what: string): void {
-  const result = expectSynchronous("the queue's schema", schema['~standard'].validate(JSON.parse(json)));
-  outputOf(result as QueueSchemaResult<unknown>, what);
+export function validateSynchronously(schema: QueueSchema, json: string, what: string, owner: Owner = 'queue'): void {
+  const result = expectSynchronous(`the ${owner}'s schema`, schema['~standard'].validate(JSON.parse(json)));
+  outputOf(result as QueueSchemaResult<unknown>, what, owner);
 }
 
-function outputOf(result: QueueSchemaResult<unknown>, what: string): unknown {
+function outputOf(result: QueueSchemaResult<unknown>, what: string, owner: Owner): unknown {
   if (result.issues === undefined) return result.value;
   const { issues } = result;
   const texts = issues.slice(0, ISSUES_SHOWN).map(describe);
   if (issues.length > ISSUES_SHOWN) texts.push(`and ${issues.length - ISSUES_SHOWN} more`);
-  const message = `${what} does not match the queue's schema: ${texts.join('; ')}`;
+  const message = `${what} does not match the ${owner}'s schema: ${texts.join('; ')}`;
   throw new EngineError('invalid-argument', message, { reason: 'schema-mismatch', cause: issues });
 }
 

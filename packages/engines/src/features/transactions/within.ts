@@ -1,4 +1,5 @@
 /** `shared.within(tx)`: the operations that take part in a synchronous transaction. */
+
 import type { Fence } from '../../ports/backend.ts';
 import type { SyncStores } from '../../ports/sync-transactions.ts';
 import type { Context } from '../../runtime/context.ts';
@@ -10,6 +11,8 @@ import type { Message, Outbox } from '../outbox/outbox.ts';
 import { COMPLETE_WITHIN, type QueueJob } from '../queue/job.ts';
 import type { QueueEntry, QueueJobOptions } from '../queue/options.ts';
 import type { Queue } from '../queue/queue.ts';
+import type { StreamEntry } from '../stream/events.ts';
+import type { Stream } from '../stream/stream.ts';
 import { syncStoresOf } from './sync-stores.ts';
 
 /**
@@ -43,6 +46,11 @@ export class Within<Tx = never> {
     entries: readonly QueueEntry<NoInfer<In>>[],
   ): string[] {
     return expecting(queue, 'addWithin', 'a result of shared.queue()').addWithin(this.#tx, entries);
+  }
+
+  /** Appends events, like {@link Stream.append}. A schema must validate synchronously. */
+  append<E, Own extends Tx, In>(stream: Stream<E, Tx, Own, In>, events: readonly StreamEntry<NoInfer<In>>[]): void {
+    expecting(stream, 'appendWithin', 'a result of shared.stream()').appendWithin(this.#tx, events);
   }
 
   /** Writes messages to an outbox, like {@link Outbox.send}. */

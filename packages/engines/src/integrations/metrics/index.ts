@@ -1,2 +1,3 @@
 export { measureOperations } from './metrics.ts';
 export { measureQueues, type QueueSource } from './queues.ts';
+export { measureStreams, type StreamSource } from './streams.ts';

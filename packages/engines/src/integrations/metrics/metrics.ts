@@ -13,6 +13,8 @@ const NAMED: readonly OperationKind[] = [
   'outbox.deliver',
   'queue.add',
   'queue.run',
+  'stream.append',
+  'stream.consume',
   'saga.step',
   'workflow.step',
   'workflow.end',
@@ -27,7 +29,15 @@ const NAMED: readonly OperationKind[] = [
 ];
 
 /** Operations whose failures are used in alerts. */
-const ALERTED: readonly OperationKind[] = ['lock.take', 'lock.hold', 'job.run', 'queue.add', 'queue.run'];
+const ALERTED: readonly OperationKind[] = [
+  'lock.take',
+  'lock.hold',
+  'job.run',
+  'queue.add',
+  'queue.run',
+  'stream.append',
+  'stream.consume',
+];
 
 /** The current metrics of a registry, which may have been cleared since the first call. */
 class CurrentMetrics {

@@ -1,8 +1,9 @@
-import { Gauge, type Registry } from 'prom-client';
+import type { Registry } from 'prom-client';
 import type { QueueStatus, QueuesOptions } from '../../features/inspection/queues.ts';
 import { checkInteger } from '../../features/queue/options.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { checkAbove, checkKnown } from '../../runtime/validation/arguments.ts';
+import { ScrapedGauges } from './scraped-gauges.ts';
 
 const STATES = ['waiting', 'delayed', 'running', 'completed', 'dead', 'cancelled'] as const;
 const COUNT_LIMIT = 100_000;
@@ -34,34 +35,8 @@ export function measureQueues(registry: Registry, shared: QueueSource, options: 
     throw invalid('measureQueues() was already called for this registry');
   const limit = checkInteger('limit', options.limit ?? COUNT_LIMIT, 1);
   if (options.timeoutMs !== undefined) checkAbove('timeoutMs', options.timeoutMs, 0);
-  let reading: Promise<readonly QueueStatus[] | undefined> | undefined;
-  /** The gauges of one scrape are collected concurrently, and share one read. */
-  const read = (): NonNullable<typeof reading> => {
-    reading ??= shared
-      .queues({ ...options, limit })
-      .catch(() => undefined)
-      .finally(() => {
-        reading = undefined;
-      });
-    return reading;
-  };
-  const names: string[] = [];
-  const define = (
-    name: string,
-    help: string,
-    labelNames: string[],
-    fill: (gauge: Gauge, queues: readonly QueueStatus[]) => void,
-  ): void => {
-    const gauge: Gauge = new Gauge({
-      ...{ name, help, labelNames, registers: [registry] },
-      async collect() {
-        const queues = await read();
-        gauge.reset();
-        if (queues !== undefined) fill(gauge, queues);
-      },
-    });
-    names.push(name);
-  };
+  const gauges = new ScrapedGauges(registry, () => shared.queues({ ...options, limit }));
+  const { define } = gauges;
   define(JOBS, 'Jobs in a queue, by state. Dead letters have the state dead.', ['queue', 'state'], (gauge, queues) => {
     for (const queue of queues) for (const state of STATES) gauge.set({ queue: queue.name, state }, queue[state]);
   });
@@ -77,9 +52,5 @@ export function measureQueues(registry: Registry, shared: QueueSource, options: 
     for (const { name, isPaused } of queues) gauge.set({ queue: name }, Number(isPaused));
   });
   define('quorate_queue_up', 'Whether the queues could be read for this scrape.', [], (gauge) => gauge.set(1));
-  return {
-    [Symbol.dispose]() {
-      for (const name of names.splice(0)) registry.removeSingleMetric(name);
-    },
-  };
+  return gauges;
 }

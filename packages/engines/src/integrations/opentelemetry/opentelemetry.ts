@@ -69,13 +69,14 @@ const isBackground = (kind: OperationKind, name: string): boolean =>
  * A queued job continues the trace of the call that added it, never that of the call that started its worker. Likewise,
  * an actor's handlers and commits run in batches, whose active context belongs to an unrelated call.
  */
-const DETACHED: readonly OperationKind[] = ['queue.run', 'actor.run', 'actor.commit'];
+const DETACHED: readonly OperationKind[] = ['queue.run', 'stream.consume', 'actor.run', 'actor.commit'];
 const parentOf = (kind: OperationKind, call: OperationCall): Context =>
   DETACHED.includes(kind) ? propagation.extract(ROOT_CONTEXT, fieldOf(call, 'traceContext') ?? {}) : context.active();
 
 /** The field into which each kind of operation receives the context that travels with it. */
 const CARRIERS: Partial<Record<OperationKind, string>> = {
   'queue.add': 'traceContext',
+  'stream.append': 'traceContext',
   'actor.call': 'traceContext',
   'actor.run': 'sendContext',
 };
@@ -83,6 +84,8 @@ const CARRIERS: Partial<Record<OperationKind, string>> = {
 const SPAN_KINDS: Partial<Record<OperationKind, SpanKind>> = {
   'queue.add': SpanKind.PRODUCER,
   'queue.run': SpanKind.CONSUMER,
+  'stream.append': SpanKind.PRODUCER,
+  'stream.consume': SpanKind.CONSUMER,
   'actor.call': SpanKind.CLIENT,
   'actor.run': SpanKind.SERVER,
 };
@@ -93,6 +96,7 @@ const ENCLOSING: readonly OperationKind[] = [
   'job.run',
   'outbox.deliver',
   'queue.run',
+  'stream.consume',
   'saga.step',
   'workflow.step',
   'cache.fill',

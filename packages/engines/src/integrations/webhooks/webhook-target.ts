@@ -40,8 +40,8 @@ const HINTS = new Map([
 ]);
 
 /**
- * Creates a delivery function for `outbox.relay()` that sends signed webhooks, following Standard Webhooks. It posts
- * each body as JSON, with the headers `webhook-id`, `webhook-timestamp` and `webhook-signature`.
+ * Creates a delivery function for `outbox.relay()` or `stream.consume()` that sends Standard Webhooks. It posts
+ * each body as JSON, signed, with the headers `webhook-id`, `webhook-timestamp` and `webhook-signature`.
  *
  * Status 2xx counts as delivered, and 410 dead-letters the message immediately. Other statuses are retried, honouring
  * `Retry-After`.

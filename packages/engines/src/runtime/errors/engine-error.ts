@@ -50,6 +50,7 @@ export type EngineErrorCode =
  * - `run-failed`, `run-cancelled`, `run-stuck`: the workflow's run has no result. Terminated runs count as cancelled.
  * - `run-finished`: the workflow's run has ended, so it cannot receive a signal.
  * - `job-postponed`: thrown by `job.postpone()`, to end the handler.
+ * - `trimmed`: retention has deleted the events of a stream that the reader needs next.
  * - `no-instances`: the service has no healthy instance.
  * - `circuit-open`: all instances of the service are failing, so requests are refused for a while.
  * - `call-cycle`: an actor call would wait for itself, or its chain of calls is too long.
@@ -58,7 +59,7 @@ export type EngineErrorCode =
  * - `unreachable`: the other processes of the actors cannot connect to this one.
  * - `no-response`: the server did not respond in time.
  * - `connection-closed`: the connection was closed or reset.
- * - `schema-mismatch`: a payload does not match the schema of its queue. The `cause` lists the issues.
+ * - `schema-mismatch`: a payload does not match the schema of its queue or stream. The `cause` lists the issues.
  * - `overloaded`: the request waited too long behind others in this process. The server may be healthy.
  */
 export type EngineErrorReason =
@@ -81,6 +82,7 @@ export type EngineErrorReason =
   | 'run-stuck'
   | 'run-finished'
   | 'job-postponed'
+  | 'trimmed'
   | 'no-instances'
   | 'circuit-open'
   | 'schema-mismatch'

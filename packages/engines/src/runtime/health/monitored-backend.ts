@@ -13,6 +13,7 @@ const PORTS: readonly PropertyKey[] = [
   'meters',
   'outboxes',
   'queues',
+  'streams',
 ] satisfies PortName[];
 
 /** Returns a live view of `backend` that reports each request to `health`, and bounds retries on a pool. */

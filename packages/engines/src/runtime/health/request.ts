@@ -1,4 +1,4 @@
-export type PortName = 'leases' | 'records' | 'logs' | 'meters' | 'outboxes' | 'queues' | 'clock';
+export type PortName = 'leases' | 'records' | 'logs' | 'meters' | 'outboxes' | 'queues' | 'streams' | 'clock';
 
 /** One request to a backend, as the health monitor's detectors see it. */
 export interface Request {

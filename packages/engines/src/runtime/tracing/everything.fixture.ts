@@ -47,6 +47,10 @@ export function everything(within: (what: string) => void = () => {}): Promise<v
     const worker = queue.work(() => {});
     await queue.result(await queue.add(1));
     await worker.stop();
+    const [views, stopViews] = [shared.stream('views'), new AbortController()];
+    await views.append([{ key: 'ann', body: 1 }]);
+    await new Promise((resolve) => views.consume('counter', resolve, { signal: stopViews.signal }));
+    stopViews.abort();
     const returns = shared.workflow('returns', async (wf, ms: number) => {
       await wf.step('label', () => {});
       await wf.sleep('pause', ms);

@@ -41,6 +41,22 @@ export interface OperationDetails {
     readonly traceContext?: Readonly<Record<string, string>> | undefined;
     isInterrupted?: boolean;
   };
+  /** Appending `count` events to a stream. What a `start` subscriber writes into `traceContext` is stored with them. */
+  'stream.append': { readonly count: number; readonly traceContext: Record<string, string> };
+  /**
+   * One call of a consumer's handler, for `count` events. The other fields describe the first of them. `isInterrupted`
+   * is set at the end if it rejected after a shutdown or the loss of its partition.
+   */
+  'stream.consume': {
+    readonly group: string;
+    readonly id: string;
+    readonly partition: number;
+    readonly position: number;
+    readonly count: number;
+    readonly attempt: number;
+    readonly traceContext?: Readonly<Record<string, string>> | undefined;
+    isInterrupted?: boolean;
+  };
   /** One attempt of a saga step or compensation. `key` is the step's idempotency key. */
   'saga.step': {
     readonly step: string;
@@ -110,6 +126,8 @@ export const OPERATION_KINDS: readonly OperationKind[] = [
   'outbox.deliver',
   'queue.add',
   'queue.run',
+  'stream.append',
+  'stream.consume',
   'saga.step',
   'workflow.step',
   'workflow.end',

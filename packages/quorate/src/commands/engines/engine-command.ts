@@ -17,6 +17,9 @@ export interface ListingFlags {
   readonly key?: string;
   readonly priority?: number;
   readonly delay?: number;
+  readonly follow?: boolean;
+  /** For an action that prints by itself. It returns an empty message and no objects. */
+  readonly json?: boolean;
 }
 
 interface EngineFlags extends ConnectionFlags, ListingFlags {
@@ -175,7 +178,7 @@ function workOf(listing: Listing, args: readonly string[], flags: EngineFlags): 
     isLong: action.isLong,
     async run(shared, time) {
       const { message, object, objects } = await action.run(shared, rest, time, flags);
-      return { objects: objects ?? [{ action: first, ...object }], text: `${message}\n` };
+      return { objects: objects ?? [{ action: first, ...object }], text: message && `${message}\n` };
     },
   };
 }

@@ -1,4 +1,5 @@
 /** `locks`, `cron`, `queues` and the other commands that inspect and control what is stored in a backend. */
+
 import type { Command } from 'commander';
 import { cron } from './cron.ts';
 import { engineCommand, type Listing, listed } from './engine-command.ts';
@@ -6,6 +7,7 @@ import { idempotencyCommand } from './idempotency.ts';
 import { outbox } from './outbox.ts';
 import { queues } from './queues.ts';
 import { sagas } from './sagas.ts';
+import { streams } from './streams.ts';
 import { workflows } from './workflows.ts';
 
 const locks: Listing = {
@@ -32,5 +34,5 @@ const locks: Listing = {
 };
 
 export function engineCommands(): Command[] {
-  return [...[locks, cron, queues, workflows, outbox, sagas].map(engineCommand), idempotencyCommand()];
+  return [...[locks, cron, queues, streams, workflows, outbox, sagas].map(engineCommand), idempotencyCommand()];
 }

@@ -7,6 +7,7 @@ import { outboxesSection } from './outboxes.ts';
 import { queuesSection } from './queues/section.ts';
 import { sagasSection } from './sagas.ts';
 import { servicesSection } from './services.ts';
+import { streamsSection } from './streams.ts';
 import { workflowsSection } from './workflows/section.ts';
 
 /** Returns the sections of one dashboard, in the order of its tabs. */
@@ -15,6 +16,7 @@ export const allSections = (): readonly Section[] => [
   workflowsSection,
   cronSection,
   outboxesSection,
+  streamsSection,
   sagasSection,
   locksSection,
   servicesSection,

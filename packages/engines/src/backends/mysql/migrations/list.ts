@@ -3,6 +3,7 @@
 import { firstColumn, type Migration, type MigrationStep, unqualified } from '../../sql/migrations.ts';
 import { ACTOR_COLUMNS } from '../actors.ts';
 import type { Tables } from '../schema.ts';
+import { STREAM_COLUMNS } from '../streams.ts';
 
 /** The first of `columns` must belong to the primary key. */
 const table = (name: string, columns: string): MigrationStep => ({
@@ -116,5 +117,11 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
         primary key (job, list, position), foreign key (job) references ${tables.queueJob} (id) on delete cascade`,
       ),
     ],
+  },
+  {
+    version: 8,
+    steps: (['stream', 'streamEvent', 'streamRecord'] as const).map((name) =>
+      table(tables[name], STREAM_COLUMNS[name]),
+    ),
   },
 ];

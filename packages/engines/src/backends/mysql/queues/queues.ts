@@ -1,6 +1,7 @@
 /**
  * Job queues in MySQL and MariaDB. `transitions.ts` has the stored format, and `job-table.ts` the rules for locking.
  */
+
 import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
 import type {
   FinishedJobState,
@@ -17,14 +18,13 @@ import type {
   QueueStore,
   StoredQueueJob,
 } from '../../../ports/queue-store.ts';
-import { Notifier } from '../../../runtime/async/notifier.ts';
-import { sleepUnlessAborted } from '../../../runtime/async/time.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
 import type { Lane } from '../../sql/reserved-connection.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
 import type { MysqlClient, Query } from '../client.ts';
 import { ALL, INSERT } from '../expressions.ts';
+import { LocalWakeups } from '../wakeups.ts';
 import { claimNext, extend, reclaim, settle } from './claims.ts';
 import { byId, bySeq, JobTable } from './job-table.ts';
 import * as journals from './journals.ts';
@@ -32,9 +32,6 @@ import { deleteFinished, maintain, purge } from './maintenance.ts';
 import { Producer, type ProducerOptions } from './producer.ts';
 import { countJobs, getJobs, listJobs, waitingMs } from './reading.ts';
 import { CANCELLED, IS_QUEUED, REDRIVEN, updated } from './transitions.ts';
-
-/** A worker renews its hold on the reserved connection at this interval. It lasts three times as long. */
-const HOLD_MS = 30_000;
 
 export interface MysqlQueueOptions extends ProducerOptions {
   readonly connection: LeaseConnection<MysqlClient>;
@@ -49,11 +46,11 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
   readonly #workerQuery: Query;
   readonly #renewalQuery: Query;
   readonly #batcher: AddBatcher;
-  /** MySQL has no notifications, so this wakes only the workers of this coordinator. */
-  readonly #local = new Notifier();
+  readonly #local: LocalWakeups;
 
   constructor(options: MysqlQueueOptions) {
     this.#options = options;
+    this.#local = new LocalWakeups(options.env, options.connection);
     this.#producer = new Producer(options);
     this.#workerQuery = options.queryIn('other');
     this.#batcher = new AddBatcher(options.env, (queue, jobs) => this.#add(queue, jobs));
@@ -194,19 +191,7 @@ union (select name from ${tables.queue} where paused) ${ALL}`;
     return (await query(sql)).rows.map(({ queue }) => String(queue));
   }
 
-  /** Also keeps the pool's reserved connection, so that handlers cannot starve the renewal of their own claims. */
   wakeups(queue: string, signal: AbortSignal): AsyncIterable<void> {
-    void this.#holdConnection(signal);
     return this.#local.listen(queue, signal);
-  }
-
-  async #holdConnection(signal: AbortSignal): Promise<void> {
-    const { env, connection } = this.#options;
-    const id = randomId(env);
-    while (!signal.aborted) {
-      connection.hold(id, 3 * HOLD_MS);
-      await sleepUnlessAborted(env, HOLD_MS, signal);
-    }
-    connection.drop(id);
   }
 }

@@ -5,6 +5,7 @@ import { actorSchema } from '../actors.ts';
 import { kvSchema } from '../kv/tables.ts';
 import { queueListTable, queuePriorityIndex, queueSchema } from '../queues/tables.ts';
 import { quoteLiteral, type Tables } from '../schema.ts';
+import { streamSchema } from '../streams/statements.ts';
 import { index, sequence, table } from './steps.ts';
 
 /** Name a new table in `Tables` first. `script.ts` sets the privileges of everything that a step creates. */
@@ -111,4 +112,5 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
   { version: 6, steps: actorSchema(tables) },
   { version: 7, steps: [queuePriorityIndex(tables)] },
   { version: 8, steps: [queueListTable(tables)] },
+  { version: 9, steps: streamSchema(tables) },
 ];

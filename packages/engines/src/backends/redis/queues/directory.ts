@@ -22,18 +22,31 @@ const UNREGISTER = scriptOf(
 const SCAN = scriptOf(`return cjson.encode(redis.call('hscan', KEYS[1], ARGV[1], 'count', 100))`);
 const EXISTS = scriptOf(`return redis.call('exists', KEYS[1])`);
 
+/** Streams are listed in the same way. */
+interface Listed {
+  /** The key of the list. */
+  readonly key: string;
+  /** Returns a key that exists for as long as the name is in use. */
+  keyOf(name: string): string;
+}
+
+const queuesIn = (prefix: string): Listed => ({
+  key: `{${prefix}}:queues`,
+  keyOf: (name) => queueKeys(prefix, name)[0]!,
+});
+
 export class QueueDirectory {
   readonly #env: EngineEnv;
   readonly #run: Run;
-  readonly #prefix: string;
+  readonly #keyOf: Listed['keyOf'];
   readonly #key: string;
   readonly #registeredAt = new LruMap<number>(REMEMBERED_MAX);
 
-  constructor(env: EngineEnv, run: Run, prefix: string) {
+  constructor(env: EngineEnv, run: Run, prefix: string, { key, keyOf }: Listed = queuesIn(prefix)) {
     this.#env = env;
     this.#run = run;
-    this.#prefix = prefix;
-    this.#key = `{${prefix}}:queues`;
+    this.#keyOf = keyOf;
+    this.#key = key;
   }
 
   /** Never rejects, because the caller's change has been made. The next call tries again. */
@@ -47,7 +60,7 @@ export class QueueDirectory {
   async names(): Promise<readonly string[]> {
     const names = new Set<string>();
     const check = async (name: string, stamp: string): Promise<void> => {
-      if (Number(await this.#run(EXISTS, queueKeys(this.#prefix, name).slice(0, 1))) === 1) names.add(name);
+      if (Number(await this.#run(EXISTS, [this.#keyOf(name)])) === 1) names.add(name);
       // A user that may only read leaves the name to others.
       else await this.#run(UNREGISTER, [this.#key], [name, stamp]).catch(() => {});
     };

@@ -1,0 +1,297 @@
+/** One claim of a partition: reads its next events, runs the handler, and decides on the cursor that ends the claim. */
+import { Renewal } from '@quorate/env/async';
+import { Instant, type OwnContext } from '@quorate/patterns/base';
+import type { StoredStreamEvent } from '../../../ports/stream-store.ts';
+import { sleepUnlessAborted } from '../../../runtime/async/time.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import type { HandlerRun } from '../../../runtime/handlers/handlers.ts';
+import type { SuspectTurn } from '../../../runtime/handlers/suspects.ts';
+import { Operation, type OperationCall } from '../../../runtime/tracing/operation.ts';
+import { awaitAll, warnIfUnfinished } from '../../../runtime/validation/results.ts';
+import { rejectFailedResponse } from '../../outbox/failed-response.ts';
+import { type QueueSchema, validated } from '../../queue/schema.ts';
+import { eventOf, headersOf, type StreamBatchHandler, type StreamEvent, type StreamHandler } from '../events.ts';
+import type { ConsumeSettings } from '../options.ts';
+import { consecutive } from '../reader.ts';
+import { type Log, READ_MAX_BYTES, trimmedError } from '../storage/log.ts';
+import { type Cursor, cursorsOf, movedTo, renewalsOf, type Versioned, writeOf } from '../storage/records.ts';
+import type { Upkeep } from '../storage/upkeep.ts';
+import { Failures } from './failures.ts';
+import { BatchTransaction } from './transaction.ts';
+
+const CONSUME = new Operation('stream.consume');
+
+/** An event is poisoned after this many crashes. From the third on, it was delivered alone. */
+const CRASHES_MAX = 5;
+/** Single events are acknowledged after this time, even if their batch has more. It bounds what a crash repeats. */
+const ACKNOWLEDGE_MS = 1000;
+const RETRY_MS = 250;
+
+/** What a consumer and its batches share. */
+export interface ConsumerConfig<Tx> {
+  readonly log: Log<Tx>;
+  readonly upkeep: Upkeep<Tx>;
+  readonly group: string;
+  readonly schema: QueueSchema | undefined;
+  readonly handler:
+    | { readonly kind: 'single'; readonly run: StreamHandler<unknown> }
+    | { readonly kind: 'batch'; readonly run: StreamBatchHandler<unknown, Tx> };
+  readonly settings: ConsumeSettings;
+  /** The async context of the call that started the consumer. */
+  readonly asyncContext: OwnContext;
+}
+
+export interface Claim {
+  readonly cursor: Versioned<Cursor>;
+  /** A moment before the store's clock showed `nowMs`. The claim lasts `ttlMs` from then at least. */
+  readonly sentAt: Instant;
+  readonly nowMs: number;
+  /** The last offset of the partition. */
+  readonly last: number;
+  readonly turn: SuspectTurn | undefined;
+}
+
+export class Batch<Tx> implements HandlerRun {
+  readonly feature = 'stream';
+  readonly cursor: Versioned<Cursor>;
+  /** The cursor to store, once the batch has ended. */
+  outcome: Cursor | undefined;
+  endedAt: number = Number.POSITIVE_INFINITY;
+  readonly #config: ConsumerConfig<Tx>;
+  readonly #claim: Claim;
+  readonly #draining: AbortSignal;
+  readonly #onEnd: () => void;
+  readonly #controller = new AbortController();
+  readonly #renewal: Renewal;
+  readonly #failures: Failures<Tx>;
+  /** The events up to this offset have been handled. */
+  #offset: number;
+  /** The call of the handler that is in progress. */
+  #call: { readonly events: readonly StoredStreamEvent[]; readonly startedAt: Instant } | undefined;
+  #timer: Disposable | undefined;
+  /** The outcome of a call that has exceeded `runMaxMs`. It applies however that call ends. */
+  #timedOut: Promise<Cursor> | undefined;
+  #transaction: BatchTransaction<Tx> | undefined;
+
+  constructor(config: ConsumerConfig<Tx>, claim: Claim, draining: AbortSignal, onEnd: () => void) {
+    const { env } = config.log.context;
+    this.cursor = claim.cursor;
+    this.#config = config;
+    this.#claim = claim;
+    this.#draining = draining;
+    this.#onEnd = onEnd;
+    this.#offset = claim.cursor.value.offset;
+    this.#failures = new Failures(config, claim.cursor.slot, () =>
+      Math.ceil(claim.nowMs + env.clock.monotonic() - claim.sentAt),
+    );
+    this.#renewal = new Renewal(env, claim.sentAt, config.settings.ttlMs, {
+      renew: () => this.#renew().catch(() => undefined),
+      onLost: () => this.lose(),
+      marginMs: (ttlMs) => ttlMs / 20,
+      retryDelayMs: Math.min(RETRY_MS, config.settings.ttlMs / 10),
+    });
+    void this.#run().then((outcome) => this.#end(outcome));
+  }
+
+  get name(): string {
+    return this.#config.log.name;
+  }
+
+  get asyncContext(): OwnContext {
+    return this.#config.asyncContext;
+  }
+
+  get isAtLeastOnce(): boolean {
+    return this.#transaction?.mayBeCommitted !== true;
+  }
+
+  /** Aborts the handler's signal. Its rejection then does not count as a failure. */
+  interrupt(reason: unknown): void {
+    this.#controller.abort(reason);
+  }
+
+  /** Reports that the claim has ended. That is expected if the handler's own transaction has ended it. */
+  lose(): void {
+    if (!this.isAtLeastOnce || this.outcome !== undefined) return;
+    const { group } = this.#config;
+    const message = `the consumer ${group} no longer holds partition ${this.cursor.slot} of stream ${this.name}`;
+    this.interrupt(new EngineError('lease-lost', message));
+  }
+
+  /** Ends the claim without waiting for the handler. */
+  abandon(): void {
+    this.#end(this.#progress);
+  }
+
+  /** The cursor after the events that have been handled. */
+  get #progress(): Cursor {
+    return movedTo(this.cursor.value, this.#offset);
+  }
+
+  get #now(): Instant {
+    return this.#config.log.context.env.clock.monotonic();
+  }
+
+  /** It reads the clock, because after a pause the timer of the renewal has not fired yet. */
+  get #mayCall(): boolean {
+    return !this.#controller.signal.aborted && !this.#draining.aborted && this.#renewal.remainingMs > 0;
+  }
+
+  #end(outcome: Cursor): void {
+    if (this.outcome !== undefined) return;
+    [this.outcome, this.endedAt] = [outcome, this.#now];
+    for (const each of [this.#renewal, this.#timer, this.#claim.turn]) each?.[Symbol.dispose]();
+    this.#onEnd();
+  }
+
+  async #renew(): Promise<number | undefined> {
+    const { log, group, settings } = this.#config;
+    const { set, slot, version } = this.cursor;
+    const snapshot = await log.load([cursorsOf(group), renewalsOf(group)]);
+    if (snapshot.record(set, slot).version !== version) return 0;
+    const renewal = { version, untilMs: snapshot.state.nowMs + settings.ttlMs };
+    const [isApplied] = await log.swap([writeOf(log.context.env, snapshot.record(renewalsOf(group), slot), renewal)]);
+    return isApplied ? settings.ttlMs : undefined;
+  }
+
+  /** Never rejects. */
+  async #run(): Promise<Cursor> {
+    const { log, handler } = this.#config;
+    const { crashes = 0 } = this.cursor.value;
+    const events = await this.#read();
+    if (events === undefined) return this.#progress;
+    if (events.length === 0)
+      return this.#failures.stop(
+        this.#progress,
+        trimmedError(log.name, `unread events of partition ${this.cursor.slot}`),
+      );
+    if (crashes >= CRASHES_MAX)
+      return this.#failures.poison(
+        this.#progress,
+        events[0]!,
+        new Error(`its consumer crashed or stalled ${crashes} times`),
+      );
+    if (this.#claim.turn !== undefined) await this.#claim.turn.ready;
+    this.#watchDuration(this.#now);
+    try {
+      await (handler.kind === 'single' ? this.#callForEach(handler.run, events) : this.#callOnce(handler.run, events));
+    } catch (error) {
+      if (!this.#controller.signal.aborted) return this.#fail(error);
+    }
+    return this.#timedOut ?? this.#progress;
+  }
+
+  /** Returns undefined after a failure, which is not the fault of an event. */
+  async #read(): Promise<readonly StoredStreamEvent[] | undefined> {
+    const { log, settings } = this.#config;
+    const { slot: partition, value } = this.cursor;
+    const limit = Math.min(value.singleThrough === undefined ? settings.sizeMax : 1, this.#claim.last - value.offset);
+    try {
+      const events = await log.read({ partition, after: value.offset, limit, sizeMax: READ_MAX_BYTES });
+      return consecutive(events, ({ offset }) => offset - value.offset);
+    } catch (error) {
+      this.#failures.warnOfRequest(error);
+      await sleepUnlessAborted(log.context.env, RETRY_MS, this.#draining);
+      return undefined;
+    }
+  }
+
+  /** One timer serves all calls of the batch. */
+  #watchDuration(from: Instant): void {
+    const { log, settings } = this.#config;
+    if (this.outcome !== undefined) return;
+    this.#timer = log.context.env.timers.at(Instant.add(from, settings.runMaxMs), () => {
+      const startedAt = this.#call?.startedAt ?? this.#now;
+      if (startedAt > from) return this.#watchDuration(startedAt);
+      const error = new EngineError('timed-out', `the handler has exceeded runMaxMs of ${settings.runMaxMs} ms`);
+      this.#timedOut = this.#fail(error);
+      this.interrupt(error);
+      void this.#timedOut.then((cursor) => this.#end(cursor));
+    });
+  }
+
+  #fail(error: unknown): Promise<Cursor> {
+    const [events, cursor] = [this.#call!.events, this.#progress];
+    this.#timer?.[Symbol.dispose]();
+    if (this.#transaction?.isCommitted === true) return this.#failures.afterCommit(cursor, error);
+    return this.#failures.count(cursor, events, error);
+  }
+
+  async #callForEach(handler: StreamHandler<unknown>, events: readonly StoredStreamEvent[]): Promise<void> {
+    const { schema } = this.#config;
+    const { signal } = this.#controller;
+    const until = this.#now + ACKNOWLEDGE_MS;
+    for (const stored of events) {
+      const startedAt = this.#now;
+      if (startedAt > until || !this.#mayCall || stored.offset !== this.#offset + 1) return;
+      this.#call = { events: [stored], startedAt };
+      const attempt = this.#attempt;
+      const event = schema === undefined ? undefined : await this.#validated(stored);
+      await this.#invoke(() => handler(Object.assign(event ?? eventOf(stored), { attempt, signal })));
+    }
+  }
+
+  async #callOnce(handler: StreamBatchHandler<unknown, Tx>, all: readonly StoredStreamEvent[]): Promise<void> {
+    this.#call = { events: all.slice(0, 1), startedAt: this.#now };
+    const valid = this.#config.schema === undefined ? undefined : await this.#validPrefix(all);
+    const events = all.slice(0, valid?.length);
+    const { signal } = this.#controller;
+    const next = movedTo(this.cursor.value, events.at(-1)!.offset);
+    this.#call = { ...this.#call, events };
+    this.#transaction = new BatchTransaction(this.#config, this.cursor, next, signal);
+    const { run: transaction, complete } = this.#transaction;
+    const batch = { partition: this.cursor.slot, attempt: this.#attempt, signal, transaction, complete };
+    await this.#invoke(() => handler(valid ?? events.map((stored) => eventOf(stored)), batch));
+  }
+
+  get #attempt(): number {
+    const { offset, failures = 0, crashes = 0 } = this.cursor.value;
+    return this.#offset === offset ? failures + crashes + 1 : 1;
+  }
+
+  async #validated(stored: StoredStreamEvent): Promise<StreamEvent> {
+    const body = await validated(this.#config.schema!, stored.body, 'the body', 'stream');
+    return { ...eventOf(stored, null), body };
+  }
+
+  /** An invalid event ends the batch before it, and then fails a batch of its own. */
+  async #validPrefix(all: readonly StoredStreamEvent[]): Promise<StreamEvent[]> {
+    const valid: StreamEvent[] = [];
+    try {
+      for (const stored of all) valid.push(await this.#validated(stored));
+    } catch (error) {
+      if (valid.length === 0) throw error;
+    }
+    return valid;
+  }
+
+  /** Calls the handler for the events of the current call, unless the claim has ended while it waited for its turn. */
+  async #invoke(call: () => unknown): Promise<void> {
+    const { log, group } = this.#config;
+    const { context } = log;
+    const { events } = this.#call!;
+    await context.handlers.run(this, (invoke) => {
+      if (!this.#mayCall) return undefined;
+      const run = async (): Promise<void> => {
+        const result = rejectFailedResponse(context.env, await awaitAll(await invoke(call)));
+        warnIfUnfinished(context.warnings, 'the handler of a stream', result);
+        await this.#transaction?.ended();
+        this.#offset = events.at(-1)!.offset;
+      };
+      if (!CONSUME.isObserved) return run();
+      const { id, partition, position } = events[0]!;
+      const operation: OperationCall<'stream.consume'> = {
+        engine: context.backend.name,
+        name: log.name,
+        ...{ group, id, partition, position, count: events.length, attempt: this.#attempt },
+        traceContext: headersOf(events[0]!).trace,
+      };
+      return CONSUME.trace(operation, () =>
+        run().catch((error: unknown) => {
+          if (this.#controller.signal.aborted && this.#timedOut === undefined) operation.isInterrupted = true;
+          throw error;
+        }),
+      );
+    });
+  }
+}

@@ -1,0 +1,330 @@
+/**
+ * The loop of one consumer. In each round it loads the group's cursors, and with one request stores the outcomes of its
+ * finished batches and claims the next ones. A claim lasts for one batch, so groups have no membership to rebalance.
+ */
+import { WakeableWait } from '@quorate/env/async';
+import { type Instant, reasonOf } from '@quorate/patterns/base';
+import { SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
+import type { StreamWrite } from '../../../ports/stream-store.ts';
+import { PendingSet } from '../../../runtime/async/pending-set.ts';
+import { backoff } from '../../../runtime/async/retry.ts';
+import { sleepUnlessAborted } from '../../../runtime/async/time.ts';
+import { followWakeups } from '../../../runtime/async/wakeups.ts';
+import type { Context } from '../../../runtime/context.ts';
+import { isOutage } from '../../../runtime/errors/classify.ts';
+import type { SuspectTurn } from '../../../runtime/handlers/suspects.ts';
+import type { Holding } from '../../../runtime/holdings.ts';
+import { randomId } from '../../../runtime/random-id.ts';
+import { join } from '../groups.ts';
+import {
+  type Cursor,
+  cursorsOf,
+  type Group,
+  type Request,
+  renewalsOf,
+  type Snapshot,
+  type Versioned,
+  writeOf,
+} from '../storage/records.ts';
+import { Batch, type ConsumerConfig } from './batch.ts';
+import { type Candidate, claimableAtMs, claimed, inTurn, isOutnumbered, mustShare } from './claims.ts';
+
+/** A running consumer, from {@link Stream.consume} or {@link Stream.consumeBatches}. */
+export interface StreamConsumer extends AsyncDisposable {
+  /**
+   * Stops taking events, and resolves when the running handlers have finished and the group's position is stored. Do
+   * not await it inside a handler. `shared.close()` stops all consumers.
+   */
+  stop(): Promise<void>;
+}
+
+/** The consumers of one coordinator. */
+class Consumers {
+  readonly all = new PendingSet<StreamConsumer>();
+
+  constructor({ shutdown }: Context<unknown>) {
+    const drain = (): void => {
+      for (const consumer of this.all) void consumer.stop();
+    };
+    shutdown.join({ drain, running: { jobsMs: this.all } });
+  }
+}
+
+/** The pause before a cursor is tried again that a transaction has locked, or whose suspect has to wait. */
+const BLOCKED_MS = 250;
+
+/** A cursor's new value. With a claim, it starts a batch. */
+interface Change {
+  readonly cursor: Versioned<Cursor>;
+  readonly turn?: SuspectTurn | undefined;
+}
+
+export class Consumer<Tx> implements StreamConsumer {
+  readonly #config: ConsumerConfig<Tx>;
+  readonly #id: string;
+  /** By partition, from the claim until the outcome is stored. */
+  readonly #batches = new Map<number, Batch<Tx>>();
+  /** By partition: the version of a cursor that could not be written, and when to try it again. */
+  readonly #blocked = new Map<number, { readonly version: number; readonly until: number }>();
+  readonly #pause: WakeableWait;
+  readonly #draining = new AbortController();
+  readonly #done: Promise<void>;
+  #hasJoined = false;
+  /** When to start the next round. */
+  #roundAt: number = Number.NEGATIVE_INFINITY;
+  /** Whether new events are likely, so that numbering them first saves a request. */
+  #expectsEvents = false;
+  #watch: Disposable | undefined;
+
+  constructor(config: ConsumerConfig<Tx>) {
+    const { context, name, store } = config.log;
+    this.#config = config;
+    this.#id = randomId(context.env);
+    this.#pause = new WakeableWait(context.env);
+    // As a holding, the consumer is interrupted by `close()` and SIGTERM, and is released when their time is up.
+    const holding: Holding = {
+      name: `the partitions of stream ${name}`,
+      interrupt: (reason) => {
+        void this.stop();
+        for (const batch of this.#batches.values()) batch.interrupt(reason);
+      },
+      release: () => {
+        for (const batch of this.#batches.values()) batch.abandon();
+        return this.stop();
+      },
+    };
+    const consumers = context.state(Consumers).all.add(this);
+    context.holdings.add(holding);
+    if (context.shutdown.phase !== 'open') this.#draining.abort();
+    const stopped = new AbortController();
+    const { signal } = stopped;
+    const open = (): AsyncIterable<void> | undefined => store.wakeups?.(name, signal);
+    void followWakeups(context.env, { open, onWakeup: this.#onWakeup, retryMs: config.settings.pollMs, signal });
+    this.#done = this.#loop().finally(() => {
+      for (const batch of this.#batches.values()) batch.abandon();
+      stopped.abort();
+      this.#watch?.[Symbol.dispose]();
+      consumers.delete(this);
+      context.holdings.delete(holding);
+    });
+  }
+
+  stop(): Promise<void> {
+    this.#draining.abort();
+    this.#pause.wake();
+    return this.#done;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+
+  get #now(): Instant {
+    return this.#config.log.context.env.clock.monotonic();
+  }
+
+  get #isWorking(): boolean {
+    return !this.#draining.signal.aborted;
+  }
+
+  get #running(): number {
+    return [...this.#batches.values()].filter(({ outcome }) => outcome === undefined).length;
+  }
+
+  /** The number of batches that it can start. */
+  get #room(): number {
+    return this.#isWorking ? this.#config.settings.concurrentMax - this.#running : 0;
+  }
+
+  readonly #onWakeup = (): void => {
+    this.#expectsEvents = true;
+    this.#startRound();
+  };
+
+  readonly #startRound = (): void => {
+    this.#roundAt = Number.NEGATIVE_INFINITY;
+    this.#pause.wake();
+  };
+
+  async #loop(): Promise<void> {
+    const { log, upkeep } = this.#config;
+    const { env, shutdown } = log.context;
+    const delayMs = backoff(env, { baseMs: 50, capMs: 1000, jitter: { kind: 'equal' } });
+    // No handler may run before `consume()` has returned.
+    await undefined;
+    for (let failures = 0; !shutdown.closed.aborted && (this.#isWorking || this.#batches.size > 0); ) {
+      const roundAt = this.#room > 0 || this.#batches.size > this.#running ? this.#roundAt : Infinity;
+      const upkeepAt = this.#isWorking && this.#hasJoined ? upkeep.dueAt : Infinity;
+      if (this.#now >= upkeepAt) this.#keepUp();
+      else if (this.#now < roundAt) await this.#pause.until(Math.min(roundAt, upkeepAt));
+      else if (await this.#tryRound()) failures = 0;
+      else
+        await sleepUnlessAborted(env, delayMs(++failures), this.#isWorking ? this.#draining.signal : shutdown.closed);
+    }
+  }
+
+  #keepUp(): void {
+    void this.#config.upkeep.run()?.then(() => this.#pause.wake());
+  }
+
+  async #tryRound(): Promise<boolean> {
+    const { log, group, settings } = this.#config;
+    try {
+      if (!this.#hasJoined) await join(log, group, settings.from);
+      this.#hasJoined = true;
+      await this.#round();
+      return true;
+    } catch (error) {
+      this.#roundAt = Number.NEGATIVE_INFINITY;
+      // The health monitor reports outages.
+      if (!isOutage(error)) this.#warn(`keeps retrying: ${reasonOf(error)}`);
+      return false;
+    } finally {
+      // A stopping consumer gives up an outcome when its claim has expired.
+      for (const [partition, { endedAt }] of this.#batches)
+        if (!this.#isWorking && this.#now - endedAt > settings.ttlMs) this.#batches.delete(partition);
+    }
+  }
+
+  async #round(): Promise<void> {
+    const { log, group: name } = this.#config;
+    const sequences = this.#expectsEvents && this.#isWorking;
+    // A wake-up that arrives during the round moves these forward again.
+    [this.#roundAt, this.#expectsEvents] = [Number.POSITIVE_INFINITY, false];
+    this.#watch?.[Symbol.dispose]();
+    if (sequences) await log.sequence();
+    const sentAt = this.#now;
+    const snapshot = await log.load([cursorsOf(name), renewalsOf(name)]);
+    if (snapshot.state.hasUnsequenced && this.#isWorking) this.#onWakeup();
+    const group = snapshot.group(name);
+    if (group === undefined) return this.#leave();
+
+    const { changes, others, wakes } = this.#plan(snapshot, group);
+    const writes = changes.map(({ cursor }) => writeOf(log.context.env, cursor, cursor.value));
+    const applied = await log.swap([...writes, ...others], wakes).catch((error: unknown) => {
+      for (const { turn } of changes) turn?.[Symbol.dispose]();
+      throw error;
+    });
+    const versions = snapshot.state.offsets.map((_, slot) => snapshot.record(cursorsOf(name), slot).version);
+    for (const [index, change] of changes.entries()) {
+      if (applied[index]) versions[change.cursor.slot] = writes[index]!.version;
+      if (applied[index]) this.#onWritten(change, writes[index]!.version, snapshot, sentAt);
+      else this.#onConflict(change);
+    }
+    if (changes.length > 0 && this.#isWorking) this.#keepUp();
+    if (this.#room > 0 && this.#roundAt > this.#now) this.#watchFor(snapshot.state.head, versions, sentAt);
+  }
+
+  /** Joining again would replay the whole stream, which the operator cannot have meant. */
+  #leave(): void {
+    this.#warn('has stopped, because its group was removed');
+    this.#draining.abort();
+    for (const batch of this.#batches.values()) batch.lose();
+    for (const [partition, { outcome }] of this.#batches) if (outcome !== undefined) this.#batches.delete(partition);
+  }
+
+  #plan(snapshot: Snapshot, group: Group): { changes: Change[]; others: StreamWrite[]; wakes: boolean } {
+    const { log, settings } = this.#config;
+    const { nowMs, offsets } = snapshot.state;
+    const changes = new Map<number, Change>();
+    const unread: Candidate[] = [];
+    for (const stored of snapshot.cursors(group)) {
+      const cursor = this.#settled(stored);
+      if (cursor === undefined) continue;
+      if (cursor !== stored) changes.set(cursor.slot, { cursor });
+      if (snapshot.isBehind(cursor)) this.#warn('has fallen behind keepMaxMs and has missed events: seek or skip');
+      else if (cursor.value.offset < offsets[cursor.slot]!) unread.push(cursor);
+    }
+    const ready = inTurn(unread.filter(({ value }) => this.#isDue(claimableAtMs(value, this.#id) - nowMs)));
+    const request = snapshot.record<Request>(renewalsOf(group.name), offsets.length);
+    const most = Math.min(this.#room, ready.length);
+    const shares = most === ready.length && most > 0 && mustShare(request.value, this.#id, this.#running + most, nowMs);
+    let claims = 0;
+    for (const cursor of ready) {
+      if (claims === most - Number(shares)) break;
+      const through = Math.min(offsets[cursor.slot]!, cursor.value.offset + settings.sizeMax);
+      const value = claimed(cursor.value, { consumer: this.#id, nowMs, ttlMs: settings.ttlMs, through });
+      const isSuspect = (value.crashes ?? 0) >= SUSPECT_CRASHES;
+      const turn = isSuspect ? log.context.suspects.tryEnter(value.crashes!) : undefined;
+      if (isSuspect && turn === undefined) this.#isDue(BLOCKED_MS);
+      else {
+        changes.set(cursor.slot, { cursor: { ...cursor, value }, turn });
+        claims += 1;
+      }
+    }
+    // The consumer that has asked may be gone.
+    if (shares) this.#isDue(request.value!.untilMs - nowMs);
+    const others = this.#requestWrites(request, this.#room > claims ? unread : [], this.#running + claims, nowMs);
+    const wakes = changes.size > claims && ready.length > claims && (shares || !this.#isWorking);
+    return { changes: [...changes.values()], others, wakes };
+  }
+
+  /** Returns a cursor with the outcome of its finished batch, if any, or undefined if it cannot be written now. */
+  #settled(stored: Versioned<Cursor>): Versioned<Cursor> | undefined {
+    const batch = this.#batches.get(stored.slot);
+    const isHeld = batch?.cursor.version === stored.version && batch.cursor.value.epoch === stored.value.epoch;
+    if (batch !== undefined && batch.outcome === undefined) {
+      if (!isHeld) batch.lose();
+      return undefined;
+    }
+    if (!isHeld) this.#batches.delete(stored.slot);
+    const blocked = this.#blocked.get(stored.slot);
+    if (blocked?.version === stored.version && !this.#isDue(blocked.until - this.#now)) return undefined;
+    return isHeld ? { ...stored, value: batch.outcome! } : stored;
+  }
+
+  /** Returns whether a delay is over, and otherwise schedules a round for its end. */
+  #isDue(inMs: number): boolean {
+    if (inMs > 0) this.#roundAt = Math.min(this.#roundAt, this.#now + inMs);
+    return inMs <= 0;
+  }
+
+  /** A busy consumer claims its partitions again as it releases them, so one that gets none has to ask. */
+  #requestWrites(
+    request: Versioned<Request | undefined>,
+    wanted: readonly Candidate[],
+    held: number,
+    nowMs: number,
+  ): StreamWrite[] {
+    const { log, settings } = this.#config;
+    const current = request.value !== undefined && request.value.untilMs > nowMs ? request.value : undefined;
+    const isOwn = current?.consumer === this.#id;
+    if (!isOutnumbered(wanted, this.#id, held)) return isOwn ? [writeOf(log.context.env, request, undefined)] : [];
+    if (current !== undefined && (isOwn ? current.held === held : current.held <= held)) return [];
+    const untilMs = nowMs + 2 * Math.max(1000, Math.min(settings.pollMs, settings.ttlMs));
+    return [writeOf(log.context.env, request, { consumer: this.#id, held, untilMs })];
+  }
+
+  #onWritten({ cursor, turn }: Change, version: number, { state }: Snapshot, sentAt: Instant): void {
+    this.#batches.delete(cursor.slot);
+    if (cursor.value.claim === undefined) return;
+    const claim = {
+      cursor: { ...cursor, version },
+      sentAt,
+      nowMs: state.nowMs,
+      last: state.offsets[cursor.slot]!,
+      turn,
+    };
+    this.#batches.set(cursor.slot, new Batch(this.#config, claim, this.#draining.signal, this.#startRound));
+  }
+
+  /** Usually another consumer was faster, and the next round finds another version. */
+  #onConflict({ cursor, turn }: Change): void {
+    turn?.[Symbol.dispose]();
+    this.#blocked.set(cursor.slot, { version: cursor.version, until: this.#now + BLOCKED_MS });
+    this.#roundAt = Number.NEGATIVE_INFINITY;
+  }
+
+  #watchFor(head: number, versions: readonly number[], since: number): void {
+    const { log, group, settings } = this.#config;
+    const sum = versions.reduce((total, version) => total + version, 0);
+    const query = { kind: 'stream', name: log.name, head, set: cursorsOf(group), versions: sum } as const;
+    const { pollMs, backsOff } = settings;
+    this.#watch = log.context.waitLoop.watch(query, { pollMs, backsOff, since }, this.#startRound);
+  }
+
+  #warn(text: string): void {
+    const { log, group } = this.#config;
+    log.context.warnings.once('QUORATE_STREAM', `the consumer ${group} of stream ${log.name} ${text}`);
+  }
+}

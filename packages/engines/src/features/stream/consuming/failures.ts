@@ -1,0 +1,112 @@
+/** Decides what a failure does to its partition: a retry, a stop, or a dead letter. */
+import { reasonOf } from '@quorate/patterns/base';
+import type { StoredStreamEvent } from '../../../ports/stream-store.ts';
+import { isOutage } from '../../../runtime/errors/classify.ts';
+import { truncate } from '../../../runtime/errors/engine-error.ts';
+import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
+import { decideRetry } from '../../../runtime/errors/retry-decision.ts';
+import { checkFrom, clampDuration } from '../../../runtime/validation/arguments.ts';
+import { deadLetter } from '../groups.ts';
+import type { ConsumeSettings } from '../options.ts';
+import type { Log } from '../storage/log.ts';
+import { type Cursor, type Failure, movedTo } from '../storage/records.ts';
+
+const MESSAGE_MAX_LENGTH = 500;
+
+interface Config<Tx> {
+  readonly log: Log<Tx>;
+  readonly group: string;
+  readonly settings: ConsumeSettings;
+}
+
+/** Each method takes the cursor before the failed events, and returns the cursor to store. None rejects. */
+export class Failures<Tx> {
+  readonly #config: Config<Tx>;
+  readonly #partition: number;
+  readonly #nowMs: () => number;
+
+  /** @param nowMs Estimates the store's time. */
+  constructor(config: Config<Tx>, partition: number, nowMs: () => number) {
+    this.#config = config;
+    this.#partition = partition;
+    this.#nowMs = nowMs;
+  }
+
+  async count(cursor: Cursor, events: readonly StoredStreamEvent[], error: unknown): Promise<Cursor> {
+    const { log, settings } = this.#config;
+    const failures = (cursor.failures ?? 0) + 1;
+    const decision = decideRetry(error, {
+      hasAttemptsLeft: failures < settings.attemptsMax,
+      delayMs: () => this.#retryDelayMs(failures, error),
+    });
+    // Only an event that has failed alone is known to be the cause.
+    if (decision.kind === 'give-up' && events.length === 1)
+      return this.poison({ ...cursor, failures }, events[0]!, error);
+    const failure = this.#failureOf(error);
+    const message = `${this.#subject} has failed at position ${events[0]!.position} and will retry: ${failure.message}`;
+    const key = `retry ${this.#config.group} ${log.name} ${failure.message}`;
+    log.context.warnings.once('QUORATE_STREAM', message, { key, error });
+    return {
+      ...cursor,
+      failures,
+      error: failure,
+      retryAtMs: failure.atMs + (decision.kind === 'retry' ? decision.delayMs : 0),
+      singleThrough: events.length > 1 ? events.at(-1)!.offset : cursor.singleThrough,
+    };
+  }
+
+  async poison(cursor: Cursor, event: StoredStreamEvent, error: unknown): Promise<Cursor> {
+    const { log, group, settings } = this.#config;
+    if (settings.whenPoisoned === 'stop') return this.stop(cursor, error);
+    const failure = this.#failureOf(error);
+    try {
+      await deadLetter(log, group, event, failure);
+    } catch (problem) {
+      this.warnOfRequest(problem);
+      return { ...cursor, error: failure, retryAtMs: this.#nowMs() + settings.defaultDelayMs(1) };
+    }
+    const message = `${this.#subject} has dead-lettered the event at position ${event.position}: ${failure.message}`;
+    log.context.warnings.emit('QUORATE_STREAM', message, error);
+    return movedTo({ ...cursor, error: failure }, event.offset);
+  }
+
+  stop(cursor: Cursor, error: unknown): Cursor {
+    const failure = this.#failureOf(error);
+    const message = `${this.#subject} has stopped partition ${this.#partition} until redrive() or skip(): ${failure.message}`;
+    this.#config.log.context.warnings.emit('QUORATE_STREAM', message, error);
+    return { ...cursor, error: failure, isStopped: true };
+  }
+
+  /** The transaction has moved the cursor, so the error can only be reported. */
+  async afterCommit(cursor: Cursor, error: unknown): Promise<Cursor> {
+    const message = `${this.#subject} has failed after its transaction, and will not retry: ${reasonOf(error)}`;
+    this.#config.log.context.warnings.emit('QUORATE_STREAM', message, error);
+    return cursor;
+  }
+
+  /** The health monitor reports outages. */
+  warnOfRequest(error: unknown): void {
+    if (isOutage(error)) return;
+    this.#config.log.context.warnings.once('QUORATE_STREAM', `${this.#subject} keeps retrying: ${reasonOf(error)}`);
+  }
+
+  get #subject(): string {
+    return `the consumer ${this.#config.group} of stream ${this.#config.log.name}`;
+  }
+
+  #failureOf(error: unknown): Failure {
+    const message = truncate(reasonOf(error), MESSAGE_MAX_LENGTH);
+    return { message, atMs: this.#nowMs(), details: errorDetailsOf(error) };
+  }
+
+  #retryDelayMs(failures: number, error: unknown): number {
+    const { log, settings } = this.#config;
+    try {
+      return clampDuration(checkFrom('its result', settings.retryDelayMs(failures, error), 0));
+    } catch (problem) {
+      const message = `retryDelayMs of ${this.#subject} failed, so the default delay is used: ${reasonOf(problem)}`;
+      log.context.warnings.once('QUORATE_STREAM', message, { key: `delay ${this.#subject}` });
+      return settings.defaultDelayMs(failures);
+    }
+  }
+}

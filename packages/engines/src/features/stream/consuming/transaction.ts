@@ -1,0 +1,102 @@
+/**
+ * `batch.transaction()` and `batch.complete()`. The cursor is written last, so a consumer that is paused in the
+ * application's work does not keep its successor from claiming the partition.
+ */
+import { Instant } from '@quorate/patterns/base';
+import type { StreamWrite } from '../../../ports/stream-store.ts';
+import { EngineError, invalid, ROLL_BACK } from '../../../runtime/errors/engine-error.ts';
+import { acquireTransactionSlot } from '../../../runtime/limiter/transaction-slots.ts';
+import { checkFunction } from '../../../runtime/validation/arguments.ts';
+import { callSynchronously, syncStoresOf } from '../../transactions/sync-stores.ts';
+import type { ConsumeSettings } from '../options.ts';
+import { type Log, noTransactions } from '../storage/log.ts';
+import { type Cursor, type Versioned, writeOf } from '../storage/records.ts';
+
+interface Config<Tx> {
+  readonly log: Log<Tx>;
+  readonly settings: ConsumeSettings;
+}
+
+export class BatchTransaction<Tx> {
+  /** Set once a transaction has tried to move the cursor. */
+  mayBeCommitted = false;
+  isCommitted = false;
+  readonly #config: Config<Tx>;
+  readonly #write: () => StreamWrite;
+  readonly #signal: AbortSignal;
+  #open: Promise<unknown> | undefined;
+
+  constructor(config: Config<Tx>, claimed: Versioned<Cursor>, next: Cursor, signal: AbortSignal) {
+    this.#config = config;
+    this.#write = () => writeOf(config.log.context.env, claimed, next);
+    this.#signal = signal;
+  }
+
+  readonly run = <T>(work: (tx: Tx) => T | Promise<T>): Promise<T> => {
+    if (this.isCommitted || this.#open !== undefined)
+      return Promise.reject(invalid('a batch can commit only one transaction: do all its writes in that one'));
+    const open = this.#run(work).finally(() => {
+      this.#open = undefined;
+    });
+    this.#open = open;
+    return open;
+  };
+
+  readonly complete = (tx: Tx): Promise<void> => this.#moveCursor(tx);
+
+  /** Settles like a transaction that the handler has not awaited. Acknowledging the batch would lose its writes. */
+  ended(): Promise<unknown> | undefined {
+    return this.#open;
+  }
+
+  async #run<T>(work: (tx: Tx) => T | Promise<T>): Promise<T> {
+    checkFunction('work', work);
+    const { syncTransactions } = this.#config.log.context.backend;
+    const result = await (syncTransactions?.run((tx) => this.#runSynchronously(work, tx), this.#signal) ??
+      this.#runOnPool(work));
+    this.isCommitted = true;
+    return result;
+  }
+
+  #runSynchronously<T>(work: (tx: Tx) => T, tx: Tx): T {
+    const { context, name } = this.#config.log;
+    const result = callSynchronously('the callback of batch.transaction()', work, tx);
+    const { streams } = syncStoresOf(context, tx);
+    if (streams === undefined) throw noTransactions(context);
+    this.mayBeCommitted = true;
+    if (!streams.swap(name, this.#write())) throw this.#lost();
+    return result;
+  }
+
+  async #runOnPool<T>(work: (tx: Tx) => T | Promise<T>): Promise<T> {
+    const { log, settings } = this.#config;
+    const { env, backend } = log.context;
+    if (backend.transactions === undefined || log.store.swapWithin === undefined) throw noTransactions(log.context);
+    const deadline = Instant.add(env.clock.monotonic(), settings.runMaxMs);
+    const slot = await acquireTransactionSlot(env, backend.meters?.pool, deadline);
+    if (slot === undefined)
+      throw new EngineError('timed-out', 'no connection became free for the transaction', { outcome: 'not-applied' });
+    try {
+      this.#signal.throwIfAborted();
+      return await backend.transactions.run(async (tx) => {
+        const result = await slot.run(async () => work(tx));
+        await this.#moveCursor(tx, settings.ttlMs);
+        return result;
+      });
+    } finally {
+      slot[Symbol.dispose]();
+    }
+  }
+
+  async #moveCursor(tx: Tx, idleMaxMs?: number): Promise<void> {
+    const { context, store, name } = this.#config.log;
+    if (store.swapWithin === undefined) throw noTransactions(context);
+    this.mayBeCommitted = true;
+    if (!(await store.swapWithin(tx, name, this.#write(), idleMaxMs))) throw this.#lost();
+  }
+
+  #lost(): EngineError {
+    const message = `this consumer no longer holds its partition of stream ${this.#config.log.name}${ROLL_BACK}`;
+    return new EngineError('lease-lost', message);
+  }
+}

@@ -1,0 +1,121 @@
+/** Events as the application sees them, and their conversion to and from the stored form. */
+import { kafkaHash } from '@quorate/patterns/partitioning';
+import type { NewStreamEvent, StoredStreamEvent } from '../../ports/stream-store.ts';
+import type { EngineEnv } from '../../runtime/async/time.ts';
+import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
+import { randomId } from '../../runtime/random-id.ts';
+import { checkKnown, checkName } from '../../runtime/validation/arguments.ts';
+import { BATCH_MAX, boundedJson, VALUE_MAX_BYTES } from '../queue/new-jobs.ts';
+
+/** One event for {@link Stream.append}. */
+export interface StreamEntry<E = unknown> {
+  /** Chooses the partition. Every group receives the events of a key in order. */
+  readonly key: string;
+  /** Any JSON value of up to 1 MiB. */
+  readonly body: E;
+}
+
+/** An event in a stream. */
+export interface StreamEvent<E = unknown> extends StreamEntry<E> {
+  /** A unique id that is the same in every delivery. */
+  readonly id: string;
+  /** Counts the events of the whole stream, from 1 and without gaps. */
+  readonly position: number;
+  /** The partition of its key, from 0. */
+  readonly partition: number;
+  /** When it was appended. It never decreases along the stream, so a late commit has the time of its predecessor. */
+  readonly time: Date;
+  /** Only in a stream of dead letters: the event's position in the original stream, and why it failed there. */
+  readonly failure?: { readonly position: number; readonly error: string; readonly errorDetails: ErrorDetails };
+}
+
+/** An event as {@link Stream.consume} passes it to the handler. */
+export interface StreamDelivery<E = unknown> extends StreamEvent<E> {
+  /** The number of this attempt, starting at 1. */
+  readonly attempt: number;
+  /** Aborts after `runMaxMs`, when the consumer has lost the partition, and on `close()`. */
+  readonly signal: AbortSignal;
+}
+
+/** The second argument of the handler of {@link Stream.consumeBatches}. */
+export interface StreamBatch<Tx = never, Own extends Tx = Tx> {
+  /** The partition that all the events belong to. */
+  readonly partition: number;
+  /** The number of the attempt for the first event, starting at 1. */
+  readonly attempt: number;
+  /** Aborts after `runMaxMs`, when the consumer has lost the partition, and on `close()`. */
+  readonly signal: AbortSignal;
+  /**
+   * Runs `work` in a transaction that also moves the group past this batch, so that its writes happen exactly once.
+   * Rolls back and rejects with `lease-lost` if the consumer has lost the partition. Needs a SQL backend. On SQLite,
+   * `work` must be synchronous.
+   */
+  transaction<T>(work: (tx: Own) => T | Promise<T>): Promise<T>;
+  /** The same for a transaction that you have begun, such as an ORM's. Call it last, and roll back if it rejects. */
+  complete(tx: Tx): Promise<void>;
+}
+
+/** Handles one event. If it rejects, or resolves with a `Response` that is not `ok`, the event is retried. */
+export type StreamHandler<E> = (event: StreamDelivery<E>) => unknown;
+
+/** Handles consecutive events of one partition. If it rejects, they are retried one at a time. */
+export type StreamBatchHandler<E, Tx = never, Own extends Tx = Tx> = (
+  events: readonly StreamEvent<E>[],
+  batch: StreamBatch<Tx, Own>,
+) => unknown;
+
+/** The stored format of {@link NewStreamEvent.headers}. */
+interface Headers {
+  readonly trace?: Readonly<Record<string, string>>;
+  readonly failure?: StreamEvent['failure'];
+}
+
+const APPEND_MAX_BYTES = 16 * 2 ** 20;
+/** A larger trace context is dropped, because it is stored with every event. */
+const TRACE_MAX_LENGTH = 2048;
+const ENTRY_FIELDS = { key: true, body: true } as const;
+const NO_HEADERS: Headers = {};
+
+export function newEvents(env: EngineEnv, entries: readonly StreamEntry[]): NewStreamEvent[] {
+  if (!Array.isArray(entries)) throw invalid(`append() takes an array of { key, body }, not ${shown(entries)}`);
+  if (entries.length > BATCH_MAX) throw invalid(`append() takes at most ${BATCH_MAX} events, not ${entries.length}`);
+  const events = Array.from(entries, (entry: StreamEntry, index) => {
+    checkKnown('an event of stream.append', entry ?? null, ENTRY_FIELDS);
+    const key = checkName(entry.key, `events[${index}].key`);
+    const body = boundedJson(`events[${index}].body`, entry.body, VALUE_MAX_BYTES);
+    return { id: randomId(env), key, hash: kafkaHash(key), body, headers: '' };
+  });
+  const total = (sizeOf: (text: string) => number): number => events.reduce((sum, { body }) => sum + sizeOf(body), 0);
+  if (total((text) => text.length * 3) <= APPEND_MAX_BYTES) return events;
+  if (total((text) => new TextEncoder().encode(text).length) <= APPEND_MAX_BYTES) return events;
+  const message = 'the bodies of one append() must total at most 16 MiB: split it';
+  throw new EngineError('invalid-argument', message, { reason: 'too-large' });
+}
+
+/** JSON text in ASCII. A character that the database's encoding lacks would otherwise fail a write forever. */
+export const asciiJson = (value: unknown): string =>
+  JSON.stringify(value).replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
+
+export function withTrace(events: readonly NewStreamEvent[], trace: Record<string, string>): readonly NewStreamEvent[] {
+  const headers = asciiJson({ trace });
+  if (Object.keys(trace).length === 0 || headers.length > TRACE_MAX_LENGTH) return events;
+  return events.map((event) => ({ ...event, headers }));
+}
+
+export const headersOf = ({ headers }: StoredStreamEvent): Headers =>
+  headers === '' ? NO_HEADERS : JSON.parse(headers);
+
+/** The copy of an event for the stream of dead letters. It keeps its id and its trace. */
+export function deadLetterOf(event: StoredStreamEvent, error: string, errorDetails: ErrorDetails): NewStreamEvent {
+  const { id, key, body, position } = event;
+  const headers = asciiJson({ ...headersOf(event), failure: { position, error, errorDetails } });
+  return { id, key, hash: kafkaHash(key), body, headers };
+}
+
+export function eventOf(stored: StoredStreamEvent, body: unknown = JSON.parse(stored.body)): StreamEvent {
+  const { id, key, position, partition, timeMs } = stored;
+  const event = { id, key, body, position, partition, time: new Date(timeMs) };
+  const { failure } = headersOf(stored);
+  return failure === undefined ? event : { ...event, failure };
+}

@@ -1,0 +1,182 @@
+/** The options of streams, with their defaults and limits. */
+import { STREAM_PAGE_MAX } from '../../ports/stream-store.ts';
+import { backoff } from '../../runtime/async/retry.ts';
+import type { EngineEnv } from '../../runtime/async/time.ts';
+import { IDLE_POLL_MS } from '../../runtime/async/wait-loop.ts';
+import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
+import type { StopOptions } from '../../runtime/stop-signal.ts';
+import {
+  boundOption,
+  checkAbove,
+  checkFrom,
+  checkFunction,
+  checkKnown,
+  checkName,
+  clampDuration,
+  type Names,
+} from '../../runtime/validation/arguments.ts';
+import { checkInteger } from '../queue/options.ts';
+import { checkSchema, type QueueSchema } from '../queue/schema.ts';
+
+/** Options of {@link Coordinator.stream}. `In` is the type that `append()` accepts, and `E` the one that readers get. */
+export interface StreamOptions<In = unknown, E = In> {
+  /**
+   * The number of partitions, up to 256, which limits how many events of a group are handled at once. It is fixed when
+   * the stream is first used, and another value is then refused with `mismatch`. Default: the stream's, or 16.
+   */
+  readonly partitions?: number | undefined;
+  /**
+   * Events that every group has passed are deleted after this many milliseconds. At least a minute, or `Infinity`. The
+   * value is stored with the stream. Default: the stream's, or seven days.
+   */
+  readonly keepMs?: number | undefined;
+  /** A hard limit: older events are deleted even if a group has not read them. Stored like `keepMs`. Default none. */
+  readonly keepMaxMs?: number | undefined;
+  /** Any Standard Schema. `append()` refuses a body that does not match, and readers get the schema's output. */
+  readonly schema?: QueueSchema<In, E> | undefined;
+  /** The timeout of each request, in milliseconds. `append()` gets it for every 1,000 events. Default 5,000. */
+  readonly timeoutMs?: number | undefined;
+}
+
+/** Options of {@link Stream.append}. */
+export interface StreamAppendOptions<Tx = never> {
+  /** An open transaction of the application. The events are appended only if it commits. */
+  readonly tx?: Tx | undefined;
+}
+
+/** Options of {@link Stream.read}. */
+export interface StreamReadOptions {
+  /**
+   * Starts after this position. Pass the last event, or its `position` and `id`, to also detect a failover that has
+   * given the position to another event. Default: the earliest event that is kept.
+   */
+  readonly after?: number | { readonly position: number; readonly id: string } | undefined;
+  /** Waits for new events instead of ending. It survives outages. Default false. */
+  readonly follow?: boolean | undefined;
+  /** Ends the iteration, without an error. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** Where a group continues: at a position, at the first event that is not older than a time, or at either end. */
+export type StreamStart = 'earliest' | 'latest' | number | Date;
+
+/** Options of {@link Stream.consume} and {@link Stream.consumeBatches}. */
+export interface StreamConsumeOptions extends StopOptions {
+  /** Where the group starts if it does not exist yet. Default `earliest`. */
+  readonly from?: StreamStart | undefined;
+  /** How many partitions this consumer handles at once. Default 10, or 1 for `consumeBatches()`. */
+  readonly concurrentMax?: number | undefined;
+  /** The most events that are read and acknowledged together, up to 1,000. Default 100. */
+  readonly sizeMax?: number | undefined;
+  /** The number of failed attempts after which `whenPoisoned` applies. Default 20, which takes about an hour. */
+  readonly attemptsMax?: number | undefined;
+  /**
+   * What happens when an event has used up its attempts. `stop`: its partition waits for `redrive()` or `skip()`.
+   * `skip`: it becomes a dead letter, and the partition continues. Default `stop`.
+   */
+  readonly whenPoisoned?: 'stop' | 'skip' | undefined;
+  /**
+   * Returns the delay in milliseconds after an event's nth failure, counted from 1. By default it starts at about a
+   * second and doubles up to five minutes.
+   */
+  readonly retryDelayMs?: ((failures: number, error: unknown) => number) | undefined;
+  /** After this many milliseconds, a call of the handler fails and its `signal` aborts. Default 900,000. */
+  readonly runMaxMs?: number | undefined;
+  /** How long a crash of this consumer delays its partitions, in milliseconds. At least 100. Default 10,000. */
+  readonly ttlMs?: number | undefined;
+  /** How often an idle consumer looks for events that it was not notified of, in milliseconds. Default 1,000. */
+  readonly pollMs?: number | undefined;
+}
+
+export const PARTITIONS_DEFAULT = 16;
+export const PARTITIONS_MAX = 256;
+/** A repeated `append` is recognised by its first event, which must outlive the retries. */
+const KEEP_MIN_MS = 60_000;
+
+const STREAM: Names<StreamOptions> = { partitions: true, keepMs: true, keepMaxMs: true, schema: true, timeoutMs: true };
+const CONSUME: Names<StreamConsumeOptions> = {
+  from: true,
+  concurrentMax: true,
+  sizeMax: true,
+  attemptsMax: true,
+  whenPoisoned: true,
+  retryDelayMs: true,
+  runMaxMs: true,
+  ttlMs: true,
+  pollMs: true,
+  signal: true,
+};
+
+export type StreamSettings = StreamOptions & { readonly timeoutMs: number };
+
+export function streamSettings(options: StreamOptions): StreamSettings {
+  checkKnown('stream', options, STREAM);
+  const { partitions, schema } = options;
+  const duration = (name: 'keepMs' | 'keepMaxMs'): number | undefined => {
+    const ms = options[name];
+    return ms === undefined ? undefined : clampDuration(ms === Infinity ? ms : checkFrom(name, ms, KEEP_MIN_MS));
+  };
+  return {
+    partitions: partitions === undefined ? undefined : checkInteger('partitions', partitions, 1, PARTITIONS_MAX),
+    keepMs: duration('keepMs'),
+    keepMaxMs: duration('keepMaxMs'),
+    schema: schema === undefined ? undefined : checkSchema(schema),
+    timeoutMs: checkAbove('timeoutMs', options.timeoutMs ?? REQUEST_TIMEOUT_MS, 0),
+  };
+}
+
+export interface ConsumeSettings {
+  readonly from: StreamStart;
+  readonly concurrentMax: number;
+  readonly sizeMax: number;
+  readonly attemptsMax: number;
+  readonly whenPoisoned: 'stop' | 'skip';
+  readonly retryDelayMs: (failures: number, error: unknown) => number;
+  readonly defaultDelayMs: (failures: number) => number;
+  readonly runMaxMs: number;
+  readonly ttlMs: number;
+  readonly pollMs: number;
+  /** Whether the consumer may look less often than `pollMs`. */
+  readonly backsOff: boolean;
+}
+
+export function consumeSettings(
+  env: EngineEnv,
+  call: 'consume' | 'consumeBatches',
+  options: StreamConsumeOptions,
+): ConsumeSettings {
+  checkKnown(`stream.${call}`, options, CONSUME);
+  const { whenPoisoned = 'stop', concurrentMax = call === 'consume' ? 10 : 1 } = options;
+  if (whenPoisoned !== 'stop' && whenPoisoned !== 'skip')
+    throw invalid(`whenPoisoned must be 'stop' or 'skip', not ${shown(whenPoisoned)}`);
+  const defaultDelayMs = backoff(env, { baseMs: 1000, capMs: 300_000, jitter: { kind: 'around', part: 0.25 } });
+  const retryDelayMs = boundOption(options, 'retryDelayMs') ?? defaultDelayMs;
+  checkFunction('retryDelayMs', retryDelayMs);
+  return {
+    from: checkStart('from', options.from ?? 'earliest'),
+    concurrentMax: checkInteger('concurrentMax', concurrentMax, 1),
+    sizeMax: checkInteger('sizeMax', options.sizeMax ?? 100, 1, STREAM_PAGE_MAX),
+    attemptsMax: checkInteger('attemptsMax', options.attemptsMax ?? 20, 1),
+    whenPoisoned,
+    retryDelayMs,
+    defaultDelayMs,
+    runMaxMs: clampDuration(checkAbove('runMaxMs', options.runMaxMs ?? 900_000, 0)),
+    ttlMs: Math.ceil(clampDuration(checkFrom('ttlMs', options.ttlMs ?? 10_000, 100))),
+    pollMs: clampDuration(checkAbove('pollMs', options.pollMs ?? IDLE_POLL_MS, 0)),
+    backsOff: options.pollMs === undefined,
+  };
+}
+
+export function checkStart(what: string, start: StreamStart): StreamStart {
+  if (start === 'earliest' || start === 'latest') return start;
+  if (typeof start === 'number' && Number.isSafeInteger(start) && start >= 1) return start;
+  if (typeof start === 'object' && Number.isFinite(start?.getTime?.())) return start;
+  throw invalid(`${what} must be 'earliest', 'latest', a position from 1 or a Date, not ${shown(start)}`);
+}
+
+/** Half the length of other names, because the stream of a group's dead letters is named after both. */
+export function checkShortName(name: string, what: string): string {
+  if (checkName(name, what) !== '' && new TextEncoder().encode(name).length <= 240) return name;
+  throw invalid(`${what} must have from 1 to 240 bytes, not ${shown(name)}`);
+}

@@ -1,0 +1,44 @@
+import { LruMap } from '@quorate/patterns/resilience';
+import type { Context } from '../../../runtime/context.ts';
+import type { StreamSettings } from '../options.ts';
+import { Appender } from './appender.ts';
+import { Log } from './log.ts';
+import { Upkeep } from './upkeep.ts';
+
+/** What all users of one stream in a coordinator share. */
+export interface Handle<Tx> {
+  readonly log: Log<Tx>;
+  readonly upkeep: Upkeep<Tx>;
+  readonly appender: Appender<Tx>;
+}
+
+const REMEMBERED_MAX = 1000;
+const KEEP_DEAD_MS = 14 * 86_400_000;
+
+/** Lets an application call `shared.stream()` for every request, and still merge its appends and keep their order. */
+export class Handles<Tx> {
+  readonly #context: Context<Tx>;
+  readonly #handles = new LruMap<Handle<Tx>>(REMEMBERED_MAX);
+
+  constructor(context: Context<Tx>) {
+    this.#context = context;
+  }
+
+  of(name: string, settings: StreamSettings): Handle<Tx> {
+    const { partitions, keepMs, keepMaxMs, timeoutMs } = settings;
+    const key = [partitions, keepMs, keepMaxMs, timeoutMs, name].join();
+    let handle = this.#handles.get(key);
+    if (handle === undefined) {
+      const log = new Log(this.#context, name, { partitions, keepMs, keepMaxMs, timeoutMs });
+      const upkeep = new Upkeep(log);
+      handle = { log, upkeep, appender: new Appender(log, upkeep) };
+      this.#handles.set(key, handle);
+    }
+    return handle;
+  }
+
+  /** The stream that receives the dead letters of a group. */
+  deadLetters({ name, settings }: Log<Tx>, group: string): Handle<Tx> {
+    return this.of(`${name}/dead/${group}`, { keepMs: KEEP_DEAD_MS, timeoutMs: settings.timeoutMs });
+  }
+}

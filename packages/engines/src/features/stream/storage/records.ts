@@ -1,0 +1,147 @@
+/**
+ * The records of a stream, all of them JSON:
+ *
+ * - `header`, slot 0: a {@link Header}.
+ * - `cursors/<group>`, one slot per partition: a {@link Cursor}.
+ * - `renewals/<group>`, one slot per partition: a {@link ClaimRenewal}. The slot after these has a {@link Request}.
+ *
+ * Renewals stay out of the cursor, because at `repeatable read` a transaction cannot change a row that has changed since
+ * its snapshot. They only delay a takeover. The fence is the cursor's version.
+ */
+import type { StreamRecord, StreamState, StreamWrite } from '../../../ports/stream-store.ts';
+import type { EngineEnv } from '../../../runtime/async/time.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
+import { asciiJson } from '../events.ts';
+
+export const FORMAT = 1;
+export const HEADER = 'header';
+export const cursorsOf = (group: string): string => `cursors/${group}`;
+export const renewalsOf = (group: string): string => `renewals/${group}`;
+
+/** Trimming, joining and seeking all change this one record, so a trim cannot overlook a group. */
+export interface Header {
+  readonly format: number;
+  readonly keepMs?: number | undefined;
+  readonly keepMaxMs?: number | undefined;
+  /** The events up to this position count as deleted. The last of them may still exist. */
+  readonly trimmed: number;
+  /** The same as an offset for each partition. */
+  readonly floors: readonly number[];
+  readonly groups: readonly Group[];
+}
+
+export interface Group {
+  readonly name: string;
+  /** A random id, which each seek replaces. */
+  readonly epoch: string;
+  /** The offset of each partition that has no cursor of this epoch. */
+  readonly start: readonly number[];
+}
+
+export interface Cursor {
+  readonly epoch: string;
+  /** The group has handled the partition's events up to this one. */
+  readonly offset: number;
+  readonly claim?: { readonly consumer: string; readonly untilMs: number } | undefined;
+  /** When it was last claimed. */
+  readonly servedAtMs?: number | undefined;
+  /** The failed attempts and the expired claims since `offset` last moved. */
+  readonly failures?: number | undefined;
+  readonly crashes?: number | undefined;
+  readonly retryAtMs?: number | undefined;
+  /** Events up to this offset are delivered one at a time, to find the one that has failed a batch. */
+  readonly singleThrough?: number | undefined;
+  readonly isStopped?: true | undefined;
+  /** The last error. Its details are dropped when `offset` moves. */
+  readonly error?: Failure | undefined;
+}
+
+export interface Failure {
+  readonly message: string;
+  readonly atMs: number;
+  readonly details?: ErrorDetails | undefined;
+}
+
+/** Extends the claim of the cursor that has this version. */
+export interface ClaimRenewal {
+  readonly version: number;
+  readonly untilMs: number;
+}
+
+/** A consumer that holds only `held` partitions asks the others to leave it one. */
+export interface Request {
+  readonly consumer: string;
+  readonly held: number;
+  readonly untilMs: number;
+}
+
+/** A record as it was read. The version of a missing record is 0. */
+export interface Versioned<T> {
+  readonly set: string;
+  readonly slot: number;
+  readonly version: number;
+  readonly value: T;
+}
+
+/** A stream at one moment, with the sets of records that were loaded. */
+export class Snapshot {
+  readonly state: StreamState;
+  readonly header: Versioned<Header>;
+  readonly #records = new Map<string, StreamRecord>();
+
+  constructor(stream: string, state: StreamState) {
+    this.state = state;
+    for (const record of state.records) this.#records.set(`${record.slot} ${record.set}`, record);
+    const stored = this.record<Header>(HEADER, 0);
+    const value = stored.value ?? { format: FORMAT, trimmed: 0, floors: state.offsets.map(() => 0), groups: [] };
+    if (value.format > FORMAT)
+      throw new EngineError('unsupported', `stream ${stream} was written by a newer release of Quorate: upgrade`);
+    this.header = { ...stored, value };
+  }
+
+  record<T>(set: string, slot: number): Versioned<T | undefined> {
+    const record = this.#records.get(`${slot} ${set}`);
+    return { set, slot, version: record?.version ?? 0, value: record && JSON.parse(record.value) };
+  }
+
+  group(name: string): Group | undefined {
+    return this.header.value.groups.find((group) => group.name === name);
+  }
+
+  /** The cursor of each partition. A claim has the deadline of its latest renewal. */
+  cursors({ name, epoch, start }: Group): Versioned<Cursor>[] {
+    return start.map((offset, partition) => {
+      const stored = this.record<Cursor>(cursorsOf(name), partition);
+      const { version, value: cursor } = stored;
+      if (cursor?.epoch !== epoch) return { ...stored, value: { epoch, offset } };
+      const renewal = cursor.claim && this.record<ClaimRenewal>(renewalsOf(name), partition).value;
+      if (renewal?.version !== version) return { ...stored, value: cursor };
+      return { ...stored, value: { ...cursor, claim: { ...cursor.claim!, untilMs: renewal.untilMs } } };
+    });
+  }
+
+  /** Whether the hard limit has deleted events that a cursor has not passed. */
+  isBehind({ slot, value }: Versioned<Cursor>): boolean {
+    return value.offset < this.header.value.floors[slot]!;
+  }
+}
+
+/** Replaces a record unless it has changed. Versions are random, because a failover or a deletion resets a counter. */
+export function writeOf<T>(env: EngineEnv, { set, slot, version }: Versioned<T>, value: T | undefined): StreamWrite {
+  const next = 1 + Math.floor(env.random.stream('engine attempts').float() * 2 ** 44);
+  return { set, slot, expected: version, version: next, value: value === undefined ? undefined : asciiJson(value) };
+}
+
+/** Ends a cursor's claim after the events up to `offset`. Progress resets what was counted against the next event. */
+export function movedTo(cursor: Cursor, offset: number): Cursor {
+  if (offset === cursor.offset) return { ...cursor, claim: undefined };
+  const { epoch, servedAtMs, singleThrough = 0, error } = cursor;
+  return {
+    epoch,
+    offset,
+    servedAtMs,
+    singleThrough: singleThrough > offset ? singleThrough : undefined,
+    error: error && { message: error.message, atMs: error.atMs },
+  };
+}

@@ -1,0 +1,247 @@
+import { OwnContext } from '@quorate/patterns/base';
+import type { NewStreamEvent } from '../../ports/stream-store.ts';
+import type { Context } from '../../runtime/context.ts';
+import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { stopOnAbort } from '../../runtime/stop-signal.ts';
+import { Operation } from '../../runtime/tracing/operation.ts';
+import { checkFunction, checkKnown, checkSignal } from '../../runtime/validation/arguments.ts';
+import { outsideAll } from '../lock/scopes.ts';
+import { checkInteger } from '../queue/options.ts';
+import { type QueueSchema, validated, validateSynchronously } from '../queue/schema.ts';
+import { syncStoresOf } from '../transactions/sync-stores.ts';
+import type { ConsumerConfig } from './consuming/batch.ts';
+import { Consumer, type StreamConsumer } from './consuming/consumer.ts';
+import {
+  eventOf,
+  newEvents,
+  type StreamBatchHandler,
+  type StreamEntry,
+  type StreamEvent,
+  type StreamHandler,
+  withTrace,
+} from './events.ts';
+import { redrive, removeGroup, seek, skip } from './groups.ts';
+import {
+  checkShortName,
+  checkStart,
+  consumeSettings,
+  type StreamAppendOptions,
+  type StreamConsumeOptions,
+  type StreamOptions,
+  type StreamReadOptions,
+  type StreamStart,
+  streamSettings,
+} from './options.ts';
+import { readPages } from './reader.ts';
+import { type StreamGroupStatus, type StreamStatus, statusOf } from './status.ts';
+import { type Handle, Handles } from './storage/handle.ts';
+import { noTransactions } from './storage/log.ts';
+import { PendingWrites } from './storage/upkeep.ts';
+
+const APPEND = new Operation('stream.append');
+
+/**
+ * A partitioned log of events with consumer groups. Every group receives every committed event, in order for each key.
+ * `E` is the type of the bodies. `In` is the type that `append()` accepts, which differs from `E` if a schema transforms
+ * it. Create it with `shared.stream()`.
+ */
+export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
+  /** The name of the stream. */
+  readonly name: string;
+  readonly #context: Context<Tx>;
+  readonly #handle: Handle<Tx>;
+  readonly #schema: QueueSchema | undefined;
+  /** Calls validate in turn, so that an asynchronous schema does not change their order. */
+  #validation: Promise<unknown> = Promise.resolve();
+
+  /** @internal */
+  static open<E, Tx, In>(
+    context: Context<Tx>,
+    name: string,
+    options: StreamOptions<In, E> = {},
+  ): Stream<E, Tx, Tx, In> {
+    const settings = streamSettings(options);
+    // The stream of a group's dead letters has two names in its own.
+    for (const part of typeof name === 'string' ? name.split(/\/dead\/(.+)/s, 2) : [name]) checkShortName(part, 'name');
+    return new Stream(context.state(Handles<Tx>).of(name, settings), settings.schema);
+  }
+
+  private constructor(handle: Handle<Tx>, schema: QueueSchema | undefined) {
+    this.name = handle.log.name;
+    this.#context = handle.log.context;
+    this.#handle = handle;
+    this.#schema = schema;
+  }
+
+  /**
+   * Appends up to 10,000 events in order, either all or none. They get their positions after the commit.
+   *
+   * @example
+   * await orders.append([{ key: order.id, body: { type: 'paid' } }], { tx });
+   */
+  async append(entries: readonly StreamEntry<In>[], options: StreamAppendOptions<Tx> = {}): Promise<void> {
+    checkKnown('stream.append', options, { tx: true });
+    const events = newEvents(this.#context.env, entries);
+    if (events.length > 0) await this.#context.state(PendingWrites).track(this.#append(events, options.tx));
+  }
+
+  async #append(events: readonly NewStreamEvent[], tx: Tx | undefined): Promise<void> {
+    if (this.#schema !== undefined) await this.#validate(this.#schema, events);
+    if (!APPEND.isObserved) return this.#write(events, tx);
+    const call = { engine: this.#context.backend.name, name: this.name, count: events.length, traceContext: {} };
+    return APPEND.trace(call, () => this.#write(withTrace(events, call.traceContext), tx));
+  }
+
+  #validate(schema: QueueSchema, events: readonly NewStreamEvent[]): Promise<void> {
+    const validation = this.#validation.then(async () => {
+      for (const [index, { body }] of events.entries())
+        await validated(schema, body, `events[${index}].body`, 'stream');
+    });
+    this.#validation = validation.catch(() => {});
+    return validation;
+  }
+
+  /** A call in a transaction waits for no other request, which might need the transaction's connection. */
+  async #write(events: readonly NewStreamEvent[], tx: Tx | undefined): Promise<void> {
+    const { log, appender, upkeep } = this.#handle;
+    if (tx === undefined) return appender.append(events);
+    if (log.store.swapWithin === undefined) throw noTransactions(this.#context);
+    await log.store.append(this.name, { id: undefined, partitions: log.partitions, events }, tx);
+    // On a single connection, the maintenance would become part of the application's transaction.
+    if (tx !== this.#context.backend.transactions?.client) void upkeep.run();
+  }
+
+  /** @internal */
+  appendWithin(tx: Tx, entries: readonly StreamEntry<In>[]): void {
+    const { log, upkeep } = this.#handle;
+    const { streams } = syncStoresOf(this.#context, tx);
+    if (streams === undefined) throw noTransactions(this.#context);
+    const events = newEvents(this.#context.env, entries);
+    if (events.length === 0) return;
+    if (this.#schema !== undefined)
+      for (const { body } of events) validateSynchronously(this.#schema, body, 'body', 'stream');
+    const call = { engine: this.#context.backend.name, name: this.name, count: events.length, traceContext: {} };
+    const endTrace = APPEND.isObserved ? APPEND.begin(call) : undefined;
+    try {
+      const traced = withTrace(events, call.traceContext);
+      streams.append(this.name, { id: undefined, partitions: log.partitions, events: traced });
+      endTrace?.();
+    } catch (error) {
+      endTrace?.(error);
+      throw error;
+    }
+    void upkeep.run();
+  }
+
+  /**
+   * Starts a consumer of a group in this process. The consumers of a group share its partitions, and handle each event
+   * at least once. It runs until `stop()` or `shared.close()`, and survives outages.
+   *
+   * @example
+   * orders.consume('mail', (event) => sendMail(event.body));
+   */
+  consume(group: string, handler: StreamHandler<E>, options: StreamConsumeOptions = {}): StreamConsumer {
+    return this.#consume('consume', group, { kind: 'single', run: handler }, options);
+  }
+
+  /**
+   * Like `consume()`, but passes the handler up to `sizeMax` events of one partition. The writes of
+   * `batch.transaction()` commit together with the group's position, so they happen exactly once.
+   *
+   * @example
+   * orders.consumeBatches('totals', (events, batch) => batch.transaction((tx) => addTotals(tx, events)));
+   */
+  consumeBatches(
+    group: string,
+    handler: StreamBatchHandler<E, Tx, Own>,
+    options: StreamConsumeOptions = {},
+  ): StreamConsumer {
+    return this.#consume('consumeBatches', group, { kind: 'batch', run: handler }, options);
+  }
+
+  #consume(
+    call: 'consume' | 'consumeBatches',
+    group: string,
+    handler: { readonly kind: 'single' | 'batch'; readonly run: unknown },
+    options: StreamConsumeOptions,
+  ): StreamConsumer {
+    checkShortName(group, 'group');
+    checkFunction('handler', handler.run);
+    const context = this.#context;
+    const settings = consumeSettings(context.env, call, options);
+    context.shutdown.closing.throwIfAborted();
+    const { log, upkeep } = this.#handle;
+    const config = { log, upkeep, group, schema: this.#schema, handler, settings } as ConsumerConfig<Tx>;
+    const consumer = outsideAll(() => new Consumer({ ...config, asyncContext: new OwnContext() }));
+    return stopOnAbort(context, options.signal, consumer);
+  }
+
+  /**
+   * Iterates over the events by position, without a group. It ends after those that were committed before the call,
+   * unless `follow` is set. It throws with the reason `trimmed` if retention has deleted the next event.
+   *
+   * @example
+   * for await (const event of orders.read({ after: lastSeen, follow: true })) show(event);
+   */
+  async *read(options: StreamReadOptions = {}): AsyncGenerator<StreamEvent<E>, void> {
+    checkKnown('stream.read', options, { after: true, follow: true, signal: true });
+    const { after, follow = false, signal } = options;
+    if (after !== undefined) checkInteger('after', typeof after === 'object' ? after?.position : after, 0);
+    if (typeof follow !== 'boolean') throw invalid(`follow must be true or false, not ${shown(follow)}`);
+    checkSignal(signal);
+    for await (const page of readPages(this.#handle.log, { after, follow, signal }))
+      for (const stored of page) {
+        if (signal?.aborted) return;
+        if (this.#schema === undefined) yield eventOf(stored) as StreamEvent<E>;
+        else {
+          const body = await validated(this.#schema, stored.body, `the event at ${stored.position}`, 'stream');
+          yield { ...eventOf(stored, null), body: body as E };
+        }
+      }
+  }
+
+  /**
+   * Moves a group, and creates it if necessary. With a position, that event is the next one. Batches that are running
+   * can no longer commit once this has resolved.
+   */
+  async seek(group: string, to: StreamStart): Promise<void> {
+    return seek(this.#handle.log, checkShortName(group, 'group'), checkStart('the target of seek()', to));
+  }
+
+  /** Lists the groups, sorted by name, with the position, lag and last error of each. */
+  async groups(): Promise<readonly StreamGroupStatus[]> {
+    return (await this.status())?.groups ?? [];
+  }
+
+  /** Returns the stream's size and groups, or undefined if it has never been used. */
+  status(): Promise<StreamStatus | undefined> {
+    return statusOf(this.#handle.log);
+  }
+
+  /** Retries the failed events of a group now, with a fresh count of attempts. Returns the number of partitions. */
+  async redrive(group: string): Promise<number> {
+    return redrive(this.#handle.log, checkShortName(group, 'group'));
+  }
+
+  /**
+   * Continues the stopped partitions of a group: a failed event becomes a dead letter, and events that `keepMaxMs` has
+   * deleted are passed over. Returns the number of partitions.
+   */
+  async skip(group: string): Promise<number> {
+    return skip(this.#handle.log, checkShortName(group, 'group'));
+  }
+
+  /** Deletes a group, so that retention no longer waits for it. Its consumers stop. Returns whether it existed. */
+  async removeGroup(group: string): Promise<boolean> {
+    return removeGroup(this.#handle.log, checkShortName(group, 'group'));
+  }
+
+  /**
+   * Returns the dead letters of a group, as a stream named `<stream>/dead/<group>` that keeps them for 14 days. Each
+   * has the `id`, `key` and unvalidated `body` of the original, and a `failure`.
+   */
+  deadLetters(group: string): Stream<In, Tx, Own> {
+    const handles = this.#context.state(Handles<Tx>);
+    return new Stream(handles.deadLetters(this.#handle.log, checkShortName(group, 'group')), undefined);
+  }
+}
