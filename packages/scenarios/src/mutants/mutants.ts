@@ -214,7 +214,7 @@ export const mutants: readonly Mutant[] = [
                 if (error === undefined && permitted)
                     return this.#found(id, Reply.of(this.#backend.readNow(request)));`,
     plan: plans.rightsComeAndGo,
-    seed: '600',
+    seed: '2',
     checks: ['permissions'],
   },
   {
