@@ -30,6 +30,8 @@ import { createScope, type Scope, type Settings, timeoutOf } from './runtime/sco
 
 /** A start fails if a live process has not connected within this time. */
 const REACH_MS = 5000;
+/** A sandbox has no network faults, so a host that has not connected within this time has crashed. */
+const SANDBOX_REACH_MS = 1500;
 /** The time for removing this process from the directory. Otherwise its lease expires. */
 const LEAVE_MS = 2000;
 /** Starting and closing check their conditions after each round of the membership, and at this interval. */
@@ -154,7 +156,7 @@ export class ActorSystem {
   // --- Joining
 
   async #join(closing: AbortSignal): Promise<void> {
-    const { env, settings } = this.#scope;
+    const { env, settings, afterCrash } = this.#scope;
     const startedAt = env.clock.monotonic();
     this.#host.start();
     this.#running = this.#membership.run({
@@ -178,7 +180,8 @@ export class ActorSystem {
       listedAt ??= now;
       // A process that has crashed cannot connect, so only one that renews its lease counts against this one.
       const alive = this.#otherHosts().filter(({ id }) => this.#membership.renewalsOf(id) >= 2);
-      if (this.#isConnected()) this.#enter('serving');
+      const isAlone = afterCrash !== undefined && now - listedAt > SANDBOX_REACH_MS;
+      if (isAlone || this.#isConnected()) this.#enter('serving');
       else if (alive.length > 0 && now - listedAt > REACH_MS)
         throw settings.clientOnly
           ? noHostError(alive.map(({ address }) => address))

@@ -139,8 +139,10 @@ class Feed {
 
   /** Resolves with the current value or, with `held`, with the next one that differs. */
   async #poll(held: Value | undefined, timeoutMs: number, signal: AbortSignal): Promise<Value> {
-    const { env } = this.#scope;
-    const waitMs = held === undefined ? 0 : WAIT_MS;
+    const { env, settings, afterCrash } = this.#scope;
+    // A sandbox loses no response, and frequent polls would make it slow to skip days.
+    const holdMs = afterCrash === undefined ? WAIT_MS : settings.leaseMs;
+    const waitMs = held === undefined ? 0 : holdMs;
     for (let version = held?.version; ; ) {
       const request = { ...this.#request, poll: { id: this.#id, digest: held?.digest, version, waitMs } };
       const deadline = Instant.add(env.clock.monotonic(), waitMs + timeoutMs);

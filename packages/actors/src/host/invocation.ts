@@ -182,9 +182,9 @@ export class Invocation {
   }
 
   #alarmsWithout(handler: string, id: string | undefined): readonly Alarm[] {
-    if (id !== undefined) checkName(id, 'the id of an alarm');
     if (id === '' || (id?.length ?? 0) > ALARM_ID_LENGTH_MAX)
       throw invalid(`the id of an alarm must have 1 to ${ALARM_ID_LENGTH_MAX} characters`);
+    if (id !== undefined) checkName(id, 'the id of an alarm');
     return this.#alarms.filter((alarm) => alarm.id !== id || handlerOf(alarm) !== handler);
   }
 
@@ -230,6 +230,7 @@ function dueTimeOf(time: AlarmOptions, now: number): number {
   const given = time as { readonly delayMs?: number; readonly runAt?: Date | number; id?: string; argument?: unknown };
   const { delayMs, runAt } = currentOptions('alarm', given, { delayMs: true, runAt: true, id: true, argument: true });
   if ((delayMs === undefined) === (runAt === undefined)) throw invalid('alarm: set either delayMs or runAt');
+  if (typeof runAt === 'string') throw invalid(`runAt must be a Date or milliseconds since 1970, not ${shown(runAt)}`);
   const waitMs =
     runAt === undefined
       ? checkFrom('delayMs', delayMs!, 0)

@@ -142,7 +142,8 @@ export function actorsCommand(): Command {
         all(({ processes }) => processes),
         ({ group, id, address, status, shards, activeActors, callsPerSecond, types }) => {
           const versions = Object.entries(types).map(([type, version]) => `${type}@${version}`);
-          return [group, id, address, status, shards, activeActors, callsPerSecond, versions.join()];
+          const listensOn = status === 'client' ? '-' : address;
+          return [group, id, listensOn, status, shards, activeActors, callsPerSecond, versions.join()];
         },
       );
     },
