@@ -6,6 +6,7 @@ import { get as getSecurely } from 'node:https';
 import { connect, createServer as createTcpServer } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { connect as connectSecurely } from 'node:tls';
 import type { Coordinator } from 'quorate/engines';
 import { memory } from 'quorate/engines/memory';
 import { type Mesh, services } from 'quorate/services';
@@ -98,6 +99,41 @@ test("a caller without a certificate, with the cluster's, or without TLS is refu
   ]);
   expect(await statusWith(join(directory, 'billing'))).toBe(200);
 });
+
+test('a refusal says what to change', async () => {
+  const { shared, respond, meshOf, startOrders } = testServices(directory);
+  const ca = readFileSync(join(directory, 'ca.crt'));
+  const request = getSecurely({ host: HOST, port: await startOrders(), servername: 'orders', ca, agent: false });
+  expect(await text((await once(request, 'response'))[0])).toContain('--service-tls');
+  const server = createServer(respond);
+  const address = await listening(server);
+  await services(shared).register('plain', { server, drainMs: 0 });
+  await expect(meshOf('web').fetch('http://plain/')).rejects.toMatchObject({
+    cause: { message: `${address} does not use TLS` },
+  });
+});
+
+test('a closing proxy waits for its requests, and not for connections that were never used', async () => {
+  const { meshOf } = testServices(directory);
+  const server = createServer();
+  const options = { port: 0, to: await listening(server), allow: ['web'], closeTimeoutMs: 3_600_000 };
+  const proxy = await meshOf('orders').proxy(options);
+  const web = meshOf('web');
+  await web.register('orders', { address: HOST, port: proxy.port, drainMs: 0 });
+  const pending = web.fetch('http://orders/', { method: 'POST' });
+  const [, response] = await once(server, 'request');
+  const ca = readFileSync(join(directory, 'ca.crt'));
+  const unused = [
+    connect(proxy.port, HOST),
+    connectSecurely({ host: HOST, port: proxy.port, servername: 'orders', ca }),
+  ];
+  await Promise.all([once(unused[0]!, 'connect'), once(unused[1]!, 'session')]);
+  const closed = proxy.close();
+  await Promise.all(unused.map((socket) => once(socket.resume(), 'close')));
+  response.end('ok');
+  expect(await (await pending).text()).toBe('ok');
+  await closed;
+}, 30_000);
 
 test('allowPlaintext admits a caller without TLS, who cannot claim a name', async () => {
   const { callers, startOrders } = testServices(directory);

@@ -53,12 +53,16 @@ export class SecurePort implements Disposable {
   }
 }
 
-/** Makes a server accept TLS on its port. `connection` listeners that are added later receive the raw sockets. */
+/**
+ * Makes a server accept TLS on its port. As on an HTTPS server, `connection` listeners that are added later receive the
+ * raw sockets, and `secureConnection` listeners the decrypted ones.
+ */
 export function secureServer(server: Server, credentials: Credentials, protocols?: readonly string[]): SecurePort {
   const own = server.listeners('connection');
   server.removeAllListeners('connection');
   const take = (socket: Socket): void => {
     for (const listener of own) listener.call(server, socket);
+    if (callerOf(socket)?.isEncrypted) server.emit('secureConnection', socket);
   };
   const port = new SecurePort(credentials, { ...(protocols && { protocols }), take });
   // An HTTP server emits a connection again to parse the rest of it after a declined upgrade.

@@ -69,8 +69,7 @@ export class Dialer {
       const timer = setTimeout(expire, timeoutMs);
       socket.on('error', (error) => {
         clearTimeout(timer);
-        this.#warnOfTlsFailure(service, instance, error);
-        reject(error);
+        reject(this.#reportFailure(service, instance, error));
       });
       socket.once(credentials === undefined ? 'connect' : 'secureConnect', () => {
         // The certificate has been refused, and the error follows.
@@ -89,12 +88,15 @@ export class Dialer {
     );
   }
 
-  /** A retry on another instance would otherwise hide the problem. */
-  #warnOfTlsFailure(service: string, instance: Address, error: NodeJS.ErrnoException): void {
-    const message = `an instance of ${service} is refused`;
-    if (error instanceof CertificateError) this.#warnings.once('QUORATE_SERVICE_TLS', `${message}: ${error.message}`);
-    else if (error.code === 'ERR_SSL_WRONG_VERSION_NUMBER')
-      this.#warnings.once('QUORATE_SERVICE_TLS', `${message}: ${authorityOf(instance)} does not use TLS`);
+  /** Returns the error for the caller. Warns of a TLS failure, which a retry on another instance would otherwise hide. */
+  #reportFailure(service: string, instance: Address, cause: NodeJS.ErrnoException): Error {
+    const isPlaintext = cause.code === 'ERR_SSL_WRONG_VERSION_NUMBER';
+    const error = isPlaintext
+      ? Object.assign(new Error(`${authorityOf(instance)} does not use TLS`, { cause }), { code: cause.code })
+      : cause;
+    if (isPlaintext || error instanceof CertificateError)
+      this.#warnings.once('QUORATE_SERVICE_TLS', `an instance of ${service} is refused: ${error.message}`);
+    return error;
   }
 }
 

@@ -1,5 +1,6 @@
 /** The proxy in front of an instance: it terminates mutual TLS, and admits only the listed services. */
 import type { Server, Socket } from 'node:net';
+import type { TLSSocket } from 'node:tls';
 import { invalid } from '@quorate/engines/internal';
 import { type Credentials, callerOf, secureServer } from '@quorate/env/node';
 import { fixedBalancer, instanceAt } from '../balancer/fixed-balancer.ts';
@@ -15,6 +16,8 @@ import { forwardConnection, tcpServer } from './tunnel.ts';
 /** Tells the instance which service is calling. The value that a caller sends is removed. */
 const CALLER_HEADER = 'quorate-caller';
 const LOCAL = 'the local instance';
+const NO_CERTIFICATE =
+  'this service requires a client certificate from quorate certs --services: set the tls option, or --service-tls';
 
 type Admission =
   | { readonly kind: 'admitted'; readonly service: string | undefined }
@@ -27,7 +30,9 @@ function admissionOf(socket: Socket, allowed: ReadonlySet<string>, allowsPlainte
     if (allowsPlaintext) return { kind: 'admitted', service: undefined };
     return refused('this service requires mutual TLS: set the tls option, or --service-tls');
   }
-  if (objection !== undefined) return refused(objection);
+  // The general text for a missing certificate names the options of a cluster's client.
+  if (objection !== undefined)
+    return refused((socket as TLSSocket).getPeerX509Certificate() === undefined ? NO_CERTIFICATE : objection);
   const service = commonName?.toLowerCase();
   if (service === undefined) return refused('the certificate has no common name');
   const isAllowed = allowed.has('*') || allowed.has(service);
