@@ -45,6 +45,59 @@ describe.skipIf(LACKS_SQLITE)('SQLite transactions', () => {
     }).toEqual({ repeated: id, asynchronous: id, orders: ['b'], jobs: ['b'], messages: 1 });
   });
 
+  test('a workflow is started and signalled only if the transaction commits', async () => {
+    const { db, shared } = await openShop();
+    const payments = shared.workflow('payments', async (wf, id: string) => [id, await wf.receive('paid')]);
+    const start = (id: string): void => shared.within(db).start(payments, id, id);
+    const pay = (amount: number): void => shared.within(db).signal(payments, 'b', 'paid', amount);
+    expect(() => inTransaction(db, () => [start('a'), fail()])).toThrow('roll back');
+    inTransaction(db, () => [start('b'), start('b')]);
+    expect(() => inTransaction(db, () => [pay(1), fail()])).toThrow('roll back');
+    inTransaction(db, () => pay(2));
+    payments.work();
+    expect({ a: await payments.get('a'), b: await payments.result('b') }).toEqual({ a: undefined, b: ['b', 2] });
+  });
+
+  test('an asynchronous callback of wf.transaction() is refused before it can write', async () => {
+    const { shared, order, orders } = await openShop();
+    const late = shared.workflow('late', (wf) => wf.transaction('order', async () => order(await 'a')));
+    late.work();
+    await late.start('a', undefined);
+    await expect(late.result('a')).rejects.toThrow('is asynchronous');
+    expect(orders()).toEqual([]);
+  });
+
+  test('once() undoes the writes of work that throws, and the transaction goes on', async () => {
+    const { db, shared, order, orders } = await openShop();
+    inTransaction(db, () => {
+      order('before');
+      expect(() => shared.within(db).once('a', () => [order('half'), fail()])).toThrow('roll back');
+      shared.within(db).once('a', () => order('retried'));
+    });
+    expect(orders()).toEqual(['before', 'retried']);
+  });
+
+  test("a callback waits for the connection's open iterator, and names it if that takes too long", async () => {
+    const { db, shared } = await openApplication(newPath(), { busyTimeoutMs: 30 });
+    const tables = db.prepare('select name from sqlite_master') as unknown as { iterate(): Iterator<unknown> };
+    const rows = tables.iterate();
+    rows.next();
+    await shared.queue('a').add('makes the snapshot of the iterator outdated');
+    const refusal = await shared.transaction(() => 'done').catch((error: unknown) => error);
+    const waiting = shared.transaction(() => 'done');
+    rows.return!();
+    expect(refusal).toMatchObject({ code: 'unavailable', message: expect.stringContaining('iterate()') });
+    expect(await waiting).toBe('done');
+  });
+
+  test('a connection that was closed too early is reported as such', async () => {
+    const db = connect(newPath());
+    await using shared = sqlite(db);
+    await shared.prepare();
+    db.close();
+    await expect(shared.transaction(() => 1)).rejects.toThrow('await shared.close() before');
+  });
+
   test('within() refuses to write outside a transaction', async () => {
     const { db, shared, emails } = await openShop();
     expect(() => shared.within(db).add(emails, 'a')).toThrow(invalid);

@@ -23,6 +23,8 @@ export type Synchronous<Store> = {
 export interface SyncStores {
   /** Throws `lease-lost` unless the lease is held. It cannot be taken over until the transaction ends. */
   guard(name: string, token: bigint): void;
+  /** Calls `work`. If it throws, undoes its writes, including the application's, and leaves the transaction open. */
+  savepoint<T>(work: () => T): T;
   /** Whether anyone holds the lease. */
   isHeld(name: string): boolean;
   /** See {@link RecordStore}. */

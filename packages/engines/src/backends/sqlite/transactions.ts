@@ -8,7 +8,7 @@ import type { Database } from './access/database.ts';
 import { Writer, type WriteTarget } from './access/writer.ts';
 import { Connection, type Sql, type SqliteDatabase } from './driver/connection.ts';
 import { driverOf } from './driver/drivers.ts';
-import { BusyError } from './driver/errors.ts';
+import { BusyError, OpenReadError } from './driver/errors.ts';
 import { checkFence, isHeld } from './leases.ts';
 import { appendToLog, readLog, removeLog, sqliteLogs } from './logs.ts';
 import { appendMessages } from './outboxes.ts';
@@ -55,7 +55,7 @@ function applicationTarget(database: Database, connection: Connection): WriteTar
       }
       database.poke();
     },
-    blocked: () => database.blocked(),
+    blocked: (last) => (last instanceof OpenReadError ? last : database.blocked()),
   };
 }
 
@@ -91,6 +91,7 @@ export class SqliteTransactions implements SyncTransactions<SqliteDatabase> {
         this.#inTransaction(connection, (sql) => work(sql, ...parameters));
     return {
       guard: bound((sql, name, token) => checkFence(sql, { name, token }, ROLL_BACK)),
+      savepoint: (work) => this.#inTransaction(connection, () => work()),
       isHeld: bound(isHeld),
       records: { get: bound(getRecord), put: bound(putRecord), removeIfOver: bound(removeIfOver) },
       logs: { append: bound(appendToLog), read: bound(readLog), remove: bound(removeLog) },

@@ -17,15 +17,18 @@ export function onceSynchronously<Tx, T>(
   const name = recordName(checkName(key, 'key'));
   checkFunction('fn', fn);
   const { fingerprint, retention } = keyRequestOf(context, key, options);
-  const { records, isHeld } = syncStoresOf(context, tx);
+  const { records, isHeld, savepoint } = syncStoresOf(context, tx);
   const callback = new Callback(context, key, fn);
   if (retention !== undefined) records.removeIfOver(name);
   const before = replyIn(records.get(name), key, fingerprint);
   // The asynchronous `once()` holds the lease of this name while its work runs.
   if ((before === undefined || before.startedBy !== undefined) && isHeld(name)) throw inProgress(key);
   if (before !== undefined) return callback.resultOf(before.reply);
-  const reply = callback.serialise(callSynchronously('the work of once()', fn, tx));
-  if (!records.put(name, encodeRecord(fingerprint, reply), 0n, undefined, retention?.keepMs).stored)
+  // A caller that catches the error and commits must not keep half of the work without its key.
+  const reply = savepoint(() => {
+    const result = callback.serialise(callSynchronously('the work of once()', fn, tx));
+    if (records.put(name, encodeRecord(fingerprint, result), 0n, undefined, retention?.keepMs).stored) return result;
     throw invalid(`${key} was completed from inside its own work: use a different key there`);
+  });
   return callback.resultOf(reply, 'unknown');
 }

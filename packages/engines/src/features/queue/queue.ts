@@ -113,9 +113,14 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
 
   /** @internal */
   addWithin(tx: Tx, entries: readonly QueueEntry<In>[]): string[] {
-    const { queues } = syncStoresOf(this.#context, tx);
     const jobs = this.#newJobs(entries);
     if (this.#schema !== undefined) for (const { data } of jobs) validateSynchronously(this.#schema, data, 'data');
+    return this.addJobsWithin(tx, jobs);
+  }
+
+  /** @internal */
+  addJobsWithin(tx: Tx, jobs: readonly NewQueueJob[]): string[] {
+    const { queues } = syncStoresOf(this.#context, tx);
     const { distinct, positions } = toBatch(jobs);
     const call = { engine: this.#context.backend.name, name: this.name, count: distinct.length, traceContext: {} };
     const endTrace = ADD.isObserved ? ADD.begin(call) : undefined;

@@ -10,7 +10,11 @@ export function syncStoresOf<Tx>({ backend }: Context<Tx>, tx: Tx): SyncStores {
 }
 
 /** Calls the application inside a synchronous transaction. An `async` function is refused before it has any effect. */
-export function callSynchronously<Tx, T>(what: string, callback: (tx: Tx) => T, tx: Tx): T {
+export function callSynchronously<P extends unknown[], T>(
+  what: string,
+  callback: (...parameters: P) => T,
+  ...parameters: P
+): T {
   if (Object.prototype.toString.call(callback) === '[object AsyncFunction]') throw notSynchronous(what);
-  return expectSynchronous(what, callback(tx));
+  return expectSynchronous(what, callback(...parameters));
 }

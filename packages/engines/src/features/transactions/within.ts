@@ -13,6 +13,9 @@ import type { QueueEntry, QueueJobOptions } from '../queue/options.ts';
 import type { Queue } from '../queue/queue.ts';
 import type { StreamEntry } from '../stream/events.ts';
 import type { Stream } from '../stream/stream.ts';
+import type { WorkflowSignalOptions, WorkflowStartOptions } from '../workflow/options.ts';
+import type { WorkflowRuns } from '../workflow/runs.ts';
+import type { Workflow } from '../workflow/workflow.ts';
 import { syncStoresOf } from './sync-stores.ts';
 
 /**
@@ -58,7 +61,37 @@ export class Within<Tx = never> {
     expecting(outbox, 'sendWithin', 'a result of shared.outbox()').sendWithin(this.#tx, messages);
   }
 
-  /** Runs `fn` once per key, like `shared.once()`. The result is stored if the transaction commits. */
+  /** Starts a run, like {@link Workflow.start}, unless one with this id exists. */
+  start<I, R, Own>(
+    workflow: Workflow<I, R, Own>,
+    id: string,
+    input: NoInfer<I>,
+    options: Omit<WorkflowStartOptions, 'tx'> = {},
+  ): void {
+    expecting(workflow, 'startWithin', 'a result of shared.workflow()').startWithin(this.#tx, id, input, options);
+  }
+
+  /** Sends a value to a run, like {@link WorkflowRuns.signal}. A worker delivers it after the commit. */
+  signal<I, R, Own>(
+    workflow: WorkflowRuns<I, R, Own>,
+    id: string,
+    name: string,
+    value: unknown = null,
+    options: Omit<WorkflowSignalOptions, 'tx'> = {},
+  ): void {
+    expecting(workflow, 'signalWithin', 'a result of shared.workflow()').signalWithin(
+      this.#tx,
+      id,
+      name,
+      value,
+      options,
+    );
+  }
+
+  /**
+   * Runs `fn` once per key, like `shared.once()`. The result is stored if the transaction commits. If `fn` throws, its
+   * writes are undone.
+   */
   once<T>(key: string, fn: (tx: Tx) => T, options: Pick<OnceOptions, 'body' | 'keepMs'> = {}): T {
     checkKnown('within().once', options, { body: true, keepMs: true });
     return onceSynchronously(this.#context, this.#tx, key, fn, options);

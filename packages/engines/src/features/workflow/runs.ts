@@ -77,13 +77,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
     checkKnown('workflow.signal', options, { dedupeKey: true, tx: true });
     const { dedupeKey, tx } = options;
     const jobId = this.jobId(id);
-    const message: Message = {
-      kind: 'signal',
-      id: dedupeKey === undefined ? randomId(this.#context.env) : `key ${checkName(dedupeKey, 'dedupeKey')}`,
-      name: checkName(name, 'the name of a signal'),
-      value: storable('the value of a signal', value),
-      atMs: this.#nowMs,
-    };
+    const message = this.#signalMessage(name, value, dedupeKey);
     // A write to the inbox would lock the run until the commit, and with it the batches of its worker.
     if (tx !== undefined) return void (await this.store.signalQueue.add({ id, message }, { tx, key: jobId }));
     if (await this.#send(() => this.store.deliver(jobId, message))) return;
@@ -91,6 +85,30 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
     if (job === undefined) throw this.notFound(id);
     const text = `${this.#describe(id)} cannot receive a signal, because it is ${stateOf(job)}`;
     throw new EngineError('refused', text, { reason: 'run-finished' });
+  }
+
+  /** @internal */
+  signalWithin(
+    tx: unknown,
+    id: string,
+    name: string,
+    value: unknown,
+    options: Omit<WorkflowSignalOptions, 'tx'>,
+  ): void {
+    checkKnown('within().signal', options, { dedupeKey: true });
+    const key = this.jobId(id);
+    const message = this.#signalMessage(name, value, options.dedupeKey);
+    this.store.signalQueue.addWithin(tx, [{ data: { id, message }, key }]);
+  }
+
+  #signalMessage(name: string, value: unknown, dedupeKey: string | undefined): Message {
+    return {
+      kind: 'signal',
+      id: dedupeKey === undefined ? randomId(this.#context.env) : `key ${checkName(dedupeKey, 'dedupeKey')}`,
+      name: checkName(name, 'the name of a signal'),
+      value: storable('the value of a signal', value),
+      atMs: this.#nowMs,
+    };
   }
 
   /**

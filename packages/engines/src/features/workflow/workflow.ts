@@ -1,3 +1,4 @@
+import type { NewQueueJob } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
@@ -15,13 +16,12 @@ import { WorkflowRuns } from './runs.ts';
 import type { Jsonified, WorkflowFunction } from './scope.ts';
 import { type RunData, runJob, storable } from './storage/format.ts';
 
-const START_OPTIONS: Names<WorkflowStartOptions> = {
+const RUN_OPTIONS: Names<Omit<WorkflowStartOptions, 'tx'>> = {
   delayMs: true,
   runAt: true,
   priority: true,
   key: true,
   keyConcurrentMax: true,
-  tx: true,
 };
 
 /**
@@ -59,10 +59,20 @@ export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns
    * await orders.start(order.id, order);
    */
   async start(id: string, input: I, options: WorkflowStartOptions<Tx> = {}): Promise<void> {
-    checkKnown('workflow.start', options, START_OPTIONS);
+    checkKnown('workflow.start', options, { ...RUN_OPTIONS, tx: true });
+    await this.store.jobQueue.addJobs([this.#newRun(id, input, options)], options.tx);
+  }
+
+  /** @internal */
+  startWithin(tx: unknown, id: string, input: I, options: Omit<WorkflowStartOptions, 'tx'>): void {
+    checkKnown('within().start', options, RUN_OPTIONS);
+    this.store.jobQueue.addJobsWithin(tx, [this.#newRun(id, input, options)]);
+  }
+
+  #newRun(id: string, input: I, options: Omit<WorkflowStartOptions, 'tx'>): NewQueueJob {
     this.jobId(checkName(id, 'id'));
     const data = { id, version: this.version, input: storable('the input', input) };
-    await this.store.jobQueue.addJobs([runJob(this.#definition.context.env, this.name, data, options)], options.tx);
+    return runJob(this.#definition.context.env, this.name, data, options);
   }
 
   /**

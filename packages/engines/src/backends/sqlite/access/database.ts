@@ -10,7 +10,7 @@ import { processEnv } from '../../../runtime/process/process-env.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
 import { Connection, NEEDS_WRITE_LOCK, type Sql } from '../driver/connection.ts';
 import type { Driver } from '../driver/drivers.ts';
-import { BusyError, notPrepared, translateError } from '../driver/errors.ts';
+import { BusyError, translateError } from '../driver/errors.ts';
 import { OpenFile } from '../driver/file-checks.ts';
 import { type Probe, Watcher } from './watcher.ts';
 import { busyDelayMs, type WriteOptions, Writer, type WriteTarget } from './writer.ts';
@@ -156,7 +156,11 @@ export class Database implements WriteTarget {
 
   #openFile(): Open {
     const { driver, path, env, synchronous } = this.options;
-    if (!this.#mayCreate && !existsSync(path)) throw notPrepared(`SQLite: ${path} does not exist`);
+    if (!this.#mayCreate && !existsSync(path))
+      throw new EngineError(
+        'not-prepared',
+        `SQLite: ${path} does not exist: call prepare() to create it, or check the path`,
+      );
     let connection: Connection;
     try {
       connection = new Connection(new driver(path), path, env.clock);

@@ -29,8 +29,8 @@ export interface WriteTarget {
   check(): void;
   /** Called after each commit or rollback. */
   ended(): void;
-  /** Returns the error for writes that have waited for `busyTimeoutMs`. */
-  blocked(): EngineError;
+  /** Returns the error for writes that have waited for `busyTimeoutMs`. `last` is that of the latest `begin()`. */
+  blocked(last: BusyError): EngineError;
 }
 
 export interface WriteOptions {
@@ -96,7 +96,7 @@ export class Writer {
     try {
       sql = this.#target.begin();
     } catch (error) {
-      if (error instanceof BusyError) return this.#wait();
+      if (error instanceof BusyError) return this.#wait(error);
       for (const { reject } of this.#queue.splice(0)) reject(error);
       return 0;
     }
@@ -146,7 +146,7 @@ export class Writer {
   }
 
   /** Rejects the writes that cannot wait any longer. */
-  #wait(): number {
+  #wait(last: BusyError): number {
     const now = this.#env.clock.monotonic();
     this.#blockedSince ??= now;
     const waitedMs = now - this.#blockedSince;
@@ -154,7 +154,7 @@ export class Writer {
     this.#queue = this.#queue.filter((write) => {
       const { signal } = write.options;
       if (signal?.aborted === true) write.reject(signal.reason);
-      else if (isOverdue(write)) write.reject(this.#target.blocked());
+      else if (isOverdue(write)) write.reject(this.#target.blocked(last));
       else return true;
       return false;
     });

@@ -24,6 +24,17 @@ export class BusyError extends EngineError {
   }
 }
 
+/** The connection cannot write until it has ended a read of its own: an iterator, or a deferred transaction. */
+export class OpenReadError extends BusyError {}
+
+const BUSY_SNAPSHOT = 517;
+
+/** better-sqlite3 refuses every write during an iteration. SQLite itself does so once another connection has committed. */
+const hasOpenRead = (error: unknown): boolean =>
+  fieldOf(error, 'errcode') === BUSY_SNAPSHOT ||
+  fieldOf(error, 'code') === 'SQLITE_BUSY_SNAPSHOT' ||
+  messageOf(error).includes('connection is busy executing a query');
+
 function codeOf(error: unknown): string | undefined {
   const number = fieldOf(error, 'errcode');
   if (typeof number === 'number') return CODE_NAMES[number & 0xff];
@@ -35,6 +46,11 @@ export function translateError(cause: unknown, path: string, isCommit = false): 
   const text = `SQLite: ${messageOf(cause)} (${path})`;
   const refused = (advice: string, reason?: EngineError['reason']): EngineError =>
     new EngineError('refused', `${text}: ${advice}`, { reason, cause });
+  if (hasOpenRead(cause)) {
+    const advice =
+      'this connection is still reading: use all() instead of iterate(), and begin transactions with BEGIN IMMEDIATE';
+    return new OpenReadError(`${text}: ${advice}`, cause);
+  }
   switch (codeOf(cause)) {
     case 'BUSY':
     case 'LOCKED':
@@ -57,10 +73,12 @@ export function translateError(cause: unknown, path: string, isCommit = false): 
     case 'TOOBIG':
       return refused('store large values elsewhere', 'too-large');
     default:
-      if (/no such table: (main\.)?quorate_/.test(text)) return notPrepared(text, cause);
+      if (/no such table: (main\.)?quorate_/.test(text))
+        return new EngineError('not-prepared', `${text}: call prepare() once, or run the SQL in shared.migration`, {
+          cause,
+        });
+      if (/is not open|has been finalized|closed database/.test(text))
+        return refused('the connection is closed: await shared.close() before you close it');
       return new EngineError('refused', text, { cause });
   }
 }
-
-export const notPrepared = (problem: string, cause?: unknown): EngineError =>
-  new EngineError('not-prepared', `${problem}: call prepare() once, or run the SQL in shared.migration`, { cause });

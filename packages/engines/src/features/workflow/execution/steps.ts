@@ -2,7 +2,6 @@
 import { after } from '@quorate/env/async';
 import { fieldOf, Instant, reasonOf } from '@quorate/patterns/base';
 import { describeWorkflowCall, type WorkflowCallEvent, type WorkflowCallId } from '@quorate/patterns/transactions';
-import { expectSynchronous } from '../../../ports/sync-transactions.ts';
 import { backoff, retry } from '../../../runtime/async/retry.ts';
 import { isQuorateError } from '../../../runtime/errors/classify.ts';
 import { EngineError, isEngineError } from '../../../runtime/errors/engine-error.ts';
@@ -16,6 +15,7 @@ import { warnOfLoss } from '../../../runtime/validation/json.ts';
 import { awaitAll, warnIfUnfinished } from '../../../runtime/validation/results.ts';
 import { checkResponse } from '../../queue/attempt.ts';
 import { boundedJson } from '../../queue/new-jobs.ts';
+import { callSynchronously } from '../../transactions/sync-stores.ts';
 import { type Entry, keyOf, VALUE_MAX_BYTES } from '../storage/format.ts';
 import type { Task } from './function-host.ts';
 import { type ClaimedRun, claimLost, type Journal, type Reservation } from './journal.ts';
@@ -161,7 +161,7 @@ export class StepAttempt implements HandlerRun {
     this.#run.checkClaim();
     if (this.#interruption !== undefined) throw this.#interruption.reason;
     const callback = (this.#isCompensation ? this.#task.compensate : this.#task.work)!;
-    if (this.#task.type === 'transaction') return invoke(() => this.#transact((tx) => callback(tx, this.#view())));
+    if (this.#task.type === 'transaction') return invoke(() => this.#transact(callback));
     return this.#checked(await invoke(async () => awaitAll(await callback(this.#view()))));
   }
 
@@ -189,14 +189,15 @@ export class StepAttempt implements HandlerRun {
     return JSON.parse(text);
   }
 
-  async #transact(work: (tx: unknown) => unknown): Promise<void> {
+  async #transact(work: (tx: unknown, view: object) => unknown): Promise<void> {
     const { definition, store, ttlMs } = this.#run;
     const { env, backend } = definition.context;
     const { transactions, syncTransactions } = backend;
     if (syncTransactions !== undefined) {
       const reservation = await this.#reserve();
       return syncTransactions.run((tx) => {
-        const write = reservation.writeOf(this.#done(this.#checked(expectSynchronous('the callback', work(tx)))));
+        const result = callSynchronously('the callback of wf.transaction()', work, tx, this.#view());
+        const write = reservation.writeOf(this.#done(this.#checked(result)));
         if (!syncTransactions.within(tx).queues.append!(store.queue, write)) throw claimLost();
       }, this.#signal);
     }
@@ -204,7 +205,7 @@ export class StepAttempt implements HandlerRun {
     if (slot === undefined) throw new EngineError('timed-out', 'no connection became free for the transaction');
     if (this.#interruption !== undefined) throw this.#interruption.reason;
     const attempt = async (tx: unknown): Promise<void> => {
-      const value = this.#checked(await slot.run(async () => awaitAll(await work(tx))));
+      const value = this.#checked(await slot.run(async () => awaitAll(await work(tx, this.#view()))));
       const write = (await this.#reserve()).writeOf(this.#done(value));
       if (!(await store.port.appendWithin!(tx, store.queue, write, ttlMs))) throw claimLost();
     };
