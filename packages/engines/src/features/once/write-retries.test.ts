@@ -51,5 +51,5 @@ test('a result that is never stored causes a warning', () =>
     await shared.close();
     await sleep(env, 5000);
     const message = expect.stringContaining('once/charge 7 was never stored');
-    expect(onWarning).toHaveBeenCalledWith({ code: 'QUORATE_IDEMPOTENCY', message });
+    expect(onWarning).toHaveBeenCalledWith(expect.objectContaining({ code: 'QUORATE_IDEMPOTENCY', message }));
   }));

@@ -79,8 +79,9 @@ describe('an idle coordinator', () => {
       for (const { shared } of [leader, standby]) await startService(shared);
       await Promise.all([leader, standby].map(({ requests }) => requestsPerSecond(env, requests)));
       for (const { requests } of [leader, standby]) {
-        expect(requests.filter((method) => !['due', 'renew', 'now'].includes(method))).toEqual([]);
-        expect(requests.filter((method) => method !== 'renew').length).toBeLessThanOrEqual(123);
+        // The list of workers is renewed every 30 seconds.
+        expect(requests.filter((method) => !['due', 'renew', 'now'].includes(method))).toEqual(Array(4).fill('put'));
+        expect(requests.filter((method) => method !== 'renew' && method !== 'put').length).toBeLessThanOrEqual(123);
       }
     }));
 
@@ -91,7 +92,7 @@ describe('an idle coordinator', () => {
     simulated(async (_, env, server) => {
       const { shared, requests } = remote(env, server, { isNotified });
       for (let queue = 0; queue < 200; queue++) shared.queue(`queue ${queue}`).work(() => {});
-      expect(await requestsPerSecond(env, requests)).toBeCloseTo(rate, 1);
+      expect(await requestsPerSecond(env, requests)).toBeCloseTo(rate + 1 / 30, 1);
     }),
   );
 
