@@ -15,6 +15,7 @@ import { benchServices } from './services/main.ts';
 import { benchShuffleSharding } from './shuffle-sharding/main.ts';
 import { benchStore } from './store/main.ts';
 import { benchTls } from './tls/main.ts';
+import { benchWorkflows } from './workflows/main.ts';
 
 const print = (text: string): void => {
   process.stdout.write(`${text}\n`);
@@ -37,12 +38,14 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
   shuffle-sharding   shard overlap and blast radius
   store              the Redis protocol compared with a replicated and a standalone Redis
   tls                Quorate and etcd clusters, with and without mutual TLS
+  workflows          durable workflows compared with DBOS and OpenWorkflow; needs PostgreSQL
 
   --short      run a smaller, quicker version
   --runs N     measurements per implementation (default: 5, or 9 for patterns and ready)
   --only a,b   run only these groups (patterns and ready; for store: writes, reads, restart, growth;
                for queue: redis, postgres, sqlite, drain, add, latency, keys, and on request backlog, long-transaction;
                for services: proxy, fetch, dns, health;
+               for workflows: throughput, alone, signal, children, sleeping;
                for actors: calls, peers, pauses, memory;
                for kv: bank, hot, ycsb, latency, and on request disk;
                for engines: locks, limits, outbox, jobs)
@@ -160,6 +163,8 @@ async function bench({ name, short, runs: asked, only, keys }: Options): Promise
       );
     case 'tls':
       return benchTls({ runs, seconds: short ? 0.3 : 2 }, print);
+    case 'workflows':
+      return benchWorkflows({ runs: asked ?? (short ? 1 : 3), short, only }, print);
     default:
       print(`bench: unknown benchmark ${name}\n\n${HELP}`);
       return 2;

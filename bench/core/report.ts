@@ -42,3 +42,11 @@ export function table(figures: readonly Figure[]): string {
   }
   return `${lines.join('\n')}\n`;
 }
+
+/** Puts the best peer first, because the first contender is the baseline of the ratios. */
+export function againstBestPeer(figure: Figure): Figure {
+  const sign = figure.better === 'higher' ? -1 : 1;
+  const peers = [...figure.samples].filter(([name]) => name !== 'Quorate');
+  peers.sort(([, a], [, b]) => sign * (median(a) - median(b)));
+  return { ...figure, samples: new Map([...peers, ...figure.samples]) };
+}

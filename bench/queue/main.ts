@@ -1,5 +1,5 @@
 /** Compares the job queue with BullMQ on Redis, graphile-worker and pg-boss on PostgreSQL, and two peers on SQLite. */
-import { type Figure, median, table } from '../core/report.ts';
+import { againstBestPeer, type Figure, table } from '../core/report.ts';
 import { type Measure, measureAlternating } from '../engines/measure.ts';
 import { CONTENDERS, type Contender, type ServerKind } from './contenders.ts';
 import { Site } from './site.ts';
@@ -33,14 +33,6 @@ const FULL = { jobs: 100_000, keyedJobs: 20_000, forMs: 500, backlog: 1_000_000,
 const SHORT = { jobs: 5000, keyedJobs: 3000, forMs: 150, backlog: 50_000, transactionMs: 20_000 };
 
 const count = (value: number): string => value.toLocaleString('en-US');
-
-/** Puts the best peer first, because the first contender is the baseline of the ratios. */
-function againstBestPeer(figure: Figure): Figure {
-  const sign = figure.better === 'higher' ? -1 : 1;
-  const peers = [...figure.samples].filter(([name]) => name !== 'Quorate');
-  peers.sort(([, a], [, b]) => sign * (median(a) - median(b)));
-  return { ...figure, samples: new Map([...peers, ...figure.samples]) };
-}
 
 async function measureRow(
   rig: Rig,

@@ -195,17 +195,24 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
    * the run has finished or does not exist. If it rejects, call it again.
    */
   async terminate(id: string): Promise<boolean> {
-    const { port, queue } = this.store;
-    const ids = [this.jobId(id)];
+    const { port, queue, jobQueue } = this.store;
+    const jobId = this.jobId(id);
+    const tell = (): Promise<boolean> => this.store.post(jobId, { kind: 'terminate', id: 'terminate', atMs: this.#nowMs });
     let isChanged = false;
     let job = await this.#job(id);
     for (; job !== undefined && outcomeOf(this.name, id, job) === undefined && !isChanged; job = await this.#job(id)) {
       if (job.state === 'dead') {
         // A dead letter cannot be cancelled. The message keeps a worker from running steps in the moment between.
-        await this.store.post(job.id, { kind: 'terminate', id: 'terminate', atMs: this.#nowMs });
-        await this.#request(() => port.redrive(queue, ids));
+        await tell();
+        await this.#request(() => port.redrive(queue, [jobId]));
       }
-      isChanged = (await this.#request(() => port.cancel(queue, ids))) > 0;
+      isChanged = (await this.#request(() => port.cancel(queue, [jobId]))) > 0;
+    }
+    if (job?.state === 'running') {
+      // It can record nothing more, but stays running until its worker has noticed, or its claim has expired.
+      await tell();
+      await jobQueue.result(jobId, { waitMaxMs: this.#timeoutMs }).catch(() => {});
+      job = await this.#job(id);
     }
     if (job === undefined || !(stateOf(job) === 'terminated' || job.state === 'running')) return false;
     await this.#terminateRelatives(id, job);

@@ -1,0 +1,128 @@
+/** Compares workflows with DBOS and OpenWorkflow on one PostgreSQL. Each contender has its own database and processes. */
+import { type ChildProcess, fork } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import pg from 'pg';
+import { killOnExit } from '../cleanup.ts';
+import { againstBestPeer, type Figure, median, table } from '../core/report.ts';
+import { startPostgres } from '../engines/servers.ts';
+import { CONTENDERS, IN_FLIGHT, STEPS } from './contenders.ts';
+import type { Workloads } from './workloads.ts';
+
+export interface WorkflowBenchOptions {
+  readonly runs: number;
+  readonly short: boolean;
+  readonly only: readonly string[];
+}
+
+const ROWS = ['throughput', 'alone', 'children', 'signal', 'sleeping'];
+const FULL = { forMs: 2000, children: 1000, childrenMaxMs: 15_000, sleeping: 100_000, idleMs: 10_000 };
+const SHORT = { forMs: 300, children: 50, childrenMaxMs: 15_000, sleeping: 1000, idleMs: 1000 };
+/** A run has reached its wait after this time. OpenWorkflow's idle worker polls once a second. */
+const SETTLE_MS: Readonly<Record<string, number>> = { OpenWorkflow: 1100 };
+
+const count = (value: number): string => value.toLocaleString('en-US');
+
+class Process {
+  readonly #child: ChildProcess;
+
+  constructor() {
+    const program = new URL('./workloads.js', import.meta.url);
+    this.#child = killOnExit(fork(program, { execArgv: [...process.execArgv, '--expose-gc'] })).once('exit', (code) => {
+      if (code !== 0) throw new Error(`a contender's process exited with code ${code}`);
+    });
+  }
+
+  async ask<Name extends keyof Workloads>(name: Name, ...parameters: Parameters<Workloads[Name]>): Promise<Awaited<ReturnType<Workloads[Name]>>> {
+    this.#child.send([name, ...parameters]);
+    return (await once(this.#child, 'message'))[0].result;
+  }
+
+  async stop(): Promise<void> {
+    this.#child.disconnect();
+    await once(this.#child, 'exit');
+  }
+}
+
+interface Entrant {
+  readonly name: string;
+  readonly worker: Process;
+  readonly sender: Process;
+}
+
+async function signalLatency({ name, worker, sender }: Entrant, forMs: number): Promise<number> {
+  const latencies: number[] = [];
+  for (const end = performance.now() + forMs; performance.now() < end; ) {
+    const id = randomUUID();
+    const received = worker.ask('listen', id);
+    await sleep(SETTLE_MS[name] ?? 60);
+    const sentAt = await sender.ask('signal', id);
+    latencies.push((await received) - sentAt);
+  }
+  return median(latencies);
+}
+
+export async function benchWorkflows({ runs, short, only }: WorkflowBenchOptions, print: (text: string) => void): Promise<number> {
+  const unknown = only.find((name) => !ROWS.includes(name));
+  const server = unknown === undefined ? await startPostgres() : undefined;
+  if (server === undefined) {
+    print(unknown === undefined ? 'bench: PostgreSQL is not installed' : `bench: --only accepts ${ROWS.join(', ')}, got ${unknown}`);
+    return 2;
+  }
+  const size = short ? SHORT : FULL;
+  const wants = (row: string): boolean => only.length === 0 || only.includes(row);
+  const urlOf = (database: string): string => `postgres://postgres@127.0.0.1:${server.port}/${database}`;
+  const enter = async (name: string, database: string = name.toLowerCase()): Promise<Entrant> => {
+    const admin = new pg.Client(urlOf('postgres'));
+    await admin.connect();
+    await admin.query(`create database ${database}`).finally(() => admin.end());
+    const [worker, sender] = [new Process(), new Process()];
+    await worker.ask('open', name, urlOf(database), true);
+    await sender.ask('open', name, urlOf(database), false);
+    return { name, worker, sender };
+  };
+  const leave = ({ worker, sender }: Entrant): Promise<unknown> => Promise.all([worker.stop(), sender.stop()]);
+  print(`Node.js ${process.versions.node}`);
+
+  // Only one contender is alive at a time, because an idle OpenWorkflow worker sends a query for each of its slots.
+  const samples = new Map<string, Map<string, number[]>>();
+  for (const { name } of ROWS.slice(0, -1).some(wants) ? CONTENDERS : []) {
+    const entrant = await enter(name);
+    const { worker } = entrant;
+    const measures: Record<string, () => Promise<number | null>> = {
+      throughput: () => worker.ask('throughput', size.forMs),
+      alone: () => worker.ask('alone', size.forMs / 2),
+      signal: () => signalLatency(entrant, size.forMs / 2),
+      children: () => worker.ask('children', size.children, size.childrenMaxMs),
+    };
+    await worker.ask('throughput', size.forMs);
+    for (const [row, measure] of Object.entries(measures).filter(([row]) => wants(row))) {
+      const values: number[] = [];
+      for (let value = await measure(); value !== null && values.push(value) < runs; ) value = await measure();
+      print(`${name}, ${row}: ${values.length > 0 ? median(values).toPrecision(3) : `not within ${size.childrenMaxMs} ms`}`);
+      if (values.length > 0) samples.set(row, (samples.get(row) ?? new Map()).set(name, values));
+    }
+    await leave(entrant);
+  }
+  if (wants('sleeping')) {
+    const entrant = await enter('Quorate', 'sleeping');
+    for (const total of [0, size.sleeping]) {
+      await entrant.worker.ask('putToSleep', total);
+      // A worker that has been busy deletes old jobs once more.
+      await sleep(size.idleMs);
+      const [heapMb, statements] = await entrant.worker.ask('idle', size.idleMs);
+      print(`Quorate with ${count(total)} sleeping runs: ${heapMb.toFixed(1)} MB of heap, ${statements.toFixed(1)} statements/s`);
+    }
+    await leave(entrant);
+  }
+  await server.stop();
+  const rows: Record<string, Omit<Figure, 'samples'>> = {
+    throughput: { label: `runs of ${STEPS} steps, ${IN_FLIGHT} in flight`, unit: 'runs/s', better: 'higher', targets: { Quorate: 5 } },
+    alone: { label: `one run of ${STEPS} steps`, unit: 'ms', better: 'lower', targets: { Quorate: 1 } },
+    signal: { label: 'from signal() to the next step', unit: 'ms', better: 'lower', targets: { Quorate: 1 } },
+    children: { label: `a parent with ${count(size.children)} children`, unit: 'ms', better: 'lower', targets: { Quorate: 3 } },
+  };
+  if (samples.size > 0) print(`\n${table([...samples].map(([row, each]) => againstBestPeer({ ...rows[row]!, samples: each })))}`);
+  return 0;
+}

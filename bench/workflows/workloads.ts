@@ -1,0 +1,65 @@
+/** The program of one contender's process. Each message names a workload, and is answered with its figures. */
+import { randomUUID } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { median } from '../core/report.ts';
+import { perSecond } from '../engines/measure.ts';
+import { requestsSent } from '../engines/requests.ts';
+import { CONTENDERS, type Engine, IN_FLIGHT } from './contenders.ts';
+
+/** All processes of a machine share this clock. */
+const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6;
+
+let engine: Engine;
+let signalledAt = 0;
+
+async function timed(work: Promise<unknown>): Promise<number> {
+  const start = nowMs();
+  await work;
+  return nowMs() - start;
+}
+
+const workloads = {
+  async open(name: string, url: string, isWorker: boolean): Promise<void> {
+    engine = await CONTENDERS.find((each) => each.name === name)!.open(url, isWorker, () => {
+      signalledAt = nowMs();
+    });
+  },
+  /** Returns runs per second. */
+  throughput: async (forMs: number): Promise<number> => (await perSecond(IN_FLIGHT, forMs, () => engine.steps(randomUUID())))[0]!,
+  /** Returns the median duration. Each run starts on an idle system. */
+  async alone(forMs: number): Promise<number> {
+    const durations: number[] = [];
+    for (const end = nowMs() + forMs; nowMs() < end; await sleep(25)) durations.push(await timed(engine.steps(randomUUID())));
+    return median(durations);
+  },
+  /** Returns the duration, or null if the run has not finished in time. */
+  children: (count: number, timeoutMs: number): Promise<number | null> =>
+    Promise.race([timed(engine.children(randomUUID(), count)), sleep(timeoutMs, null, { ref: false })]),
+  /** Returns when the step after the signal began. */
+  listen: (id: string): Promise<number> => engine.listen(id).then(() => signalledAt),
+  /** Returns when the call began. */
+  async signal(id: string): Promise<number> {
+    const sentAt = nowMs();
+    await engine.signal(id);
+    return sentAt;
+  },
+  async putToSleep(count: number): Promise<void> {
+    for (let left = count; left > 0; left -= 1000)
+      await Promise.all(Array.from({ length: Math.min(left, 1000) }, () => engine.sleep!(randomUUID())));
+    while ((await engine.awake!()) > 0) await sleep(200);
+  },
+  /** Returns the heap in megabytes, and the statements per second. */
+  async idle(forMs: number): Promise<[number, number]> {
+    const before = requestsSent();
+    await sleep(forMs);
+    gc!();
+    return [process.memoryUsage().heapUsed / 1e6, ((requestsSent() - before) * 1000) / forMs];
+  },
+};
+
+export type Workloads = typeof workloads;
+
+process.on('message', async ([name, ...parameters]: [keyof Workloads, ...never[]]) => {
+  process.send!({ result: await (workloads[name] as (...parameters: never[]) => unknown)(...parameters) });
+});
+process.on('disconnect', () => process.exit());
