@@ -84,7 +84,10 @@ interface OpenStep {
 }
 
 interface OpenClient {
-  implementWorkflow(spec: object, run: (call: { input: { id: string; count: number }; step: OpenStep }) => Promise<void>): void;
+  implementWorkflow(
+    spec: object,
+    run: (call: { input: { id: string; count: number }; step: OpenStep }) => Promise<void>,
+  ): void;
   runWorkflow(spec: object, input: object): Promise<unknown>;
   sendSignal(options: { signal: string }): Promise<{ workflowRunIds: string[] }>;
   newWorker(options: { concurrency: number }): { start(): Promise<void> };
@@ -94,7 +97,9 @@ interface OpenClient {
 const openWorkflow: Contender = {
   name: 'OpenWorkflow',
   async open(url, isWorker, onSignal) {
-    const [{ OpenWorkflow }, { BackendPostgres }] = await Promise.all(['', '/postgres'].map((path) => import(`openworkflow${path}`)));
+    const [{ OpenWorkflow }, { BackendPostgres }] = await Promise.all(
+      ['', '/postgres'].map((path) => import(`openworkflow${path}`)),
+    );
     const client: OpenClient = new OpenWorkflow({ backend: await BackendPostgres.connect(url) });
     const callers = new Map<string, () => void>();
     const define = (name: string, body: (step: OpenStep, id: string, count: number) => Promise<unknown>) => {
@@ -114,7 +119,9 @@ const openWorkflow: Contender = {
         for (const n of numbers(count)) await step.run({ name: `step ${n}` }, () => n);
       }),
       children: define('parent', (step, _, count) =>
-        Promise.all(numbers(count).map((n) => step.runWorkflow({ name: 'steps' }, { id: '', count: 1 }, { name: `child ${n}` }))),
+        Promise.all(
+          numbers(count).map((n) => step.runWorkflow({ name: 'steps' }, { id: '', count: 1 }, { name: `child ${n}` })),
+        ),
       ),
       listen: define('listener', async (step, id) => {
         await step.waitForSignal({ signal: id });
@@ -138,7 +145,9 @@ const quorate: Contender = {
     const steps = shared.workflow('steps', async (wf, count: number) => {
       for (const n of numbers(count)) await wf.step(`step ${n}`, () => n);
     });
-    const parent = shared.workflow('parent', (wf, count: number) => Promise.all(numbers(count).map((n) => wf.child(`child ${n}`, steps, 1))));
+    const parent = shared.workflow('parent', (wf, count: number) =>
+      Promise.all(numbers(count).map((n) => wf.child(`child ${n}`, steps, 1))),
+    );
     const listener = shared.workflow('listener', async (wf) => {
       await wf.receive('go');
       await wf.step('next', onSignal);
@@ -151,7 +160,8 @@ const quorate: Contender = {
       listen: (id) => listener.start(id).then(() => listener.result(id)),
       signal: (id) => listener.signal(id, 'go'),
       sleep: (id) => sleeper.start(id),
-      awake: async () => (await shared.workflows({ limit: 1 })).reduce((sum, { queued, running }) => sum + queued + running, 0),
+      awake: async () =>
+        (await shared.workflows({ limit: 1 })).reduce((sum, { queued, running }) => sum + queued + running, 0),
     };
   },
 };

@@ -34,7 +34,10 @@ class Process {
     });
   }
 
-  async ask<Name extends keyof Workloads>(name: Name, ...parameters: Parameters<Workloads[Name]>): Promise<Awaited<ReturnType<Workloads[Name]>>> {
+  async ask<Name extends keyof Workloads>(
+    name: Name,
+    ...parameters: Parameters<Workloads[Name]>
+  ): Promise<Awaited<ReturnType<Workloads[Name]>>> {
     this.#child.send([name, ...parameters]);
     return (await once(this.#child, 'message'))[0].result;
   }
@@ -63,11 +66,18 @@ async function signalLatency({ name, worker, sender }: Entrant, forMs: number): 
   return median(latencies);
 }
 
-export async function benchWorkflows({ runs, short, only }: WorkflowBenchOptions, print: (text: string) => void): Promise<number> {
+export async function benchWorkflows(
+  { runs, short, only }: WorkflowBenchOptions,
+  print: (text: string) => void,
+): Promise<number> {
   const unknown = only.find((name) => !ROWS.includes(name));
   const server = unknown === undefined ? await startPostgres() : undefined;
   if (server === undefined) {
-    print(unknown === undefined ? 'bench: PostgreSQL is not installed' : `bench: --only accepts ${ROWS.join(', ')}, got ${unknown}`);
+    print(
+      unknown === undefined
+        ? 'bench: PostgreSQL is not installed'
+        : `bench: --only accepts ${ROWS.join(', ')}, got ${unknown}`,
+    );
     return 2;
   }
   const size = short ? SHORT : FULL;
@@ -100,7 +110,9 @@ export async function benchWorkflows({ runs, short, only }: WorkflowBenchOptions
     for (const [row, measure] of Object.entries(measures).filter(([row]) => wants(row))) {
       const values: number[] = [];
       for (let value = await measure(); value !== null && values.push(value) < runs; ) value = await measure();
-      print(`${name}, ${row}: ${values.length > 0 ? median(values).toPrecision(3) : `not within ${size.childrenMaxMs} ms`}`);
+      print(
+        `${name}, ${row}: ${values.length > 0 ? median(values).toPrecision(3) : `not within ${size.childrenMaxMs} ms`}`,
+      );
       if (values.length > 0) samples.set(row, (samples.get(row) ?? new Map()).set(name, values));
     }
     await leave(entrant);
@@ -112,17 +124,30 @@ export async function benchWorkflows({ runs, short, only }: WorkflowBenchOptions
       // A worker that has been busy deletes old jobs once more.
       await sleep(size.idleMs);
       const [heapMb, statements] = await entrant.worker.ask('idle', size.idleMs);
-      print(`Quorate with ${count(total)} sleeping runs: ${heapMb.toFixed(1)} MB of heap, ${statements.toFixed(1)} statements/s`);
+      print(
+        `Quorate with ${count(total)} sleeping runs: ${heapMb.toFixed(1)} MB of heap, ${statements.toFixed(1)} statements/s`,
+      );
     }
     await leave(entrant);
   }
   await server.stop();
   const rows: Record<string, Omit<Figure, 'samples'>> = {
-    throughput: { label: `runs of ${STEPS} steps, ${IN_FLIGHT} in flight`, unit: 'runs/s', better: 'higher', targets: { Quorate: 5 } },
+    throughput: {
+      label: `runs of ${STEPS} steps, ${IN_FLIGHT} in flight`,
+      unit: 'runs/s',
+      better: 'higher',
+      targets: { Quorate: 5 },
+    },
     alone: { label: `one run of ${STEPS} steps`, unit: 'ms', better: 'lower', targets: { Quorate: 1 } },
     signal: { label: 'from signal() to the next step', unit: 'ms', better: 'lower', targets: { Quorate: 1 } },
-    children: { label: `a parent with ${count(size.children)} children`, unit: 'ms', better: 'lower', targets: { Quorate: 3 } },
+    children: {
+      label: `a parent with ${count(size.children)} children`,
+      unit: 'ms',
+      better: 'lower',
+      targets: { Quorate: 3 },
+    },
   };
-  if (samples.size > 0) print(`\n${table([...samples].map(([row, each]) => againstBestPeer({ ...rows[row]!, samples: each })))}`);
+  if (samples.size > 0)
+    print(`\n${table([...samples].map(([row, each]) => againstBestPeer({ ...rows[row]!, samples: each })))}`);
   return 0;
 }

@@ -25,11 +25,13 @@ const workloads = {
     });
   },
   /** Returns runs per second. */
-  throughput: async (forMs: number): Promise<number> => (await perSecond(IN_FLIGHT, forMs, () => engine.steps(randomUUID())))[0]!,
+  throughput: async (forMs: number): Promise<number> =>
+    (await perSecond(IN_FLIGHT, forMs, () => engine.steps(randomUUID())))[0]!,
   /** Returns the median duration. Each run starts on an idle system. */
   async alone(forMs: number): Promise<number> {
     const durations: number[] = [];
-    for (const end = nowMs() + forMs; nowMs() < end; await sleep(25)) durations.push(await timed(engine.steps(randomUUID())));
+    for (const end = nowMs() + forMs; nowMs() < end; await sleep(25))
+      durations.push(await timed(engine.steps(randomUUID())));
     return median(durations);
   },
   /** Returns the duration, or null if the run has not finished in time. */

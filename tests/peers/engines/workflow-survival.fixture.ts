@@ -10,7 +10,9 @@ const KILLS = 4;
 const WAIT = { timeout: 600_000, interval: 100 };
 
 export interface SurvivalOptions {
-  readonly shared: Pick<Coordinator, 'workflows'> & { workflow(name: string, run: (...parameters: never[]) => Promise<unknown>, options: object): unknown };
+  readonly shared: Pick<Coordinator, 'workflows'> & {
+    workflow(name: string, run: (...parameters: never[]) => Promise<unknown>, options: object): unknown;
+  };
   /** Starts a process that runs `program` with a coordinator `shared` in scope. */
   start(program: string): ChildProcess;
   /** Source code of a function that inserts `n` into a table, in `tx`. Without it, the runs have no transaction. */
@@ -37,7 +39,9 @@ const program = (version: number, book: string | undefined): string => `
 
 /** Checks the result of every run. The first half starts with version 1, and the second with version 2. */
 export async function runWithFaults({ shared, start, book }: SurvivalOptions): Promise<void> {
-  const [first, second] = [1, 2].map((version) => shared.workflow('orders', async () => {}, { version }) as Workflow<number>);
+  const [first, second] = [1, 2].map(
+    (version) => shared.workflow('orders', async () => {}, { version }) as Workflow<number>,
+  );
   const workers: ChildProcess[] = [];
   onTestFinished(() => {
     for (const worker of workers) worker.kill('SIGKILL');
@@ -61,7 +65,8 @@ export async function runWithFaults({ shared, start, book }: SurvivalOptions): P
   // Each fault comes right after a wave of runs has started, and while the previous wave gets its signals.
   const faults = [...Array(KILLS).fill('SIGKILL'), ...Array(WORKERS).fill('SIGTERM'), 'SIGKILL', 'SIGKILL'];
   const waveOf = (index: number): number[] => numbers.filter((n) => Math.floor((n * faults.length) / RUNS) === index);
-  const signal = (wave: number[]): Promise<unknown> => Promise.all(wave.map((n) => first!.signal(`${n}`, 'payment', n + 0.5)));
+  const signal = (wave: number[]): Promise<unknown> =>
+    Promise.all(wave.map((n) => first!.signal(`${n}`, 'payment', n + 0.5)));
   const exits: unknown[] = [];
   let interrupted = 0;
   for (const [index, fault] of faults.entries()) {

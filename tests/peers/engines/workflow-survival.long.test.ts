@@ -38,7 +38,9 @@ describe.skipIf(programs === undefined)('workflows on PostgreSQL', () => {
         import { postgres } from '@quorate/engines/postgres';
         const shared = postgres(new pg.Pool(${JSON.stringify(address)}), { onWarning() {} });`),
     });
-    expect((await pool.query('select n from bookings order by n')).rows.map(({ n }) => n)).toEqual([...Array(RUNS).keys()]);
+    expect((await pool.query('select n from bookings order by n')).rows.map(({ n }) => n)).toEqual([
+      ...Array(RUNS).keys(),
+    ]);
   });
 });
 

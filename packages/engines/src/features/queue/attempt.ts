@@ -41,7 +41,10 @@ export const RELEASE: QueueOutcome = { kind: 'release', delayMs: 0 };
 /** A handler of Quorate's own, such as that of a workflow, which decides how the claim ends. It never rejects. */
 export type OutcomeHandler = (job: HeldJob) => Promise<QueueOutcome | undefined>;
 
-export type HeldJob = Pick<Attempt<never>, 'job' | 'claimId' | 'renewedAt' | 'interruption' | 'onInterrupt'>;
+export type HeldJob = Pick<
+  Attempt<never>,
+  'job' | 'claimId' | 'renewedAt' | 'interruption' | 'onInterrupt' | 'prepareTransaction'
+>;
 
 /** What a worker and its attempts share. */
 export interface WorkerConfig<Tx> {
@@ -330,6 +333,12 @@ export class Attempt<Tx> implements HandlerRun {
     const waitMs = clampDuration(Math.max(1, delayMs, runAtMs - this.#config.context.serverClock.now()));
     this.#postponement = { kind: 'release', delayMs: waitMs, yieldsSlot: true };
     throw new EngineError('refused', `job ${this.id} of queue ${this.name} was postponed`, { reason: 'job-postponed' });
+  }
+
+  /** For an {@link OutcomeHandler}. `hasConflicted` says that an earlier transaction has met a change of the job. */
+  prepareTransaction(hasConflicted: boolean): Promise<void> {
+    if (hasConflicted && this.#shared.pins === 'if-needed') this.#shared.pins = 'transactions';
+    return this.#pin();
   }
 
   /** Keeps the worker's own renewals from conflicting with a transaction that is about to begin. */

@@ -36,12 +36,20 @@ const BUGS: Readonly<Record<Bug, (queues: Queues) => void>> = {
       for (const { id } of response.jobs) holders.set(id, claim!.claimId);
       return response;
     };
-    queues.append = (queue, writes) => append(queue, writes.map((write) => ({ ...write, claimId: holders.get(write.id)! })));
+    queues.append = (queue, writes) =>
+      append(
+        queue,
+        writes.map((write) => ({ ...write, claimId: holders.get(write.id)! })),
+      );
   },
   'lost wake-up'(queues) {
     const exchange = queues.exchange.bind(queues);
     queues.exchange = (queue, settlements, claim) =>
-      exchange(queue, settlements.map((each) => ({ ...each, inboxSeen: undefined })), claim);
+      exchange(
+        queue,
+        settlements.map((each) => ({ ...each, inboxSeen: undefined })),
+        claim,
+      );
   },
 };
 
@@ -80,7 +88,10 @@ class Simulation {
       const node = nodes[this.#dice.below(nodes.length)]!;
       if (node.isRunning && this.#outages++ < OUTAGES_MAX) node.pause(2 * TTL_MS);
     });
-    await world.settle(this.#server.call((env) => this.#drive(env)), 2 * FINISHED_BY_MS);
+    await world.settle(
+      this.#server.call((env) => this.#drive(env)),
+      2 * FINISHED_BY_MS,
+    );
   }
 
   get #isFaulty(): boolean {
@@ -97,7 +108,8 @@ class Simulation {
       for (const { id, record } of writes.filter((_, index) => lengths[index] !== undefined)) {
         const run: RunData = JSON.parse((await queues.get(queue, [id]))[0]!.data);
         for (const entry of JSON.parse(record) as Entry[])
-          if (entry.kind === 'done' && entry.call.type === 'step') this.#recorded.add(keyOf(queue.split('/')[1]!, run.id, entry.call));
+          if (entry.kind === 'done' && entry.call.type === 'step')
+            this.#recorded.add(keyOf(queue.split('/')[1]!, run.id, entry.call));
       }
       const node = nodes[this.#dice.below(nodes.length)]!;
       if (this.#isFaulty && this.#dice.below(12) === 0 && this.#outages++ < OUTAGES_MAX)
@@ -113,7 +125,8 @@ class Simulation {
   #connect(env: Env): Coordinator {
     const dice = this.#dice;
     // A request that is delayed beyond the claim's lifetime arrives when another worker has the run.
-    const delayMs = (): number => (this.#isFaulty && dice.below(30) === 0 ? TTL_MS + dice.below(TTL_MS) : 1 + dice.below(20));
+    const delayMs = (): number =>
+      this.#isFaulty && dice.below(30) === 0 ? TTL_MS + dice.below(TTL_MS) : 1 + dice.below(20);
     const link = new LossyLink(env, this.#server, () => this.#isFaulty && dice.below(25) === 0, delayMs);
     return new Coordinator<never>(link.before(this.#backend), env, undefined, { onWarning() {} });
   }
@@ -160,7 +173,11 @@ class Simulation {
   async #drive(env: Env): Promise<void> {
     const client = this.#define(this.#connect(env), env).orders;
     const insist = async (call: () => Promise<unknown>): Promise<void> => {
-      for (let isDone = false; !isDone; ) isDone = await call().then(() => true, ({ reason }) => reason === 'run-finished');
+      for (let isDone = false; !isDone; )
+        isDone = await call().then(
+          () => true,
+          ({ reason }) => reason === 'run-finished',
+        );
     };
     const send = async (id: string): Promise<void> => {
       await insist(() => client.start(id));
@@ -194,12 +211,22 @@ class Simulation {
       }
     expect([...forked, ...this.#violations], 'the steps with two histories').toEqual([]);
     const completed = { state: 'completed', result: ['make', 'make', 'one', 'two'] };
-    expect(runs.map(({ state, result, error }) => (state === 'completed' ? { state, result } : state === 'stuck' ? error : state)), 'how the runs have ended').toEqual([completed, completed, 'failed', 'cancelled']);
+    expect(
+      runs.map(({ state, result, error }) =>
+        state === 'completed' ? { state, result } : state === 'stuck' ? error : state,
+      ),
+      'how the runs have ended',
+    ).toEqual([completed, completed, 'failed', 'cancelled']);
     for (const id of RUNS) {
-      const own = (keys: Iterable<string>): string[] => [...new Set(keys)].filter((key) => key.startsWith(`orders/${id}/`));
+      const own = (keys: Iterable<string>): string[] =>
+        [...new Set(keys)].filter((key) => key.startsWith(`orders/${id}/`));
       const undone = own(this.#undone);
-      const order = ['right', 'left', 'first'].map((name) => `orders/${id}/${name}`).filter((key) => undone.includes(key));
-      expect(undone, `the order of the compensations of run ${id}`).toEqual(id === FAILING || id === CANCELLED ? order : []);
+      const order = ['right', 'left', 'first']
+        .map((name) => `orders/${id}/${name}`)
+        .filter((key) => undone.includes(key));
+      expect(undone, `the order of the compensations of run ${id}`).toEqual(
+        id === FAILING || id === CANCELLED ? order : [],
+      );
       if (id === FAILING || id === CANCELLED)
         expect(undone, `the compensated steps of run ${id}`).toEqual(expect.arrayContaining(own(this.#started.keys())));
     }
@@ -207,7 +234,10 @@ class Simulation {
 }
 
 /** Rejects if an invariant is broken. Returns how often the interesting events have happened. */
-export async function runWithCrashes(seed: bigint, bug?: Bug): Promise<Readonly<Record<'crashes' | 'repeats' | 'timeouts' | 'signals', number>>> {
+export async function runWithCrashes(
+  seed: bigint,
+  bug?: Bug,
+): Promise<Readonly<Record<'crashes' | 'repeats' | 'timeouts' | 'signals', number>>> {
   const simulation = new Simulation(seed);
   try {
     await simulation.run(bug);

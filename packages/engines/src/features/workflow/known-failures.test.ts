@@ -35,7 +35,10 @@ describe('recovery', () => {
 
   test('a new version recovers the runs of an old one, and an old worker leaves new runs alone', () =>
     simulated(async ({ shared, open, pass, warnings }) => {
-      const code = (name: string) => async (wf: WorkflowScope) => [await wf.step(name, () => name), await wf.receive('go')];
+      const code = (name: string) => async (wf: WorkflowScope) => [
+        await wf.step(name, () => name),
+        await wf.receive('go'),
+      ];
       const old = shared.workflow('orders', code('first'));
       const next = open().shared.workflow('orders', code('second'), { version: 2, before: { 1: code('first') } });
       const worker = old.work();
@@ -45,7 +48,10 @@ describe('recovery', () => {
       await worker.stop();
       next.work();
       for (const id of ['old', 'new']) await next.signal(id, 'go', 1);
-      expect([await next.result('old'), await next.result('new')]).toEqual([['first', 1], ['second', 1]]);
+      expect([await next.result('old'), await next.result('new')]).toEqual([
+        ['first', 1],
+        ['second', 1],
+      ]);
     }));
 
   test('a lost response to a write of the journal does not repeat or duplicate the step', () =>
@@ -64,7 +70,9 @@ describe('recovery', () => {
 
   test.each(readdirSync(new URL('testdata', import.meta.url)))('the journals of %s still replay', (file) =>
     simulated(async ({ shared }) => {
-      const histories: WorkflowHistory[] = JSON.parse(readFileSync(new URL(`testdata/${file}`, import.meta.url), 'utf8'));
+      const histories: WorkflowHistory[] = JSON.parse(
+        readFileSync(new URL(`testdata/${file}`, import.meta.url), 'utf8'),
+      );
       const ends = new Map<string, unknown>();
       const { orders } = defineRecorded(shared, (id, end) => ends.set(id, end));
       expect(await orders.replay(histories)).toEqual({ checked: 4, mismatches: [] });
@@ -180,7 +188,13 @@ describe('concurrency in the function', () => {
           for (let hop = 0; hop < ms; hop++) await undefined;
           order.push(await wf.step('work', () => `${ms}`));
         };
-        await Promise.all([[30, 10], [20, 10], [10, 40]].map((branch) => Promise.all(branch.map(leaf))));
+        await Promise.all(
+          [
+            [30, 10],
+            [20, 10],
+            [10, 40],
+          ].map((branch) => Promise.all(branch.map(leaf))),
+        );
         orders.push(order);
         await wf.sleep('replay', 5000);
       });
@@ -194,7 +208,10 @@ describe('concurrency in the function', () => {
     simulated(async ({ shared, pass }) => {
       const winners: string[] = [];
       const race = shared.workflow('race', async (wf) => {
-        const [slow, fast] = [wf.step('slow', () => pass(200).then(() => 'slow')), wf.step('fast', () => pass(100).then(() => 'fast'))];
+        const [slow, fast] = [
+          wf.step('slow', () => pass(200).then(() => 'slow')),
+          wf.step('fast', () => pass(100).then(() => 'fast')),
+        ];
         const wrapped = async (): Promise<string> => (await fast.then((value) => value)).trim();
         winners.push(await Promise.race([slow, wrapped()]));
         await wf.sleep('replay', 5000);
@@ -207,7 +224,9 @@ describe('concurrency in the function', () => {
 
   test('the waits that lose a race do not keep the run open', () =>
     simulated(async ({ shared }) => {
-      const race = shared.workflow('race', (wf) => Promise.race([wf.sleep('long', DAY), wf.receive('never'), wf.step('a', () => 'won')]));
+      const race = shared.workflow('race', (wf) =>
+        Promise.race([wf.sleep('long', DAY), wf.receive('never'), wf.step('a', () => 'won')]),
+      );
       race.work();
       await race.start('1');
       expect(await race.result('1', { waitMaxMs: 1000 })).toBe('won');
@@ -217,7 +236,8 @@ describe('concurrency in the function', () => {
     simulated(async ({ shared, pass }) => {
       const mixed = shared.workflow('mixed', async (wf) => {
         void wf.sleep('long', DAY);
-        const retried = ({ attempt }: { attempt: number }): unknown => attempt > 1 || Promise.reject(new Error('again'));
+        const retried = ({ attempt }: { attempt: number }): unknown =>
+          attempt > 1 || Promise.reject(new Error('again'));
         await Promise.all([wf.step('a', () => pass(100)), wf.step('b', retried), wf.step('c', () => pass(300))]);
         return wf.step('d', () => 'done');
       });
@@ -284,13 +304,25 @@ describe('errors and cancellation', () => {
 
   test('a permanent error keeps its name, message, code and cause through a child and a replay', () =>
     simulated(async ({ shared }) => {
-      const error = Object.assign(permanent('card declined'), { name: 'CardError', code: 402, cause: new Error('limit') });
+      const error = Object.assign(permanent('card declined'), {
+        name: 'CardError',
+        code: 402,
+        cause: new Error('limit'),
+      });
       const child = shared.workflow('child', (wf) => wf.step('charge', () => Promise.reject(error)));
       const parent = shared.workflow('parent', (wf) => wf.child('pay', child, undefined));
       for (const each of [child, parent]) each.work();
       await parent.start('1');
-      const cause = { name: 'CardError', message: 'card declined', code: 402, stack: error.stack!.slice(0, 100), cause: { message: 'limit' } };
-      await expect(parent.result('1')).rejects.toMatchObject({ cause: { ...cause, stack: expect.stringContaining(cause.stack) } });
+      const cause = {
+        name: 'CardError',
+        message: 'card declined',
+        code: 402,
+        stack: error.stack!.slice(0, 100),
+        cause: { message: 'limit' },
+      };
+      await expect(parent.result('1')).rejects.toMatchObject({
+        cause: { ...cause, stack: expect.stringContaining(cause.stack) },
+      });
     }));
 });
 
@@ -299,19 +331,21 @@ describe('long histories', () => {
     for (let step = 0; step < count; step++) await wf.step('count', () => 'x'.repeat(100));
   };
 
-  test.each([{ entriesMax: 20 }, { sizeMaxBytes: 4000 }])('a run beyond %j warns, is stuck, and continues with a higher limit', (limit) =>
-    simulated(async ({ shared, warnings }) => {
-      const limited = shared.workflow('long', counting, limit);
-      const worker = limited.work();
-      await limited.start('1', 40);
-      await expect(limited.result('1')).rejects.toThrow(`exceed the ${Object.keys(limit)[0]}`);
-      expect(warnings).toEqual([expect.stringContaining('half of'), expect.stringContaining('is stuck')]);
-      await worker.stop();
-      shared.workflow('long', counting).work();
-      await limited.redrive('1');
-      await limited.result('1');
-      expect((await limited.get('1'))?.steps).toHaveLength(40);
-    }),
+  test.each([{ entriesMax: 20 }, { sizeMaxBytes: 4000 }])(
+    'a run beyond %j warns, is stuck, and continues with a higher limit',
+    (limit) =>
+      simulated(async ({ shared, warnings }) => {
+        const limited = shared.workflow('long', counting, limit);
+        const worker = limited.work();
+        await limited.start('1', 40);
+        await expect(limited.result('1')).rejects.toThrow(`exceed the ${Object.keys(limit)[0]}`);
+        expect(warnings).toEqual([expect.stringContaining('half of'), expect.stringContaining('is stuck')]);
+        await worker.stop();
+        shared.workflow('long', counting).work();
+        await limited.redrive('1');
+        await limited.result('1');
+        expect((await limited.get('1'))?.steps).toHaveLength(40);
+      }),
   );
 
   test('an oversized run can be terminated', () =>

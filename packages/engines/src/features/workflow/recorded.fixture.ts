@@ -18,17 +18,26 @@ export function defineRecorded(
   });
   const run = async (wf: WorkflowScope, item: string): Promise<unknown> => {
     const compensate = (): void => {};
-    const reserve = ({ attempt }: { attempt: number }): unknown => (attempt > 1 ? 'shelf 3' : Promise.reject(new Error('busy')));
+    const reserve = ({ attempt }: { attempt: number }): unknown =>
+      attempt > 1 ? 'shelf 3' : Promise.reject(new Error('busy'));
     const shelf = await wf.step('reserve', reserve, { compensate });
     await wf.step('gift wrap', () => Promise.reject(new SagaRefusal('no paper')), { compensate }).catch(() => {});
     const payment = await wf.receive('payment', { timeoutMs: 60_000 });
     if (payment === undefined) throw new Error('not paid');
     const parcels = await Promise.all([wf.child('parcel', shipping, item), wf.child('parcel', shipping, item)]);
-    return [shelf, payment, parcels, await Promise.race([wf.receive('review'), wf.sleep('wait', 1000).then(() => 'sleep')])];
+    return [
+      shelf,
+      payment,
+      parcels,
+      await Promise.race([wf.receive('review'), wf.sleep('wait', 1000).then(() => 'sleep')]),
+    ];
   };
   const orders = shared.workflow('orders', (wf, item: string) => {
     const ending = run(wf, item);
-    ending.then((value) => onEnd(wf.id, value), (error) => onEnd(wf.id, String(error)));
+    ending.then(
+      (value) => onEnd(wf.id, value),
+      (error) => onEnd(wf.id, String(error)),
+    );
     return ending;
   });
   return { orders, shipping };

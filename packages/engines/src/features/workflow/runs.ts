@@ -197,7 +197,8 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
   async terminate(id: string): Promise<boolean> {
     const { port, queue, jobQueue } = this.store;
     const jobId = this.jobId(id);
-    const tell = (): Promise<boolean> => this.store.post(jobId, { kind: 'terminate', id: 'terminate', atMs: this.#nowMs });
+    const tell = (): Promise<boolean> =>
+      this.store.post(jobId, { kind: 'terminate', id: 'terminate', atMs: this.#nowMs });
     let isChanged = false;
     let job = await this.#job(id);
     for (; job !== undefined && outcomeOf(this.name, id, job) === undefined && !isChanged; job = await this.#job(id)) {

@@ -320,3 +320,13 @@ test('invalid definitions and arguments are refused', () =>
     await expect(valid.list('done' as never)).rejects.toEqual(invalid);
     await expect(valid.start('1', 1, { tx: {} as never })).rejects.toMatchObject({ code: 'unsupported' });
   }));
+
+test('stopWhenEmpty() executes the runs that can make progress, and leaves those that wait', () =>
+  simulated(async ({ shared }) => {
+    const script = shared.workflow('script', (wf, waits: boolean) =>
+      waits ? wf.receive('go') : wf.step('a', () => 1),
+    );
+    await Promise.all([script.start('1', false), script.start('2', true)]);
+    await script.work().stopWhenEmpty();
+    expect(await shared.workflows()).toMatchObject([{ completed: 1, waiting: 1, queued: 0 }]);
+  }));

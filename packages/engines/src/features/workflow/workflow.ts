@@ -79,7 +79,7 @@ export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns
    * Starts a worker in this process. It runs until `stop()` or `shared.close()`, and survives outages. When it stops,
    * its runs finish their current steps and continue on another worker.
    */
-  work(options: WorkflowWorkOptions = {}): Omit<QueueWorker, 'stopWhenEmpty'> {
+  work(options: WorkflowWorkOptions = {}): QueueWorker {
     return startWorker(this.#definition, this.store, options);
   }
 

@@ -132,6 +132,10 @@ export class Activation implements ClaimedRun {
       this.#interrupt(false, claimLost());
   }
 
+  prepareTransaction(hasConflicted: boolean): Promise<void> {
+    return this.#journal.persist(() => this.#claim.prepareTransaction(hasConflicted));
+  }
+
   readonly #wake = (): void => this.#pause.wake();
 
   /** @param isGraceful Whether the steps that still succeed are recorded. */

@@ -23,6 +23,8 @@ export interface ClaimedRun {
   readonly isOver: boolean;
   /** Ends the activation if its claim may have expired, as after a pause of the process. */
   checkClaim(): void;
+  /** Keeps the renewals of the claim from conflicting with a transaction that is about to begin. */
+  prepareTransaction(hasConflicted: boolean): Promise<void>;
 }
 
 /** The next position of the journal, which no other write takes until `end` is called. */

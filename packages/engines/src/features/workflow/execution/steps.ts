@@ -209,13 +209,17 @@ export class StepAttempt implements HandlerRun {
       const write = (await this.#reserve()).writeOf(this.#done(value));
       if (!(await store.port.appendWithin!(tx, store.queue, write, ttlMs))) throw claimLost();
     };
-    await retry(env, () => transactions!.run(attempt), {
+    const send = async (number: number): Promise<void> => {
+      await this.#run.prepareTransaction(number > 1);
+      await transactions!.run(attempt);
+    };
+    await retry(env, send, {
       delayMs: 0,
       retryIf: (error, count) => this.#repeats(error, count),
     });
   }
 
-  /** At `repeatable read`, a signal or a renewal during the transaction makes it conflict. That uses no attempt. */
+  /** At `repeatable read`, a message that arrives during the transaction makes it conflict. That uses no attempt. */
   #repeats(error: unknown, conflicts: number): boolean {
     const isConflict = isEngineError(error) && error.reason === 'serialization-failure';
     if (!isConflict || this.#interruption !== undefined || conflicts > CONFLICTS_MAX) return false;

@@ -23,16 +23,12 @@ const KEEP_MS = 30 * 86_400_000;
 const FOREIGN_DELAY_MIN_MS = 250;
 const FOREIGN_DELAY_MAX_MS = 30_000;
 
-export function startWorker(
-  definition: Definition,
-  store: RunStore,
-  options: WorkflowWorkOptions,
-): Omit<QueueWorker, 'stopWhenEmpty'> {
+export function startWorker(definition: Definition, store: RunStore, options: WorkflowWorkOptions): QueueWorker {
   checkKnown('workflow.work', options, OPTIONS);
   const { context, name } = definition;
-  const { concurrentMax, ttlMs = 10_000, pollMs = 1000, keepMs = KEEP_MS } = options;
+  const { concurrentMax, ttlMs = 10_000, pollMs, keepMs = KEEP_MS } = options;
   const draining = new AbortController();
-  const state: WorkerState = { definition, store, ttlMs, pollMs, draining: draining.signal };
+  const state: WorkerState = { definition, store, ttlMs, pollMs: pollMs ?? 1000, draining: draining.signal };
   let foreignSince: number | undefined;
 
   const putOff = ({ id, format, version }: RunData): QueueOutcome => {
@@ -73,5 +69,13 @@ export function startWorker(
     draining.abort();
     await Promise.all(workers.map((worker) => worker.stop()));
   };
-  return stopOnAbort(context, options.signal, { stop, [Symbol.asyncDispose]: stop });
+  const stopWhenEmpty: QueueWorker['stopWhenEmpty'] = async (emptyOptions) => {
+    try {
+      // The signals go first, because they wake runs.
+      for (const worker of workers.toReversed()) await worker.stopWhenEmpty(emptyOptions);
+    } finally {
+      await stop();
+    }
+  };
+  return stopOnAbort(context, options.signal, { stop, stopWhenEmpty, [Symbol.asyncDispose]: stop });
 }

@@ -10,7 +10,7 @@ import { workflowCallKey } from '@quorate/patterns/transactions';
 import type { NewQueueJob, StoredQueueJob } from '../../../ports/queue-store.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
-import { fingerprintOf } from '../../../runtime/fingerprint.ts';
+import { storedIdOf } from '../../queue/job-ids.ts';
 import { boundedJson, newJob } from '../../queue/new-jobs.ts';
 import type { QueueJobOptions } from '../../queue/options.ts';
 
@@ -47,7 +47,7 @@ export const queueOf = (workflow: string): string => QUEUE_PREFIX + workflow;
 /** Its jobs are signals that were sent in a transaction. */
 export const signalQueueOf = (workflow: string): string => `workflow-signals/${workflow}`;
 
-export const jobIdOf = (workflow: string, id: string): string => fingerprintOf([`${workflow}/${id}`]).slice(0, 24);
+export const jobIdOf = (workflow: string, id: string): string => storedIdOf(queueOf(workflow), id);
 
 export function runJob(
   env: EngineEnv,
