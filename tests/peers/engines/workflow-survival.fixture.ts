@@ -1,7 +1,7 @@
 /** Executes runs in worker processes that are killed, and then replaced one by one with a new version. */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import type { Coordinator, Workflow, WorkflowRunSummary } from '@quorate/engines';
+import type { Coordinator, WorkflowRunSummary } from '@quorate/engines';
 import { expect, onTestFinished } from 'vitest';
 
 export const RUNS = 2000;
@@ -10,9 +10,7 @@ const KILLS = 4;
 const WAIT = { timeout: 600_000, interval: 100 };
 
 export interface SurvivalOptions {
-  readonly shared: Pick<Coordinator, 'workflows'> & {
-    workflow(name: string, run: (...parameters: never[]) => Promise<unknown>, options: object): unknown;
-  };
+  readonly shared: Pick<Coordinator<unknown>, 'workflow' | 'workflows'>;
   /** Starts a process that runs `program` with a coordinator `shared` in scope. */
   start(program: string): ChildProcess;
   /** Source code of a function that inserts `n` into a table, in `tx`. Without it, the runs have no transaction. */
@@ -39,9 +37,7 @@ const program = (version: number, book: string | undefined): string => `
 
 /** Checks the result of every run. The first half starts with version 1, and the second with version 2. */
 export async function runWithFaults({ shared, start, book }: SurvivalOptions): Promise<void> {
-  const [first, second] = [1, 2].map(
-    (version) => shared.workflow('orders', async () => {}, { version }) as Workflow<number>,
-  );
+  const [first, second] = [1, 2].map((version) => shared.workflow<number>('orders', async () => {}, { version }));
   const workers: ChildProcess[] = [];
   onTestFinished(() => {
     for (const worker of workers) worker.kill('SIGKILL');

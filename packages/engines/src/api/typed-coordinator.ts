@@ -7,7 +7,7 @@ import type { Step } from '../features/saga/steps.ts';
 import type { StreamOptions } from '../features/stream/options.ts';
 import type { Stream } from '../features/stream/stream.ts';
 import type { WorkflowOptions } from '../features/workflow/options.ts';
-import type { WorkflowFunction } from '../features/workflow/scope.ts';
+import type { Jsonified, WorkflowFunction } from '../features/workflow/scope.ts';
 import type { Workflow } from '../features/workflow/workflow.ts';
 
 /**
@@ -28,7 +28,7 @@ export interface TypedCoordinator<Tx, Own extends Tx> extends Coordinator<Tx> {
     name: string,
     run: WorkflowFunction<I, R, Own>,
     options?: WorkflowOptions<Own>,
-  ): Workflow<I, R, Tx>;
+  ): Workflow<I, Jsonified<R>, Tx>;
   /** See {@link Coordinator.sagas}. */
   sagas<I = unknown, R = unknown>(
     name: string,

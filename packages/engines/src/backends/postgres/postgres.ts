@@ -157,7 +157,7 @@ export class PostgresBackend implements Backend<PostgresClient> {
     this.#wakeups = wakeups;
     // These statements are never prepared, because the table can grow from empty to millions between two analyses.
     this.outboxes = new PostgresOutboxes(queryOf(client, 'client', { warnings, route }), within, tables, wakeups);
-    this.queues = new PostgresQueues({ env, warnings, client, connection, tables, wakeups });
+    this.queues = new PostgresQueues({ env, warnings, client, connection, tables, wakeups, prepares });
     const consumerQuery = queryOf(client, 'client', { warnings, route });
     this.streams = new PostgresStreams({ query: unprepared, consumerQuery, within, tables, wakeups });
     this.#due = new PostgresDue(queryOf(client, 'client', { warnings, route }), tables, wakeups);

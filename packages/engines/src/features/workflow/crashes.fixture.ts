@@ -8,6 +8,7 @@ import { expect } from 'vitest';
 import { MemoryBackend } from '../../backends/memory/index.ts';
 import { LossyLink } from '../../backends/memory/lossy-link.fixture.ts';
 import { Coordinator } from '../../coordinator.ts';
+import type { JournalStore } from '../../ports/journal-store.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import type { WorkflowRunInfo } from './run-info.ts';
 import type { WorkflowAttempt, WorkflowScope } from './scope.ts';
@@ -25,7 +26,7 @@ const FINISHED_BY_MS = 40_000;
 /** A deliberate bug in the store. */
 export type Bug = 'no fence' | 'lost wake-up';
 
-type Queues = MemoryBackend['queues'];
+type Queues = MemoryBackend['queues'] & JournalStore;
 
 const BUGS: Readonly<Record<Bug, (queues: Queues) => void>> = {
   'no fence'(queues) {
@@ -36,10 +37,11 @@ const BUGS: Readonly<Record<Bug, (queues: Queues) => void>> = {
       for (const { id } of response.jobs) holders.set(id, claim!.claimId);
       return response;
     };
-    queues.append = (queue, writes) =>
+    queues.append = (queue, writes, ttlMs) =>
       append(
         queue,
         writes.map((write) => ({ ...write, claimId: holders.get(write.id)! })),
+        ttlMs,
       );
   },
   'lost wake-up'(queues) {
@@ -80,7 +82,7 @@ class Simulation {
     this.#server.start(() => {});
     await world.run({ forMs: 1 });
     this.#backend = new MemoryBackend(this.#server.env);
-    if (bug !== undefined) BUGS[bug](this.#backend.queues);
+    if (bug !== undefined) BUGS[bug](this.#backend.queues as Queues);
     const nodes = ['a', 'b'].map((name) => world.node(name));
     this.#watchJournals(nodes);
     for (const node of nodes) node.start((env) => this.#work(env));
@@ -101,10 +103,10 @@ class Simulation {
   /** Notes the recorded steps, and crashes workers right after an entry has become durable. */
   #watchJournals(nodes: readonly SimNode[]): void {
     const { world } = this;
-    const { queues } = this.#backend;
+    const queues = this.#backend.queues as Queues;
     const append = queues.append.bind(queues);
-    queues.append = async (queue, writes) => {
-      const lengths = await append(queue, writes);
+    queues.append = async (queue, writes, ttlMs) => {
+      const lengths = await append(queue, writes, ttlMs);
       for (const { id, record } of writes.filter((_, index) => lengths[index] !== undefined)) {
         const run: RunData = JSON.parse((await queues.get(queue, [id]))[0]!.data);
         for (const entry of JSON.parse(record) as Entry[])

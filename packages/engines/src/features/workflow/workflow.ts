@@ -13,7 +13,7 @@ import {
 } from './options.ts';
 import { mismatchOf, type WorkflowHistory, type WorkflowReplayReport } from './replay.ts';
 import { WorkflowRuns } from './runs.ts';
-import type { Jsonified, WorkflowFunction } from './scope.ts';
+import type { WorkflowFunction } from './scope.ts';
 import { type RunData, runJob, storable } from './storage/format.ts';
 
 const RUN_OPTIONS: Names<Omit<WorkflowStartOptions, 'tx'>> = {
@@ -26,9 +26,9 @@ const RUN_OPTIONS: Names<Omit<WorkflowStartOptions, 'tx'>> = {
 
 /**
  * A durable workflow: a function whose runs survive crashes and deployments, and can wait for days. `I` is the type of
- * its input, and `R` what its function returns. Create it with `shared.workflow()`.
+ * its input, and `R` that of its result after JSON. Create it with `shared.workflow()`.
  */
-export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns<I, Jsonified<R>, Tx> {
+export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns<I, R, Tx> {
   /** The version that new runs start with. */
   readonly version: number;
   readonly #definition: Definition;
@@ -37,13 +37,13 @@ export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns
   constructor(
     context: Context<unknown>,
     name: string,
-    run: WorkflowFunction<I, R, Tx>,
+    run: WorkflowFunction<I, unknown, Tx>,
     options: WorkflowOptions<Tx> = {},
   ) {
     const definition = definitionOf(
       context,
       name,
-      run as WorkflowFunction<I, R, unknown>,
+      run as WorkflowFunction<I, unknown, unknown>,
       options as WorkflowOptions<unknown>,
     );
     super(context, name, options.timeoutMs);

@@ -34,6 +34,20 @@ export function preparing(
   };
 }
 
+/** Like `preparing`, but also checks the connections that `route` leaves to the pool. */
+export function preparingAll(
+  client: PostgresClient,
+  prepares: boolean | undefined,
+  route: Route<PostgresClient>,
+): QueryOptions {
+  const options = preparing(client, prepares);
+  const onPool = options.route ?? ((send) => send(client));
+  return {
+    ...options,
+    route: (send) => route((connection) => (connection === client ? onPool(send) : send(connection))),
+  };
+}
+
 /** Like `pool.query()`, but first checks a new connection for a pooler. */
 async function onCheckedConnection<T>(
   pool: PoolAdapter<PostgresClient>,

@@ -25,6 +25,7 @@ import { AddBatcher } from '../../support/add-batcher.ts';
 import { CLAIM_MAX, invalidCursor } from '../../support/queue-limits.ts';
 import { isFinished } from '../../support/queue-stages.ts';
 import { type PostgresClient, type Query, queryOf } from '../client.ts';
+import { preparingAll } from '../driver/automatic-prepares.ts';
 import { queryWithin } from '../driver/in-transaction.ts';
 import { isNull } from '../driver/rows.ts';
 import { isLockTimeout } from '../errors.ts';
@@ -44,6 +45,7 @@ export interface PostgresQueueOptions {
   readonly connection: LeaseConnection<PostgresClient>;
   readonly tables: Tables;
   readonly wakeups: Wakeups;
+  readonly prepares: boolean | undefined;
 }
 
 /** How long a statement waits for a row lock before it gives its connection back. Batches also wait for each other. */
@@ -132,15 +134,19 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   /** False once the default isolation level is known to be `read committed`. */
   #needsPins = true;
 
-  constructor({ env, warnings, client, connection, tables, wakeups }: PostgresQueueOptions) {
+  constructor({ env, warnings, client, connection, tables, wakeups, prepares }: PostgresQueueOptions) {
     this.#env = env;
     this.#tables = tables;
     this.#reading = new ReadingStatements(tables);
     this.#sql = new QueueStatements(tables);
-    this.#journals = new PostgresJournals(tables);
     this.#warnings = warnings;
     this.#query = queryOf(client, 'client', { warnings });
     this.#workerQuery = queryOf(client, 'client', { warnings, route: connection.route('other') });
+    const prepared = queryOf(client, 'client', {
+      warnings,
+      ...preparingAll(client, prepares, connection.route('other')),
+    });
+    this.#journals = new PostgresJournals(tables, { application: this.#query, worker: this.#workerQuery, prepared });
     this.#floors = new ScanFloors(env, this.#workerQuery, this.#sql.probe());
     this.#batcher = new AddBatcher(env, (queue, jobs) => this.#add(queue, jobs));
     this.#renewalQuery = queryOf(client, 'client', { warnings, route: connection.route('renewal') });
@@ -270,7 +276,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   }
 
   append(queue: string, writes: readonly JournalWrite[], ttlMs: number): Promise<readonly (number | undefined)[]> {
-    return this.#journals.append(this.#workerQuery, queue, writes, ttlMs);
+    return this.#journals.append(queue, writes, ttlMs);
   }
 
   appendWithin(tx: PostgresClient, queue: string, write: JournalWrite, idleMaxMs: number): Promise<boolean> {
@@ -278,11 +284,11 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
   }
 
   post(queue: string, writes: readonly InboxWrite[]): Promise<readonly boolean[]> {
-    return this.#journals.post(this.#query, queue, writes, () => this.#wakeups.notify(queue));
+    return this.#journals.post(queue, writes, () => this.#wakeups.notify(queue));
   }
 
   load(_queue: string, reads: readonly JournalRead[]): Promise<JournalPage> {
-    return this.#journals.load(this.#workerQuery, reads);
+    return this.#journals.load(reads);
   }
 
   async maintain(queue: string, retention: QueueRetention): Promise<boolean> {

@@ -31,6 +31,8 @@ export interface ClaimedRun {
 export interface Reservation {
   /** Returns the write that the transaction must make. */
   writeOf(entry: Entry): JournalWrite;
+  /** Whether `writeOf` has been called. */
+  readonly isUsed: boolean;
   /** The transaction has committed. */
   confirm(): void;
   /** The transaction may have committed. Unless it has, `entry` takes the position. */
@@ -124,8 +126,11 @@ export class Journal {
     this.#tail = earlier.then(() => ended);
     this.#tail.catch(() => {});
     await earlier;
-    let record: string;
+    let record = '';
     return {
+      get isUsed() {
+        return record !== '';
+      },
       writeOf: (entry) => {
         record = JSON.stringify([entry]);
         return this.#writeOf(record);

@@ -103,8 +103,9 @@ export class StepAttempt implements HandlerRun {
       const reservation = this.#reservation;
       if ('value' in ending)
         await (reservation ? reservation.confirm() : this.#journal.append(this.#done(ending.value)));
+      else if (this.#interruption?.kind === 'stopped' && reservation?.isUsed !== true) return;
       else if (reservation !== undefined) await reservation.resolve(this.#failure(ending.error));
-      else if (this.#interruption?.kind !== 'stopped') await this.#journal.append(this.#failure(ending.error));
+      else await this.#journal.append(this.#failure(ending.error));
     } finally {
       this.#reservation?.end();
     }
