@@ -135,6 +135,13 @@ test('a closing proxy waits for its requests, and not for connections that were 
   await closed;
 }, 30_000);
 
+test('the proxy closes the connection of a caller that gives up during the handshake', async () => {
+  const socket = connect(await testServices(directory).startOrders(), HOST);
+  // The first bytes of a handshake record. The handshake's own timeout is longer than that of this test.
+  socket.end(Buffer.from([0x16, 3, 1]));
+  expect(await text(socket)).toBe('');
+}, 9000);
+
 test('allowPlaintext admits a caller without TLS, who cannot claim a name', async () => {
   const { callers, startOrders } = testServices(directory);
   expect([await resultAt(await startOrders(undefined, { allowPlaintext: true })), callers]).toEqual([

@@ -37,11 +37,14 @@ export class TlsAcceptor implements Disposable {
   readonly #options: TlsAcceptorOptions;
   /** Sockets that have not sent any data yet. */
   readonly #silent: Set<Socket> = new Set();
+  /** The setting of the listener whose sockets this accepts. */
+  #allowHalfOpen = false;
 
   constructor(server: Server, options: TlsAcceptorOptions) {
     this.#server = server;
     this.#options = options;
     server.on('secureConnection', (socket) => {
+      socket.allowHalfOpen = this.#allowHalfOpen;
       callers.set(socket, options.identityOf(socket));
       options.take(socket);
     });
@@ -61,11 +64,18 @@ export class TlsAcceptor implements Disposable {
       socket.pause();
       socket.setTimeout(0, drop);
       socket.unshift(head);
-      if (head[0] === HANDSHAKE_RECORD) return void this.#server.emit('connection', socket);
+      if (head[0] === HANDSHAKE_RECORD) return this.#startHandshake(socket);
       callers.set(socket, this.#options.plain);
       this.#options.take(socket);
       socket.resume();
     });
+  }
+
+  /** A half-open socket would stay until the handshake's timeout after its peer has given up, and delay a shutdown. */
+  #startHandshake(socket: Socket): void {
+    this.#allowHalfOpen = socket.allowHalfOpen;
+    socket.allowHalfOpen = false;
+    this.#server.emit('connection', socket);
   }
 
   /** Closes the sockets that have not sent any data yet. */
