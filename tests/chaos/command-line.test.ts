@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { closeSync, existsSync, mkdtempSync, openSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -200,7 +200,7 @@ describe('operator commands', () => {
     const { status, out } = await quorate('snapshot', 'save', file, '--endpoints', native());
     expect(status).toBe(0);
     expect(out).toContain(`${readFileSync(file).length} bytes`);
-    expect(existsSync(`${file}.part`)).toBe(false);
+    expect(readdirSync(directory).filter((name) => name.endsWith('.part'))).toEqual([]);
   });
 });
 

@@ -53,6 +53,12 @@ test('audit events include the user, target, node and outcome, but no values or 
     expect(watch).toBe(undefined);
     const refusal = { user: 'ann', command: 'watch', keys: [{ from: 'shop/', to: 'shop0' }], error: denied };
     expect(since()).toEqual([refusal]);
+    await expect(ann.cluster.backup().next()).rejects.toThrow();
+    await expect(ann.cluster.snapshot().next()).rejects.toThrow();
+    await expect(ann.cluster.snapshot({ serializable: true }).next()).rejects.toThrow();
+    expect(since()).toEqual(
+      ['backup', 'snapshot', 'snapshot'].map((command) => ({ user: 'ann', command, error: denied })),
+    );
     const nobody = await app.connect();
     await expect(nobody.get('shop/a')).rejects.toThrow();
     expect(since()).toContainEqual({ command: 'open-session', error: 'etcdserver: user name is empty' });
@@ -88,5 +94,5 @@ test('audit events of the transactional store name its keys and operations, and 
     { command: 'kv-read', keys: ['secrets/plan'], error: expect.any(String) },
     { command: 'kv-read', keys: [{ from: 'secrets', to: 'secrets…' }], error: expect.any(String) },
   ]);
-  expect(entries.find(({ command }) => command === 'ranges-split')).toMatchObject({ keys: ['m'] });
+  expect(entries.filter(({ command }) => command === 'ranges-split')).toMatchObject([{ keys: ['m'] }]);
 });

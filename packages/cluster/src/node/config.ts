@@ -142,8 +142,9 @@ function checkFounders({ name, initialCluster }: Pick<CoreNodeConfig, 'name' | '
   const founders = Object.entries(initialCluster ?? {});
   for (const [, address] of founders) checkAddress('initialCluster', address);
   if (initialCluster?.[name] === undefined) {
-    const given = founders.map(([other]) => other).join(', ') || 'nobody';
-    throw new NodeConfigError('initialCluster', `must name this node, ${name}: it names ${given}`);
+    const given = founders.map(([other]) => other).join(', ');
+    const found = given === '' ? 'it is empty or not set' : `it names ${given}`;
+    throw new NodeConfigError('initialCluster', `must name this node, ${name}: ${found}`);
   }
   if (new Set(founders.map(([, address]) => address)).size !== founders.length) {
     throw new NodeConfigError('initialCluster', 'two members have the same address');

@@ -17,6 +17,7 @@ import type { StoreDisk } from './disk/store-disk.ts';
 import type { Host } from './host.ts';
 
 const SILENT_DISK = 'the disk that stores shared data has not responded for 30 seconds';
+const LOSS_ADVICE = 'start the processes that are down, or see quorate store accept-loss --dry-run';
 const TWO_CORES = 'this node shares data with a node of another cluster, which grants locks independently';
 
 export class CrdtHealth implements HealthSource {
@@ -45,12 +46,15 @@ export class CrdtHealth implements HealthSource {
     if ((this.#disk?.waitingMs ?? 0) >= DISK_TIMEOUT_MS) problems.push(notReady('disk-silent', SILENT_DISK));
     const lack = this.#lack();
     if (lack !== undefined) problems.push(lack);
-    // Partitions that only applications store are their concern.
     const isReplica = partitionFigures !== undefined && partitionFigures.partitions > 0;
     const unavailable = isReplica ? host.partitions.dataLoss.find().partitions : 0;
-    if (unavailable > 0) {
-      const advice = 'start the processes that are down, or see quorate store accept-loss --dry-run';
-      problems.push(alarm('unavailable', `${unavailable} partitions of CRDT stores are unavailable: ${advice}`));
+    if (unavailable > 0)
+      problems.push(alarm('unavailable', `${unavailable} partitions of CRDT stores are unavailable: ${LOSS_ADVICE}`));
+    // A member needs the partitions that only applications store for nothing but backups.
+    const missing = !isReplica && host.core.isMember ? host.partitionsMissingData : 0;
+    if (missing > 0) {
+      const message = `backups fail, because ${missing} partitions that applications store are unavailable`;
+      problems.push(warning('unavailable', `${message}: ${LOSS_ADVICE}`));
     }
     const short = isReplica ? partitionFigures.partitionsShort : 0;
     if (short > 0) problems.push(warning('under-replicated', `${short} partitions of CRDT stores lack a replica`));

@@ -16,7 +16,7 @@ import { NO_RECIPIENT_MS, POLL_MS } from './partitions/lifecycle/decommission.ts
 import { onSuccessorNeeded } from './partitions/lifecycle/standby.ts';
 import { type PartitionFigures, Partitions } from './partitions/partitions.ts';
 import { CoreLink, type OwnCore } from './partitions/placement/core-link.ts';
-import { PRESENCE, Records } from './records/records.ts';
+import { PLACEMENTS, PRESENCE, Records } from './records/records.ts';
 import { WriteClock } from './records/write-clock.ts';
 import { Completeness } from './recovery/completeness.ts';
 import { NodeLifecycle } from './recovery/node-lifecycle.ts';
@@ -176,6 +176,12 @@ export class Host implements StoreHost {
 
   get partitionFigures(): PartitionFigures | undefined {
     return this.#partitions?.figures;
+  }
+
+  /** The number of partitions in the cluster that wait for missing data, also if this node stores none. */
+  get partitionsMissingData(): number {
+    const isAnyAssigned = [...this.records.namespaces].some(({ name, size }) => name === PLACEMENTS && size > 0);
+    return isAnyAssigned ? this.partitions.dataLoss.unaccepted : 0;
   }
 
   /** Undefined unless this node owns partitions of which it may lack acknowledged writes. */

@@ -10,6 +10,7 @@ import type { Core, WholeNode } from '../core.ts';
 import { Cost, type Sliced, WorkMeter } from '../machine/work-meter.ts';
 import type { CoreBackend } from '../service/core-backend.ts';
 import { encodeLeaseStatus } from '../service/lease-status.ts';
+import type { CheckedCore } from '../users/checked-core.ts';
 import type { Body, ResponseSink } from './response-sink.ts';
 import { checkResponseSize } from './response-size.ts';
 import { SnapshotStreams } from './snapshot-streams.ts';
@@ -20,11 +21,11 @@ const LEASE_ID_BYTES_MAX = 10;
 export class Administration {
   readonly #backend: CoreBackend;
   /** Returns the core for the connection's current user. */
-  readonly #core: () => Core;
+  readonly #core: () => CheckedCore;
   readonly #answering: ResponseSink;
   readonly #snapshots: SnapshotStreams = new SnapshotStreams();
 
-  constructor(backend: CoreBackend, core: () => Core, answering: ResponseSink) {
+  constructor(backend: CoreBackend, core: () => CheckedCore, answering: ResponseSink) {
     this.#backend = backend;
     this.#core = core;
     this.#answering = answering;
@@ -56,15 +57,12 @@ export class Administration {
         });
       case Operation.snapshot:
       case Operation.serializableSnapshot: {
-        const snapshot = this.#snapshots.open(
-          core.snapshot({ serializable: operation === Operation.serializableSnapshot }),
-        );
-        return this.#answering.answer(id, (w) => w.uint(snapshot));
+        const options = { serializable: operation === Operation.serializableSnapshot };
+        return this.#openCopy(id, core.permitCopy(options), core.snapshot(options));
       }
       case Operation.backup: {
         const without = (['kv', 'crdt'] as const).filter(() => body.boolean());
-        const backup = this.#snapshots.open(core.backup!({ without }));
-        return this.#answering.answer(id, (w) => w.uint(backup));
+        return this.#openCopy(id, core.permitCopy(), core.backup({ without }));
       }
       case Operation.snapshotNext:
         return this.#answer(id, this.#snapshots.next(body.uint()), (chunk) => (w) => w.raw(chunk));
@@ -74,6 +72,12 @@ export class Administration {
       default:
         this.#serveChange(id, operation, body);
     }
+  }
+
+  /** The audit log records this request and not the reads of the stream, so a denial must be its response. */
+  #openCopy(id: number, permitted: Promise<void>, chunks: AsyncIterable<Uint8Array>): void {
+    const opened = permitted.then(() => this.#snapshots.open(chunks));
+    this.#answer(id, opened, (stream) => (w) => w.uint(stream));
   }
 
   #serveChange(id: number, operation: number, body: ByteReader): void {

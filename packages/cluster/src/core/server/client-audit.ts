@@ -8,7 +8,12 @@ import { readWatchRequest } from '../../protocol/codec/watches.ts';
 import { CoreError, isLeaderError } from '../../protocol/errors.ts';
 import { Operation } from '../../protocol/operations.ts';
 import type { WriteRequest } from '../../protocol/requests.ts';
-import { type ClientRequest, clientRequestCodec, type Reply as KvReply } from '../../ranges/protocol/messages.ts';
+import {
+  CHANGE_BEGUN,
+  type ClientRequest,
+  clientRequestCodec,
+  type Reply as KvReply,
+} from '../../ranges/protocol/messages.ts';
 import type { Span } from '../../ranges/protocol/spans.ts';
 import {
   AUDITED_KEYS_MAX,
@@ -35,6 +40,8 @@ export class ClientAudit {
   readonly #address: string;
   readonly #user: () => string | undefined;
   readonly #asked: Map<number, Asked> = new Map();
+  /** The change of the ranges that has been recorded, and whose completion the client is polling for. */
+  #begun: string | undefined;
 
   constructor(audit: Audit, address: string, user: () => string | undefined) {
     this.#audit = audit;
@@ -62,7 +69,16 @@ export class ClientAudit {
     if (asked?.isChange !== true) return;
     if (reply.kind === 'failed') this.#record(asked, { error: reply.message });
     else if (reply.kind === 'unknown') this.#record(asked, { error: 'the request may have been applied' });
-    else if (reply.kind === 'committed' || asked.command !== 'kv-commit') this.#record(asked, {});
+    else if (asked.command !== 'kv-commit') this.#changedRanges(asked, reply);
+    else if (reply.kind === 'committed') this.#record(asked, {});
+  }
+
+  #changedRanges(asked: Asked, reply: KvReply): void {
+    const isInProgress = reply.kind === 'retry' && reply.reason === CHANGE_BEGUN;
+    if (!isInProgress && reply.kind !== 'ok') return;
+    const change = JSON.stringify([this.#user(), asked]);
+    if (change !== this.#begun) this.#record(asked, {});
+    this.#begun = isInProgress ? change : undefined;
   }
 
   refused(id: number, error: CoreError): void {

@@ -195,13 +195,18 @@ export class CheckedCore implements Core {
   }
 
   async *snapshot(options?: { readonly serializable?: boolean }): AsyncGenerator<Uint8Array, void> {
-    if (options?.serializable === true) permit(this.access.toAdministration());
-    else await this.#administrate();
+    await this.permitCopy(options);
     yield* this.#core.snapshot(options);
   }
 
+  /** Rejects unless the user may take a snapshot or a backup. Their streams check this only when they are read. */
+  async permitCopy(options?: { readonly serializable?: boolean }): Promise<void> {
+    if (options?.serializable === true) permit(this.access.toAdministration());
+    else await this.#administrate();
+  }
+
   async *backup(options?: BackupOptions): AsyncGenerator<Uint8Array, void> {
-    await this.#administrate();
+    await this.permitCopy();
     if (this.#core.backup === undefined) throw new CoreError('invalid-request', 'this server is not a whole node');
     yield* this.#core.backup(options);
   }

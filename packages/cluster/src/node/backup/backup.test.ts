@@ -117,6 +117,37 @@ describe('a backup', () => {
     }));
 });
 
+test('members warn while partitions that only applications store make a backup fail', () =>
+  new SimCluster({ nodes: 0, trace: 'off' }).run(async (app) => {
+    const [member] = await startMembers(app, ['a']);
+    const { world, running } = app.cluster;
+    const problems = () =>
+      running
+        .get('a')!
+        .health()
+        .stores.find(({ store }) => store === 'crdt')!.problems;
+    let isWritten = false;
+    world.node('shop').start(async (env) => {
+      const listen = { host: 'shop', port: 7414 };
+      const node = await DataNode.start(env, { cluster: 'quorate', listen, advertise: listen, seeds: ['a:7414'] });
+      await node.store('carts', { replicas: 1 }).set('ann', 'tea');
+      isWritten = true;
+    });
+    await app.until(() => isWritten);
+    await app.sleep(1000);
+    expect(problems()).toEqual([]);
+
+    world.node('shop').kill();
+    await app.until(() => problems().length > 0);
+    expect(problems()).toMatchObject([{ code: 'unavailable', severity: 'warning' }]);
+    expect(running.get('a')!.health().isReady).toBe(true);
+
+    await world.node('a').call(async () => member!.acceptLoss());
+    await app.until(() => problems().length === 0);
+    await using client = await app.connect({ endpoints: ['a:7410'] });
+    expect(await summarizeBackup(streamOf(await collect(client.cluster.backup())))).toMatchObject({ kvKeys: null });
+  }));
+
 test('a recovered member keeps its ranges, names the others, and replicates to new members', () =>
   new SimCluster({ trace: 'off', config: { storage, ranges: { replicas: 2 } } }).run(async (app) => {
     const { world, running } = app.cluster;

@@ -11,6 +11,7 @@ import type { RollCall } from '../../raft/roll-call.ts';
 import { DIRECTORY_GROUP, type Directory, type Transfer } from '../protocol/directory.ts';
 import {
   type Administration,
+  CHANGE_BEGUN,
   type DirectoryRequest,
   type Founding,
   failed,
@@ -220,11 +221,14 @@ export class DirectoryLeader {
         replicas: settings.replicas,
       });
       if (objection !== undefined)
-        return failed('invalid-argument', `the drain is not safe, and starts only if it is forced: ${objection}`);
+        return failed(
+          'invalid-argument',
+          `the drain is not safe: ${objection}; --force (the force option) starts it anyway`,
+        );
     }
     // The commit fails if the directory has changed meanwhile, and the request is then repeated.
     const isCommitted = await this.#commit(answer);
-    return isCommitted && request.kind === 'drain' && request.start !== undefined ? OK : retry('the change has begun');
+    return isCommitted && request.kind === 'drain' && request.start !== undefined ? OK : retry(CHANGE_BEGUN);
   }
 
   #view({ groups }: Directory): ClusterView {

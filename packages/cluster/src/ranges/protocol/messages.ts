@@ -162,6 +162,8 @@ export type Reply =
 
 export const OK: Reply = { kind: 'ok' };
 export const UNKNOWN: Reply = { kind: 'unknown' };
+/** A split, merge or drain is in progress. The client repeats its request until the change is complete. */
+export const CHANGE_BEGUN = 'the change has begun';
 export const MOVED: Reply = retry('the keys are moving to another range');
 
 export function retry(reason: string): Reply {

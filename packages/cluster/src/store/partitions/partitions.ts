@@ -158,7 +158,7 @@ export class Partitions implements Disposable {
     this.view = new RingView(ring, holdings);
     this.#earlier = new PreviousOwners(quorum);
     this.#reads = new Reads(quorum, this.#earlier);
-    this.copier = new PartitionCopier(quorum, this.#earlier);
+    this.copier = new PartitionCopier(quorum, this.#earlier, this.dataLoss);
     this.#follow = (followed, follower) => new ChangeSubscription(quorum, followed, follower);
     this.#changeLog = changeLog;
     this.#writes = new Writes(quorum, this.#reads, host.pauses, members);

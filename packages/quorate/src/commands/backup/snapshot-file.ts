@@ -2,9 +2,9 @@
  * The snapshot file format: the stream sent by the cluster, followed by a 48-byte footer. The footer holds a magic
  * string with the format version, the stream's length (8 bytes, little-endian) and its SHA-256 digest.
  */
-import { createHash } from 'node:crypto';
-import { type FileHandle, open, rename, rm } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { createHash, randomBytes } from 'node:crypto';
+import { type FileHandle, open, readdir, rename, rm, stat } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 
 /** A kind of file that has this footer. */
 export interface FileFormat {
@@ -41,6 +41,10 @@ const FOOTER_BYTES = MAGIC_BYTES + 8 + DIGEST_BYTES;
 const READ_BYTES = 256 * 1024;
 /** A snapshot contains every key, value and password hash. */
 const OWNER_ONLY = 0o600;
+/** Follows the name of the file that is being saved. Earlier releases used no random part. */
+const TEMPORARY_SUFFIX = /^(\.[0-9a-f]{8})?\.part$/;
+/** A temporary file that has not grown for this long belongs to a command that was killed. */
+const ABANDONED_MS = 3_600_000;
 
 /** The file is damaged, incomplete or not a snapshot. */
 export class SnapshotFileError extends Error {
@@ -63,9 +67,10 @@ export async function saveSnapshotFile(
   chunks: AsyncIterable<Uint8Array>,
   format: FileFormat = CORE_SNAPSHOT,
 ): Promise<number> {
-  const part = `${file}.part`;
-  // The mode applies only to a new file, so do not reuse one that an interrupted run left behind.
-  await rm(part, { force: true });
+  await checkDestination(file);
+  await removeAbandoned(file);
+  // Scheduled runs can overlap, and one must not rename the unfinished file of another.
+  const part = `${file}.${randomBytes(4).toString('hex')}.part`;
   const handle = await open(part, 'wx', OWNER_ONLY);
   let sizeBytes = 0;
   try {
@@ -88,6 +93,28 @@ export async function saveSnapshotFile(
   }
   await syncDirectory(dirname(file));
   return sizeBytes;
+}
+
+/** Finds a mistyped path before the transfer, which can take long. */
+async function checkDestination(file: string): Promise<void> {
+  if ((await stat(file).catch(() => undefined))?.isDirectory() === true)
+    throw new Error(`cannot write ${file}: it is a directory, so add a file name`);
+  await stat(dirname(file)).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT') throw error;
+    throw new Error(`cannot write ${file}: the directory ${dirname(file)} does not exist`, { cause: error });
+  });
+}
+
+/** Ignores failures, because the directory may be write-only or hold the files of other users. */
+async function removeAbandoned(file: string): Promise<void> {
+  const [directory, own] = [dirname(file), basename(file)];
+  for (const name of await readdir(directory).catch(() => [])) {
+    if (!name.startsWith(own) || !TEMPORARY_SUFFIX.test(name.slice(own.length))) continue;
+    const path = join(directory, name);
+    await stat(path)
+      .then(({ mtimeMs }) => (Date.now() - mtimeMs > ABANDONED_MS ? rm(path) : undefined))
+      .catch(() => {});
+  }
 }
 
 /** Yields the content of a snapshot file: the chunks, then the footer. */

@@ -39,11 +39,7 @@ export class DataLoss {
 
   /** What `accept` would give up now. */
   find(): Omit<AcceptedLoss, 'wasIncomplete'> {
-    const { ring } = this.#options;
-    const places = ring.replicas.flatMap((replicas) =>
-      ring.all(replicas).map((_, partition) => ({ replicas, partition })),
-    );
-    const missing = places.map((place) => this.#missing(place)).filter(({ length }) => length > 0);
+    const missing = this.#places.map((place) => this.#missing(place)).filter(({ length }) => length > 0);
     return { addresses: [...new Set(missing.flat())].sort(), partitions: missing.length };
   }
 
@@ -51,6 +47,25 @@ export class DataLoss {
     const loss = this.find();
     for (const name of loss.addresses) this.#options.ring.register(name, { lost: true });
     return loss;
+  }
+
+  /**
+   * Whether the loss of all the data that a partition lacks has been accepted. It is then reassigned as soon as there
+   * are storage nodes, which may be never.
+   */
+  isAccepted(place: Place): boolean {
+    const missing = this.#missing(place);
+    return missing.length > 0 && missing.every((name) => this.#options.ring.statusOf(name).lost === true);
+  }
+
+  /** The number of partitions that lack data whose loss has not been accepted. */
+  get unaccepted(): number {
+    return this.#places.filter((place) => this.#missing(place).length > 0 && !this.isAccepted(place)).length;
+  }
+
+  get #places(): Place[] {
+    const { ring } = this.#options;
+    return ring.replicas.flatMap((replicas) => ring.all(replicas).map((_, partition) => ({ replicas, partition })));
   }
 
   /** The nodes whose data the partition is waiting for. */

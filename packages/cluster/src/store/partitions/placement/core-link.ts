@@ -43,6 +43,11 @@ export class CoreLink {
       transport.answer(Channels.placements, (_from, payload, reply) => void this.#answer(payload).then(reply));
   }
 
+  /** Whether this process is a member of a core. */
+  get isMember(): boolean {
+    return this.#own !== undefined;
+  }
+
   /** Whether this process is a member of one core, and shares data with a member of another. */
   get meetsAnother(): boolean {
     const own = this.#own?.status.clusterId;

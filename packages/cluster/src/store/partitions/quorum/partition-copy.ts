@@ -6,6 +6,7 @@ import { newPartitionRecords } from '../../disk/shares.ts';
 import type { Records, Update } from '../../records/records.ts';
 import { settle } from '../../replication/anti-entropy.ts';
 import { MergeResult, readUpdates, writeUpdates } from '../../replication/codec.ts';
+import type { DataLoss } from '../lifecycle/data-loss.ts';
 import { keyOf, majority, type Place } from '../placement/placement.ts';
 import { RequestType } from '../rpc/partition-rpc.ts';
 import type { PreviousOwners } from './previous-owners.ts';
@@ -21,8 +22,10 @@ const ANY_DATA = Uint8Array.of(0, 0, 0);
 export class PartitionCopier {
   readonly #options: QuorumOptions;
   readonly #earlier: PreviousOwners;
+  readonly #loss: DataLoss;
 
-  constructor(options: QuorumOptions, earlier: PreviousOwners) {
+  constructor(options: QuorumOptions, earlier: PreviousOwners, loss: DataLoss) {
+    this.#loss = loss;
     this.#options = options;
     this.#earlier = earlier;
   }
@@ -37,7 +40,10 @@ export class PartitionCopier {
     return [...new Map(all.map((place) => [keyOf(place), place])).values()];
   }
 
-  /** Merges all reachable replicas. Rejects with `unavailable` unless they include a read quorum. */
+  /**
+   * Merges all reachable replicas. Rejects with `unavailable` unless they include a read quorum, or the loss of the
+   * others has been accepted.
+   */
   copy(place: Place): Promise<Records> {
     const { env, isClosed } = this.#options;
     const until = Instant.add(env.clock.monotonic(), RETRY_FOR_MS);
@@ -73,7 +79,8 @@ export class PartitionCopier {
       if (await pass()) await pass();
       if (level >= answers) whole += 1;
     }
-    if (whole < answers) throw unavailable(`too few of its replicas respond${advice(place)}`);
+    if (whole < answers && !this.#loss.isAccepted(place))
+      throw unavailable(`too few of its replicas respond${advice(place)}`);
     return copy;
   }
 }
