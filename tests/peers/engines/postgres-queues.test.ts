@@ -285,6 +285,10 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
       'retry emails --all --limit 1',
     ])
       expect(await run(line), line).toMatchObject({ status: 2 });
+    expect(await run('delete emails --all --state dead')).toMatchObject({
+      status: 2,
+      err: expect.stringMatching(/--state applies only to quorate queues <name>, and to quorate queues cancel/),
+    });
     for (const line of [`retry emails ${dead}`, `cancel emails ${delayed}`, 'purge emails cancelled', 'pause emails'])
       expect(await run(line), line).toMatchObject({ status: 0 });
     expect(JSON.parse((await run('retry emails --all --json')).out)).toEqual({

@@ -1,4 +1,5 @@
 /** Calls a worker's `onCompleted` and `onDeadLetter`, once the store has confirmed the outcome. */
+import type { AsyncLocalStorage } from 'node:async_hooks';
 import { reasonOf } from '@quorate/patterns/base';
 import type { QueueOutcome, StoredQueueJob } from '../../ports/queue-store.ts';
 import { PendingSet } from '../../runtime/async/pending-set.ts';
@@ -7,13 +8,26 @@ import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import type { Attempt, WorkerConfig } from './attempt.ts';
 import { parsed } from './job.ts';
 
+// Undefined where the module is missing, as in a browser. A static import would make the whole package fail to load.
+const asyncHooks = globalThis.process?.getBuiltinModule?.('node:async_hooks');
+/** The attempt whose hook the current code runs in. */
+const current: AsyncLocalStorage<unknown> | undefined = asyncHooks && new asyncHooks.AsyncLocalStorage();
+
 export class Hooks<Tx> {
   /** A worker that stops waits for these. */
   readonly running: PendingSet<Attempt<Tx>> = new PendingSet();
   readonly #config: WorkerConfig<Tx>;
+  readonly #onIdle: () => void;
 
-  constructor(config: WorkerConfig<Tx>) {
+  /** @param onIdle Called when the last running hook has ended. */
+  constructor(config: WorkerConfig<Tx>, onIdle: () => void) {
     this.#config = config;
+    this.#onIdle = onIdle;
+  }
+
+  /** Whether the caller may be one of the running hooks, which would wait for itself if it awaited them. */
+  get mayBeCaller(): boolean {
+    return current === undefined ? this.running.size > 0 : this.running.has(current.getStore() as Attempt<Tx>);
   }
 
   /** @param isApplied False if the settlement was rejected. An earlier copy or a transaction may have ended the job. */
@@ -28,7 +42,10 @@ export class Hooks<Tx> {
         const message = `a hook for job ${attempt.id} of queue ${name} failed: ${reasonOf(error)}`;
         context.warnings.once('QUORATE_QUEUE', message, { key: `hook ${name} ${reasonOf(error)}`, error });
       })
-      .finally(() => this.running.delete(attempt));
+      .finally(() => {
+        this.running.delete(attempt);
+        if (this.running.size === 0) this.#onIdle();
+      });
   }
 
   async #call(attempt: Attempt<Tx>, outcome: QueueOutcome, isApplied: boolean): Promise<void> {
@@ -40,11 +57,12 @@ export class Hooks<Tx> {
       key: attempt.job.key,
       attempt: attempt.job.attempt,
     };
+    const hook = (): unknown => {
+      if (ending?.state === 'completed') return settings.onCompleted?.(job, parsed(ending.result));
+      return ending?.state === 'dead' ? settings.onDeadLetter?.(job, attempt.error) : undefined;
+    };
     await context.handlers.run({ feature: 'queue', name, asyncContext, isAtLeastOnce: false }, (invoke) =>
-      invoke(() => {
-        if (ending?.state === 'completed') return settings.onCompleted?.(job, parsed(ending.result));
-        return ending?.state === 'dead' ? settings.onDeadLetter?.(job, attempt.error) : undefined;
-      }),
+      invoke(() => (current === undefined ? hook() : current.run(attempt, hook))),
     );
   }
 

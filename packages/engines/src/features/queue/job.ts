@@ -21,7 +21,10 @@ export interface QueueJob<D = unknown, R = unknown, Tx = never, Own extends Tx =
   readonly signal: AbortSignal;
   /** Reports progress: any JSON value of up to 16 KiB. It is stored in the background, and `get()` returns it. */
   progress(value: unknown): void;
-  /** Adds a line of up to 2,000 characters to the job's log, which `get()` returns. The latest 16 KiB are kept. */
+  /**
+   * Adds a line of up to 2,000 characters to the job's log, which `get()` returns. The latest 16 KiB are kept. Once the
+   * job has ended, as after `transaction()`, lines are dropped.
+   */
   log(message: string): void;
   /**
    * Ends this attempt by throwing, and runs the job again later. The attempt does not count, even if the handler

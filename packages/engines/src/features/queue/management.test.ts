@@ -114,6 +114,40 @@ test('a hook runs once although a response is lost, and its failure only warns',
     expect(await queue.counts()).toMatchObject({ completed: 1 });
   }));
 
+test('hooks can await the stop of their worker, and other callers of stop() wait for the hooks', () =>
+  simulated(async (open, env) => {
+    const { queue } = open();
+    await queue.addMany(entries(2));
+    const events: string[] = [];
+    const hook = async () => {
+      await sleep(env, 1000);
+      await worker.stop();
+      events.push('hook');
+    };
+    const worker = queue.work(({ data }) => data || Promise.reject(new Error('zero')), {
+      attemptsMax: 1,
+      onCompleted: hook,
+      onDeadLetter: hook,
+    });
+    await sleep(env, 500);
+    await worker.stop();
+    expect(events).toEqual(['hook', 'hook']);
+  }));
+
+test('a worker that stops when it is empty runs the jobs that its hooks add', () =>
+  simulated(async (open, env) => {
+    const { queue } = open();
+    await queue.add(0);
+    const onCompleted = async ({ data }: { data: unknown }) => {
+      await sleep(env, 200);
+      if (Number(data) < 3) await queue.add(Number(data) + 1);
+    };
+    const startedAt = env.clock.monotonic();
+    await queue.work(() => {}, { onCompleted, pollMs: HOUR_MS }).stopWhenEmpty();
+    expect(await queue.counts()).toMatchObject({ completed: 4, waiting: 0 });
+    expect(env.clock.monotonic() - startedAt).toBeLessThan(2000);
+  }));
+
 test('a job that was cancelled while it failed is not reported as a dead letter', () =>
   simulated(async (open) => {
     const { queue } = open();

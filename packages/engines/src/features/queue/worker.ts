@@ -25,13 +25,14 @@ import { WorkerDirectory } from './worker-directory.ts';
 /** A running worker, from {@link Queue.work}. */
 export interface QueueWorker extends AsyncDisposable {
   /**
-   * Stops claiming jobs, and resolves when the running ones have finished. Their signals do not abort. Do not await it
-   * inside a handler. `shared.close()` stops all workers.
+   * Stops claiming jobs, and resolves when the running ones and their hooks have finished. Their signals do not abort.
+   * Do not await it inside a handler. Inside a hook, it waits only for the jobs. `shared.close()` stops all workers.
    */
   stop(): Promise<void>;
   /**
    * Stops as soon as this worker has no job and can claim none, and resolves then. It is for scripts and serverless
-   * functions. Delayed jobs, including retries, are left for a later run. Rejects if the backend refuses the worker.
+   * functions. It waits for hooks and for `queueRateLimit`. Delayed jobs, including retries and those that
+   * `keyRateLimit` puts off, are left for a later run. Rejects if the backend refuses the worker.
    *
    * @example
    * await emails.work(send).stopWhenEmpty();
@@ -87,6 +88,8 @@ export class Worker<Tx> implements QueueWorker {
   readonly #shared: WorkerState;
   readonly #hooks: Hooks<Tx>;
   readonly #stopped = new AbortController();
+  /** `#done` follows when the hooks have ended too. */
+  readonly #jobsDone: Promise<void>;
   readonly #done: Promise<void>;
   #phase: Phase = 'working';
   /** When to look for jobs, to call `maintain` for due jobs, and to call it for old ones. */
@@ -109,7 +112,10 @@ export class Worker<Tx> implements QueueWorker {
     this.#jobs = new ClaimedJobs(config, () => this.#pause.wake());
     const { context, name, settings } = config;
     this.#shared = { rateLimits: new RateLimits(context, name, settings), pins: 'if-needed' };
-    this.#hooks = new Hooks(config);
+    this.#hooks = new Hooks(config, () => {
+      // A hook may have added a job.
+      if (this.#emptying !== undefined) this.#lookForJobs();
+    });
     // As a holding, the worker is interrupted by `close()` and SIGTERM, and is released when their time is up.
     const holding: Holding = {
       name: `the jobs of queue ${name}`,
@@ -140,12 +146,13 @@ export class Worker<Tx> implements QueueWorker {
       workers.delete(this);
       context.holdings.delete(holding);
     };
-    this.#done = this.#loop().then(end, (error: unknown) => end().then(() => Promise.reject(error)));
+    this.#jobsDone = this.#loop();
+    this.#done = this.#jobsDone.then(end, (error: unknown) => end().then(() => Promise.reject(error)));
   }
 
   stop(): Promise<void> {
     this.#drain();
-    return this.#done;
+    return this.#hooks.mayBeCaller ? this.#jobsDone : this.#done;
   }
 
   async stopWhenEmpty(options: QueueEmptyOptions = {}): Promise<void> {
@@ -280,7 +287,7 @@ export class Worker<Tx> implements QueueWorker {
     const isIdle =
       this.#jobs.isEmpty && dueInMs > 0 && this.#claimAt > this.#now && Number.isFinite(this.#maintainedAt);
     this.#claimAt = Math.min(this.#claimAt, this.#now + settings.pollMs);
-    if (!isIdle) return;
+    if (!isIdle || this.#hooks.running.size > 0) return;
     if (includeDelayed === true) {
       const counts = await this.#request(() => store.counts(name, 1)).catch(() => undefined);
       if (counts === undefined || (counts.waiting + counts.delayed + counts.running > 0 && !counts.isPaused)) return;

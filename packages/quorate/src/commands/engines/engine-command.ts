@@ -154,8 +154,14 @@ function workOf(listing: Listing, args: readonly string[], flags: EngineFlags): 
       if (flag !== 'state' && flags[flag] !== undefined && !own.includes(flag))
         throw new SettingsError(`--${flag} applies only to quorate ${listing.name} ${usageOf(action)}`);
   const state = own.includes('state') ? undefined : flags.state;
-  if (limited === undefined && args.length !== 1 && (state ?? flags.limit) !== undefined)
-    throw new SettingsError(`--state and --limit apply only to quorate ${listing.name} <${listing.argument[0]}>`);
+  if (limited === undefined && args.length !== 1 && (state ?? flags.limit) !== undefined) {
+    const flag = state === undefined ? 'limit' : 'state';
+    const others = listing.actions?.filter((action) => action.flags?.includes(flag)) ?? [];
+    const usages = [`<${listing.argument[0]}>`, ...others.map(usageOf)].map(
+      (each) => `quorate ${listing.name} ${each}`,
+    );
+    throw new SettingsError(`--${flag} applies only to ${usages.join(', and to ')}`);
+  }
   if (rest.length === 0 && flags.all !== true)
     return {
       async run(shared, time) {
