@@ -1,5 +1,5 @@
 import { type EngineCase, type EngineSubject, engineConformance } from '@quorate/engines/conformance';
-import { describe, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { retryIfPaused } from './awake.fixture.ts';
 
 /** Cases mostly wait for leases to expire, so more can run concurrently than Vitest's default of five. */
@@ -11,11 +11,21 @@ const STAGGER_MS = 60;
  * Defines one test per conformance case. Cases that do not disturb each other run concurrently.
  *
  * `subjectOf` is called for every run of a case, counted from 1. A retry must not see the data of an earlier run.
+ *
+ * @param refusals By the name of a case that this configuration of the server cannot serve, the error that it must get.
  */
-export function testCases<Tx>(ttlMs: number, subjectOf: (each: EngineCase, run: number) => EngineSubject<Tx>): void {
+export function testCases<Tx>(
+  ttlMs: number,
+  subjectOf: (each: EngineCase, run: number) => EngineSubject<Tx>,
+  refusals: Readonly<Record<string, object>> = {},
+): void {
   const run = (each: EngineCase): Promise<void> => {
     let runs = 0;
-    return retryIfPaused(ttlMs, () => each.run(subjectOf(each, ++runs) as EngineSubject));
+    const refusal = refusals[each.name];
+    return retryIfPaused(ttlMs, () => {
+      const result = each.run(subjectOf(each, ++runs) as EngineSubject);
+      return refusal === undefined ? result : expect(result).rejects.toMatchObject(refusal);
+    });
   };
   describe('concurrent cases', () => {
     const cases = engineConformance.filter(({ alone }) => alone !== true);

@@ -1,7 +1,8 @@
-import { mysql } from '@quorate/engines/mysql';
+import { type MysqlClient, mysql } from '@quorate/engines/mysql';
 import { createPool, type Pool, type PoolConnection } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { expectSampleRuns, testQueueStore, WAIT } from './queue-store.fixture.ts';
+import { testQueueTransactions } from './sql-queues.fixture.ts';
 
 export function testQueues(port: () => number): void {
   describe('job queues', () => {
@@ -26,6 +27,12 @@ export function testQueues(port: () => number): void {
     }
 
     testQueueStore(open);
+    testQueueTransactions<MysqlClient>({
+      open,
+      begin,
+      run: (tx, sql) => (tx as Pool).query(sql),
+      jobTable: 'queues.quorate_queue_job',
+    });
 
     test('asking what is due reads only the first rows of long queues', async () => {
       const single = createPool({ host: '127.0.0.1', port: port(), user: 'root', connectionLimit: 1 });

@@ -33,10 +33,12 @@ const FAST_FLAGS = [
 
 export class MysqlServer extends OwnServer {
   #program!: MysqlProgram;
+  #settings: readonly string[] = [];
 
-  static async start(program: MysqlProgram): Promise<MysqlServer> {
+  static async start(program: MysqlProgram, settings: readonly string[] = []): Promise<MysqlServer> {
     const server = new MysqlServer(await OwnServer.place(program.path));
     server.#program = program;
+    server.#settings = settings;
     server.#initialize();
     await server.begin();
     return server;
@@ -73,6 +75,13 @@ export class MysqlServer extends OwnServer {
     const others = this.#program.name === 'MySQL' ? ['--mysqlx=OFF', ...FAST_FLAGS] : [];
     // Commits survive a crash of the process, though not of the machine.
     const quick = ['--innodb-flush-log-at-trx-commit=2', '--sync-binlog=0'];
-    await this.spawn(this.#program.path, [...flags, ...address, ...others, ...quick, '--max-connections=500']);
+    await this.spawn(this.#program.path, [
+      ...flags,
+      ...address,
+      ...others,
+      ...quick,
+      '--max-connections=500',
+      ...this.#settings,
+    ]);
   }
 }

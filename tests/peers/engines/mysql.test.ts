@@ -8,8 +8,8 @@ import {
   type RowDataPacket,
 } from 'mysql2/promise';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { testConformance } from './conformance.fixture.ts';
 import { expectRemovalAroundBacklog } from './mysql-backlog.fixture.ts';
+import { prepareOn, testMysqlConformance } from './mysql-conformance.fixture.ts';
 import { testLimitRows } from './mysql-limits.fixture.ts';
 import { testPool } from './mysql-pool.fixture.ts';
 import { testQueues } from './mysql-queues.fixture.ts';
@@ -39,62 +39,8 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
   });
 
   const settings = (port: number) => ({ host: '127.0.0.1', port, user: 'root', connectionLimit: 2 });
-  const prepared = new Map<string, Promise<void>>();
-  const prepare = (database: string): Promise<void> => {
-    const pool = createPromisePool(settings(server.port));
-    return mysql(pool, { database })
-      .prepare()
-      .finally(() => pool.end());
-  };
 
-  testConformance<MysqlClient>({
-    env,
-    ttlMs: 2000,
-    sharesPrefix: true,
-    server: () => server,
-    async open(port, database, env) {
-      if (!prepared.has(database)) prepared.set(database, prepare(database));
-      await prepared.get(database);
-      const pool = createPromisePool(settings(port));
-      return {
-        shared: mysql(pool, { database, env }),
-        async transaction(work) {
-          const connection = await pool.getConnection();
-          try {
-            await connection.beginTransaction();
-            await work(connection);
-            await connection.commit();
-          } catch (error) {
-            await connection.rollback();
-            throw error;
-          } finally {
-            connection.release();
-          }
-        },
-        close: () => pool.end(),
-      };
-    },
-    async outdate(database, name) {
-      const pool = createPromisePool(settings(server.port));
-      const [lease, fence] = ['lease', 'fence'].map((table) => `\`${database}\`.quorate_${table}`);
-      await pool.query(`update ${fence} set token = token - 7200000000 where name = ?`, [Buffer.from(name)]);
-      // Adding a name triggers the cleanup of the names that sort after it.
-      await mysql(pool, { database })
-        .lock(`! ${Math.random()}`)
-        .run(() => {});
-      const isThere = async (): Promise<boolean> =>
-        ((await pool.query(`select 1 from ${lease} where name = ?`, [Buffer.from(name)]))[0] as unknown[]).length > 0;
-      while (await isThere());
-      await pool.end();
-    },
-    restart: {
-      leases: 'kept',
-      async now() {
-        await server.kill();
-        await server.begin();
-      },
-    },
-  });
+  testMysqlConformance(env, () => server);
 
   testLimitRows(() => settings(server.port));
 
@@ -206,7 +152,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     expectRemovalAroundBacklog(settings(server.port)));
 
   test('once discards a read-only connection', async () => {
-    await prepare('failover');
+    await prepareOn(server, 'failover');
     const pool = createPromisePool({ ...settings(server.port), connectionLimit: 1 });
     await pool.query('set session transaction read only');
     const pay = (): Promise<string> => mysql(pool, { database: 'failover' }).once('x', () => 'paid');
@@ -483,7 +429,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
   });
 
   test('a lock can be acquired after a failover has lost the first of its two rows', async () => {
-    await prepare('halved');
+    await prepareOn(server, 'halved');
     const pool = createPromisePool(settings(server.port));
     await pool.query(`insert into halved.quorate_lease values ('x', null, 0, 0)`);
     expect(

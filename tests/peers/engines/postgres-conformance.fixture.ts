@@ -77,6 +77,8 @@ export interface PostgresSubject {
   readonly env: Env;
   readonly driver: Driver;
   readonly schema: string;
+  /** See {@link testCases}. */
+  readonly refusals?: Readonly<Record<string, object>>;
   /** Returns the server, which exists only once the tests run. */
   server(): PostgresServer;
   /** Returns the address that applications connect to: the server's, or that of a pooler in front of it. */
@@ -86,7 +88,7 @@ export interface PostgresSubject {
 const TTL_MS = 1500;
 
 /** Defines the tests of the whole conformance suite, in a separate schema. */
-export function testPostgresConformance({ env, driver, schema, server, endpoint }: PostgresSubject): void {
+export function testPostgresConformance({ env, driver, schema, server, endpoint, refusals }: PostgresSubject): void {
   const prepare = (schema: string): Promise<void> =>
     withClient(endpoint(), (client) => postgres(client, { schema, subscriber: client }).prepare());
   const subject = (schema: string, prepared?: Promise<void>): EngineSubject<PostgresClient> => ({
@@ -141,8 +143,10 @@ export function testPostgresConformance({ env, driver, schema, server, endpoint 
   });
   // Concurrent calls must be safe.
   beforeAll(() => Promise.all([1, 2, 3].map(() => prepare(schema))));
-  testCases(TTL_MS, (_each, run) =>
-    run === 1 ? subject(schema) : subject(`${schema} ${run}`, prepare(`${schema} ${run}`)),
+  testCases(
+    TTL_MS,
+    (_each, run) => (run === 1 ? subject(schema) : subject(`${schema} ${run}`, prepare(`${schema} ${run}`))),
+    refusals,
   );
 }
 

@@ -8,6 +8,7 @@ import { quorate } from '../../chaos/quorate-command.ts';
 import { surviveOnPostgres } from './postgres-queue-survival.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { HOUR_MS, idOf, testQueueStore } from './queue-store.fixture.ts';
+import { testQueueTransactions } from './sql-queues.fixture.ts';
 
 const programs = postgresPrograms();
 if (programs === undefined) console.log('skipped: PostgreSQL is not installed (Debian: postgresql)');
@@ -45,10 +46,18 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
     return tx;
   }
 
-  testQueueStore(async () => {
+  async function openShared() {
     const shared = postgres(pool, { onWarning() {} });
     onTestFinished(() => shared.close({ timeoutMs: 0 }));
     return shared;
+  }
+
+  testQueueStore(openShared);
+  testQueueTransactions<PostgresClient>({
+    open: openShared,
+    begin,
+    run: (tx, sql) => (tx as pg.PoolClient).query(sql),
+    jobTable: 'quorate_queue_job',
   });
 
   test('an idle worker finds a job whose notification is lost', async () => {

@@ -1,5 +1,5 @@
 /** Tests of a `QueueStore` that are too slow for the conformance suite, which also runs with many seeds. */
-import type { Coordinator, Queue } from '@quorate/engines';
+import type { Coordinator, Queue, QueueWorkOptions } from '@quorate/engines';
 import { memory } from '@quorate/engines/memory';
 import { expect, test, vi } from 'vitest';
 
@@ -9,7 +9,7 @@ type Settlement = Parameters<Store['exchange']>[1][number];
 
 /** The part of a queue that is the same for every type of transaction. */
 interface AnyQueue<D> extends Pick<Queue<D>, 'add' | 'addMany' | 'result' | 'counts' | 'purge'> {
-  work(handler: (job: { readonly data: D }) => unknown, options?: { pollMs?: number; ttlMs?: number }): unknown;
+  work(handler: (job: { readonly data: D }) => unknown, options?: QueueWorkOptions): unknown;
 }
 
 export const HOUR_MS = 3_600_000;

@@ -1,5 +1,6 @@
 import { type RedisClient, type RedisSubscriber, redis } from '@quorate/engines/redis';
 import { Redis } from 'ioredis';
+import { defineActor, startActors } from 'quorate/actors';
 import { afterEach, expect, test } from 'vitest';
 import { expectCounts, expectSampleRuns, expectWakeUps, type Open, testQueueStore } from './queue-store.fixture.ts';
 import { RedisServer } from './redis-server.fixture.ts';
@@ -83,10 +84,62 @@ export function testQueueStorage(program: string): void {
     await queue.addMany([1, 2].map((data) => ({ data, key: 'k' })));
     await client.config('SET', 'maxmemory', '1');
     await expect(queue.addMany([{ data: 3 }, { data: 4 }])).rejects.toMatchObject({ outcome: 'not-applied' });
-    queue.work(() => {});
+    const limit = { max: 100, windowMs: 1000 };
+    queue.work(() => {}, { keyRateLimit: limit, queueRateLimit: limit });
     await expectCounts(queue, { waiting: 0, running: 0, completed: 2 });
     expect(await queue.purge('completed')).toBe(2);
-    expect([await shared.backend.queues!.names(), await client.keys('*')]).toEqual([[], []]);
+    expect([
+      await shared.backend.queues!.names(),
+      (await client.keys('*')).filter((name) => !name.includes(':quota:')),
+    ]).toEqual([[], []]);
+  });
+
+  test('a job whose options have a chosen id, a log and errors is read, and keeps them through a retry', async () => {
+    const { client } = await start();
+    const id = 'a1bcd15fb387a65b117a3314';
+    const history =
+      '"log":[{"attempt":1,"at":1577836800000,"message":"started"}],"errors":[{"attempt":1,"at":1577836800000,"error":{"name":"TypeError","message":"bug"}}]';
+    const job = {
+      ref: `000000000001${id}`,
+      stage: 'ready',
+      due: 1577836800000,
+      added: 1577836800000,
+      size: 1,
+      attempt: 1,
+    };
+    await client.hset(key('meta'), { format: 1, position: 1 });
+    await client.hset(key('data'), { [id]: 1 });
+    await client.hset(key('jobs'), { [id]: JSON.stringify({ ...job, options: `{"id":"order-17",${history}}` }) });
+    await client.zadd(key('ready'), 1, job.ref);
+    const queue = redis(client).queue('sample');
+    await queue.work(({ id, log }) => log(id)).stopWhenEmpty();
+    expect(await queue.get('order-17')).toMatchObject({
+      state: 'completed',
+      errorDetails: { name: 'TypeError' },
+      log: [{ message: 'started' }, { attempt: 2, message: 'order-17' }],
+    });
+  });
+
+  test('on a full server, actors can be read and removed, but not created', async () => {
+    const { client } = await start();
+    const counter = defineActor('counter', {
+      state: () => 0,
+      calls: { add: (self) => ++self.state, remove: (self) => self.remove() },
+      reads: { value: (self) => self.state },
+    });
+    const shared = redis(client, { onWarning() {} });
+    const actors = await startActors(shared, { counter }, { shards: 2, tls: false });
+    try {
+      await actors.counter('a').add();
+      await client.config('SET', 'maxmemory', '1');
+      expect(await actors.counter('a').value()).toBe(1);
+      await actors.counter('a').remove();
+      expect(await actors.counter('a').value()).toBe(0);
+      await expect(actors.counter('b', { timeoutMs: 200 }).add()).rejects.toMatchObject({ code: 'timed-out' });
+    } finally {
+      await client.config('SET', 'maxmemory', '0');
+      await actors.close();
+    }
   });
 
   test('a server that may evict jobs is refused', async () => {

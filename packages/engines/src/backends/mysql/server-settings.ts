@@ -10,18 +10,19 @@ const NAMES = `('max_allowed_packet', 'innodb_snapshot_isolation')`;
 
 /** The settings that decide how statements are written. They are read when they are first needed. */
 export class ServerSettings {
-  #settings: Settings | undefined;
+  /** Undefined until the first read has succeeded. */
+  known: Settings | undefined;
 
   /** @param query In a transaction, its own. The pool may have no other connection, and this takes no snapshot. */
   async read(query: Query): Promise<Settings> {
-    if (this.#settings !== undefined) return this.#settings;
+    if (this.known !== undefined) return this.known;
     const { rows } = await query(`show variables where variable_name in ${NAMES}`);
     const values = new Map(rows.map((row) => Object.values(row).map(String) as [string, string]));
-    this.#settings = {
+    this.known = {
       packetMaxBytes: Number(values.get('max_allowed_packet') ?? Number.POSITIVE_INFINITY),
       hasSnapshotIsolation: values.has('innodb_snapshot_isolation'),
     };
-    return this.#settings;
+    return this.known;
   }
 }
 

@@ -7,10 +7,13 @@ import { isControl } from '../../sql/transaction-scope.ts';
 import { type MysqlClient, type Query, queryOf } from '../client.ts';
 import { isMissingSavepoint, isOutOfRange } from '../errors.ts';
 import { either } from '../expressions.ts';
+import { ServerSettings, withLatestRows } from '../server-settings.ts';
 
 // Flags of `serverStatus`.
 export const IN_TRANSACTION = 1;
 const AUTOCOMMIT = 2;
+
+const LOCKING = /for update|lock in share mode/;
 
 type Command = { readonly sql?: unknown } | null;
 
@@ -61,14 +64,19 @@ export async function writeWithin(tx: MysqlClient, sql: string, values: readonly
 /**
  * Returns a query function that first checks that a transaction is open. Concurrent code can still end it between the
  * check and the statement, so use `writeWithin` for a write that must never be committed on its own.
+ *
+ * Its writes and locking reads see the latest rows, even if the transaction has an older snapshot.
  */
 export function queryWithin(tx: MysqlClient): Query {
   const query = queryOn(tx);
   const connection = ((tx as { connection?: unknown }).connection ?? tx) as Connection;
+  const settings = stateOf(connection, ServerSettings);
   return async (sql, values) => {
+    const isPlainRead = sql.startsWith('select') && !LOCKING.test(sql);
+    const statement = isPlainRead ? sql : withLatestRows(sql, settings.known ?? (await settings.read(query)));
     const seemsWithin = connection.serverStatus !== undefined && !isOutside(connection);
     if (!seemsWithin || !sql.startsWith('select')) await stateOf(connection, TransactionProbe).check(connection, query);
-    const result = await query(sql, values);
+    const result = await query(statement, values);
     if (isOutside(connection)) throw notInTransaction();
     return result;
   };

@@ -4,9 +4,10 @@
  */
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
 import { isLocked } from '../errors.ts';
-import { ALL, bytes, SELECT_BY_KEYS, sharedLock } from '../expressions.ts';
+import { ALL, bytes, NOW, SELECT_BY_KEYS, sharedLock } from '../expressions.ts';
 import { inStatements } from '../statement-size.ts';
 import { byId, bySeq, type JobTable } from './job-table.ts';
+import { dueAfter, scheduled } from './transitions.ts';
 
 const twinsOf = ({ tables }: JobTable): string =>
   `${tables.queueJob} force index (by_dedupe) where dedupe_key in (?) and queue = ? and dedupe_open = 1`;
@@ -76,6 +77,34 @@ export async function findExisting(
       ({ rows } = await table.query(sql, table.parameters(twins)));
     }
     for (const row of rows) kept.set(plain.get(String(row['dedupe_key']))!, String(row['id']));
+  }
+  return kept;
+}
+
+/**
+ * Debounces in a transaction by changing each twin through its primary key. An insert would also lock a gap of the index
+ * until the commit, and unrelated adds would wait there. Returns the id of the twin by that of each job that had one.
+ */
+export async function debounceTwins(table: JobTable, jobs: readonly NewQueueJob[]): Promise<Map<string, string>> {
+  const byKey = new Map(jobs.filter(({ replaces }) => replaces).map((job) => [job.dedupeKey!, job]));
+  const kept = new Map<string, string>();
+  for (const list of inLists([...byKey.keys()].sort())) {
+    const { rows } = await table.query(`select seq, id, dedupe_key from ${twinsOf(table)} order by dedupe_key ${ALL}`, [
+      list,
+      table.queue,
+    ]);
+    for (const row of rows) {
+      const job = byKey.get(String(row['dedupe_key']))!;
+      const set = {
+        ...scheduled(dueAfter(NOW, job)),
+        size: `${Buffer.byteLength(job.data)}`,
+        duplicates: 'duplicates + 1',
+      };
+      const count = await table.update({ given: bySeq([Number(row['seq'])]), where: 'dedupe_open = 1' }, set, {
+        data: job.data,
+      });
+      if (count > 0) kept.set(job.id, String(row['id']));
+    }
   }
   return kept;
 }

@@ -9,7 +9,7 @@ import type { Tables } from '../schema.ts';
 import { ServerSettings, withLatestRows } from '../server-settings.ts';
 import { VALUES_MAX_BYTES } from '../statement-size.ts';
 import { idsAfterInsertion, insertions, sizeOfJob } from './adding.ts';
-import { findExisting, wouldWait } from './duplicates.ts';
+import { debounceTwins, findExisting, wouldWait } from './duplicates.ts';
 import { JobTable } from './job-table.ts';
 
 /** The part of a packet that is left for the statement itself. */
@@ -31,13 +31,6 @@ export class Producer {
     this.#options = options;
   }
 
-  /** Returns the jobs of a queue as they are now, even if `tx` has an older snapshot. */
-  async tableWithin(tx: MysqlClient, queue: string): Promise<JobTable> {
-    const query = queryWithin(tx);
-    const settings = await this.#settings.read(query);
-    return new JobTable((sql, values) => query(withLatestRows(sql, settings), values), this.#options.tables, queue);
-  }
-
   async add(queue: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
     const { query, tables, transactions } = this.#options;
     const table = new JobTable(query, tables, queue);
@@ -54,10 +47,8 @@ export class Producer {
 
   async addWithin(tx: MysqlClient, queue: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
     const collides = jobs.some(mayCollide);
-    const table = collides
-      ? await this.tableWithin(tx, queue)
-      : new JobTable(queryWithin(tx), this.#options.tables, queue);
-    const kept = await findExisting(table, jobs, true);
+    const table = new JobTable(queryWithin(tx), this.#options.tables, queue);
+    const kept = new Map([...(await findExisting(table, jobs, true)), ...(await debounceTwins(table, jobs))]);
     const fresh = jobs.filter(({ id }) => !kept.has(id));
     for (const [sql, values] of insertions(table, fresh, true, await this.#maxBytes(table, fresh)))
       await writeWithin(tx, collides ? withLatestRows(sql, await this.#settings.read(table.query)) : sql, values);

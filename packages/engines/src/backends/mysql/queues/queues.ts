@@ -23,6 +23,7 @@ import type { LeaseConnection } from '../../sql/lease-connection.ts';
 import type { Lane } from '../../sql/reserved-connection.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
 import type { MysqlClient, Query } from '../client.ts';
+import { queryWithin } from '../driver/in-transaction.ts';
 import { ALL, INSERT } from '../expressions.ts';
 import { LocalWakeups } from '../wakeups.ts';
 import { claimNext, extend, reclaim, settle } from './claims.ts';
@@ -95,7 +96,7 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     claim: QueueClaim,
     result: string | undefined,
   ): Promise<boolean> {
-    const table = await this.#producer.tableWithin(tx, queue);
+    const table = this.#table(queue, queryWithin(tx));
     return (await settle(table, [{ ...claim, kind: 'complete', result }], randomId(this.#options.env))).length === 0;
   }
 
@@ -104,7 +105,7 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
   }
 
   async appendWithin(tx: MysqlClient, queue: string, write: JournalWrite): Promise<boolean> {
-    return journals.appendWithin(await this.#producer.tableWithin(tx, queue), write);
+    return journals.appendWithin(this.#table(queue, queryWithin(tx)), write);
   }
 
   async post(queue: string, writes: readonly InboxWrite[]): Promise<readonly boolean[]> {

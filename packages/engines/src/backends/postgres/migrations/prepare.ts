@@ -96,5 +96,10 @@ async function isLatest(query: Query, schema: string | undefined): Promise<boole
 /** Adds new tables beside the existing ones. In an earlier schema of `search_path`, a new set would hide them. */
 async function migrate(query: Query, schema: string | undefined): Promise<void> {
   const [found] = await query(schemaOf('$1::text'), [tablesIn(schema).lease]);
-  await query(migrationScript((found?.['nspname'] as string | undefined) ?? schema, true));
+  const script = migrationScript((found?.['nspname'] as string | undefined) ?? schema, true);
+  await query(script).catch((error: unknown) => {
+    // Above `read committed`, a run that has waited for another conflicts with it. Nothing is left for the next to change.
+    if (!(error instanceof EngineError && error.reason === 'serialization-failure')) throw error;
+    return query(script);
+  });
 }

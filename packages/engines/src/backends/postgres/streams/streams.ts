@@ -10,6 +10,7 @@ import type {
 import { eventFromFields } from '../../support/stream-fields.ts';
 import type { PostgresClient, Query } from '../client.ts';
 import type { QueryWithin } from '../driver/in-transaction.ts';
+import { isConcurrentUpdate } from '../errors.ts';
 import type { Tables } from '../schema.ts';
 import type { Wakeups } from '../wakeups.ts';
 import { StreamStatements } from './statements.ts';
@@ -83,7 +84,13 @@ export class PostgresStreams implements StreamStore<PostgresClient> {
     const { set, slot, expected, version, value } = write;
     const timeout = idleMaxMs === undefined ? null : `${Math.min(Math.ceil(idleMaxMs), 2 ** 31 - 1)}ms`;
     const parameters = [stream, set, slot, String(expected), String(version), value, timeout];
-    return (await this.#options.within(tx)(this.#sql.swapWithin, parameters)).length > 0;
+    try {
+      return (await this.#options.within(tx)(this.#sql.swapWithin, parameters)).length > 0;
+    } catch (error) {
+      // Above `read committed`, this is how the server reports that the record has another version.
+      if (isConcurrentUpdate(error)) return false;
+      throw error;
+    }
   }
 
   async trim(stream: string, through: number): Promise<void> {
