@@ -1,4 +1,5 @@
 /** Entry point of `npm run bench`. Most benchmarks compare Quorate with a peer measured in the same run. */
+
 import { parseArgs } from 'node:util';
 import { benchActors } from './actors/main.ts';
 import { benchCore } from './core/main.ts';
@@ -14,6 +15,7 @@ import { benchQueue } from './queue/main.ts';
 import { benchServices } from './services/main.ts';
 import { benchShuffleSharding } from './shuffle-sharding/main.ts';
 import { benchStore } from './store/main.ts';
+import { benchStreams } from './streams/main.ts';
 import { benchTls } from './tls/main.ts';
 import { benchWorkflows } from './workflows/main.ts';
 
@@ -37,6 +39,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
   services           the proxy, mesh.fetch, DNS and health queries compared with their peers
   shuffle-sharding   shard overlap and blast radius
   store              the Redis protocol compared with a replicated and a standalone Redis
+  streams            event streams compared with message-db, Emmett and Redis streams; needs a database
   tls                Quorate and etcd clusters, with and without mutual TLS
   workflows          durable workflows compared with DBOS and OpenWorkflow; needs PostgreSQL
 
@@ -44,6 +47,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
   --runs N     measurements per implementation (default: 5, or 9 for patterns and ready)
   --only a,b   run only these groups (patterns and ready; for store: writes, reads, restart, growth;
                for queue: redis, postgres, sqlite, drain, add, latency, keys, and on request backlog, long-transaction;
+               for streams: append, replay, scale, latency, redis;
                for services: proxy, fetch, dns, health;
                for workflows: throughput, alone, signal, children, sleeping;
                for actors: calls, peers, pauses, memory;
@@ -148,6 +152,8 @@ async function bench({ name, short, runs: asked, only, keys }: Options): Promise
       return benchServices({ runs, short }, only, print);
     case 'queue':
       return benchQueue({ runs, short, only }, print);
+    case 'streams':
+      return benchStreams({ runs: asked ?? (short ? 1 : 3), short, only }, print);
     case 'shuffle-sharding': {
       const size = short
         ? { hands: 1_000, pairs: 50_000, customers: 300 }

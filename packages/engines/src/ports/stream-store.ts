@@ -72,6 +72,8 @@ export interface StreamWrite extends Omit<StreamRecord, 'value'> {
   readonly expected: number;
   /** Undefined deletes the record. */
   readonly value: string | undefined;
+  /** True if a crash of the server may undo the write, as long as it also undoes all later ones. */
+  readonly mayBeLost?: boolean;
 }
 
 /** The result of {@link StreamStore.load}. */

@@ -28,6 +28,11 @@ const PARTS: readonly { readonly part: Step['part']; readonly title: string; rea
     title: 'Distributed transactions',
     about: 'One transaction changes keys on different nodes: all of them, or none.',
   },
+  {
+    part: 'streams',
+    title: 'Event streams',
+    about: 'Consumers read a log of events, and remember how far they have come.',
+  },
 ];
 
 export function Overview(): JSX.Element {

@@ -208,6 +208,18 @@ describe('leaderless replication', () => {
   });
 });
 
+describe('event streams', () => {
+  test('27: a crash repeats or loses events, unless the position commits with the writes', async () => {
+    const totals = async (resumes: number): Promise<number[]> =>
+      Promise.all([0, 1, 2].map(async (mode) => numbers(await tried('27', mode, 6, resumes))[0]!));
+    expect((await tried('27', 0, 6, 0)).right).toBe('More than 100');
+    expect({ dies: await totals(0), pauses: await totals(1) }).toEqual({
+      dies: [160, 60, 100],
+      pauses: [200, 100, 100],
+    });
+  });
+});
+
 describe('the trade-offs', () => {
   test('frequent heartbeats cost messages, and a long timeout delays detection', async () => {
     const [usual, often, patient] = [

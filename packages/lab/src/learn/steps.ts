@@ -12,7 +12,7 @@ export interface Step {
   /** The URL fragment: a number for an experiment, or a word for a trade-off. */
   readonly id: string;
   readonly title: string;
-  readonly part: 'experiments' | 'fallacies' | 'data' | 'isolation' | 'transactions';
+  readonly part: 'experiments' | 'fallacies' | 'data' | 'isolation' | 'transactions' | 'streams';
   load(): Promise<{ readonly experiment: Experiment }>;
 }
 
@@ -66,6 +66,11 @@ export const STEPS: readonly Step[] = [
     id: '26',
     title: 'Two-phase commit: a node dies halfway',
     load: () => import('./steps/two-phase-commit.ts'),
+  }),
+  ...part('streams', {
+    id: '27',
+    title: 'Exactly once: a consumer dies mid-batch',
+    load: () => import('./steps/consumer-crash.ts'),
   }),
 ];
 

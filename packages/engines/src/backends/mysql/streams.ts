@@ -13,7 +13,6 @@ import {
   type StreamWrite,
 } from '../../ports/stream-store.ts';
 import type { Transactions } from '../../ports/transactions.ts';
-import { eventFromFields } from '../support/stream-fields.ts';
 import { emptyTail, numbered, type Tail } from '../support/stream-log.ts';
 import { readFitting } from './bounded-read.ts';
 import type { MysqlClient, Query, Row } from './client.ts';
@@ -226,3 +225,15 @@ const tailOf = (head: unknown, timeMs: unknown, offsets: unknown): Tail => ({
   timeMs: Number(timeMs),
   offsets: JSON.parse(String(offsets)),
 });
+
+/** Parses `position partition offset time id key`. One column costs the driver much less than six. */
+function eventFromFields(fields: string, headers: string, body: string): StoredStreamEvent {
+  let end = -1;
+  const next = (): string => {
+    const start = end + 1;
+    end = fields.indexOf(' ', start);
+    return fields.slice(start, end);
+  };
+  const [position, partition, offset, timeMs, id] = [+next(), +next(), +next(), +next(), next()];
+  return { id, key: fields.slice(end + 1), body, headers, position, partition, offset, timeMs };
+}

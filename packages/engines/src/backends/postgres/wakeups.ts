@@ -73,8 +73,8 @@ export class Wakeups {
     void this.#send(`now ${topic}`, topic, [0]);
   }
 
-  notifyAfterTransaction(topic: string): void {
-    if (this.#options.isPool) void this.#send(`later ${topic}`, topic, [...AFTER_TRANSACTION_MS]);
+  notifyAfterTransaction(topic: string, delaysMs: readonly number[] = AFTER_TRANSACTION_MS): void {
+    if (this.#options.isPool) void this.#send(`later ${topic}`, topic, [...delaysMs]);
   }
 
   /** Drops the pending notifications. */

@@ -30,7 +30,7 @@ export const streamSchema = ({ stream, streamEvent, streamRecord }: Tables): Mig
     id text not null,
     key text not null,
     headers text not null,
-    body json not null`,
+    body text not null`,
   ),
   {
     sql: '-- The table has created the sequence of its identity column.',
@@ -64,6 +64,8 @@ export class StreamStatements {
   readonly sequence: string;
   readonly load: string;
   readonly swap: string;
+  /** Like `swap`, without waiting for the disk. */
+  readonly swapLazily: string;
   readonly swapWithin: string;
   readonly trim: string;
   readonly names: string;
@@ -75,10 +77,10 @@ export class StreamStatements {
     this.create = `insert into ${stream} (name, offsets) select $1, array_fill(0::bigint, array[$2::int])
 where not exists (select from ${stream} where name = $1) on conflict do nothing`;
     const insert = `insert into ${streamEvent} (stream, append_id, id, key, hash, headers, body)`;
-    this.appendOne = `${insert} values ($1, null, $2, $3, $4::int, $5, $6::text::json)`;
+    this.appendOne = `${insert} values ($1, null, $2, $3, $4::int, $5, $6)`;
     // Bodies are sent separately, because PostgreSQL cannot extract a field from JSON that contains `\u0000`.
     this.append = `${insert}
-select $1, case when n = 1 then $2::text end, id, key, hash, headers, body
+select $1, case when n = 1 then $2::text end, id, key, hash, headers, body::text
 from rows from (json_to_recordset($3::text::json) as (id text, key text, hash int, headers text), json_array_elements($4::text::json))
   with ordinality as given (id, key, hash, headers, body, n)
 where $2::text is null or (select 1 from ${streamEvent} where append_id = $2::text order by append_id limit 1) is null order by n`;
@@ -125,6 +127,7 @@ select count(*) = ${STREAM_PAGE_MAX} or (count(*) > 0 and not exists (select fro
   select $1, set, slot, version, value from absent where value is not null order by set, slot on conflict do nothing returning name, slot
 )
 select set, slot::text from locked union all select set, slot::text from absent where value is null union all select name collate "default", slot::text from inserted`;
+    this.swapLazily = `${this.swap} union all select ${tables.asyncCommit}, ''`;
     const timeout = `'idle_in_transaction_session_timeout'`;
     this.swapWithin = `update ${streamRecord} set version = $5::bigint, value = $6 where stream = $1 and name = $2 and slot = $3::int and version = $4::bigint
 returning case when current_setting(${timeout})::interval not between '1ms' and $7::text::interval and $7::text is not null
@@ -133,14 +136,30 @@ returning case when current_setting(${timeout})::interval not between '1ms' and 
     this.names = `select name from ${stream}`;
   }
 
-  /** `$2` and `$3` are the ends of the range. `$4` is the size limit, if there are bodies. */
-  read(partition: number | undefined, hasBodies: boolean): string {
+  /**
+   * Returns a range as one row with a list in each column, which costs the server and the driver much less than a row
+   * for each event. `$2` and `$3` are the ends of the range.
+   *
+   * - `none`: the bodies are empty.
+   * - `small`: a body is empty if it is larger than `$4`.
+   * - `fitting`: the range ends when its bodies exceed `$4`.
+   */
+  read(partition: number | undefined, bodies: 'none' | 'small' | 'fitting'): string {
     const number = partition === undefined ? 'pos' : 'part_pos';
     const found = `select pos, part, part_pos, time_ms, id, key, headers, body from ${this.#events}
-  where stream = $1 ${partition === undefined ? '' : `and part = ${partition}`} and ${number} > $2::bigint and ${number} <= $3::bigint`;
-    const columns = `concat_ws(' ', pos, part, part_pos, time_ms, id, key) as fields, headers`;
-    if (!hasBodies) return `select ${columns}, '' as body from (${found}) f order by ${number}`;
+  where stream = $1 ${partition === undefined ? '' : `and part = ${partition}`} and ${number} > $2::bigint and ${number} <= $3::bigint
+  order by ${number} limit ${STREAM_PAGE_MAX}`;
+    const body = {
+      none: "''",
+      small: "case when octet_length(body) <= $4::bigint then body else '' end",
+      fitting: 'body',
+    }[bodies];
+    // JSON text cannot contain the separator.
+    const select = `select array_agg(pos)::text as positions, array_agg(part)::text as partitions, array_agg(part_pos)::text as offsets,
+  array_agg(time_ms)::text as times, string_agg(id, ' ') as ids, to_json(array_agg(key))::text as keys,
+  string_agg(headers, chr(1)) as headers, string_agg(${body}, chr(1)) as bodies`;
+    if (bodies !== 'fitting') return `${select} from (${found}) f`;
     return `with found as materialized (${found})
-select ${columns}, body::text as body from found order by pos limit (${countFitting('$4::bigint')})`;
+${select} from (select * from found order by pos limit (${countFitting('$4::bigint')})) f`;
   }
 }

@@ -1,4 +1,5 @@
 /** Event streams in PostgreSQL. `statements.ts` has the SQL and the stored format. */
+
 import type {
   StoredStreamEvent,
   StreamAppend,
@@ -7,9 +8,9 @@ import type {
   StreamStore,
   StreamWrite,
 } from '../../../ports/stream-store.ts';
-import { eventFromFields } from '../../support/stream-fields.ts';
-import type { PostgresClient, Query } from '../client.ts';
+import type { PostgresClient, Query, Row } from '../client.ts';
 import type { QueryWithin } from '../driver/in-transaction.ts';
+import { isNull } from '../driver/rows.ts';
 import { isConcurrentUpdate } from '../errors.ts';
 import type { Tables } from '../schema.ts';
 import type { Wakeups } from '../wakeups.ts';
@@ -26,6 +27,33 @@ export interface PostgresStreamOptions {
   readonly within: QueryWithin;
   readonly tables: Tables;
   readonly wakeups: Wakeups;
+}
+
+/** An append is usually the last statement of its transaction, so the commit follows closely. */
+const AFTER_TRANSACTION_MS: readonly number[] = [1, 0, 30, 200];
+
+function eventsOf(row: Row): StoredStreamEvent[] {
+  if (isNull(row['ids'])) return [];
+  const text = (column: string): string => row[column] as string;
+  const numbers = (column: string): number[] => JSON.parse(`[${text(column).slice(1, -1)}]`);
+  const [positions, partitions, offsets, times] = ['positions', 'partitions', 'offsets', 'times'].map(numbers);
+  const [keys, headers, bodies] = [
+    JSON.parse(text('keys')),
+    text('headers').split('\u0001'),
+    text('bodies').split('\u0001'),
+  ];
+  return text('ids')
+    .split(' ')
+    .map((id, at) => ({
+      id,
+      key: keys[at],
+      body: bodies[at]!,
+      headers: headers[at]!,
+      position: positions![at]!,
+      partition: partitions![at]!,
+      offset: offsets![at]!,
+      timeMs: times![at]!,
+    }));
 }
 
 export class PostgresStreams implements StreamStore<PostgresClient> {
@@ -47,7 +75,7 @@ export class PostgresStreams implements StreamStore<PostgresClient> {
     const { query, within, wakeups } = this.#options;
     await (tx === undefined ? query : within(tx))(...this.#insertion(stream, append));
     if (tx === undefined) wakeups.notify(streamTopic(stream));
-    else wakeups.notifyAfterTransaction(streamTopic(stream));
+    else wakeups.notifyAfterTransaction(streamTopic(stream), AFTER_TRANSACTION_MS);
   }
 
   #insertion(stream: string, { id: appendId, events }: StreamAppend): Parameters<Query> {
@@ -68,13 +96,18 @@ export class PostgresStreams implements StreamStore<PostgresClient> {
   }
 
   async read(stream: string, { partition, after, limit, sizeMax }: StreamRange): Promise<readonly StoredStreamEvent[]> {
-    const bounds = [after, after + limit, ...(sizeMax > 0 ? [sizeMax] : [])].map(String);
-    const rows = await this.#query(this.#sql.read(partition, sizeMax > 0), [stream, ...bounds]);
-    return rows.map((row) => eventFromFields(row['fields'] as string, row['headers'] as string, row['body'] as string));
+    const read = async (bodies: 'none' | 'small' | 'fitting', ...size: number[]): Promise<StoredStreamEvent[]> => {
+      const bounds = [after, after + limit, ...size].map(String);
+      return eventsOf((await this.#query(this.#sql.read(partition, bodies), [stream, ...bounds]))[0]!);
+    };
+    if (sizeMax === 0) return read('none');
+    const events = await read('small', Math.floor(sizeMax / limit));
+    return events.some(({ body }) => body === '') ? read('fitting', sizeMax) : events;
   }
 
   async swap(stream: string, writes: readonly StreamWrite[], wakes: boolean): Promise<readonly boolean[]> {
-    const rows = await this.#query(this.#sql.swap, [stream, JSON.stringify(writes), writes.length]);
+    const statement = writes.every(({ mayBeLost }) => mayBeLost) ? this.#sql.swapLazily : this.#sql.swap;
+    const rows = await this.#query(statement, [stream, JSON.stringify(writes), writes.length]);
     if (wakes) this.#options.wakeups.notify(streamTopic(stream));
     const applied = new Set(rows.map((row) => `${row['slot']} ${row['set']}`));
     return writes.map(({ set, slot }) => applied.has(`${slot} ${set}`));

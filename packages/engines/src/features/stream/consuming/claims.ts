@@ -14,6 +14,14 @@ export function claimableAtMs({ claim, retryAtMs = 0, isStopped }: Cursor, consu
   return claim === undefined || claim.consumer === consumer ? retryAtMs : claim.untilMs;
 }
 
+/** Under a steady load, a partition without a full batch collects events for this long between two batches. */
+const GATHER_MS = 10;
+
+/** How much longer a partition with `backlog` events should collect more. A clock that went back ends that. */
+export function gatheringMs({ servedAtMs = 0 }: Cursor, backlog: number, sizeMax: number, nowMs: number): number {
+  return backlog >= sizeMax || nowMs < servedAtMs ? 0 : Math.max(0, servedAtMs + GATHER_MS - nowMs);
+}
+
 /** The least recently served partition comes first. */
 export const inTurn = (candidates: readonly Candidate[]): Candidate[] =>
   candidates.toSorted((a, b) => (a.value.servedAtMs ?? 0) - (b.value.servedAtMs ?? 0));

@@ -27,7 +27,7 @@ import {
   writeOf,
 } from '../storage/records.ts';
 import { Batch, type ConsumerConfig } from './batch.ts';
-import { type Candidate, claimableAtMs, claimed, inTurn, isOutnumbered, mustShare } from './claims.ts';
+import { type Candidate, claimableAtMs, claimed, gatheringMs, inTurn, isOutnumbered, mustShare } from './claims.ts';
 
 /** A running consumer, from {@link Stream.consume} or {@link Stream.consumeBatches}. */
 export interface StreamConsumer extends AsyncDisposable {
@@ -74,6 +74,8 @@ export class Consumer<Tx> implements StreamConsumer {
   #roundAt: number = Number.NEGATIVE_INFINITY;
   /** Whether new events are likely, so that numbering them first saves a request. */
   #expectsEvents = false;
+  /** While a partition is collecting events, a round is near, and wake-ups wait for it. */
+  #gathersUntil: number = Number.NEGATIVE_INFINITY;
   #watch: Disposable | undefined;
 
   constructor(config: ConsumerConfig<Tx>) {
@@ -138,7 +140,8 @@ export class Consumer<Tx> implements StreamConsumer {
 
   readonly #onWakeup = (): void => {
     this.#expectsEvents = true;
-    this.#startRound();
+    this.#roundAt = Math.min(this.#roundAt, this.#gathersUntil);
+    this.#pause.wake();
   };
 
   readonly #startRound = (): void => {
@@ -200,7 +203,11 @@ export class Consumer<Tx> implements StreamConsumer {
     if (group === undefined) return this.#leave();
 
     const { changes, others, wakes } = this.#plan(snapshot, group);
-    const writes = changes.map(({ cursor }) => writeOf(log.context.env, cursor, cursor.value));
+    // A claim that stores no outcome need not wait for the disk. If it is lost, its version fences the batch.
+    const writes = changes.map(({ cursor }) => ({
+      ...writeOf(log.context.env, cursor, cursor.value),
+      mayBeLost: !this.#batches.has(cursor.slot),
+    }));
     const applied = await log.swap([...writes, ...others], wakes).catch((error: unknown) => {
       for (const { turn } of changes) turn?.[Symbol.dispose]();
       throw error;
@@ -235,7 +242,7 @@ export class Consumer<Tx> implements StreamConsumer {
       if (snapshot.isBehind(cursor)) this.#warn('has fallen behind keepMaxMs and has missed events: seek or skip');
       else if (cursor.value.offset < offsets[cursor.slot]!) unread.push(cursor);
     }
-    const ready = inTurn(unread.filter(({ value }) => this.#isDue(claimableAtMs(value, this.#id) - nowMs)));
+    const ready = inTurn(unread.filter((cursor) => this.#isReady(cursor, snapshot)));
     const request = snapshot.record<Request>(renewalsOf(group.name), offsets.length);
     const most = Math.min(this.#room, ready.length);
     const shares = most === ready.length && most > 0 && mustShare(request.value, this.#id, this.#running + most, nowMs);
@@ -271,6 +278,16 @@ export class Consumer<Tx> implements StreamConsumer {
     const blocked = this.#blocked.get(stored.slot);
     if (blocked?.version === stored.version && !this.#isDue(blocked.until - this.#now)) return undefined;
     return isHeld ? { ...stored, value: batch.outcome! } : stored;
+  }
+
+  #isReady({ slot, value }: Candidate, { state: { nowMs, offsets } }: Snapshot): boolean {
+    const { log, settings } = this.#config;
+    if (!this.#isDue(claimableAtMs(value, this.#id) - nowMs)) return false;
+    // Such a backend has no requests to save, and tests with fake timers would have to advance them.
+    if (log.context.backend.isInProcess === true) return true;
+    const waitMs = gatheringMs(value, offsets[slot]! - value.offset, settings.sizeMax, nowMs);
+    if (waitMs > 0 && this.#gathersUntil < this.#now) this.#gathersUntil = this.#now + waitMs;
+    return this.#isDue(waitMs);
   }
 
   /** Returns whether a delay is over, and otherwise schedules a round for its end. */

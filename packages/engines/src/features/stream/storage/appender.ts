@@ -1,4 +1,4 @@
-import { Batcher } from '@quorate/env/async';
+import { Batcher, nextMicrotask } from '@quorate/env/async';
 import { reasonOf } from '@quorate/patterns/base';
 import { type NewStreamEvent, STREAM_PAGE_MAX } from '../../../ports/stream-store.ts';
 import { retry } from '../../../runtime/async/retry.ts';
@@ -33,7 +33,13 @@ export class Appender<Tx> {
   constructor(log: Log<Tx>, upkeep: Upkeep<Tx>) {
     this.#log = log;
     this.#upkeep = upkeep;
-    this.#batcher = new Batcher({ concurrentMax: 1, sizeMax: MERGED_MAX_LENGTH, send: (calls) => this.#send(calls) });
+    this.#batcher = new Batcher({
+      concurrentMax: 1,
+      sizeMax: MERGED_MAX_LENGTH,
+      // The callers of one request continue together. Otherwise the first of them would get the next request alone.
+      defer: nextMicrotask,
+      send: (calls) => this.#send(calls),
+    });
   }
 
   append(events: readonly NewStreamEvent[]): Promise<undefined> {

@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest';
+import { type Coverage, runWithFaults } from './faults.fixture.ts';
+import type { Bug } from './late-commits.fixture.ts';
+
+const SEEDS = process.env['QUORATE_TEST_TIER'] === 'long' ? 1000n : 6n;
+
+test('no event is skipped or reordered, and projections are exact, under faults, seeks and trimming', async () => {
+  const total: Coverage = { lateCommits: 0, fenced: 0, seeks: 0, trimmed: 0 };
+  for (let seed = 1n; seed <= SEEDS; seed++)
+    for (const [name, count] of Object.entries(await runWithFaults(seed))) total[name as keyof Coverage] += count;
+  expect(
+    Object.entries(total).filter(([, count]) => count === 0),
+    'what never happened',
+  ).toEqual([]);
+}, 600_000);
+
+test.each<[Bug, RegExp]>([
+  ['skips-late-commits', /committed events were skipped/],
+  ['no-fence', /each position once|after the last seek|the fence of a seek/],
+])('the simulation finds the bug %s', async (bug, finding) => {
+  const search = async (): Promise<void> => {
+    for (let seed = 1n; seed <= 20n; seed++) await runWithFaults(seed, bug);
+  };
+  await expect(search()).rejects.toThrow(finding);
+});

@@ -1,0 +1,96 @@
+/** A simulated SQL database: the memory store, with transactions that stay invisible until they commit. */
+import type { Clock } from '@quorate/env';
+import { MemoryStreams } from '../../backends/memory/memory-streams.ts';
+import type { StreamAppend, StreamState, StreamWrite } from '../../ports/stream-store.ts';
+
+/**
+ * - `skips-late-commits`: the sequencer continues after the last row that it has numbered.
+ * - `no-fence`: a transaction writes its cursor whatever the version.
+ */
+export type Bug = 'skips-late-commits' | 'no-fence';
+
+export class Transaction {
+  state: 'open' | 'committed' | 'rolled-back' = 'open';
+  /** The record that it has changed, and so locked. */
+  write: { readonly stream: string; readonly write: StreamWrite } | undefined;
+  onCommit: (() => void) | undefined;
+}
+
+interface Row {
+  readonly seq: number;
+  readonly stream: string;
+  readonly append: StreamAppend;
+  readonly tx: Transaction | undefined;
+}
+
+export class LateCommits extends MemoryStreams {
+  /** The number of appends that were numbered after a later one. */
+  overtaken = 0;
+  readonly #bug: Bug | undefined;
+  readonly #locking = new Set<Transaction>();
+  #rows: Row[] = [];
+  #inserted = 0;
+  #numbered = 0;
+
+  constructor(clock: Clock, bug?: Bug) {
+    super(clock);
+    this.#bug = bug;
+  }
+
+  override async append(stream: string, append: StreamAppend, tx?: Transaction): Promise<void> {
+    this.#rows.push({ seq: ++this.#inserted, stream, append, tx });
+  }
+
+  #visible(stream: string): Row[] {
+    const from = this.#bug === 'skips-late-commits' ? this.#numbered : 0;
+    return this.#rows.filter(
+      (row) => row.stream === stream && row.seq > from && (row.tx?.state ?? 'committed') === 'committed',
+    );
+  }
+
+  async sequence(stream: string): Promise<boolean> {
+    const visible = this.#visible(stream);
+    this.#rows = this.#rows.filter((row) => !visible.includes(row));
+    for (const { seq, append } of visible) {
+      this.overtaken += Number(seq < this.#numbered);
+      this.#numbered = Math.max(this.#numbered, seq);
+      void super.append(stream, append);
+    }
+    return false;
+  }
+
+  override async load(stream: string, sets: readonly string[]): Promise<StreamState | undefined> {
+    const hasUnsequenced = this.#visible(stream).length > 0;
+    const state = await super.load(stream, sets);
+    return state && { ...state, hasUnsequenced };
+  }
+
+  #isLocked({ set, slot }: StreamWrite): boolean {
+    return [...this.#locking].some(
+      (tx) => tx.state === 'open' && tx.write!.write.set === set && tx.write!.write.slot === slot,
+    );
+  }
+
+  override swap(stream: string, writes: readonly StreamWrite[], wakes: boolean): Promise<readonly boolean[]> {
+    const possible = writes.map((write) => (this.#isLocked(write) ? { ...write, expected: -1 } : write));
+    return super.swap(stream, possible, wakes);
+  }
+
+  async swapWithin(tx: Transaction, stream: string, write: StreamWrite): Promise<boolean> {
+    const { records } = (await super.load(stream, [write.set]))!;
+    const expected = records.find(({ slot }) => slot === write.slot)?.version ?? 0;
+    if (this.#isLocked(write) || (expected !== write.expected && this.#bug !== 'no-fence')) return false;
+    tx.write = { stream, write: { ...write, expected } };
+    this.#locking.add(tx);
+    return true;
+  }
+
+  end(tx: Transaction, state: 'committed' | 'rolled-back'): void {
+    if (tx.state !== 'open') return;
+    tx.state = state;
+    this.#locking.delete(tx);
+    if (state === 'rolled-back') return;
+    if (tx.write !== undefined) void super.swap(tx.write.stream, [tx.write.write], false);
+    tx.onCommit?.();
+  }
+}

@@ -1,0 +1,173 @@
+/** The failures of streams that need a real server. The others are in `features/stream` and the conformance suite. */
+import type { Stream } from '@quorate/engines';
+import { postgres } from '@quorate/engines/postgres';
+import { redis } from '@quorate/engines/redis';
+import { Redis } from 'ioredis';
+import pg from 'pg';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
+import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
+
+const programs = postgresPrograms();
+const [redisProgram] = redisPrograms();
+const WAIT = { timeout: 30_000, interval: 20 };
+const QUICK = { pollMs: 50 };
+
+const entries = (...bodies: string[]) => bodies.map((body) => ({ key: 'ann', body }));
+
+async function bodiesOf(stream: Pick<Stream<unknown>, 'read'>): Promise<unknown[]> {
+  const bodies: unknown[] = [];
+  for await (const { body } of stream.read()) bodies.push(body);
+  return bodies;
+}
+
+/** Format 1: one partition, whose first event is trimmed. The group `mail` has handled the second, and failed the third. */
+const SAMPLE = {
+  header:
+    '{"format":1,"keepMs":3155760000000,"trimmed":1,"floors":[1],"groups":[{"name":"mail","epoch":"e1","start":[0]}]}',
+  cursor: '{"epoch":"e1","offset":2,"failures":20,"isStopped":true,"error":{"message":"no mail","atMs":1798761600000}}',
+  ids: ['2'.repeat(24), '3'.repeat(24)],
+  timeMs: 1_798_761_600_000,
+};
+
+async function expectSample(stream: Pick<Stream<unknown>, 'status' | 'read'>): Promise<void> {
+  const groups = [{ name: 'mail', position: 2, lag: 1, stopped: 1, error: 'no mail' }];
+  expect(await stream.status()).toMatchObject({ partitions: 1, events: 2, position: 3, groups });
+  expect(await bodiesOf(stream)).toEqual([2, 3]);
+}
+
+describe.skipIf(programs === undefined)('streams on PostgreSQL', () => {
+  let server: PostgresServer;
+  let pool: pg.Pool;
+  beforeAll(async () => {
+    server = await PostgresServer.start(programs!);
+    pool = new pg.Pool({ host: server.host, port: server.port, user: 'postgres', max: 12 }).on('error', () => {});
+    await postgres(pool).prepare();
+  });
+  afterAll(async () => {
+    await pool?.end();
+    await server?.stop();
+  });
+
+  function open(name: string) {
+    const shared = postgres(pool, { onWarning() {} });
+    onTestFinished(() => shared.close({ timeoutMs: 0 }));
+    return shared.stream<string>(name);
+  }
+
+  async function begin(): Promise<pg.PoolClient> {
+    const tx = await pool.connect();
+    onTestFinished(() => tx.release(true));
+    await tx.query('begin');
+    return tx;
+  }
+
+  test('a rebuild that crosses open transactions receives each of their events once', async () => {
+    const [stream, seen] = [open('rebuild'), [] as string[]];
+    const [first, second] = [await begin(), await begin()];
+    await stream.append(entries('first'), { tx: first });
+    await stream.append(entries('second'), { tx: second });
+    await stream.append(entries('early'));
+    await stream.seek('view', 'earliest');
+    stream.consume('view', ({ body }) => seen.push(body), QUICK);
+    for (const [index, tx] of [second, first].entries()) {
+      await expect.poll(() => seen.length, WAIT).toBe(index + 1);
+      await tx.query('commit');
+    }
+    await expect.poll(() => seen, WAIT).toEqual(['early', 'second', 'first']);
+  });
+
+  test('a gap in the sequence, as after maintenance, does not stop a consumer', async () => {
+    const [stream, positions] = [open('gap'), [] as number[]];
+    stream.consume('mail', ({ position }) => positions.push(position), QUICK);
+    await stream.append(entries('before'));
+    await pool.query("select setval('quorate_stream_event_seq_seq', 5e9::bigint)");
+    await stream.append(entries('after'));
+    await expect.poll(() => positions, WAIT).toEqual([1, 2]);
+  });
+
+  test('under a long transaction elsewhere, consumers continue, and write nothing while idle', async () => {
+    const stream = open('long');
+    await (await begin()).query('create table unrelated as select 1');
+    stream.consume('mail', () => {}, { pollMs: 10, ttlMs: 1000 });
+    await stream.append(entries('one'));
+    await expect.poll(() => stream.groups(), WAIT).toMatchObject([{ lag: 0, position: 1 }]);
+    const rows = `select xmin::text from quorate_stream where name = 'long'
+      union all select xmin::text from quorate_stream_record where stream = 'long' order by 1`;
+    const before = (await pool.query(rows)).rows;
+    await pool.query('select pg_sleep(0.5)');
+    expect((await pool.query(rows)).rows).toEqual(before);
+  });
+
+  test('a consumer that is paused after it has written its cursor delays only that partition', async () => {
+    const [stream, seen] = [open('paused'), [] as string[]];
+    await stream.append(entries('held'));
+    const tx = await begin();
+    await new Promise<void>((completed) => {
+      const consumer = open('paused').consumeBatches(
+        'view',
+        async (_events, batch) => {
+          await batch.complete(tx);
+          void consumer.stop().then(completed);
+          throw new Error('never commits');
+        },
+        { ttlMs: 300 },
+      );
+    });
+    await stream.append([{ key: 'bob', body: 'other' }]);
+    stream.consumeBatches('view', (events) => seen.push(...events.map(({ body }) => body)), QUICK);
+    await expect.poll(() => seen, WAIT).toEqual(['other']);
+    await tx.query('rollback');
+    await expect.poll(() => seen, WAIT).toEqual(['other', 'held']);
+  });
+
+  test('a sample of format 1 is read', async () => {
+    const { header, cursor, ids, timeMs } = SAMPLE;
+    await pool.query(`insert into quorate_stream values ('sample', 3, ${timeMs}, '{3}');
+      insert into quorate_stream_record values ('sample', 'header', 0, 7, '${header}'), ('sample', 'cursors/mail', 0, 8, '${cursor}');
+      insert into quorate_stream_event (stream, pos, part, part_pos, time_ms, hash, id, key, headers, body) values
+        ${ids.map((id, at) => `('sample', ${at + 2}, 0, ${at + 2}, ${timeMs}, 5, '${id}', 'ann', '', '${at + 2}')`)}`);
+    await expectSample(open('sample'));
+  });
+});
+
+describe.skipIf(redisProgram === undefined)('streams on Redis', () => {
+  let server: RedisServer;
+  let client: Redis;
+  beforeAll(async () => {
+    server = await RedisServer.start(redisProgram!);
+    client = new Redis({ host: server.host, port: server.port });
+  });
+  afterAll(async () => {
+    client?.disconnect();
+    await server?.stop();
+  });
+
+  test('a full server refuses new events whole, and lets consumers and trimming go on', async () => {
+    await using shared = redis(client, { onWarning() {} });
+    const stream = shared.stream<string>('full');
+    await stream.append(entries('one', 'two'));
+    await client.config('SET', 'maxmemory', '1');
+    onTestFinished(async () => void (await client.config('SET', 'maxmemory', '0')));
+    await expect(stream.append(entries('three', 'four'))).rejects.toMatchObject({ outcome: 'not-applied' });
+    stream.consume('mail', () => {}, QUICK);
+    await expect.poll(() => stream.groups(), WAIT).toMatchObject([{ position: 2, lag: 0 }]);
+    await shared.backend.streams!.trim('full', 2);
+    expect(await client.keys('{quorate/stream/full}:*')).toHaveLength(2);
+  });
+
+  test('a sample of format 1 is read, and a later format is refused', async () => {
+    const { header, cursor, ids, timeMs } = SAMPLE;
+    const key = (suffix: string): string => `{quorate/stream/sample}:${suffix}`;
+    await client.hset(key('tail'), { head: 3, time: timeMs, offsets: '[3]' });
+    await client.hset(key('records'), { '0 header': `7 ${header}`, '0 cursors/mail': `8 ${cursor}` });
+    for (const [at, id] of ids.entries()) {
+      await client.hset(key('events'), `0 ${at + 2}`, `${at + 2} ${timeMs} ${id} ann\0\0${at + 2}`);
+      await client.hset(key('order'), at + 2, `0 ${at + 2}`);
+    }
+    await using shared = redis(client);
+    await expectSample(shared.stream('sample'));
+    await client.hset(key('records'), '0 header', '9 {"format":2}');
+    await expect(shared.stream('sample').status()).rejects.toMatchObject({ code: 'unsupported' });
+  });
+});
