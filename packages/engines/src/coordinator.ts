@@ -42,7 +42,7 @@ import { Stream } from './features/stream/stream.ts';
 import { runTransaction } from './features/transactions/transaction.ts';
 import { Within } from './features/transactions/within.ts';
 import type { WorkflowOptions } from './features/workflow/options.ts';
-import type { Jsonified, WorkflowFunction } from './features/workflow/scope.ts';
+import type { JsonInput, Jsonified, WorkflowFunction } from './features/workflow/scope.ts';
 import { Workflow } from './features/workflow/workflow.ts';
 import type { Backend, Guarantees } from './ports/backend.ts';
 import { type Capability, capabilitiesOf } from './ports/capabilities.ts';
@@ -451,7 +451,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   workflow<I = void, R = unknown>(
     name: string,
-    run: WorkflowFunction<I, R, Tx>,
+    run: WorkflowFunction<I, R, Tx> & NoInfer<JsonInput<I>>,
     options?: WorkflowOptions<Tx>,
   ): Workflow<I, Jsonified<R>, Tx> {
     return new Workflow(this.#context, name, run, options);

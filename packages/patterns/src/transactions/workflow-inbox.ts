@@ -49,6 +49,12 @@ export class WorkflowInbox<E, R extends Receiver> {
     if (receivers?.delete(receiver) === true && receivers.size === 0) this.#receivers.delete(topic);
   }
 
+  /** Returns the receiver that would get the next message for `id`. */
+  firstFor(id: WorkflowCallId): R | undefined {
+    const [receiver] = this.#receivers.get(topicOf(id)) ?? [];
+    return receiver;
+  }
+
   /** Consumes messages in their order, each for the oldest receiver of its topic, provided that it `isReady`. */
   *match(isReady: (receiver: R) => boolean): Generator<readonly [R, Addressed<E>, number]> {
     for (const [position, { topic, message }] of this.#unread) {

@@ -133,6 +133,12 @@ export class WorkflowReplay<E = unknown> {
     return started.map(({ id, workflow }) => ({ call: id, workflow: workflow! }));
   }
 
+  /** Whether a receive is already waiting for the signal `name`, and would take it before a new one. */
+  isReceiving(name: string): boolean {
+    const call = this.#inbox.firstFor({ type: 'receive', name });
+    return call?.phase === 'waiting' && this.#isWanted(call);
+  }
+
   /** Adds durable entries: first those of earlier activations, then each one as it is written. */
   recorded(entries: readonly WorkflowEntry<E>[]): void {
     for (const entry of entries) this.#entries.push(entry);

@@ -76,7 +76,7 @@ export class Within<Tx = never> {
     workflow: WorkflowRuns<I, R, Own>,
     id: string,
     name: string,
-    value: unknown = null,
+    value: unknown = true,
     options: Omit<WorkflowSignalOptions, 'tx'> = {},
   ): void {
     expecting(workflow, 'signalWithin', 'a result of shared.workflow()').signalWithin(

@@ -1,5 +1,5 @@
 /** Checks code against the journal of a run. No step runs, and nothing is written. */
-import { FunctionHost } from './execution/function-host.ts';
+import { describeDefect, FunctionHost } from './execution/function-host.ts';
 import type { Definition } from './options.ts';
 import { type Entry, FORMAT } from './storage/format.ts';
 
@@ -37,10 +37,10 @@ export async function mismatchOf(definition: Definition, history: WorkflowHistor
   while (host.defect === undefined) {
     const isLast = !host.kernel.isReplaying;
     const progress = host.kernel.next(0);
-    if (progress.kind === 'stuck') return progress.why;
+    if (progress.kind === 'stuck') return describeDefect(progress);
     const deliveries = progress.kind === 'effects' ? progress.effects.filter((each) => each.kind === 'deliver') : [];
     if (isLast || (deliveries.length === 0 && !host.kernel.isReplaying)) return undefined;
     await host.deliver(deliveries);
   }
-  return host.defect.why;
+  return describeDefect(host.defect);
 }

@@ -62,8 +62,9 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
   }
 
   /**
-   * Sends a value of up to 512 KiB to a run. It is kept until `wf.receive(name)` takes it, or the run ends. Rejects
-   * with `refused` and the reason `not-found` or `run-finished` if no run can receive it.
+   * Sends a value of up to 512 KiB to a run. It is kept until `wf.receive(name)` takes it, or the run ends. The
+   * default value is `true`. Rejects with `refused` and the reason `not-found` or `run-finished` if no run can receive
+   * it.
    *
    * @example
    * await orders.signal('order-7', 'payment', { amount: 20 }, { dedupeKey: webhook.id });
@@ -71,7 +72,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
   async signal(
     id: string,
     name: string,
-    value: unknown = null,
+    value: unknown = true,
     options: WorkflowSignalOptions<Tx> = {},
   ): Promise<void> {
     checkKnown('workflow.signal', options, { dedupeKey: true, tx: true });

@@ -2,6 +2,8 @@
 import type { QueueJobOptions } from '../queue/options.ts';
 
 type NotJson = undefined | symbol | ((...parameters: never[]) => unknown);
+/** Such a type is left as it is, which also ends the recursion for a type that contains itself. */
+type Plain = string | number | boolean | null | readonly Plain[] | { readonly [key: string]: Plain };
 
 /** The type of a value after a JSON round trip. A `Date` becomes a string, and methods disappear. */
 export type Jsonified<T> = unknown extends T
@@ -9,7 +11,7 @@ export type Jsonified<T> = unknown extends T
   : T extends { toJSON(): infer Json }
     ? Jsonified<Json>
     : // biome-ignore lint/suspicious/noConfusingVoidType: the result of a callback that returns nothing
-      T extends string | number | boolean | null | undefined | void
+      T extends Plain | undefined | void
       ? T
       : T extends NotJson
         ? undefined
@@ -24,6 +26,11 @@ export type Jsonified<T> = unknown extends T
                     T[Key]
                   >;
                 };
+
+/** Makes it a type error to declare an input that JSON changes, such as a `Date`, which arrives as a string. */
+export type JsonInput<I> = [Jsonified<I>] extends [I]
+  ? unknown
+  : { readonly 'the input passes through JSON, so declare it as': Jsonified<I> };
 
 /** One attempt of a step. */
 export interface WorkflowAttempt {

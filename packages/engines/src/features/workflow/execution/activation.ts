@@ -18,7 +18,7 @@ import type { WorkflowFunction } from '../scope.ts';
 import type { RunData, RunFailure } from '../storage/format.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
 import { Children } from './children.ts';
-import { type Defect, FunctionHost, type Task } from './function-host.ts';
+import { type Defect, describeDefect, FunctionHost, type Task } from './function-host.ts';
 import { type ClaimedRun, claimLost, Journal, Terminated } from './journal.ts';
 import { StepAttempt } from './steps.ts';
 
@@ -76,7 +76,8 @@ export class Activation implements ClaimedRun {
   #halt: (() => QueueOutcome) | undefined;
   /** When the run last did something, on the monotonic clock. */
   #activeAt = 0;
-  #hasSpawned = false;
+  /** Set once a child has been started or cancelled. It may have ended before, and then sends no message. */
+  #hasAddressedChild = false;
   #deliveries = 0;
 
   constructor(worker: WorkerState, claim: HeldJob, data: RunData) {
@@ -90,7 +91,7 @@ export class Activation implements ClaimedRun {
     this.#claim = claim;
     this.#data = data;
     this.#pause = new WakeableWait(this.definition.context.env);
-    this.#host = new FunctionHost((task) => this.#check(task), this.#wake);
+    this.#host = new FunctionHost((task, name) => this.#check(task, name), this.#wake);
     this.#journal = new Journal(this, this.#host.kernel);
     this.#children = new Children(this, this.#journal);
   }
@@ -116,6 +117,8 @@ export class Activation implements ClaimedRun {
       return await this.#loop();
     } catch (error) {
       if (error instanceof Terminated) return { kind: 'fail', error: 'terminate() has not finished: call it again' };
+      // The reason for a cancellation is a refusal too, and must not pass for that of an oversized write.
+      if (this.#claim.interruption === 'cancelled') return RELEASE;
       const isHandedBack = this.#failure?.error === error || context.shutdown.closing.aborted;
       if (isTooLarge(error, LARGE_BYTES) || !(isHandedBack || isEngineError(error)))
         return this.#stuck({ why: reasonOf(error), error: errorDetailsOf(error) });
@@ -147,8 +150,13 @@ export class Activation implements ClaimedRun {
     this.#wake();
   }
 
-  #check({ type, child }: Task): void {
-    const { backend } = this.definition.context;
+  #check({ type, child }: Task, name: string): void {
+    const { backend, warnings } = this.definition.context;
+    if (type === 'receive' && this.#host.kernel.isReceiving(name)) {
+      // Whether anything still awaits the earlier promise cannot be known, so this is not a defect.
+      const message = `run ${this.id} of workflow ${this.definition.name} calls receive "${name}" while an earlier one is still waiting, and that one takes the next signal even if it has lost a Promise.race: use timeoutMs, or reuse its promise`;
+      warnings.once('QUORATE_WORKFLOW', message, { key: `receive ${this.definition.name}/${name}` });
+    }
     if (child !== undefined) this.#children.check(child, this.#data.isOrdered && this.#claim.job.key);
     const isAsync = backend.transactions !== undefined && this.store.port.appendWithin !== undefined;
     if (type === 'transaction' && !isAsync && backend.syncTransactions === undefined)
@@ -216,9 +224,8 @@ export class Activation implements ClaimedRun {
         this.#track(step.run(), () => this.#steps.get(key) === step && this.#steps.delete(key));
       }
     }
-    if (spawns.length === 0) return;
-    this.#hasSpawned = true;
-    this.#track(this.#children.start(spawns));
+    this.#hasAddressedChild ||= effects.some(({ kind }) => kind === 'spawn' || kind === 'cancel');
+    if (spawns.length > 0) this.#track(this.#children.start(spawns));
   }
 
   #track(work: Promise<unknown>, onEnd?: () => void): void {
@@ -286,7 +293,7 @@ export class Activation implements ClaimedRun {
 
   async #suspend(untilMs: number = Number.POSITIVE_INFINITY): Promise<QueueOutcome> {
     const { children } = this.#host.kernel;
-    if (this.#hasSpawned || !this.#journal.hasWritten) await this.#children.reconcile(children);
+    if (this.#hasAddressedChild || !this.#journal.hasWritten) await this.#children.reconcile(children);
     const leftMs = Math.max(0, Math.ceil(untilMs - this.definition.context.serverClock.now()));
     const delayMs = clampDuration(Math.min(leftMs, children.length > 0 ? CHILD_CHECK_MS : Infinity));
     return { kind: 'release', delayMs, yieldsSlot: true, inboxSeen: this.#journal.seen };
@@ -311,10 +318,7 @@ export class Activation implements ClaimedRun {
 
   #stuck({ why, error }: Defect): QueueOutcome {
     const { context, name } = this.definition;
-    const text = truncate(
-      error === undefined || why.includes(error.message) ? why : `${why}: ${error.message}`,
-      ERROR_MAX_LENGTH,
-    );
+    const text = truncate(describeDefect({ why, error }), ERROR_MAX_LENGTH);
     const message = `run ${this.id} of workflow ${name} is stuck until it is redriven: ${text}`;
     context.warnings.emit('QUORATE_WORKFLOW', message, error);
     if (STUCK.isObserved) STUCK.begin({ engine: context.backend.name, name, id: this.id })(invalid(message));

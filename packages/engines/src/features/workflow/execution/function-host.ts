@@ -58,6 +58,10 @@ export interface Defect {
   readonly error?: ErrorDetails | undefined;
 }
 
+/** Describes a defect, with the message of the error behind it. */
+export const describeDefect = ({ why, error }: Defect): string =>
+  error === undefined || why.includes(error.message) ? why : `${why}: ${error.message}`;
+
 const taskKey = ({ name, occurrence = 0 }: WorkflowCallId): string => `${occurrence} ${name}`;
 const ignore = (): void => {};
 
@@ -66,12 +70,12 @@ export class FunctionHost {
   defect: Defect | undefined;
   readonly #pending = new Map<string, Pending>();
   readonly #tasks = new Map<string, Task>();
-  readonly #check: (task: Task) => void;
+  readonly #check: (task: Task, name: string) => void;
   readonly #onDefect: () => void;
   #isInTurn = false;
 
   /** @param check Throws if a task is impossible here. */
-  constructor(check: (task: Task) => void = ignore, onDefect: () => void = ignore) {
+  constructor(check: (task: Task, name: string) => void = ignore, onDefect: () => void = ignore) {
     this.#check = check;
     this.#onDefect = onDefect;
   }
@@ -139,7 +143,7 @@ export class FunctionHost {
           );
         const task = { type, ...prepare() };
         if (task.compensate !== undefined) checkFunction('compensate', task.compensate);
-        this.#check(task);
+        this.#check(task, name);
         const { waitMs, child, compensate } = task;
         const call = this.kernel.call({ type, name, waitMs, workflow: child?.workflow, compensates: !!compensate });
         this.#pending.set(workflowCallKey(call), { resolve, reject });

@@ -10,6 +10,7 @@ import type { Definition, WorkflowWorkOptions } from '../options.ts';
 import { FORMAT, jobIdOf, type RunData } from '../storage/format.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { Activation, type WorkerState } from './activation.ts';
+import { ForeignRuns } from './foreign-runs.ts';
 
 const OPTIONS: Names<WorkflowWorkOptions> = {
   concurrentMax: true,
@@ -19,9 +20,6 @@ const OPTIONS: Names<WorkflowWorkOptions> = {
   signal: true,
 };
 const KEEP_MS = 30 * 86_400_000;
-/** A run that this code cannot execute is put off for a tenth of the time since the first such run, within these. */
-const FOREIGN_DELAY_MIN_MS = 250;
-const FOREIGN_DELAY_MAX_MS = 30_000;
 
 export function startWorker(definition: Definition, store: RunStore, options: WorkflowWorkOptions): QueueWorker {
   checkKnown('workflow.work', options, OPTIONS);
@@ -29,7 +27,7 @@ export function startWorker(definition: Definition, store: RunStore, options: Wo
   const { concurrentMax, ttlMs = 10_000, pollMs, keepMs = KEEP_MS } = options;
   const draining = new AbortController();
   const state: WorkerState = { definition, store, ttlMs, pollMs: pollMs ?? 1000, draining: draining.signal };
-  let foreignSince: number | undefined;
+  const foreignRuns = new ForeignRuns();
 
   const putOff = ({ id, format, version }: RunData): QueueOutcome => {
     const what =
@@ -37,9 +35,7 @@ export function startWorker(definition: Definition, store: RunStore, options: Wo
     const advice = format > FORMAT ? 'upgrade this process' : 'unless a deployment is under way, pass it in before';
     const message = `run ${id} of workflow ${name} needs ${what}, and is left to other workers: ${advice}`;
     context.warnings.once('QUORATE_WORKFLOW', message, { key: `version ${name} ${format} ${version}` });
-    foreignSince ??= context.env.clock.monotonic();
-    const delayMs = (context.env.clock.monotonic() - foreignSince) / 10;
-    return { kind: 'release', delayMs: Math.min(FOREIGN_DELAY_MAX_MS, Math.max(FOREIGN_DELAY_MIN_MS, delayMs)) };
+    return { kind: 'release', delayMs: foreignRuns.delayMs(id, context.env.clock.monotonic()) };
   };
   const execute = async (claim: HeldJob): Promise<QueueOutcome | undefined> => {
     const data = JSON.parse(claim.job.data) as RunData | null;

@@ -24,7 +24,7 @@ export const workflowsSection: Section = {
   actions: {
     async signal(shared, params) {
       const name = required(params, 'signal');
-      await workflowOf(shared, params).signal(required(params, 'run'), name, signalValue(params['value'] || 'null'));
+      await workflowOf(shared, params).signal(required(params, 'run'), name, signalValue(params['value'] || 'true'));
       return `Sent ${name}.`;
     },
     async cancel(shared, params) {
