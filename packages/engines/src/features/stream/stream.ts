@@ -170,9 +170,11 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     const context = this.#context;
     const settings = consumeSettings(context.env, call, options);
     context.shutdown.closing.throwIfAborted();
-    const { log, upkeep } = this.#handle;
+    const { log, upkeep, appender } = this.#handle;
     const config = { log, upkeep, group, schema: this.#schema, handler, settings } as ConsumerConfig<Tx>;
     const consumer = outsideAll(() => new Consumer({ ...config, asyncContext: new OwnContext() }));
+    // Otherwise an append that follows this call would usually be stored before the group, which would never get it.
+    if (settings.from === 'latest') appender.waitFor(consumer.started);
     return stopOnAbort(context, options.signal, consumer);
   }
 

@@ -60,6 +60,9 @@ interface Change {
 }
 
 export class Consumer<Tx> implements StreamConsumer {
+  /** Resolves when the first attempt to join the group has ended, or the consumer has stopped. */
+  readonly started: Promise<void>;
+  #onStarted!: () => void;
   readonly #config: ConsumerConfig<Tx>;
   readonly #id: string;
   /** By partition, from the claim until the outcome is stored. */
@@ -81,6 +84,9 @@ export class Consumer<Tx> implements StreamConsumer {
   constructor(config: ConsumerConfig<Tx>) {
     const { context, name, store } = config.log;
     this.#config = config;
+    this.started = new Promise((resolve) => {
+      this.#onStarted = resolve;
+    });
     this.#id = randomId(context.env);
     this.#pause = new WakeableWait(context.env);
     // As a holding, the consumer is interrupted by `close()` and SIGTERM, and is released when their time is up.
@@ -104,6 +110,7 @@ export class Consumer<Tx> implements StreamConsumer {
     void followWakeups(context.env, { open, onWakeup: this.#onWakeup, retryMs: config.settings.pollMs, signal });
     this.#done = this.#loop().finally(() => {
       for (const batch of this.#batches.values()) batch.abandon();
+      this.#onStarted();
       stopped.abort();
       this.#watch?.[Symbol.dispose]();
       consumers.delete(this);
@@ -173,7 +180,7 @@ export class Consumer<Tx> implements StreamConsumer {
   async #tryRound(): Promise<boolean> {
     const { log, group, settings } = this.#config;
     try {
-      if (!this.#hasJoined) await join(log, group, settings.from);
+      if (!this.#hasJoined) await join(log, group, settings.from).finally(this.#onStarted);
       this.#hasJoined = true;
       await this.#round();
       return true;

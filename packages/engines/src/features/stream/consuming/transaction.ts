@@ -24,7 +24,9 @@ export class BatchTransaction<Tx> {
   readonly #config: Config<Tx>;
   readonly #write: () => StreamWrite;
   readonly #signal: AbortSignal;
-  #open: Promise<unknown> | undefined;
+  #isOpen = false;
+  /** The handler's latest call of `run` or `complete`. */
+  #latest: Promise<unknown> | undefined;
 
   constructor(config: Config<Tx>, claimed: Versioned<Cursor>, next: Cursor, signal: AbortSignal) {
     this.#config = config;
@@ -33,20 +35,29 @@ export class BatchTransaction<Tx> {
   }
 
   readonly run = <T>(work: (tx: Tx) => T | Promise<T>): Promise<T> => {
-    if (this.isCommitted || this.#open !== undefined)
+    if (this.isCommitted || this.#isOpen)
       return Promise.reject(invalid('a batch can commit only one transaction: do all its writes in that one'));
-    const open = this.#run(work).finally(() => {
-      this.#open = undefined;
-    });
-    this.#open = open;
-    return open;
+    this.#isOpen = true;
+    return this.#remember(
+      this.#run(work).finally(() => {
+        this.#isOpen = false;
+      }),
+    );
   };
 
-  readonly complete = (tx: Tx): Promise<void> => this.#moveCursor(tx);
+  readonly complete = (tx: Tx): Promise<void> => this.#remember(this.#moveCursor(tx));
 
-  /** Settles like a transaction that the handler has not awaited. Acknowledging the batch would lose its writes. */
+  /**
+   * Settles like the handler's last transaction, even if the handler has not awaited it or has caught its error.
+   * Acknowledging the batch would lose its writes.
+   */
   ended(): Promise<unknown> | undefined {
-    return this.#open;
+    return this.#latest;
+  }
+
+  #remember<T>(call: Promise<T>): Promise<T> {
+    this.#latest = call;
+    return call;
   }
 
   async #run<T>(work: (tx: Tx) => T | Promise<T>): Promise<T> {

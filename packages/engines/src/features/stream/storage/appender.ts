@@ -29,6 +29,7 @@ export class Appender<Tx> {
   readonly #batcher: Batcher<Call, undefined>;
   #outages = 0;
   #lastOutage: unknown;
+  #barrier: Promise<unknown> | undefined;
 
   constructor(log: Log<Tx>, upkeep: Upkeep<Tx>) {
     this.#log = log;
@@ -48,8 +49,14 @@ export class Appender<Tx> {
     return this.#batcher.add({ events, outages: this.#outages }, size);
   }
 
+  /** Holds back later requests until `promise` resolves. It must not reject. */
+  waitFor(promise: Promise<void>): void {
+    this.#barrier = Promise.all([this.#barrier, promise]).then(() => {});
+  }
+
   /** Calls that waited behind a failed request fail too. Otherwise the line would grow for as long as an outage lasts. */
   async #send(calls: readonly Call[]): Promise<(undefined | Promise<never>)[]> {
+    if (this.#barrier !== undefined) await this.#barrier;
     const current = new Set(calls.filter(({ outages }) => outages === this.#outages));
     const cause = this.#lastOutage;
     const outcomes = await this.#writeEach([...current]);

@@ -2,7 +2,7 @@ import { LruMap } from '@quorate/patterns/resilience';
 import type { Context } from '../../../runtime/context.ts';
 import type { StreamSettings } from '../options.ts';
 import { Appender } from './appender.ts';
-import { Log } from './log.ts';
+import { deadLettersOf, Log } from './log.ts';
 import { Upkeep } from './upkeep.ts';
 
 /** What all users of one stream in a coordinator share. */
@@ -39,6 +39,6 @@ export class Handles<Tx> {
 
   /** The stream that receives the dead letters of a group. */
   deadLetters({ name, settings }: Log<Tx>, group: string): Handle<Tx> {
-    return this.of(`${name}/dead/${group}`, { keepMs: KEEP_DEAD_MS, timeoutMs: settings.timeoutMs });
+    return this.of(deadLettersOf(name, group), { keepMs: KEEP_DEAD_MS, timeoutMs: settings.timeoutMs });
   }
 }

@@ -10,7 +10,9 @@ import { HEADER, type Header, Snapshot, writeOf } from './records.ts';
 /** The bodies of one read stop at this size. */
 export const READ_MAX_BYTES: number = 2 ** 20;
 /** With their pauses, these take about ten seconds. */
-const CONFLICTS_MAX = 50;
+const CONFLICTS_MAX = 60;
+/** Groups that start together conflict over the header, and each attempt lets one of them in. These need no pause. */
+const CONFLICTS_WITHOUT_PAUSE = 10;
 const CONFLICT: unique symbol = Symbol('conflict');
 
 export function streamStoreOf<Tx>({ backend }: Context<Tx>): StreamStore<Tx> {
@@ -21,6 +23,8 @@ export function streamStoreOf<Tx>({ backend }: Context<Tx>): StreamStore<Tx> {
 
 export const noTransactions = <Tx>({ backend }: Context<Tx>): EngineError =>
   new EngineError('unsupported', `streams on ${backend.name} cannot take part in a transaction`);
+
+export const deadLettersOf = (stream: string, group: string): string => `${stream}/dead/${group}`;
 
 export class Log<Tx> {
   readonly context: Context<Tx>;
@@ -123,7 +127,9 @@ export class Log<Tx> {
       const message = `stream ${this.name} could not be changed: a consumer may be paused in a transaction, so try again`;
       throw new EngineError('timed-out', message);
     };
-    const delayMs = backoff(env, { baseMs: 2, capMs: 300, jitter: { kind: 'equal' } });
+    const pauseMs = backoff(env, { baseMs: 2, capMs: 300, jitter: { kind: 'equal' } });
+    const delayMs = (conflicts: number): number =>
+      conflicts <= CONFLICTS_WITHOUT_PAUSE ? 0 : pauseMs(conflicts - CONFLICTS_WITHOUT_PAUSE);
     return retry(env, attempt, { delayMs, retryIf: (error) => error === CONFLICT });
   }
 

@@ -4,13 +4,15 @@ import { PendingSet } from '../../../runtime/async/pending-set.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { isOutage } from '../../../runtime/errors/classify.ts';
 import { withoutAsyncContext } from '../../../runtime/process/async-context.ts';
-import type { Log } from './log.ts';
+import { deadLettersOf, Log } from './log.ts';
 import { trimPage } from './retention.ts';
 
 /** The least time between two runs. */
 const INTERVAL_MS = 10_000;
 /** Other processes move groups and change the retention, so a result is trusted for only this long. */
 const IDLE_MAX_MS = 3_600_000;
+/** Dead letters are kept for days, so a few hours more do not matter. */
+const DEAD_LETTERS_INTERVAL_MS = 6 * 3_600_000;
 
 /** The requests of a coordinator's streams that `close()` waits for. */
 export class PendingWrites {
@@ -33,6 +35,7 @@ export class Upkeep<Tx> {
   dueAt: number = Number.NEGATIVE_INFINITY;
   readonly #log: Log<Tx>;
   #notBefore = Number.NEGATIVE_INFINITY;
+  #deadLettersAt = Number.NEGATIVE_INFINITY;
 
   constructor(log: Log<Tx>) {
     this.#log = log;
@@ -56,7 +59,8 @@ export class Upkeep<Tx> {
     try {
       await log.open();
       while (shutdown.phase === 'open' && (await log.sequence()));
-      while (shutdown.phase === 'open' && dueInMs <= 0) dueInMs = await trimPage(log);
+      dueInMs = await trim(log);
+      if (env.clock.monotonic() >= this.#deadLettersAt) await this.#trimDeadLetters();
     } catch (error) {
       if (!isOutage(error))
         warnings.once('QUORATE_STREAM', `the maintenance of stream ${log.name} has failed: ${reasonOf(error)}`);
@@ -65,4 +69,21 @@ export class Upkeep<Tx> {
     this.#notBefore = now + INTERVAL_MS;
     this.dueAt = now + Math.min(IDLE_MAX_MS, Math.max(INTERVAL_MS, dueInMs));
   }
+
+  /** A stream of dead letters usually has no consumer, and may never get another event. */
+  async #trimDeadLetters(): Promise<void> {
+    const { context, name, settings } = this.#log;
+    this.#deadLettersAt = context.env.clock.monotonic() + DEAD_LETTERS_INTERVAL_MS;
+    for (const group of (await this.#log.load()).header.value.groups) {
+      const dead = new Log(context, deadLettersOf(name, group.name), { timeoutMs: settings.timeoutMs });
+      if (context.shutdown.phase === 'open' && (await dead.find()) !== undefined) await trim(dead);
+    }
+  }
+}
+
+/** Returns the milliseconds until there can be more to trim. */
+async function trim<Tx>(log: Log<Tx>): Promise<number> {
+  let dueInMs = 0;
+  while (log.context.shutdown.phase === 'open' && dueInMs <= 0) dueInMs = await trimPage(log);
+  return dueInMs;
 }
