@@ -69,8 +69,14 @@ const emmett: Contender = {
   name: 'Emmett',
   async open(pool, url) {
     const module = await import(pathToFileURL(peerFile('@event-driven-io/emmett-postgresql/dist/index.js')).href);
-    const store = module.getPostgreSQLEventStore(url, { connectionOptions: { pool } });
-    await store.schema.migrate();
+    // The migration leaves a statement timeout on its connection, so it gets a pool of its own.
+    const migrating = module.getPostgreSQLEventStore(url);
+    await migrating.schema.migrate();
+    await migrating.close();
+    const store = module.getPostgreSQLEventStore(url, {
+      connectionOptions: { pool },
+      schema: { autoMigration: 'None' },
+    });
     await pool.query(POSITIONS);
     // Its reads sort by these columns, for which it has no index of its own.
     await pool.query('create index on emt_messages (transaction_id, global_position)');

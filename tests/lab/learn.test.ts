@@ -127,6 +127,16 @@ describe.skipIf(path === undefined)('the experiments, in a browser', { timeout: 
     await page.close();
   });
 
+  test('a consumer that dies in a batch counts payments twice, unless its position commits with them', async () => {
+    const page = await lab.open('learn.html#27', { reducedMotion: 'reduce' });
+    await page.getByRole('button', { name: 'More than 100' }).click();
+    const said = (): Promise<string | null> => page.locator('.said').textContent();
+    await expect.poll(said).toBe('6 payments were counted twice.');
+    await page.getByText('In one transaction with the total').click();
+    await expect.poll(said).toBe('Every payment was counted once.');
+    await page.close();
+  });
+
   test('the links to the neighbouring experiments fit on a small phone', async () => {
     const viewport = { width: 320, height: 640 };
     const page = await lab.open('learn.html#7', { viewport });
