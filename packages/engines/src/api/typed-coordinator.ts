@@ -7,7 +7,7 @@ import type { Step } from '../features/saga/steps.ts';
 import type { StreamOptions } from '../features/stream/options.ts';
 import type { Stream } from '../features/stream/stream.ts';
 import type { WorkflowOptions } from '../features/workflow/options.ts';
-import type { Jsonified, WorkflowFunction } from '../features/workflow/scope.ts';
+import type { JsonInput, Jsonified, WorkflowFunction } from '../features/workflow/scope.ts';
 import type { Workflow } from '../features/workflow/workflow.ts';
 
 /**
@@ -26,7 +26,7 @@ export interface TypedCoordinator<Tx, Own extends Tx> extends Coordinator<Tx> {
   /** See {@link Coordinator.workflow}. */
   workflow<I = void, R = unknown>(
     name: string,
-    run: WorkflowFunction<I, R, Own>,
+    run: WorkflowFunction<I, R, Own> & NoInfer<JsonInput<I>>,
     options?: WorkflowOptions<Own>,
   ): Workflow<I, Jsonified<R>, Tx>;
   /** See {@link Coordinator.sagas}. */

@@ -1,5 +1,6 @@
 /** What authors and operators of workflows are told after a common mistake. */
 import { expect, expectTypeOf, test } from 'vitest';
+import type { TypedCoordinator } from '../../api/typed-coordinator.ts';
 import { ForeignRuns } from './execution/foreign-runs.ts';
 import type { WorkflowScope } from './scope.ts';
 import { DAY, simulated, untilAborted } from './workflow.fixture.ts';
@@ -103,6 +104,8 @@ test('an input must be declared as it is after JSON', () =>
     const dated = async (_: WorkflowScope, order: { at: Date }): Promise<string> => typeof order.at;
     // @ts-expect-error: the function would get a string
     const mistaken = shared.workflow('dated', dated);
+    // @ts-expect-error: the SQL backends declare the method again, with the driver's transaction type
+    (shared as TypedCoordinator<never, never>).workflow('typed', dated);
     mistaken.work();
     await mistaken.start('1', { at: new Date(0) });
     expect(await mistaken.result('1')).toBe('string');
