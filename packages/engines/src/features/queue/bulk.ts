@@ -63,14 +63,18 @@ export class BulkChange {
     const { isPaused } = await this.#begin([...QUEUED, 'running', ...FINISHED]);
     await this.#request(() => store.setPaused(name, true));
     try {
-      for (const state of [...QUEUED, 'running'] as const) await this.#cancelIn(state, undefined);
+      // A running job may be queued again meanwhile, and a claim that was in flight may still start a queued one.
+      for (const state of ['running', ...QUEUED, 'running'] as const) await this.#cancelIn(state, undefined);
       const deadline = env.clock.monotonic() + waitMaxMs;
       for (;;) {
         await this.#request(() => store.maintain(name, { keepMs: FOREVER_MS, keepDeadMs: FOREVER_MS }));
         const counts = await this.#counts();
-        for (const state of FINISHED) await this.#inPages(counts[state], (limit) => store.purge(name, state, limit));
-        if (counts.running === 0) break;
-        if (env.clock.monotonic() >= deadline) throw stillRunning(name, counts.running, waitMaxMs);
+        // A purge skips the jobs that are locked, if only for a moment.
+        let left = counts.running;
+        for (const state of FINISHED)
+          left += counts[state] - (await this.#inPages(counts[state], (limit) => store.purge(name, state, limit)));
+        if (left === 0) break;
+        if (env.clock.monotonic() >= deadline) throw stillRunning(name, left, waitMaxMs);
         await sleep(env, RUNNING_POLL_MS, this.#signal);
       }
     } catch (error) {
@@ -134,5 +138,5 @@ export class BulkChange {
 const stillRunning = (queue: string, count: number, waitMaxMs: number): EngineError =>
   new EngineError(
     'timed-out',
-    `${count} cancelled jobs of queue ${queue} are still running after ${waitMaxMs} ms, and all others are deleted: stop their workers, then try again`,
+    `${count} cancelled jobs of queue ${queue} are still running or locked by a transaction after ${waitMaxMs} ms, and all others are deleted: stop their workers or end that transaction, then try again`,
   );

@@ -217,6 +217,14 @@ test('cancelling a large backlog reports progress, and spares other keys', () =>
     expect(await queue.counts()).toMatchObject({ waiting: 500, cancelled: 2000 });
   }));
 
+test('deleting a queue returns for the jobs that a purge has skipped', () =>
+  simulated(async (open) => {
+    const { queue, backend } = open();
+    await queue.addMany(entries(3));
+    vi.spyOn(backend.queues!, 'purge').mockResolvedValueOnce(0);
+    expect([await queue.deleteAll(), await backend.queues!.names()]).toEqual([3, []]);
+  }));
+
 test('workers are listed in other instances while they run', () =>
   simulated(async (open, env) => {
     const [{ queue }, other] = [open(), open()];
