@@ -60,7 +60,7 @@ export class Project {
   async expectReadmeExample(command: string = process.execPath, ...args: string[]): Promise<void> {
     const readme = readFileSync(join(REPOSITORY, 'README.md'), 'utf8');
     this.write('example.mjs', /^```js run\n(.*?)^```$/ms.exec(readme)![1]!);
-    expect(await this.run(command, [...args, 'example.mjs'])).toMatch(/fencing token \d+\nreceipt-1 receipt-1$/);
+    expect(await this.run(command, [...args, 'example.mjs'])).toMatch(/receipt sent to ann@example\.com$/);
   }
 }
 

@@ -13,5 +13,5 @@ test('the first example in the README needs no server, prints what it claims and
     timeout: 60_000,
   });
   expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
-  expect(stdout).toMatch(/^importing with fencing token \d+\nreceipt-1 receipt-1\n$/);
+  expect(stdout).toBe('receipt sent to ann@example.com\n');
 });
