@@ -1,6 +1,6 @@
 /**
  * `npm run bench -- partitioning`: measures balance, key movement and lookup cost. Prints the tables of
- * docs/tables/placement.md.
+ * bench/tables/placement.md.
  */
 import { CONTENDERS, type Contender } from './contenders.ts';
 

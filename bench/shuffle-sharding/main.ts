@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- shuffle-sharding`: prints the tables of docs/tables/shuffle-sharding.md. They show shard overlap,
+ * `npm run bench -- shuffle-sharding`: prints the tables of bench/tables/shuffle-sharding.md. They show shard overlap,
  * blast radius, and how many shards fit under an overlap limit. The API calls a customer's shard a "hand".
  */
 import {

@@ -1,6 +1,6 @@
 /**
  * `npm run sizes` measures the browser bundle size of each export of `@quorate/patterns` and `@quorate/ready`, and
- * writes docs/tables/sizes.md. With `--check` it writes nothing, and exits with status 1 if the table is out of date.
+ * writes bench/tables/sizes.md. With `--check` it writes nothing, and exits with status 1 if the table is out of date.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -11,7 +11,7 @@ import { problemsWith, tableOf } from './table.js';
 
 const { values } = parseArgs({ options: { check: { type: 'boolean' } } });
 const root = fileURLToPath(new URL('../../..', import.meta.url));
-const file = new URL('../../../docs/tables/sizes.md', import.meta.url);
+const file = new URL('../../../bench/tables/sizes.md', import.meta.url);
 
 const specifiers = openRepo(root).paths.flatMap((path) => {
   const found = /^packages\/(patterns|ready)\/src\/(.+)\/index\.ts$/.exec(path);
@@ -29,7 +29,7 @@ if (values.check) {
       'If an export pulls in code that it does not need, fix that. If the change is intended, run npm run sizes.\n',
     );
   process.stdout.write(
-    `${count} exports of ${measured.length} subpaths, ${problems.length} differ from docs/tables/sizes.md\n`,
+    `${count} exports of ${measured.length} subpaths, ${problems.length} differ from bench/tables/sizes.md\n`,
   );
   process.exitCode = problems.length === 0 ? 0 : 1;
 } else {

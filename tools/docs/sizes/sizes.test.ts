@@ -53,7 +53,7 @@ describe('the bundle size table', () => {
     expect(sizes.gzip).toBeLessThan(sizes.minified);
   });
   test('records less than 9 kB for commonly imported exports', () => {
-    const table = readTable(readFileSync(new URL('../../../docs/tables/sizes.md', import.meta.url), 'utf8'));
+    const table = readTable(readFileSync(new URL('../../../bench/tables/sizes.md', import.meta.url), 'utf8'));
     for (const [family, name] of [
       ['sketches', 'BloomFilter'],
       ['resilience', 'CircuitBreaker'],

@@ -13,7 +13,7 @@ These tables show how many bytes one import from \`@quorate/patterns\` or \`@quo
 `;
 
 /**
- * Formats the contents of docs/tables/sizes.md.
+ * Formats the contents of bench/tables/sizes.md.
  *
  * @param {readonly Measured[]} measured
  * @returns {string}

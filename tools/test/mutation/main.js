@@ -17,7 +17,7 @@ import { scoreOf, tableOf } from './table.js';
 /** @import { Mutant } from './types.ts' */
 
 const OUT = fileURLToPath(new URL('./out/', import.meta.url));
-const TABLE = new URL('../../../docs/tables/mutation.md', import.meta.url);
+const TABLE = new URL('../../../bench/tables/mutation.md', import.meta.url);
 const print = (/** @type {string} */ text) => void process.stdout.write(`${text}\n`);
 
 const HELP = `npm run mutation -- [options]
@@ -32,7 +32,7 @@ Results are cached, so a run resumes where the last one stopped.
   --minutes M    start no new mutant after M minutes
   --workers W    number of worker processes (default: 1)
   --fresh        discard the cached results
-  --table        write docs/tables/mutation.md from the cached results, which must cover all mutants or the --sample`;
+  --table        write bench/tables/mutation.md from the cached results, which must cover all mutants or the --sample`;
 
 const { values } = options();
 

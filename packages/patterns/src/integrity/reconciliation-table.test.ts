@@ -1,6 +1,6 @@
 /**
  * Measures the cost of each reconciliation method. `REWRITE=1 npx vitest run …` regenerates
- * docs/tables/reconciliation.md.
+ * bench/tables/reconciliation.md.
  */
 import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -140,7 +140,7 @@ ${rows.join('\n')}
 - A **Merkle tree** is the cheapest to maintain and to check when nothing differs. It also handles values that are too
   large to send as items.
 `;
-  const file = new URL('../../../../docs/tables/reconciliation.md', import.meta.url);
+  const file = new URL('../../../../bench/tables/reconciliation.md', import.meta.url);
   if (process.env['REWRITE']) {
     mkdirSync(new URL('.', file), { recursive: true });
     writeFileSync(file, text);
