@@ -56,11 +56,11 @@ export class WorkflowInbox<E, R extends Receiver> {
   }
 
   /** Consumes messages in their order, each for the oldest receiver of its topic, provided that it `isReady`. */
-  *match(isReady: (receiver: R) => boolean): Generator<readonly [R, Addressed<E>, number]> {
+  *match(isReady: (receiver: R, sentAtMs: number) => boolean): Generator<readonly [R, Addressed<E>, number]> {
     for (const [position, { topic, message }] of this.#unread) {
       if (this.#receivers.size === 0) return;
       const [receiver] = this.#receivers.get(topic) ?? [];
-      if (receiver === undefined || !isReady(receiver)) continue;
+      if (receiver === undefined || !isReady(receiver, message.atMs)) continue;
       this.forget(receiver);
       this.consume(position);
       yield [receiver, message, position];

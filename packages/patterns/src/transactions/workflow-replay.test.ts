@@ -129,6 +129,17 @@ test('a message wins against a timeout that has not been recorded, and never aga
   expect(replayed.advance(50)).toMatchObject([{ outcome: { value: 'm' } }]);
 });
 
+test('a message that was sent after an overdue timeout is kept for the next receive', () => {
+  const run = new Run();
+  run.kernel.call({ type: 'receive', name: 'r', waitMs: 10 });
+  run.rest();
+  run.kernel.received([{ ...signal('m', 'r'), atMs: 11 }], 50);
+  run.advance(50);
+  expect(run.journal.at(-1)).toEqual({ kind: 'done', call: { type: 'receive', name: 'r' }, atMs: 50 });
+  run.kernel.call({ type: 'receive', name: 'r', waitMs: 0 });
+  expect(run.advance(50)).toMatchObject([{ outcome: { value: 'm' } }]);
+});
+
 test('each message is received once and in order, across repeats and activations', () => {
   const inbox = [signal('1', 'r'), signal('x', 'other'), signal('1', 'r'), signal('2', 'r'), signal('3', 'r')];
   let journal: WorkflowEntry[] = [];

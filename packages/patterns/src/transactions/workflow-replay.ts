@@ -312,10 +312,13 @@ export class WorkflowReplay<E = unknown> {
       effects.push({ kind: 'record', entry: { ...event, call: call.id, atMs: nowMs } });
     };
     this.#cancelChildren(effects);
-    const isReady = (call: Call): boolean =>
+    // A timeout that is overdue comes before a later message, as it would have if a worker had been running.
+    const isLate = ({ timer }: Call, sentAtMs: number): boolean =>
+      timer !== undefined && timer.dueAt < sentAtMs && timer.dueAt <= this.#inboxAsOfMs;
+    const isReady = (call: Call, sentAtMs: number): boolean =>
       call.id.type === 'child'
         ? call.phase === 'waiting' && (this.#end === undefined || call.isAbandoned === true)
-        : call.phase !== 'busy' && this.#isWanted(call);
+        : call.phase !== 'busy' && this.#isWanted(call) && !isLate(call, sentAtMs);
     for (const [call, message, position] of this.#inbox.match(isReady)) {
       const outcome = message.kind === 'result' ? message.outcome : ({ kind: 'done', value: message.value } as const);
       record(call, { ...outcome, message: position });
