@@ -41,6 +41,8 @@ export class Wakeups {
   readonly #options: WakeupOptions;
   /** The delays before the notifications that are still to be sent, by their cause and topic. */
   readonly #pending = new Map<string, number[]>();
+  /** By the same ids: the delay that is running. A new transaction must not wait for the long last one of another. */
+  readonly #delays = new Map<string, { readonly until: number; readonly skip: AbortController }>();
   #connected = new AbortController();
   /** Nothing is sent until then. An outbox also works with an older schema, which lacks the table of listeners. */
   #refusedUntil: number = Number.NEGATIVE_INFINITY;
@@ -86,19 +88,32 @@ export class Wakeups {
   async #send(id: string, topic: string, delays: number[]): Promise<void> {
     const isSending = this.#pending.has(id);
     this.#pending.set(id, delays);
-    if (isSending) return;
     const { env, tables } = this.#options;
+    const running = this.#delays.get(id);
+    if (running !== undefined && running.until > env.clock.monotonic() + delays[0]!) running.skip.abort();
+    if (isSending) return;
     const { signal } = this.#connected;
     const statement = `select pg_notify(channel, $2)::text as sent, ${tables.asyncCommit} as durable
 from ${tables.queueListener} where queue = $1 and until > now()`;
     for (let delayMs = delays.shift(); delayMs !== undefined; delayMs = this.#pending.get(id)!.shift()) {
-      if (delayMs > 0) await sleepUnlessAborted(env, delayMs, signal);
+      const isSkipped = delayMs > 0 && !(await this.#delay(id, delayMs, signal));
       if (signal.aborted) break;
+      if (isSkipped) continue;
       // Workers find the jobs by polling if this fails.
       await this.#query(statement, [topic, payloadOf(topic)]).catch(() => {});
       await sleepUnlessAborted(env, THROTTLE_MS, signal);
     }
     this.#pending.delete(id);
+  }
+
+  /** Returns false if a later call has ended the delay early. */
+  async #delay(id: string, delayMs: number, signal: AbortSignal): Promise<boolean> {
+    const { env } = this.#options;
+    const skip = new AbortController();
+    this.#delays.set(id, { until: env.clock.monotonic() + delayMs, skip });
+    await sleepUnlessAborted(env, delayMs, signal, skip.signal);
+    this.#delays.delete(id);
+    return !skip.signal.aborted;
   }
 
   /** Does nothing for a while after a refusal, so that the server's log is not flooded, and then returns false. */

@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest';
+import { simulated } from '../../api/simulated.fixture.ts';
+import { sleep } from '../../runtime/async/time.ts';
+import { tablesIn } from './schema.ts';
+import { type WakeupOptions, Wakeups } from './wakeups.ts';
+
+/** Returns the times of the notifications for transactions at the given times. */
+const notified = (times: readonly number[]): Promise<number[]> =>
+  simulated(async (_shared, env) => {
+    const [startedAt, sent] = [env.clock.monotonic(), [] as number[]];
+    const query = async (): Promise<[]> => {
+      sent.push(Math.round(env.clock.monotonic() - startedAt));
+      return [];
+    };
+    const wakeups = new Wakeups({ env, query, tables: tablesIn(undefined), isPool: true } as unknown as WakeupOptions);
+    await Promise.all(times.map((at) => sleep(env, at).then(() => wakeups.notifyAfterTransaction('topic'))));
+    await sleep(env, 1000);
+    return sent;
+  });
+
+test('a transaction does not wait for the last delay of an earlier one', async () => {
+  const later = (await notified([0, 100])).filter((at) => at > 100);
+  expect({ count: later.length, isPrompt: later[0]! < 110 }).toEqual({ count: 3, isPrompt: true });
+});
+
+test('a steady flow of transactions neither starves nor floods the notifications', async () => {
+  const during = (await notified(Array.from({ length: 300 }, (_, at) => at))).filter((at) => at < 300);
+  expect(during.length).toBeGreaterThan(10);
+  expect(during.length).toBeLessThanOrEqual(30);
+});
