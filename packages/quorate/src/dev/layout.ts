@@ -19,6 +19,8 @@ export interface DevOptions {
   readonly etcdVersion?: string | undefined;
   /** Print the nodes' logs instead of writing them to files. */
   readonly verbose?: boolean;
+  /** The script of an application to run on the cluster. */
+  readonly app?: string | undefined;
 }
 
 export interface DevNode {
@@ -45,7 +47,7 @@ interface ClusterFile {
 const HOST = '127.0.0.1';
 const CLUSTER_FILE = 'cluster.json';
 /** Matches what `quorate dev` creates: data directories, configuration files, logs and certificates. */
-const OWN = /^(?:n[1-9]\d*(?:\.json(?:\.tmp)?|\.log)?|tls)$/;
+const OWN = /^(?:n[1-9]\d*(?:\.json(?:\.tmp)?|\.log)?|(?:app[12]|dashboard)\.log|tls)$/;
 const PORT_MAX = 65_535;
 
 /** Returns the port of a service (0 to 7) on a node (numbered from 1). */

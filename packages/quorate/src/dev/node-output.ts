@@ -11,7 +11,7 @@ export class NodeOutput implements Disposable {
   /** Descriptors of the open log files. A node without one logs to the terminal. */
   readonly #files = new Map<string, number>();
 
-  constructor(nodes: readonly DevNode[], verbose: boolean) {
+  constructor(nodes: readonly Pick<DevNode, 'name' | 'logFile'>[], verbose: boolean) {
     const width = Math.max(...nodes.map(({ name }) => name.length));
     for (const [at, { name, logFile }] of nodes.entries()) {
       const label = `${name.padEnd(width)} |`;

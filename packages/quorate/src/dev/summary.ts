@@ -1,13 +1,19 @@
 import { join, resolve } from 'node:path';
 import { pluralize } from '../commands/support/pluralize.ts';
+import type { Application } from './application.ts';
 import type { DevNode, DevOptions } from './layout.ts';
+import type { ProcessInfo } from './supervisor.ts';
+
+function clusterDashboard({ host, httpPort }: DevNode, tls: boolean | undefined): string {
+  const address = `${host}:${httpPort}/`;
+  return tls === true ? `https://${address} (requires the client certificate)` : `http://${address}`;
+}
 
 /** Formats what `quorate dev` prints once every node is ready: the dashboard, the ports and two commands to try. */
 export function summary(nodes: readonly DevNode[], { directory, tls, verbose }: DevOptions): string {
   const [first] = nodes as [DevNode];
   const ports = (key: Extract<keyof DevNode, 'port' | `${string}Port`>): string =>
     nodes.map((node) => node[key]).join(', ');
-  const dashboard = `${first.host}:${first.httpPort}/`;
   const etcd = `${first.host}:${first.etcdPort}`;
   const certificates = '--cacert "$TLS/ca.crt" --cert "$TLS/tls.crt" --key "$TLS/tls.key"';
   const commands =
@@ -22,7 +28,7 @@ export function summary(nodes: readonly DevNode[], { directory, tls, verbose }: 
     '',
     `Quorate is up: ${pluralize(nodes.length, 'node')} on ${first.host}`,
     '',
-    `  Dashboard     ${tls === true ? `https://${dashboard} (requires the client certificate)` : `http://${dashboard}`}`,
+    `  Dashboard     ${clusterDashboard(first, tls)}`,
     `  Client ports  ${ports('port')}`,
     `  HTTP ports    ${ports('httpPort')}`,
     `  etcd ports    ${ports('etcdPort')}`,
@@ -35,6 +41,33 @@ export function summary(nodes: readonly DevNode[], { directory, tls, verbose }: 
     'Try these in another terminal:',
     ...commands.map((command) => `  ${command}`),
     '',
+    'Press Ctrl-C to stop. The data is kept for the next start.',
+    '',
+  ].join('\n');
+}
+
+/** Formats what `quorate dev --app` prints once the application is ready too. */
+export function applicationSummary(
+  nodes: readonly DevNode[],
+  { dashboard, instances }: Application,
+  processes: readonly ProcessInfo[],
+  { directory, tls, verbose }: DevOptions,
+): string {
+  const [first] = nodes as [DevNode];
+  const example = processes.find((each) => each.example !== undefined)?.example;
+  const ids = processes.filter(({ name }) => name !== dashboard.name).map(({ name, pid }) => `${name}=${pid}`);
+  return [
+    '',
+    `Quorate is up: ${pluralize(nodes.length, 'node')} and ${pluralize(instances.length, 'application instance')}`,
+    '',
+    `  Dashboard          ${dashboard.url}/ (workflows, queues, streams and actors)`,
+    `  Cluster dashboard  ${clusterDashboard(first, tls)}`,
+    `  Application        ${instances.map(({ url }) => url).join(', ')}`,
+    `  Ports of ${first.name}        etcd ${first.etcdPort}, Redis ${first.redisPort}, Consul ${first.consulPort}`,
+    `  Process IDs        ${ids.join(' ')} (kill one, and it restarts)`,
+    ...(verbose === true ? [] : [`  Logs               ${join(directory, '*.log')} (--verbose prints them here)`]),
+    '',
+    ...(example === undefined ? [] : ['Try this in another terminal:', `  ${example}`, '']),
     'Press Ctrl-C to stop. The data is kept for the next start.',
     '',
   ].join('\n');

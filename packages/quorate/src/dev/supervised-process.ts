@@ -7,6 +7,14 @@ import { Instant } from '@quorate/patterns/base';
 export interface SupervisedNode {
   readonly name: string;
   readonly arguments: readonly string[];
+  /** Replaces the script that the other processes run. */
+  readonly script?: string;
+  /** Additional environment variables. */
+  readonly environment?: Readonly<Record<string, string>>;
+  /** Additional flags for Node.js. */
+  readonly nodeFlags?: readonly string[];
+  /** How often the process may exit before it was ever ready. By default, only `FATAL_STATUS` ends the attempts. */
+  readonly startAttemptsMax?: number;
 }
 
 export interface ProcessOptions {
@@ -20,10 +28,12 @@ export interface ProcessOptions {
   readonly failedToStart: (node: string, lastLines: readonly string[]) => void;
 }
 
-/** An IPC message from `quorate serve` to its parent process. */
+/** An IPC message from a supervised process to `quorate dev`. */
 export interface ServeMessage {
   /** `removed` means that the node was removed from the cluster and is about to exit. */
   readonly kind: 'ready' | 'removed';
+  /** A command that an application suggests to the user. */
+  readonly example?: string;
 }
 
 /** The exit status for errors that a restart cannot fix: bad usage, invalid configuration or a port in use. */
@@ -45,7 +55,9 @@ export class SupervisedProcess {
   #timer: NodeJS.Timeout | undefined;
   #ended: () => void = () => {};
   #isStopping = false;
+  #starts = 0;
   wasReady = false;
+  example: string | undefined;
 
   constructor(node: SupervisedNode, options: ProcessOptions, ready: () => void) {
     this.#node = node;
@@ -60,6 +72,10 @@ export class SupervisedProcess {
       stableMs: HEALTHY_AFTER_MS,
       random: Math.random,
     });
+  }
+
+  get pid(): number | undefined {
+    return this.#child?.pid;
   }
 
   start(): void {
@@ -98,10 +114,13 @@ export class SupervisedProcess {
   }
 
   #spawn(generation: number): void {
-    const { name } = this.#node;
+    const { name, script = this.#options.script, environment, nodeFlags = [], startAttemptsMax } = this.#node;
+    const isLastAttempt = ++this.#starts === startAttemptsMax;
     // Use a separate process group, so that Ctrl-C reaches only the supervisor, which then stops the nodes gracefully.
     // If the supervisor dies, the child sees the IPC channel close and stops by itself.
-    const child = fork(this.#options.script, this.#node.arguments, {
+    const child = fork(script, this.#node.arguments, {
+      env: { ...process.env, ...environment },
+      execArgv: [...process.execArgv, ...nodeFlags],
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       detached: true,
     });
@@ -114,15 +133,16 @@ export class SupervisedProcess {
     for (const stream of [child.stdout, child.stderr]) if (stream !== null) forEachLine(stream, onLine);
     let wasRemoved = false;
     child.on('message', (message) => {
-      const { kind } = message as Partial<ServeMessage>;
+      const { kind, example } = Object(message) as Partial<ServeMessage>;
       if (kind === 'removed') wasRemoved = true;
       if (kind !== 'ready') return;
       this.wasReady = true;
+      if (typeof example === 'string') this.example = example;
       this.#ready();
     });
     // Unlike `exit`, `close` is emitted after all output has been read.
     child.once('close', (status, signal) => {
-      const isFatal = !this.wasReady && status === FATAL_STATUS;
+      const isFatal = !this.wasReady && (status === FATAL_STATUS || isLastAttempt);
       const how = wasRemoved || isFatal ? 'normal' : 'error';
       const at = now();
       this.#step({ kind: 'exited', child: name, generation, how });

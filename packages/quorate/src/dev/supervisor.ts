@@ -7,6 +7,12 @@ interface SupervisorOptions extends ProcessOptions {
   readonly ready: () => void;
 }
 
+export interface ProcessInfo {
+  readonly name: string;
+  readonly pid: number | undefined;
+  readonly example: string | undefined;
+}
+
 export class Supervisor {
   readonly #options: SupervisorOptions;
   readonly #all: readonly SupervisedProcess[];
@@ -15,6 +21,11 @@ export class Supervisor {
   constructor(options: SupervisorOptions) {
     this.#options = options;
     this.#all = options.nodes.map((node) => new SupervisedProcess(node, options, () => this.#ready()));
+  }
+
+  /** The current process of each node, and the command that it has suggested. */
+  get processes(): readonly ProcessInfo[] {
+    return this.#all.map(({ pid, example }, at) => ({ name: this.#options.nodes[at]!.name, pid, example }));
   }
 
   start(): void {

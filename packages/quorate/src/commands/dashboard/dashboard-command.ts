@@ -2,6 +2,7 @@ import { isLoopback } from '@quorate/cluster/client';
 import { Command } from 'commander';
 import { SettingsError } from '../../config/settings-error.ts';
 import { DashboardApi } from '../../dashboard/api.ts';
+import type { ServeMessage } from '../../dev/supervised-process.ts';
 import { type ConnectionFlags, exitSoon, forDisplay, withEngineOptions } from '../engines/engine-flags.ts';
 import { engineUrlOf } from '../engines/engine-or-cluster.ts';
 import { type OpenEngine, openEngine } from '../engines/engine-url.ts';
@@ -67,6 +68,7 @@ async function serveDashboard(flags: DashboardFlags, command: Command): Promise<
         'quorate: warning: anyone who can reach this port has access; set QUORATE_DASHBOARD_PASSWORD\n',
       );
     process.stdout.write(`${server.url}\nPress Ctrl-C to stop.\n`);
+    process.send?.({ kind: 'ready' } satisfies ServeMessage);
     await stopped;
   } catch (error) {
     throw redact(error);

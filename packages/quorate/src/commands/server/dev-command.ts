@@ -14,6 +14,10 @@ export function devCommand(): Command {
     .option('--tls', 'generate certificates and require TLS on all ports', false)
     .option('--verbose', 'print the node logs instead of writing them to files in the data directory', false)
     .option('--etcd-version <version>', settingTable.etcdVersion.help)
+    .option(
+      '--app <file>',
+      "also run two instances of this script with QUORATE_ENGINE and PORT set; each calls process.send({ kind: 'ready' })",
+    )
     .action(
       async (options: {
         nodes: number;
@@ -23,6 +27,7 @@ export function devCommand(): Command {
         tls: boolean;
         verbose: boolean;
         etcdVersion?: string;
+        app?: string;
       }) => {
         process.exitCode = await runDev({ ...options, directory: options.data });
       },
