@@ -107,7 +107,7 @@ export function countFitting(sizes: readonly number[], sizeMax: number): number 
   return sizes.length;
 }
 
-/** Returns the first `count` messages, marked as the result of a read that had no room for more. */
+/** Returns the first `count` messages. The last gets `isLastThatFits`, which shows that a size limit ended the read. */
 export function cutAt(messages: readonly NumberedMessage[], count: number): readonly NumberedMessage[] {
   return messages.slice(0, count).map((each, at) => (at === count - 1 ? { ...each, isLastThatFits: true } : each));
 }

@@ -99,7 +99,7 @@ const whole = (mine: readonly Uint8Array[], theirs: readonly Uint8Array[], found
   found,
 });
 
-test('the reconciliation cost table in the manual is up to date', () => {
+test('the reconciliation cost table is up to date', () => {
   const cell = ({ bytes, rounds }: Cost) => `${bytes.toLocaleString('en')} · ${rounds}`;
   const rows = ['scattered', 'clustered'].flatMap((where) =>
     [0, 1, 10, 100, 1000]

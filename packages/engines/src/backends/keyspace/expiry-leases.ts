@@ -1,6 +1,7 @@
 /**
  * The leases that make records expire. Records with the same TTL that are written at about the same time share one.
- * After a restart all leases expire together, and etcd blocks other requests while it syncs its disk for each.
+ * Sharing keeps their number low. A restart of etcd restarts every lease, so those with one TTL then expire together.
+ * etcd syncs its disk for each expiry, and blocks other requests meanwhile.
  */
 import { LruMap } from '@quorate/patterns/resilience';
 import type { EngineEnv } from '../../runtime/async/time.ts';

@@ -82,7 +82,10 @@ class SignalHandler {
     process.on('newListener', this.#onNewListener);
   }
 
-  /** Removes our listener, because some handlers end the process only if they are the only one. */
+  /**
+   * Removes our listener when the application adds one. Packages such as `signal-exit` end the process only if the
+   * signal has no other listener, so ours would keep it alive.
+   */
   readonly #onNewListener = (event: string | symbol): void => {
     if (event !== this.#signal) return;
     this.#state = 'application';
