@@ -71,7 +71,7 @@ test('the size of a time depends on its distance from the previous one, in eithe
   reader.expectEnd();
 });
 
-test('resets the time base between states', () => {
+test('the encoding of a state does not depend on the timestamps of states encoded earlier', () => {
   const register = lwwRegister(textCodec);
   const at = (wallMs: number) => register.set('x', { at: hybridTimestamp(wallMs), node: 'a' });
   const before = encodeCrdt(register, at(5));

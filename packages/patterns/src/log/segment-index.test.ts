@@ -87,7 +87,7 @@ describe('the index of a segment', () => {
   });
 });
 
-test('a lookup starts at or before its target, and at most one interval and one batch before', () => {
+test('a lookup never passes its target, and leaves at most one index interval plus one batch to scan', () => {
   const batch = fc.record({
     gap: fc.constantFrom(0, 0, 1, 5),
     records: fc.integer({ min: 1, max: 3 }),
