@@ -172,10 +172,11 @@ export class ActorSystem {
       const now = env.clock.monotonic();
       const status = this.#membership.directory.members.find(({ id }) => id === this.#lease.id)?.status;
       if (status !== undefined && status !== 'joining' && this.#phase !== 'joining') return;
-      if (now - startedAt > 2 * settings.leaseMs + 2 * REACH_MS) {
-        const cause = this.#renewalError ?? this.#membership.lastError;
+      const cause = this.#renewalError ?? this.#membership.lastError;
+      // Unlike an outage, a full backend needs an operator.
+      if (isOutage(cause) && cause.reason === 'no-space') throw cause;
+      if (now - startedAt > 2 * settings.leaseMs + 2 * REACH_MS)
         throw cause ?? new EngineError('timed-out', 'the actors could not join their group in time');
-      }
       if (status === undefined || this.#phase !== 'joining') continue;
       listedAt ??= now;
       // A process that has crashed cannot connect, so only one that renews its lease counts against this one.

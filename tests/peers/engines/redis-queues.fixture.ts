@@ -1,6 +1,6 @@
 import { type RedisClient, type RedisSubscriber, redis } from '@quorate/engines/redis';
 import { Redis } from 'ioredis';
-import { defineActor, startActors } from 'quorate/actors';
+import { defineActor, inspectActors, startActors } from 'quorate/actors';
 import { afterEach, expect, test } from 'vitest';
 import { expectCounts, expectSampleRuns, expectWakeUps, type Open, testQueueStore } from './queue-store.fixture.ts';
 import { RedisServer } from './redis-server.fixture.ts';
@@ -139,6 +139,28 @@ export function testQueueStorage(program: string): void {
     } finally {
       await client.config('SET', 'maxmemory', '0');
       await actors.close();
+    }
+  });
+
+  test('on a full server, a process hands its actors over, and a new one is refused', async () => {
+    const { client } = await start();
+    const counter = defineActor('counter', { state: () => 0, calls: { add: (self) => ++self.state } });
+    const shared = redis(client, { onWarning() {} });
+    // With the default number of shards, the directory is no small record.
+    const join = () => startActors(shared, { counter }, { tls: false });
+    await using first = await join();
+    await first.counter('a').add();
+    await using second = await join();
+    await client.config('SET', 'maxmemory', '1');
+    try {
+      await expect(join()).rejects.toMatchObject({ code: 'unavailable', reason: 'no-space' });
+      await first.close();
+      expect((await inspectActors(shared))[0]!.processes).toMatchObject([{ status: 'active', shards: 256 }]);
+      expect(await second.counter('a').add()).toBe(2);
+      await second.close();
+      expect((await inspectActors(shared)).flatMap(({ processes }) => processes)).toEqual([]);
+    } finally {
+      await client.config('SET', 'maxmemory', '0');
     }
   });
 

@@ -28,7 +28,8 @@ const INTERRUPT_MS = 2000;
  * them, and a call that returns has changed its state exactly once, durably. The process stays alive until `close()`.
  *
  * Rejects if the backend has no tables for actors yet (`not-prepared`), if the options disagree with those of the
- * running processes (`mismatch`), or if those cannot connect to this one (`refused`).
+ * running processes (`mismatch`), if those cannot connect to this one (`refused`), or if the backend is full
+ * (`unavailable`, with the reason `no-space`).
  *
  * @example
  * const actors = await startActors(shared, { cart });

@@ -1,6 +1,7 @@
+import { EngineError } from '@quorate/engines';
 import { describe, expect, test } from 'vitest';
 import { counter, one, times, two } from '../simulation/counter.fixture.ts';
-import { Fleet, LEASE_MS } from '../simulation/fleet.fixture.ts';
+import { type BackendRequest, Fleet, LEASE_MS } from '../simulation/fleet.fixture.ts';
 
 const CLIENT = { clientOnly: true };
 
@@ -87,5 +88,30 @@ describe('a lease', () => {
     b.fate = () => undefined;
     await fleet.wait(LEASE_MS);
     expect(await ids()).toEqual(before);
+  });
+});
+
+describe('while the backend refuses all writes because it is full', () => {
+  const refusal = new EngineError('unavailable', 'full', { reason: 'no-space', outcome: 'not-applied' });
+  const full = ({ method }: BackendRequest) => (/put|commit|claim/.test(method) ? { refusal } : undefined);
+
+  test('a start fails without waiting for space', async () => {
+    const { fleet } = await one();
+    const startedAt = fleet.world.nowMs;
+    const b = fleet.launch('b', { counter });
+    b.fate = full;
+    await expect(fleet.settle(b.started)).rejects.toBe(refusal);
+    expect(fleet.world.nowMs - startedAt).toBeLessThan(200);
+  });
+
+  test('close() ends after its timeout, although a call cannot commit', async () => {
+    const { fleet, a } = await one();
+    a.fate = full;
+    const call = a.begin((actors) => actors.counter('x').add());
+    await fleet.wait(100);
+    const startedAt = fleet.world.nowMs;
+    await a.run(() => a.shared.close());
+    expect(fleet.world.nowMs - startedAt).toBeLessThan(10_200);
+    await expect(fleet.settle(call)).rejects.toMatchObject({ code: 'closed' });
   });
 });

@@ -236,8 +236,8 @@ export const isOutOfMemory = (error: unknown): boolean => error instanceof Engin
 /** A full server lets an existing value be rewritten up to this size, so that heartbeats and removals continue. */
 export const SMALL_BYTES = 1024;
 
-/** Transient codes: the server is starting, busy with a script, full, unable to write its disk, or failing over. */
-const TRANSIENT_CODES = new Set('LOADING BUSY OOM MISCONF MASTERDOWN CLUSTERDOWN TRYAGAIN NOREPLICAS'.split(' '));
+/** Transient codes: the server is starting, busy with a script, unable to write its disk, or failing over. */
+const TRANSIENT_CODES = new Set('LOADING BUSY MISCONF MASTERDOWN CLUSTERDOWN TRYAGAIN NOREPLICAS'.split(' '));
 
 /**
  * Errors without a code of their own: the slot moved or lost its node during a script, or the cluster is down and
@@ -275,6 +275,12 @@ export function translated(error: unknown, followsSlots: boolean = false): Engin
   if (code === undefined) return new EngineError('unavailable', `Redis: ${message}`, details);
   if (code === 'READONLY')
     return new EngineError('unavailable', `Redis: ${message}: ${READ_ONLY}`, { ...details, outcome: 'not-applied' });
+  if (code === 'OOM')
+    return new EngineError('unavailable', `Redis is full: delete data or raise its maxmemory (${message})`, {
+      ...details,
+      reason: 'no-space',
+      outcome: 'not-applied',
+    });
   const isMoving = code === 'ASK' || (code === 'MOVED' && followsSlots);
   if (TRANSIENT_CODES.has(code) || isMoving || message.startsWith('ERR max number of clients'))
     return new EngineError('unavailable', `Redis: ${message}`, { ...details, outcome: 'not-applied' });

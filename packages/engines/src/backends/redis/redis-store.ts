@@ -34,12 +34,19 @@ end`;
 const SWEPT = 10;
 
 /**
+ * A Lua condition: the record ARGV[2] is a directory or a lease of actors. Their sizes are bounded by the numbers of
+ * shards and processes, and a process cannot stay or hand its shards over without rewriting them.
+ */
+const IS_MEMBERSHIP = `string.find(ARGV[2], '^actors/[^/]+/directory$') or string.find(ARGV[2], '^actors/[^/]+/process/')`;
+
+/**
  * KEYS: lease, last, revisions, values, index, removal, expiry. ARGV: token, key, expected revision, write id, value or
  * '' to delete, optional TTL. Returns {result, revision}.
  *
  * A deletion's id is kept in a separate key, for longer than a client resends. A new record does not inherit its
  * predecessor's expiry. A full server accepts a script whose first write is a deletion, so a new fenced record starts
- * with one: it is the result of work that has been done. So does a small update, such as a heartbeat.
+ * with one: it is the result of work that has been done. So does a small update, such as a heartbeat, and any
+ * update of the membership of actors.
  */
 const PUT = scriptOf(`${NEXT_TOKEN}${SWEEP}
 local present, id = string.match(redis.call('hget', KEYS[3], ARGV[2]) or '0 ', '^(%d+) (.*)$')
@@ -55,7 +62,7 @@ if ARGV[5] == '' then
   redis.call('set', KEYS[6], '', 'px', 600000)
   return {1, '0'}
 end
-if present ~= '0' and #ARGV[5] <= ${SMALL_BYTES} then redis.call('hdel', KEYS[4], ARGV[2]) end
+if present ~= '0' and (#ARGV[5] <= ${SMALL_BYTES} or ${IS_MEMBERSHIP}) then redis.call('hdel', KEYS[4], ARGV[2]) end
 local revision = grown(KEYS[2])
 redis.call('hset', KEYS[3], ARGV[2], revision .. ' ' .. ARGV[4])
 redis.call('hset', KEYS[4], ARGV[2], ARGV[5])
