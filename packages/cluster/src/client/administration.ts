@@ -9,7 +9,7 @@ import {
 } from '../protocol/codec/statuses.ts';
 import { readAuthInfo, writeUserChange } from '../protocol/codec/users.ts';
 import { CoreError } from '../protocol/errors.ts';
-import { coreHealthOf, type NodeHealth, nodeHealthOf, type StopAdvice } from '../protocol/health.ts';
+import { earlierReleaseHealthOf, type NodeHealth, type StopAdvice } from '../protocol/health.ts';
 import { readLeaseId, writeLeaseId } from '../protocol/lease-id.ts';
 import { Operation } from '../protocol/operations.ts';
 import type { Alarm, AlarmRequest, AlarmResponse, MemberRecord } from '../protocol/requests.ts';
@@ -52,12 +52,13 @@ export class ClusterAdministration {
     return this.#requester.ask('status', Operation.status, decodeStatus, options);
   }
 
-  /** Returns the health of each store on the connected member. A member of an earlier release reports only its core. */
+  /**
+   * Returns the health of each store on the connected member. A member of an earlier release reports only its core,
+   * with the warning `earlier-release`.
+   */
   async health(options?: CallOptions): Promise<NodeHealth> {
     const health = await this.#report<NodeHealth>('health', Operation.health, options);
-    if (health !== undefined) return health;
-    const status = await this.status(options);
-    return nodeHealthOf(status.memberId, [coreHealthOf(status)]);
+    return health ?? earlierReleaseHealthOf(await this.status(options));
   }
 
   /** Says whether the connected member may be stopped now. That member asks the replicas that would remain. */

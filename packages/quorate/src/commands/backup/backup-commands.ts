@@ -10,6 +10,7 @@ import { formatBytes } from '../cluster/status.ts';
 import { pluralize } from '../support/pluralize.ts';
 import { explainedInterrupt, withProgress, withSeconds } from '../support/terminal.ts';
 import { type ClientFlags, clientCommand, print, withClient, withExamples } from '../support/with-client.ts';
+import { backupSource } from './backup-source.ts';
 import { type RestoreFlags, withRestoreOptions } from './restore-flags.ts';
 import { CLUSTER_BACKUP, saveSnapshotFile, verifySnapshotFile } from './snapshot-file.ts';
 
@@ -59,30 +60,16 @@ function backupCommand(): Command {
 
 async function save(client: Client, file: string, flags: BackupFlags, signal: AbortSignal): Promise<number> {
   const { without = [] } = flags;
-  const source = without.includes('crdt') ? undefined : await crdtHost(client, flags, signal);
+  const members = await healthOfMembers(client, flags, signal);
+  const { address, hasCrdt, warnings } = backupSource(members, !without.includes('crdt'));
+  for (const warning of warnings) process.stderr.write(`warning: ${warning}\n`);
   const saveFrom = async ({ cluster }: Client): Promise<number> => {
-    const chunks = explained(cluster.backup({ signal, without }), source !== undefined);
+    const chunks = explained(cluster.backup({ signal, without }), hasCrdt);
     await saveSnapshotFile(file, withProgress('saved', chunks, formatBytes), CLUSTER_BACKUP);
     return 0;
   };
-  if (source === undefined) return saveFrom(client);
-  return withClient({ ...flags, endpoints: source, serializable: true }, saveFrom);
-}
-
-/** Returns the address of a member that has the CRDT stores, or undefined if no member hosts them. */
-async function crdtHost(client: Client, flags: ClientFlags, signal: AbortSignal): Promise<string | undefined> {
-  const all = await healthOfMembers(client, flags, signal);
-  const hosts = all.flatMap(({ member, health }) => {
-    const problems = health?.stores.find(({ store }) => store === 'crdt')?.problems;
-    return problems === undefined ? [] : { member, problems, isReady: health!.isReady };
-  });
-  const [best] = hosts.sort((a, b) => Number(b.isReady) - Number(a.isReady) || a.problems.length - b.problems.length);
-  const warn = (text: string): void => void process.stderr.write(`warning: ${text}\n`);
-  for (const { message } of best?.problems ?? []) warn(`${best!.member.name}: ${message}`);
-  for (const { member, health } of all) {
-    if (health === undefined) warn(`${member.name} does not respond: CRDT data that only it has is not included`);
-  }
-  return best?.member.peerAddress;
+  if (address === undefined) return saveFrom(client);
+  return withClient({ ...flags, endpoints: address, serializable: true }, saveFrom);
 }
 
 /** Adds what to do about a failure. Fails if the client has moved to a member that lacks the CRDT stores. */

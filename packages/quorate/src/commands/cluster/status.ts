@@ -1,5 +1,5 @@
 /** `quorate status`: queries each node over HTTP or the native protocol, and prints one row per node. */
-import type { StoreHealth } from '@quorate/cluster/client';
+import { isEarlierRelease, type StoreHealth } from '@quorate/cluster/client';
 import type { NodeStatus } from '@quorate/gateways/http';
 import type { ClientTlsFlags } from '../../config/tls-settings.ts';
 import { columns } from '../support/columns.ts';
@@ -124,7 +124,7 @@ function table(asked: readonly NodeResult[], address: string): string {
     const notes = [
       ...(status.damaged ? ['not voting until its data is complete'] : []),
       ...status.alarms.map(({ alarm }) => `alarm ${alarm}`),
-      ...(status.stores ?? []).flatMap(notesOf),
+      ...storeNotes(status.stores),
     ];
     return [
       status.name,
@@ -142,6 +142,12 @@ function table(asked: readonly NodeResult[], address: string): string {
     ];
   });
   return columns([head, ...rows]);
+}
+
+/** The HTTP status of an earlier release has no `stores`. */
+export function storeNotes(stores: readonly StoreHealth[] | undefined): readonly string[] {
+  if (stores === undefined || isEarlierRelease({ stores })) return ['earlier release: kv and crdt unknown'];
+  return stores.flatMap(notesOf);
 }
 
 /** The other columns describe the core. */
