@@ -220,7 +220,9 @@ export class CheckedCore implements Core {
    * Waits for a read barrier, so that a permission revoked a moment ago is known here. Writes are checked when applied.
    */
   async #catchUp(options: CallOptions | undefined): Promise<void> {
-    if (this.access.isPending || this.#parts.users.authRevision > 1)
+    const { users } = this.#parts;
+    // A node with an empty disk has no users yet, and the leader does not check the requests that it forwards.
+    if (this.access.isPending || users.authRevision > 1 || users.isUnknown === true)
       await this.#core.barrier('check permissions', options);
   }
 }
