@@ -41,10 +41,10 @@ describe('the installation', () => {
     expect(installed('package.json')).not.toContain('@quorate/');
   });
 
-  test('has about 1,000 files and less than 18 MB', () => {
-    expect(files.length).toBeLessThan(1100);
+  test('has about 1,100 files and less than 20 MB', () => {
+    expect(files.length).toBeLessThan(1200);
     const bytes = files.reduce((sum, file) => sum + statSync(project.path(`node_modules/${file}`)).size, 0);
-    expect(bytes).toBeLessThan(18_000_000);
+    expect(bytes).toBeLessThan(20_000_000);
   });
 
   test('exports its manifest', async () => {

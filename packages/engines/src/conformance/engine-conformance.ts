@@ -25,6 +25,9 @@ import { workflowCases } from './workflows.ts';
 /**
  * The cases of each capability, and under `core` those for the required members. On a backend that lacks a capability,
  * its cases check at most that the feature is refused with `unsupported`.
+ *
+ * @example
+ * for (const each of capabilityConformance.queues) test(each.name, () => each.run(createSubject()));
  */
 export const capabilityConformance: Readonly<Record<'core' | Capability, readonly EngineCase[]>> = {
   core: [

@@ -5,7 +5,6 @@ import { BACKEND_OPTIONS, type BackendOptions, checkCoordinatorOptions } from '.
 import { processEnv } from '../runtime/process/process-env.ts';
 import { checkAbove, checkKnown, checkName, copyOf, type Names } from '../runtime/validation/arguments.ts';
 import type { BackendTls, CommandAccess, Opened } from './access.ts';
-import { parseBackendUrl, withoutSecrets } from './url.ts';
 
 /** Options of {@link openBackend}. */
 export interface OpenBackendOptions extends BackendOptions {
@@ -65,8 +64,12 @@ export async function openBackend<Tx = unknown>(
   const { prefix, prepare = true, timeoutMs = 10_000, tls } = options;
   if (prefix !== undefined) checkName(prefix, 'prefix');
   if (typeof prepare !== 'boolean') throw invalid(`prepare must be true or false, not ${shown(prepare)}`);
+  // Both are loaded on demand. If only one were, the bundler would export what they share from `quorate/engines`.
+  const [{ OPENERS }, { parseBackendUrl, withoutSecrets }] = await Promise.all([
+    import('./openers.ts'),
+    import('./url.ts'),
+  ]);
   const access = { url: parseBackendUrl(text), prefix, timeoutMs: checkAbove('timeoutMs', timeoutMs, 0), tls, command };
-  const { OPENERS } = await import('./openers.ts');
   let shared: Coordinator<unknown> | undefined;
   try {
     const opened = await OPENERS[access.url.protocol]!({
