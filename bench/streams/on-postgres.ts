@@ -97,7 +97,9 @@ export async function measureReplay({ log }: Site, after: number, to: number, ma
   return { perSecond: (count / tookMs) * 1000, missing, heapBytes, cpuUs: (user + system) / count };
 }
 
-/** The median time from the commit to the handler in another process, in milliseconds, without and with a transaction. */
+/**
+ * The median time from the commit to the handler in another process, in milliseconds, without and with a transaction.
+ */
 export async function measureLatency({ log, url }: Site, events: number): Promise<number[]> {
   const child = killOnExit(fork(new URL('./consumer-process.js', import.meta.url), [url]));
   const medians: number[] = [];

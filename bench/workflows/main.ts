@@ -1,4 +1,6 @@
-/** Compares workflows with DBOS and OpenWorkflow on one PostgreSQL. Each contender has its own database and processes. */
+/**
+ * Compares workflows with DBOS and OpenWorkflow on one PostgreSQL. Each contender has its own database and processes.
+ */
 import { type ChildProcess, fork } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';

@@ -61,7 +61,8 @@ const liteque: SqliteContender = {
     const { buildDBClient, Runner, SqliteQueue } = await load('liteque/dist/index.js');
     const orm = buildDBClient(path, { runMigrations: true, walEnabled: true });
     const db = orm.session.client;
-    // better-sqlite3 12 refuses its asynchronous transaction, which older versions committed before its first statement.
+    // better-sqlite3 12 refuses its asynchronous transaction, which older versions committed before its first
+    // statement.
     orm.transaction = (work: (tx: unknown) => unknown) => work(orm);
     db.pragma(`synchronous = ${level}`);
     const queue = new SqliteQueue(QUEUE, orm, { defaultJobArgs: { numRetries: 0 }, keepFailedJobs: false });

@@ -394,8 +394,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   /**
-   * Runs `work` in a SQL transaction, which commits unless `work` throws. On SQLite, `work` must be synchronous, and the
-   * wait for the write lock does not block the event loop. Rejects with `unsupported` on other than SQL backends.
+   * Runs `work` in a SQL transaction, which commits unless `work` throws. On SQLite, `work` must be synchronous, and
+   * the wait for the write lock does not block the event loop. Rejects with `unsupported` on other than SQL backends.
    */
   transaction<T>(work: (tx: Tx) => T | Promise<T>): Promise<T> {
     return runTransaction(this.#context, work);
@@ -487,8 +487,8 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * abort. Locks still held after `timeoutMs` are released, which may take up to 5 more seconds. During an outage, or
    * with a very short timeout, leases and registrations may be left to expire.
    *
-   * Your own database client stays open. Do not await `close()` inside a job or a delivery, because it waits for them. A
-   * second call does not shorten the `jobsMs` and `requestsMs` of the first.
+   * Your own database client stays open. Do not await `close()` inside a job or a delivery, because it waits for them.
+   * A second call does not shorten the `jobsMs` and `requestsMs` of the first.
    */
   async close(options: CloseOptions = {}): Promise<void> {
     checkKnown('close', options, CLOSE);

@@ -58,7 +58,8 @@ describe.skipIf(programs === undefined)('quorate dashboard on PostgreSQL', () =>
     expect(url).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/$/);
     const { sections } = await (await fetch(`${url}?api=session`, { headers: HEADERS })).json();
     for (const { id } of sections) expect((await view(id)).status, id).toBe(200);
-    const table = async (query: string) => ((await (await view(query)).json()) as View).blocks.findLast((block) => 'search' in block) as Table;
+    const table = async (query: string) =>
+      ((await (await view(query)).json()) as View).blocks.findLast((block) => 'search' in block) as Table;
     expect((await table('queues')).rows[0]?.cells[1]).toMatchObject({ count: 10_000, isCapped: true });
     let [search, pages] = [await table('queues&queue=emails&search=10099.'), 1];
     for (; search.next !== undefined; pages++)

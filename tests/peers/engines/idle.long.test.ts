@@ -5,7 +5,9 @@ import type { Coordinator } from 'quorate/engines';
 import { test } from 'vitest';
 import { COUNTED_SERVERS } from './idle.fixture.ts';
 
-/** By then the wait loop has backed off, the pools have closed idle connections, and sagas have had their first sweep. */
+/**
+ * By then the wait loop has backed off, the pools have closed idle connections, and sagas have had their first sweep.
+ */
 const SETTLE_MS = 75_000;
 const MEASURE_MS = 60_000;
 

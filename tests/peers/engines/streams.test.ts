@@ -21,7 +21,9 @@ async function bodiesOf(stream: Pick<Stream<unknown>, 'read'>): Promise<unknown[
   return bodies;
 }
 
-/** Format 1: one partition, whose first event is trimmed. The group `mail` has handled the second, and failed the third. */
+/**
+ * Format 1: one partition, whose first event is trimmed. The group `mail` has handled the second, and failed the third.
+ */
 const SAMPLE = {
   header:
     '{"format":1,"keepMs":3155760000000,"trimmed":1,"floors":[1],"groups":[{"name":"mail","epoch":"e1","start":[0]}]}',

@@ -1,6 +1,6 @@
 /**
- * The subscriber's side of subscriptions. A subscriber polls only while it waits for a value, so nothing is buffered and
- * a slow one skips to the latest value. The subscribers of one read in this process share their polls.
+ * The subscriber's side of subscriptions. A subscriber polls only while it waits for a value, so nothing is buffered
+ * and a slow one skips to the latest value. The subscribers of one read in this process share their polls.
  *
  * The owner stores nothing about them. After a move or a crash, the caller sends the poll to the next owner.
  */

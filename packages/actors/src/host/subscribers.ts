@@ -60,7 +60,9 @@ export class Subscribers {
     }
   }
 
-  /** Repeats the reads of a shard that this process no longer serves, which sends their subscribers to its new owner. */
+  /**
+   * Repeats the reads of a shard that this process no longer serves, which sends their subscribers to its new owner.
+   */
   revoked(shard: number): void {
     for (const [actor, entry] of this.#byActor) if (entry.shard === shard) this.changed(actor);
   }

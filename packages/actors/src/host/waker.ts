@@ -2,8 +2,8 @@
  * Wakes actors whose rows are due. The store has the durable schedule. This keeps timers for its next few seconds,
  * which it learns from regular scans and from commits. A wake-up is only a hint: the actor checks what is really due.
  *
- * Each type has lanes of its own, with a limit on concurrency and a position in the schedule. The scans of one lane move
- * past the overdue rows of the others, so a type that is slow or no longer deployed delays nobody else.
+ * Each type has lanes of its own, with a limit on concurrency and a position in the schedule. The scans of one lane
+ * move past the overdue rows of the others, so a type that is slow or no longer deployed delays nobody else.
  */
 import { isOutage, sleepUnlessAborted } from '@quorate/engines/internal';
 import { after } from '@quorate/env/async';
@@ -40,7 +40,9 @@ class Lane {
   /** The rows that wait for their turn, with their due times. */
   readonly ready = new Map<string, number>();
   readonly running = new Set<string>();
-  /** Where its next scan starts. Invariant: each of its rows that is due earlier has a timer, is ready or is running. */
+  /**
+   * Where its next scan starts. Invariant: each of its rows that is due earlier has a timer, is ready or is running.
+   */
   from = 0;
   /** The earliest `rewind` since its last scan was sent. */
   rewoundTo = Number.POSITIVE_INFINITY;

@@ -82,7 +82,9 @@ export interface CoreNodeConfig {
   readonly pagesUrl?: string | undefined;
   /** Whether other components of the process are still starting. Reported in `status`. */
   readonly isStarting?: (() => boolean) | undefined;
-  /** Set it if the process hosts CRDT stores, to include them in health and backups. Returns undefined until they run. */
+  /**
+   * Set it if the process hosts CRDT stores, to include them in health and backups. Returns undefined until they run.
+   */
   readonly crdt?: (() => CrdtStores | undefined) | undefined;
 }
 

@@ -147,7 +147,9 @@ export class RangeHealth implements HealthSource {
     return this.#missingReplicas(directory);
   }
 
-  /** A node that replaces a member has nothing assigned at first. It must not pass for a replacement until it is one. */
+  /**
+   * A node that replaces a member has nothing assigned at first. It must not pass for a replacement until it is one.
+   */
   #missingReplicas({ groups, draining }: Directory): Obstacle | undefined {
     const { self, settings, isMember } = this.#parts;
     const orphaned = groups.filter(({ hosts }) => !hosts.every(isMember));

@@ -45,8 +45,8 @@ function owningClient({ shared, close: closeClient }: Opened): Coordinator<unkno
 }
 
 /**
- * Opens the backend that a URL names, and prepares it. The coordinator owns its client, so `close()` disconnects. If the
- * driver is not installed, the error names the package. `Tx` is the type of the driver's transactions.
+ * Opens the backend that a URL names, and prepares it. The coordinator owns its client, so `close()` disconnects. If
+ * the driver is not installed, the error names the package. `Tx` is the type of the driver's transactions.
  *
  * @param url Such as `sqlite:app.db`, `postgres://user@host/database`, `mysql://…`, `redis://host` or `memory:`.
  * @example

@@ -100,8 +100,8 @@ export interface ActorStore {
     from?: number,
   ): Promise<readonly DueActorRow[]>;
   /**
-   * Lists the keys of rows, for inspection. A row that exists throughout the listing appears at least once. Without this
-   * method, actors and their deferred messages cannot be listed.
+   * Lists the keys of rows, for inspection. A row that exists throughout the listing appears at least once. Without
+   * this method, actors and their deferred messages cannot be listed.
    */
   keys?(group: string, query: ActorKeyQuery): Promise<ActorKeyPage>;
 }

@@ -44,7 +44,8 @@ export interface DueWork {
   due?(queries: readonly DueQuery[]): Promise<readonly (DueAnswer | undefined)[]>;
   /**
    * Calls `listener` for every write that can make work due sooner or change a record, until the result is disposed.
-   * The coordinator then repeats a query only after a write. Only a backend that cannot lose a notification may have it.
+   * The coordinator then repeats a query only after a write. Only a backend that cannot lose a notification may have
+   * it.
    */
   onWrite?(listener: () => void): Disposable;
 }

@@ -238,7 +238,8 @@ export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
   ): Promise<boolean>;
   /**
    * Prepares a claim for a transaction that has not begun yet. It is for stores in which a transaction cannot complete
-   * a job that was extended after its snapshot. Returns true if `extend` must leave the job itself unchanged from now on.
+   * a job that was extended after its snapshot. Returns true if `extend` must leave the job itself unchanged from now
+   * on.
    */
   pin?(queue: string, claim: QueueClaim, pin: QueuePin): Promise<boolean>;
   /**

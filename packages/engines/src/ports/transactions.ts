@@ -31,8 +31,8 @@ export interface TransactionUsage {
 }
 
 /**
- * A callback that receives a transaction. With the property, TypeScript compares it bivariantly like any other argument,
- * so that a `Backend<Tx>` can be assigned to a plain `Backend`.
+ * A callback that receives a transaction. With the property, TypeScript compares it bivariantly like any other
+ * argument, so that a `Backend<Tx>` can be assigned to a plain `Backend`.
  */
 export type TransactionCallback<Tx, T> = ((tx: Tx, usage?: TransactionUsage) => T) & { readonly name?: string };
 

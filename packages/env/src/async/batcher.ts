@@ -61,7 +61,9 @@ export class Batcher<Item, Result> {
     return this.#kernel.inFlight;
   }
 
-  /** Resolves with the item's result. If `signal` aborts, the call rejects, and an item that is queued is never sent. */
+  /**
+   * Resolves with the item's result. If `signal` aborts, the call rejects, and an item that is queued is never sent.
+   */
   add(item: Item, size: number = 0, signal?: AbortSignal): Promise<Result> {
     return new Promise((resolve, reject) => {
       const entry: Entry<Item, Result> = { item, size, state: 'queued', resolve, reject };

@@ -3,7 +3,9 @@ import { Coordinator, type JobOptions, type QueueJob, type QueueWorkOptions } fr
 
 /** Options of {@link Cron}: those of `shared.cron()`, and a name. */
 export interface CronOptions extends Omit<JobOptions, 'cron' | 'everyMs'> {
-  /** Identifies the job across instances and deployments. Default: `Class.method`, so set it before you rename either. */
+  /**
+   * Identifies the job across instances and deployments. Default: `Class.method`, so set it before you rename either.
+   */
   readonly name?: string | undefined;
 }
 
@@ -48,7 +50,9 @@ export function Processor(queue: string, options: QueueWorkOptions = {}): ClassD
   };
 }
 
-/** Runs a method on a cron schedule, on one instance at a time. It receives the argument of a `shared.cron()` handler. */
+/**
+ * Runs a method on a cron schedule, on one instance at a time. It receives the argument of a `shared.cron()` handler.
+ */
 export function Cron(cron: string, options: CronOptions = {}): MethodDecorator {
   return SetMetadata(CRON, { ...options, cron } satisfies CronMetadata);
 }

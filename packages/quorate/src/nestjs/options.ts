@@ -8,7 +8,9 @@ export interface QuorateModuleOptions {
   readonly coordinator: Coordinator<any>;
   /** Whether to create missing tables at startup. Default true. */
   readonly prepare?: boolean | undefined;
-  /** Whether this process runs the processors and cron jobs. Set it to false in one that only adds jobs. Default true. */
+  /**
+   * Whether this process runs the processors and cron jobs. Set it to false in one that only adds jobs. Default true.
+   */
   readonly runHandlers?: boolean | undefined;
   /** The time limits of the shutdown. Here `jobsMs` defaults to 10,000. */
   readonly close?: CloseOptions | undefined;

@@ -1,6 +1,7 @@
 /**
  * One simulation of an operator, derived from one seed. It performs the manual's procedures in random order, while all
- * three stores are written and members crash. No acknowledged write may be lost, except after a backup that is restored.
+ * three stores are written and members crash. No acknowledged write may be lost, except after a backup that is
+ * restored.
  */
 import type { Env } from '@quorate/env';
 import { sleep } from '@quorate/env/async';

@@ -146,7 +146,10 @@ export class Operator {
     this.#cluster.inMaintenance.delete(name);
   }
 
-  /** Either asks each member whether it may stop, or checks the cluster once and then trusts `/ready`, as Kubernetes does. */
+  /**
+   * Either asks each member whether it may stop, or checks the cluster once and then trusts `/ready`, as Kubernetes
+   * does.
+   */
   async #inTurn(act: (name: string) => Promise<void>): Promise<void> {
     const { random } = this.#parts;
     const names = this.#cluster.names.map((name) => ({ name, rank: random.float() })).sort((a, b) => a.rank - b.rank);

@@ -88,7 +88,9 @@ export class Dialer {
     );
   }
 
-  /** Returns the error for the caller. Warns of a TLS failure, which a retry on another instance would otherwise hide. */
+  /**
+   * Returns the error for the caller. Warns of a TLS failure, which a retry on another instance would otherwise hide.
+   */
   #reportFailure(service: string, instance: Address, cause: NodeJS.ErrnoException): Error {
     const isPlaintext = cause.code === 'ERR_SSL_WRONG_VERSION_NUMBER';
     const error = isPlaintext

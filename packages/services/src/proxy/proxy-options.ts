@@ -26,7 +26,9 @@ export interface ListenerOptions extends StopOptions {
 export interface ProxyOptions extends ListenerOptions {
   /** The service that receives everything. By default the `Host` header of each request names it. */
   readonly service?: string | undefined;
-  /** `http` forwards HTTP/1.1 and WebSocket. `tcp` forwards connections, and needs `service` or `to`. Default `http`. */
+  /**
+   * `http` forwards HTTP/1.1 and WebSocket. `tcp` forwards connections, and needs `service` or `to`. Default `http`.
+   */
   readonly protocol?: 'http' | 'tcp' | undefined;
   /** Uses only instances that have this tag. */
   readonly tag?: string | undefined;

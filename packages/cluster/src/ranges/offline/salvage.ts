@@ -21,8 +21,8 @@ export interface RecoveredSpan {
   /** The first key of the next span. Absent for the last. */
   readonly end?: string | undefined;
   /**
-   * `kept`: the member had an intact replica, which may lack the latest writes. `incomplete`: its replica was damaged or
-   * being copied, so older keys may be missing too. `lost`: it had none.
+   * `kept`: the member had an intact replica, which may lack the latest writes. `incomplete`: its replica was damaged
+   * or being copied, so older keys may be missing too. `lost`: it had none.
    */
   readonly state: 'kept' | 'incomplete' | 'lost';
   /** The time of the last commit that the replica had, in milliseconds since 1970. Absent if it had none. */

@@ -20,7 +20,9 @@ function dueIn(times: readonly string[], rows: readonly Readonly<Record<string, 
   return [sql, rows.flatMap(Object.values)];
 }
 
-/** In a dependent subquery, MySQL follows an index only if the order names its fixed columns, and MariaDB only if not. */
+/**
+ * In a dependent subquery, MySQL follows an index only if the order names its fixed columns, and MariaDB only if not.
+ */
 const prefixed = (columns: string): string => either('', columns);
 
 const named = ({ at, name }: { at: number; name: string }): Record<string, unknown> => ({ at, wanted: bytes(name) });

@@ -1,4 +1,6 @@
-/** Keeps statements below the server's `max_allowed_packet`. Bytes are sent as hexadecimal digits, so they count twice. */
+/**
+ * Keeps statements below the server's `max_allowed_packet`. Bytes are sent as hexadecimal digits, so they count twice.
+ */
 
 /** The bytes of the values in one statement that every server with a limit of 4 MiB accepts. */
 export const VALUES_MAX_BYTES: number = 1.5 * 2 ** 20;

@@ -208,9 +208,9 @@ export class PostgresBackend implements Backend<PostgresClient> {
 }
 
 /**
- * Creates a coordinator on PostgreSQL, using your `pg` or postgres.js pool, or PGlite. It works behind a pooler in transaction
- * mode and opens no connections of its own. While it holds or waits for locks, it keeps one of the pool's connections.
- * Call `prepare()` to create its tables.
+ * Creates a coordinator on PostgreSQL, using your `pg` or postgres.js pool, or PGlite. It works behind a pooler in
+ * transaction mode and opens no connections of its own. While it holds or waits for locks, it keeps one of the pool's
+ * connections. Call `prepare()` to create its tables.
  *
  * @example
  * const shared = postgres(new pg.Pool());

@@ -43,7 +43,8 @@ return {math.ceil(wait / 1000), 0, debt}`);
 /**
  * An exact sliding window: a list with the time of each unit that still counts, oldest first.
  *
- * KEYS: quota. ARGV: amount, max, window, and '1' if a full server must accept it. Returns {waitMs, remaining, resetMs}.
+ * KEYS: quota. ARGV: amount, max, window, and '1' if a full server must accept it. Returns {waitMs, remaining,
+ * resetMs}.
  */
 const CONSUME_EXACT = scriptOf(`${NOW}
 local amount, max, window = tonumber(ARGV[1]), tonumber(ARGV[2]), tonumber(ARGV[3])

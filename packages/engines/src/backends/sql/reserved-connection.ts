@@ -61,7 +61,10 @@ export type Route<Client> = <T>(send: (client: Client) => Promise<T>) => Promise
 const TICK_MS = 250;
 /** A statement that occupies the reserved connection this long is presumably blocked, or its connection is dead. */
 const STALLED_MS = 400;
-/** The same on a busy pool that pipelines. A renewal sent there cannot be recalled, so a slow statement is the lesser risk. */
+/**
+ * The same on a busy pool that pipelines. A renewal sent there cannot be recalled, so a slow statement is the lesser
+ * risk.
+ */
 const STALLED_BEHIND_PIPELINES_MS = 1500;
 /** A reservation that is pending for this long is requested again. postgres.js 3 can lose one. */
 const RESERVE_AGAIN_MS = 2000;

@@ -81,8 +81,8 @@ export class Admin {
   }
 
   /**
-   * Requeues the dead letters of `key`, like `outbox.redrive()`, and returns their number, which may be 0. List them with
-   * `shared.outbox(name).deadLetters()`.
+   * Requeues the dead letters of `key`, like `outbox.redrive()`, and returns their number, which may be 0. List them
+   * with `shared.outbox(name).deadLetters()`.
    */
   async redriveDeadLetters(outbox: string, key: string, options?: AdminOptions): Promise<number> {
     return unblockKey(this.#context, checkName(outbox), key, 'retry', timeoutOf('redriveDeadLetters', options));

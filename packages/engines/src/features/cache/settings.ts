@@ -33,7 +33,9 @@ export function settingsOf(context: Context<unknown>, name: string, options: Cac
   return { name, freshMs, staleMs, staleIfErrorMs, loadMs, entriesMax, usefulMs, report };
 }
 
-/** Errors that will not go away by themselves. `invalid-argument` comes from a client whose responses are unreadable. */
+/**
+ * Errors that will not go away by themselves. `invalid-argument` comes from a client whose responses are unreadable.
+ */
 const REFUSALS = ['refused', 'not-prepared', 'invalid-argument'];
 
 function reporterFor(

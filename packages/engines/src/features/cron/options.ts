@@ -37,8 +37,8 @@ export interface JobOptions extends ScheduleOptions, LockOptions, StopOptions {
    */
   readonly warnAfterMs?: number;
   /**
-   * Maximum number of concurrent runs on this instance among all jobs with the same `concurrentMax`. If many jobs are due
-   * together, set it below the size of your connection pool. Unlimited by default.
+   * Maximum number of concurrent runs on this instance among all jobs with the same `concurrentMax`. If many jobs are
+   * due together, set it below the size of your connection pool. Unlimited by default.
    */
   readonly concurrentMax?: number;
   /** Number of runs kept in the history; fewer if the record would be too large for the backend. Default 50. */

@@ -11,7 +11,10 @@ import type { ListOptions } from './options.ts';
 export interface QueueStatus extends QueueCounts {
   /** The name of the queue. */
   readonly name: string;
-  /** For how many milliseconds the longest-waiting job has been due. Undefined if no job waits, or the store cannot tell. */
+  /**
+   * For how many milliseconds the longest-waiting job has been due. Undefined if no job waits, or the store cannot
+   * tell.
+   */
   readonly oldestWaitingMs?: number | undefined;
 }
 

@@ -1,4 +1,6 @@
-/** `shared.once()`: runs a callback once per key, in a transaction if the backend has them and otherwise under a lease. */
+/**
+ * `shared.once()`: runs a callback once per key, in a transaction if the backend has them and otherwise under a lease.
+ */
 import { fieldOf, isBytes } from '@quorate/patterns/base';
 import type { Transactions } from '../../ports/transactions.ts';
 import type { Context } from '../../runtime/context.ts';

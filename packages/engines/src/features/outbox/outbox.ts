@@ -55,8 +55,8 @@ export interface RelayOptions {
    */
   readonly attemptsMax?: number;
   /**
-   * Returns the delay in milliseconds after a message's nth failure, counted from 1. By default it starts at about a second
-   * and doubles up to about five minutes.
+   * Returns the delay in milliseconds after a message's nth failure, counted from 1. By default it starts at about a
+   * second and doubles up to about five minutes.
    */
   readonly retryDelayMs?: (failures: number) => number;
   /** Whether a dead letter blocks later messages with its key (`hold-key`) or not (`skip`). Default `hold-key`. */
@@ -233,8 +233,8 @@ export class Outbox<Tx = never, M = unknown> {
   }
 
   /**
-   * Lists the dead letters, oldest first. Messages requeued by `redrive()` or `drop()` count as sent at that time. A body
-   * that is not valid JSON, after a manual edit, is returned as a string.
+   * Lists the dead letters, oldest first. Messages requeued by `redrive()` or `drop()` count as sent at that time. A
+   * body that is not valid JSON, after a manual edit, is returned as a string.
    */
   async deadLetters(options: DeadLetterOptions = {}): Promise<readonly DeadLetter<M>[]> {
     checkKnown('outbox.deadLetters', options, DEAD_LETTER_OPTIONS);

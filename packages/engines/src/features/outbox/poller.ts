@@ -19,8 +19,8 @@ interface PollerConfig {
 }
 
 /**
- * Decides when to read an empty outbox again. The delay doubles up to `pollMs`, and any activity resets it. From then on
- * the wait loop looks on the relay's behalf.
+ * Decides when to read an empty outbox again. The delay doubles up to `pollMs`, and any activity resets it. From then
+ * on the wait loop looks on the relay's behalf.
  */
 export class Poller {
   readonly #config: PollerConfig;

@@ -128,7 +128,9 @@ export interface QueueWorkOptions<D = unknown, R = unknown> extends StopOptions 
    * 30 idle seconds where notifications are known to arrive.
    */
   readonly pollMs?: number | undefined;
-  /** How long completed and cancelled jobs are kept, in milliseconds. 0 deletes them as they finish. Default one hour. */
+  /**
+   * How long completed and cancelled jobs are kept, in milliseconds. 0 deletes them as they finish. Default one hour.
+   */
   readonly keepMs?: number | undefined;
   /** How long dead letters are kept, in milliseconds. Default 14 days. */
   readonly keepDeadMs?: number | undefined;

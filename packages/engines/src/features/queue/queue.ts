@@ -272,7 +272,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   }
 
   /**
-   * Cancels the waiting and delayed jobs, and returns their number. One that starts during the call may be asked to stop.
+   * Cancels the waiting and delayed jobs, and returns their number. One that starts during the call may be asked to
+   * stop.
    *
    * @example
    * await emails.cancelAll({ key: 'acme' });
@@ -379,8 +380,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   }
 
   /**
-   * Lists the jobs in a state. Finished jobs come latest first. Pass `next` as the `cursor` of the following page. A page
-   * ends early at 16 MiB. A job that stays in the state is never skipped, but may be listed twice.
+   * Lists the jobs in a state. Finished jobs come latest first. Pass `next` as the `cursor` of the following page. A
+   * page ends early at 16 MiB. A job that stays in the state is never skipped, but may be listed twice.
    */
   async list(
     state: QueueJobState,

@@ -49,7 +49,8 @@ export interface StreamBatch<Tx = never, Own extends Tx = Tx> {
   /**
    * Runs `work` in a transaction that also moves the group past this batch, so that its writes happen exactly once.
    * Rolls back and rejects with `lease-lost` if the consumer has lost the partition. Needs a SQL backend. On SQLite,
-   * `work` must be synchronous. If the handler's last transaction fails, so does the batch, even if the error is caught.
+   * `work` must be synchronous. If the handler's last transaction fails, so does the batch, even if the error is
+   * caught.
    */
   transaction<T>(work: (tx: Own) => T | Promise<T>): Promise<T>;
   /** The same for a transaction that you have begun, such as an ORM's. Call it last, and roll back if it rejects. */

@@ -19,7 +19,9 @@ import {
 import { checkInteger } from '../queue/options.ts';
 import { checkSchema, type QueueSchema } from '../queue/schema.ts';
 
-/** Options of {@link Coordinator.stream}. `In` is the type that `append()` accepts, and `E` the one that readers get. */
+/**
+ * Options of {@link Coordinator.stream}. `In` is the type that `append()` accepts, and `E` the one that readers get.
+ */
 export interface StreamOptions<In = unknown, E = In> {
   /**
    * The number of partitions, up to 256, which limits how many events of a group are handled at once. It is fixed when

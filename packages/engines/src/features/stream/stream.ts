@@ -42,8 +42,8 @@ const APPEND = new Operation('stream.append');
 
 /**
  * A partitioned log of events with consumer groups. Every group receives every committed event, in order for each key.
- * `E` is the type of the bodies. `In` is the type that `append()` accepts, which differs from `E` if a schema transforms
- * it. Create it with `shared.stream()`.
+ * `E` is the type of the bodies. `In` is the type that `append()` accepts, which differs from `E` if a schema
+ * transforms it. Create it with `shared.stream()`.
  */
 export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   /** The name of the stream. */

@@ -38,7 +38,9 @@ export interface WorkflowSignalOptions<Tx = never> {
 export interface WorkflowWorkOptions extends Pick<QueueWorkOptions, 'ttlMs' | 'pollMs' | 'signal'> {
   /** How many runs this worker executes at once, up to 10,000. Runs that wait do not count. Default 10. */
   readonly concurrentMax?: number | undefined;
-  /** How long finished runs are kept, in milliseconds. Their ids then count as new. At least a minute. Default 30 days. */
+  /**
+   * How long finished runs are kept, in milliseconds. Their ids then count as new. At least a minute. Default 30 days.
+   */
   readonly keepMs?: number | undefined;
 }
 

@@ -132,7 +132,9 @@ export interface WorkflowScope<Tx = never> {
   receive<T = unknown>(name: string, options?: { readonly timeoutMs?: undefined }): Promise<Jsonified<T>>;
   /** Waits for the next signal with this name, and returns its value, or undefined after `timeoutMs`. */
   receive<T = unknown>(name: string, options: WorkflowReceiveOptions): Promise<Jsonified<T> | undefined>;
-  /** Starts a run of `workflow`, and returns its result or throws its error. That workflow needs a worker of its own. */
+  /**
+   * Starts a run of `workflow`, and returns its result or throws its error. That workflow needs a worker of its own.
+   */
   child<I, R>(
     name: string,
     workflow: WorkflowReference<I, R>,

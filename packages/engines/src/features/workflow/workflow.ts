@@ -83,7 +83,9 @@ export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns
     return startWorker(this.#definition, this.store, options);
   }
 
-  /** Returns the journal of a run, for {@link Workflow.replay}. Rejects with the reason `not-found` if there is none. */
+  /**
+   * Returns the journal of a run, for {@link Workflow.replay}. Rejects with the reason `not-found` if there is none.
+   */
   async history(id: string): Promise<WorkflowHistory> {
     const jobId = this.jobId(id);
     const job = (await this.store.jobs([jobId])).get(jobId);

@@ -12,7 +12,9 @@ const CONNECTION_EVENTS = ['connection', 'secureConnection'];
 export class ServerDrain {
   readonly #env: EngineEnv;
   readonly #server: Server & Partial<Pick<HttpServer, 'closeIdleConnections' | 'closeAllConnections'>>;
-  /** When each connection was opened. Includes WebSockets and plain TCP, which `closeAllConnections()` does not know. */
+  /**
+   * When each connection was opened. Includes WebSockets and plain TCP, which `closeAllConnections()` does not know.
+   */
   readonly #sockets = new Map<Socket, number>();
 
   constructor(env: EngineEnv, server: Server) {

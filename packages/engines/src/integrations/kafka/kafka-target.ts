@@ -49,8 +49,8 @@ const ACKS_ALL = -1;
 const POISON: ReadonlySet<unknown> = new Set([10, 18, 87]);
 
 /**
- * Creates a delivery function for `outbox.relay()` or `stream.consume()` that writes to Kafka. Each record has the message's key, its body as
- * JSON, and `id` and `position` headers. Keys are partitioned as by Kafka's Java client.
+ * Creates a delivery function for `outbox.relay()` or `stream.consume()` that writes to Kafka. Each record has the
+ * message's key, its body as JSON, and `id` and `position` headers. Keys are partitioned as by Kafka's Java client.
  *
  * A message counts as delivered when all in-sync replicas have it. One that the topic can never accept, for example
  * because of its size, is dead-lettered immediately.

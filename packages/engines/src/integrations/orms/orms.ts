@@ -14,7 +14,7 @@ const rowsOf = (result: unknown): Rows => (Array.isArray(result) ? result : (res
 /**
  * Returns the same client for every call with one transaction, because Quorate keeps state per `tx`.
  *
- * @param expected Describes the right argument, if `isTransaction` is false. Outside a transaction, a write would commit.
+ * @param expected The error if `isTransaction` is false. Outside a transaction, a write would commit.
  */
 function adapt(
   transaction: object,

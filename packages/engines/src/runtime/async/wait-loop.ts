@@ -116,7 +116,9 @@ export class WaitLoop {
     };
   }
 
-  /** Like {@link watch}, as a promise. It also resolves, with undefined, when a signal aborts or `maxMs` have passed. */
+  /**
+   * Like {@link watch}, as a promise. It also resolves, with undefined, when a signal aborts or `maxMs` have passed.
+   */
   wait(query: DueQuery, options: WaitOptions): Promise<DueAnswer | undefined> {
     const { signals = [], maxMs = Infinity } = options;
     return new Promise((resolve) => {

@@ -79,7 +79,9 @@ function serfHealthJson({ name }: CatalogNode): CheckJson {
   } as CheckJson;
 }
 
-/** Returns the checks of an instance or of a node's record. Its lease, draining and maintenance also appear as checks. */
+/**
+ * Returns the checks of an instance or of a node's record. Its lease, draining and maintenance also appear as checks.
+ */
 export function checksJson(entry: RegistryEntry): CheckJson[] {
   const { instance, ttlMs, isLost } = entry;
   const { id, service, tags, maintenance } = instance;

@@ -20,7 +20,9 @@ interface Outcome {
   readonly writes: readonly { readonly by: string; readonly at: number; readonly event: number; isKept: boolean }[];
 }
 
-/** The first consumer claims the partition, and fails after `failsAfter` events. The second is waiting for the claim. */
+/**
+ * The first consumer claims the partition, and fails after `failsAfter` events. The second is waiting for the claim.
+ */
 function run(mode: Mode, failsAfter: number, resumes: boolean): Outcome {
   const [clock, claims, cursor] = [new EventQueue(), new LockTable(), new FencedResource()];
   const writes: Outcome['writes'][number][] = [];

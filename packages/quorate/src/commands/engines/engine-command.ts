@@ -58,7 +58,10 @@ export interface Action {
   readonly hasLimit?: boolean;
   /** The flags that only this action accepts, or that it shares with the listing. */
   readonly flags?: readonly (keyof ListingFlags)[];
-  /** `args` lacks its last element with `--all`. Returns what to print, without and with `--json`. A listing returns `objects`. */
+  /**
+   * `args` lacks its last element with `--all`. Returns what to print, without and with `--json`. A listing returns
+   * `objects`.
+   */
   run(
     shared: Coordinator<never>,
     args: readonly string[],

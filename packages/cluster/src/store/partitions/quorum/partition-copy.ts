@@ -16,7 +16,9 @@ const REQUEST_TIMEOUT_MS = 5000;
 /** How long a partition may be unavailable, as during a move or a restart, before the backup fails. */
 const RETRY_FOR_MS = 20_000;
 const RETRY_MS = 250;
-/** Asks for the keys of a store that does not exist. Only a node that still has data of the partition responds to it. */
+/**
+ * Asks for the keys of a store that does not exist. Only a node that still has data of the partition responds to it.
+ */
 const ANY_DATA = Uint8Array.of(0, 0, 0);
 
 export class PartitionCopier {

@@ -32,7 +32,9 @@ const retryDelayMs = /* @__PURE__ */ doubling(WAIT_MS, WAIT_MAX_MS);
 const BYPASS_MS = 500;
 
 export interface WriteSettings extends ReadSettings {
-  /** Set if `copies` is the default, which shrinks with the number of owners. A value that the caller chose does not. */
+  /**
+   * Set if `copies` is the default, which shrinks with the number of owners. A value that the caller chose does not.
+   */
   readonly isDefaultQuorum?: boolean | undefined;
 }
 

@@ -82,8 +82,9 @@ export async function findExisting(
 }
 
 /**
- * Debounces in a transaction by changing each twin through its primary key. An insert would also lock a gap of the index
- * until the commit, and unrelated adds would wait there. Returns the id of the twin by that of each job that had one.
+ * Debounces in a transaction by changing each twin through its primary key. An insert would also lock a gap of the
+ * index until the commit, and unrelated adds would wait there. Returns the id of the twin by that of each job that had
+ * one.
  */
 export async function debounceTwins(table: JobTable, jobs: readonly NewQueueJob[]): Promise<Map<string, string>> {
   const byKey = new Map(jobs.filter(({ replaces }) => replaces).map((job) => [job.dedupeKey!, job]));

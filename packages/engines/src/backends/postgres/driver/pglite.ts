@@ -1,6 +1,6 @@
 /**
- * PGlite, which is PostgreSQL inside the application's process. It has one session. While `transaction()` runs, it holds
- * back every other query, so it behaves like a pool with a single connection.
+ * PGlite, which is PostgreSQL inside the application's process. It has one session. While `transaction()` runs, it
+ * holds back every other query, so it behaves like a pool with a single connection.
  */
 import type { TransactionWork } from '../../../ports/transactions.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';

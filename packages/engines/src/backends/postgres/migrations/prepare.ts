@@ -98,7 +98,8 @@ async function migrate(query: Query, schema: string | undefined): Promise<void> 
   const [found] = await query(schemaOf('$1::text'), [tablesIn(schema).lease]);
   const script = migrationScript((found?.['nspname'] as string | undefined) ?? schema, true);
   await query(script).catch((error: unknown) => {
-    // Above `read committed`, a run that has waited for another conflicts with it. Nothing is left for the next to change.
+    // Above `read committed`, a run that has waited for another conflicts with it. Nothing is left for the next to
+    // change.
     if (!(error instanceof EngineError && error.reason === 'serialization-failure')) throw error;
     return query(script);
   });

@@ -104,7 +104,9 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
 select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key is not null union all table twins)') : 'null'} as kept`;
   }
 
-  /** A condition that is always true, and that bounds the wait for a lock if the statement is a transaction of its own. */
+  /**
+   * A condition that is always true, and that bounds the wait for a lock if the statement is a transaction of its own.
+   */
   #lockTimeout(ms: number | undefined): string {
     if (ms === undefined || this.#tables.lockTimeout === NO_LOCK_TIMEOUT) return NO_LOCK_TIMEOUT;
     return `(select set_config('lock_timeout', '${ms}', true) <> '')`;

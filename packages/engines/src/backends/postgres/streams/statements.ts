@@ -56,7 +56,9 @@ export const streamSchema = ({ stream, streamEvent, streamRecord }: Tables): Mig
 export const unsequenced = ({ streamEvent }: Tables, name: string, columns: string, limit: number): string =>
   `select ${columns} from ${streamEvent} where stream = ${name} and pos is null order by seq limit ${limit}`;
 
-/** In each statement, `$1` is the name of the stream. Lists are sent as JSON, which `pg` and postgres.js encode alike. */
+/**
+ * In each statement, `$1` is the name of the stream. Lists are sent as JSON, which `pg` and postgres.js encode alike.
+ */
 export class StreamStatements {
   readonly create: string;
   readonly appendOne: string;

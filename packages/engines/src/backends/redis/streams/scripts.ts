@@ -75,8 +75,8 @@ end
 return table.concat(reply, '\\0')`);
 
 /**
- * ARGV: the partition or nothing, \`after\`, \`limit\` and \`sizeMax\`. Returns one text with the field and the value of each
- * event. It fetches a few at a time, so that large bodies are not all loaded.
+ * ARGV: the partition or nothing, \`after\`, \`limit\` and \`sizeMax\`. Returns one text with the field and the value
+ * of each event. It fetches a few at a time, so that large bodies are not all loaded.
  */
 export const READ: Script = streamScript(`
 local partition, after, limit, sizeMax = ARGV[1], tonumber(ARGV[2]), tonumber(ARGV[3]), tonumber(ARGV[4])

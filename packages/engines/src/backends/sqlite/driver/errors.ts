@@ -29,7 +29,9 @@ export class OpenReadError extends BusyError {}
 
 const BUSY_SNAPSHOT = 517;
 
-/** better-sqlite3 refuses every write during an iteration. SQLite itself does so once another connection has committed. */
+/**
+ * better-sqlite3 refuses every write during an iteration. SQLite itself does so once another connection has committed.
+ */
 const hasOpenRead = (error: unknown): boolean =>
   fieldOf(error, 'errcode') === BUSY_SNAPSHOT ||
   fieldOf(error, 'code') === 'SQLITE_BUSY_SNAPSHOT' ||

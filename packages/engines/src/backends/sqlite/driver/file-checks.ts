@@ -37,7 +37,9 @@ export function checkFilesystem(path: string, type: number | undefined = filesys
   throw new EngineError('unsupported', message);
 }
 
-/** Notices that an open file was deleted or replaced. SQLite would go on writing to it, and nobody else would see that. */
+/**
+ * Notices that an open file was deleted or replaced. SQLite would go on writing to it, and nobody else would see that.
+ */
 export class OpenFile {
   readonly #path: string;
   readonly #inode: number | undefined;

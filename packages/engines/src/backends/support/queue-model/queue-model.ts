@@ -109,7 +109,9 @@ export class QueueModel extends QueueReader {
     this.hasQueued = !isPaused;
   }
 
-  /** Applies a transition to each job, and then assigns the slots that became free. Returns the jobs that it changed. */
+  /**
+   * Applies a transition to each job, and then assigns the slots that became free. Returns the jobs that it changed.
+   */
   change(jobs: readonly Job[], transition: (job: Job, at: transitions.Moment) => Job | undefined): Job[] {
     const changed = jobs.flatMap((job) => this.save(job, transition(job, this.moment())) ?? []);
     this.assignSlots();

@@ -54,7 +54,9 @@ export class Appender<Tx> {
     this.#barrier = Promise.all([this.#barrier, promise]).then(() => {});
   }
 
-  /** Calls that waited behind a failed request fail too. Otherwise the line would grow for as long as an outage lasts. */
+  /**
+   * Calls that waited behind a failed request fail too. Otherwise the line would grow for as long as an outage lasts.
+   */
   async #send(calls: readonly Call[]): Promise<(undefined | Promise<never>)[]> {
     if (this.#barrier !== undefined) await this.#barrier;
     const current = new Set(calls.filter(({ outages }) => outages === this.#outages));

@@ -5,8 +5,8 @@
  * - `cursors/<group>`, one slot per partition: a {@link Cursor}.
  * - `renewals/<group>`, one slot per partition: a {@link ClaimRenewal}. The slot after these has a {@link Request}.
  *
- * Renewals stay out of the cursor, because at `repeatable read` a transaction cannot change a row that has changed since
- * its snapshot. They only delay a takeover. The fence is the cursor's version.
+ * Renewals stay out of the cursor, because at `repeatable read` a transaction cannot change a row that has changed
+ * since its snapshot. They only delay a takeover. The fence is the cursor's version.
  */
 import type { StreamRecord, StreamState, StreamWrite } from '../../../ports/stream-store.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
