@@ -41,10 +41,10 @@ describe('the installation', () => {
     expect(installed('package.json')).not.toContain('@quorate/');
   });
 
-  test('has about 1,100 files and less than 20 MB', () => {
+  test('has about 1,150 files and less than 21 MB', () => {
     expect(files.length).toBeLessThan(1200);
     const bytes = files.reduce((sum, file) => sum + statSync(project.path(`node_modules/${file}`)).size, 0);
-    expect(bytes).toBeLessThan(20_000_000);
+    expect(bytes).toBeLessThan(21_000_000);
   });
 
   test('exports its manifest', async () => {

@@ -20,7 +20,8 @@ export const BROWSER = { bundle: true, minify: true, platform: 'browser', target
 const OWN_PROMISES = { 'async-await': false, 'async-generator': false, 'for-await': false };
 
 /**
- * Bundles the simulation workers, with shared chunks for their common code.
+ * Bundles the simulation workers. The first page's worker shares no chunks with the others, because code that only they
+ * use would add a tenth to its download.
  *
  * @param {string} outdir
  */
@@ -32,21 +33,22 @@ export async function bundleWorkers(outdir) {
     outfile: join(outdir, promises),
     format: 'esm',
   });
-  await build({
-    ...BROWSER,
-    entryPoints: {
-      worker: fileURLToPath(new URL('worker/main.js', BUILT)),
-      'data-worker': fileURLToPath(new URL('data/simulation.js', BUILT)),
-      'transfer-worker': fileURLToPath(new URL('learn/transfer/simulation.js', BUILT)),
-    },
-    outdir,
-    format: 'esm',
-    splitting: true,
-    chunkNames: 'worker-[hash]',
-    supported: OWN_PROMISES,
-    banner: { js: `import{QueuedPromise as Promise}from"./${promises}";` },
-    plugins: [rulesWithSwitches()],
-  });
+  const groups = [
+    { worker: 'worker/main.js' },
+    { 'data-worker': 'data/simulation.js', 'transfer-worker': 'learn/transfer/simulation.js' },
+  ];
+  for (const group of groups)
+    await build({
+      ...BROWSER,
+      entryPoints: Object.entries(group).map(([out, path]) => ({ out, in: fileURLToPath(new URL(path, BUILT)) })),
+      outdir,
+      format: 'esm',
+      splitting: true,
+      chunkNames: 'worker-[hash]',
+      supported: OWN_PROMISES,
+      banner: { js: `import{QueuedPromise as Promise}from"./${promises}";` },
+      plugins: 'worker' in group ? [rulesWithSwitches()] : [],
+    });
 }
 
 /**
