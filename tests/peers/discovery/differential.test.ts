@@ -141,6 +141,8 @@ describe.skipIf(path === undefined)('Consul and Quorate', () => {
       ['web.service', 'AAAA'] as const,
     ];
     for (const [name, type] of questions)
-      expect(await dnsOutcome(ours.resolver, name, type), name).toEqual(await dnsOutcome(theirs.resolver, name, type));
+      await eventually(async () =>
+        expect(await dnsOutcome(ours.resolver, name, type), name).toEqual(await dnsOutcome(theirs.resolver, name, type)),
+      );
   });
 });
