@@ -142,7 +142,9 @@ describe.skipIf(path === undefined)('Consul and Quorate', () => {
     ];
     for (const [name, type] of questions)
       await eventually(async () =>
-        expect(await dnsOutcome(ours.resolver, name, type), name).toEqual(await dnsOutcome(theirs.resolver, name, type)),
+        expect(await dnsOutcome(ours.resolver, name, type), name).toEqual(
+          await dnsOutcome(theirs.resolver, name, type),
+        ),
       );
   });
 });
