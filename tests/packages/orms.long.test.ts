@@ -36,8 +36,8 @@ test.skipIf(programs === undefined)('writes commit and roll back with the transa
   const results = JSON.parse(await app.run(process.execPath, ['orms.mjs', url]));
 
   const expected = {
-    afterRollback: { jobs: 0, messages: 0, hasRun: false },
-    afterCommit: { jobs: 2, messages: 1, hasRun: true },
+    afterRollback: { jobs: 0, messages: 0, events: 0, hasRun: false },
+    afterCommit: { jobs: 2, messages: 1, events: 1, hasRun: true },
     isPayloadIntact: true,
     onceResult: 2,
     staleGuard: 'lease-lost',
