@@ -74,7 +74,7 @@ describe.skipIf(process.platform !== 'linux')('the operations manual', () => {
   test('deployment', async () => {
     await follow(deployment, 'systemd');
     await follow(nodes, 'Options');
-    await follow(troubleshooting, 'Troubleshooting');
+    await follow(troubleshooting, 'Clusters and CRDT stores');
   });
 
   test.each([
