@@ -53,7 +53,7 @@ export const LAYERS = {
     'core',
     'ranges',
     'commands',
-    'store',
+    'leaderless',
     'membership',
     'raft',
     'storage',
@@ -102,9 +102,9 @@ export const PRODUCTION_FOLDERS = {
   'packages/cluster/src/client/': 'client',
   'packages/cluster/src/ranges/': 'transactional ranges',
   'packages/cluster/src/membership/': 'membership',
-  'packages/cluster/src/store/partitions/': 'partitions',
-  'packages/cluster/src/store/disk/': 'shared data on disk',
-  'packages/cluster/src/store/': 'shared data',
+  'packages/cluster/src/leaderless/partitions/': 'partitions',
+  'packages/cluster/src/leaderless/disk/': 'shared data on disk',
+  'packages/cluster/src/leaderless/': 'shared data',
   'packages/cluster/src/': 'core',
   'packages/gateways/src/redis/': 'Redis port',
   'packages/gateways/src/etcd/': 'etcd port',
@@ -184,6 +184,7 @@ export const NAMED_EXCEPTIONS = [
 export function subpathOf(path) {
   const [, name, folder = ''] = /^packages\/([^/]+)\/src\/(?:(.+)\/)?index\.ts$/.exec(path) ?? [];
   if (name === undefined) return undefined;
+  if (name === 'cluster' && folder === 'leaderless') return { name, subpath: 'store' };
   return { name, subpath: name === 'engines' ? folder.replace(/^(backends|integrations)\//, '') : folder };
 }
 

@@ -9,7 +9,7 @@ test.each([
   ['packages/quorate/src/main.integration.test.ts', ['integration']],
   ['tests/peers/engines/postgres.test.ts', ['integration']],
   ['tests/chaos/lock-cycles.soak.test.ts', ['long']],
-  ['packages/cluster/src/store/disk/shares.test.ts', ['integration']],
+  ['packages/cluster/src/leaderless/disk/shares.test.ts', ['integration']],
   ['packages/patterns/src/consensus/paxos/caspaxos/model.test.ts', ['long']],
   ['tests/docs/site.long.test.ts', ['long']],
 ])('%s runs in %j', (path, tiers) => {

@@ -8,7 +8,7 @@ const INTEGRATION_FOLDERS = /^tests\/(adapters|chaos|examples|lab|packages|peers
 
 /** Simulated clusters and exhaustive checks of production code. They need no server, but each takes seconds. */
 const LARGER_SIMULATIONS = [
-  /^packages\/cluster\/src\/store\/(disk|expiry|inspection|partitions|recovery)\//,
+  /^packages\/cluster\/src\/leaderless\/(disk|expiry|inspection|partitions|recovery)\//,
   /^packages\/cluster\/src\/raft\/(many-groups|snapshots)\.test/,
   /^packages\/patterns\/src\/(consensus\/raft\/cluster\.prop|crdt\/laws|quorum\/quorum\.prop)\.test/,
   /^packages\/patterns\/src\/detection\/\w+-time\.test/,

@@ -49,7 +49,7 @@ const lost = ['counter', 'set', 'register', 'session', 'token'];
 export const storeMutants: readonly StoreMutant[] = [
   {
     name: 'a process reuses its actor id after losing its in-memory state',
-    file: 'cluster/dist/store/host.js',
+    file: 'cluster/dist/leaderless/host.js',
     find: 'this.actor = random.uint32().toString(36) + random.uint32().toString(36);',
     replace: 'this.actor = String(transport.self);',
     run: { ...byAll, onDisk: false, faults: ['partition', 'kill'] },
@@ -57,7 +57,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a process reuses the actor id from its disk, which may have been rolled back',
-    file: 'cluster/dist/store/host.js',
+    file: 'cluster/dist/leaderless/host.js',
     find: 'this.actor = random.uint32().toString(36) + random.uint32().toString(36);',
     replace: 'this.actor = disk === undefined ? String(random.uint32()) : String(transport.self);',
     run: { ...byAll, onDisk: true },
@@ -65,7 +65,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'different Merkle trees are treated as equal',
-    file: 'cluster/dist/store/replication/anti-entropy.js',
+    file: 'cluster/dist/leaderless/replication/anti-entropy.js',
     find: 'if (buckets.length === 0)',
     replace: 'if (buckets.length >= 0)',
     run: { ...byAll, faults: ['partition', 'kill'] },
@@ -73,7 +73,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'different partition root hashes are treated as equal',
-    file: 'cluster/dist/store/partitions/replicas/exchange.js',
+    file: 'cluster/dist/leaderless/partitions/replicas/exchange.js',
     find: 'sameBytes(records.tree.hash(0, 0), root) ?',
     replace: 'root ?',
     run: { ...bySome, faults: ['partition', 'kill'] },
@@ -81,7 +81,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'one of two concurrent values is dropped',
-    file: 'cluster/dist/store/records/records.js',
+    file: 'cluster/dist/leaderless/records/records.js',
     find: 'entry.state = merged;',
     replace: 'entry.state = merged.store?.length > 1 ? { ...merged, store: merged.store.slice(0, 1) } : merged;',
     run: { ...byAll, faults: ['partition'] },
@@ -89,7 +89,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a repair overwrites concurrent values',
-    file: 'cluster/dist/store/records/records.js',
+    file: 'cluster/dist/leaderless/records/records.js',
     find: 'entry.state = merged;',
     replace: 'entry.state = merged.store?.length > 1 ? change : merged;',
     run: { ...bySome, faults: ['partition'] },
@@ -105,7 +105,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a removal is forgotten as soon as the value is empty',
-    file: 'cluster/dist/store/records/records.js',
+    file: 'cluster/dist/leaderless/records/records.js',
     find: 'entry.state = merged;',
     replace: 'entry.state = kinds[namespace.kind].isNothing(merged) ? kinds[namespace.kind].crdt.empty : merged;',
     run: { ...byAll, faults: ['partition', 'pause'] },
@@ -113,7 +113,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a deleted key is dropped without a tombstone for its writes',
-    file: 'cluster/dist/store/records/records.js',
+    file: 'cluster/dist/leaderless/records/records.js',
     find: 'contexts.push(context);',
     replace: '',
     run: { ...byAll, faults: ['partition', 'pause'] },
@@ -121,7 +121,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a recreated key is written under an actor id that already has tombstones',
-    file: 'cluster/dist/store/tombstones/tombstones.js',
+    file: 'cluster/dist/leaderless/tombstones/tombstones.js',
     find: '(this.#next++).toString(16)',
     replace: 'this.#next.toString(16)',
     run: { ...byAll, faults: [] },
@@ -129,7 +129,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'hinted data is dropped before its owners have it',
-    file: 'cluster/dist/store/partitions/replicas/hinted-handoff.js',
+    file: 'cluster/dist/leaderless/partitions/replicas/hinted-handoff.js',
     find: 'if (mayDrop && pending.length === 0)',
     replace: 'if (mayDrop)',
     run: { ...bySome, sloppy: true, faults: ['partition', 'pause', 'kill'] },
@@ -138,7 +138,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a node with a disk stops without handing its partitions over',
-    file: 'cluster/dist/store/partitions/lifecycle/decommission.js',
+    file: 'cluster/dist/leaderless/partitions/lifecycle/decommission.js',
     find: 'retention.stopping();',
     replace: 'if (host.shares.isKept) return;',
     run: { nodes: 3, seconds: 1, replicas: 3, onDisk: true, faults: ['rolling-update'] },
@@ -146,7 +146,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a former owner ignores that it has lost ownership',
-    file: 'cluster/dist/store/partitions/placement/ring.js',
+    file: 'cluster/dist/leaderless/partitions/placement/ring.js',
     find: 'if (table === before)',
     replace:
       'if (table === before || (known?.writers.includes(this.#self) && !placement.writers.includes(this.#self)))',
@@ -164,7 +164,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a write with an unknown outcome is retried',
-    file: 'cluster/dist/store/partitions/quorum/writes.js',
+    file: 'cluster/dist/leaderless/partitions/quorum/writes.js',
     find: "if (answer.kind === 'failed' && answer.outcome !== 'not-applied')",
     replace: 'if (answer === undefined)',
     run: { ...bySome, faults: ['partition', 'pause', 'kill'] },
@@ -173,7 +173,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a write is acknowledged before another process has it',
-    file: 'cluster/dist/store/replication/batch.js',
+    file: 'cluster/dist/leaderless/replication/batch.js',
     find: 'this.acks >= acks &&',
     replace: 'this.acks >= 0 &&',
     run: { ...byAll, onDisk: false, faults: ['partition', 'kill'] },
@@ -181,7 +181,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a write is acknowledged before enough replicas have it',
-    file: 'cluster/dist/store/partitions/placement/placement.js',
+    file: 'cluster/dist/leaderless/partitions/placement/placement.js',
     find: 'if (count(this.owners) < this.quorumOf(copies))',
     replace: 'if (count(this.owners) < 1)',
     run: { ...bySome, faults: ['partition', 'kill'] },
@@ -189,7 +189,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a write is acknowledged before it is on disk',
-    file: 'cluster/dist/store/api/store.js',
+    file: 'cluster/dist/leaderless/api/store.js',
     find: 'waitForDisk ? this.#host.written() : undefined',
     replace: 'undefined',
     run: { ...byAll, onDisk: true, faults: ['slow-disk', 'blackout'] },
@@ -197,7 +197,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a replica acknowledges a write before it is on disk',
-    file: 'cluster/dist/store/replication/replicator.js',
+    file: 'cluster/dist/leaderless/replication/replicator.js',
     find: 'const written = this.#options.written();',
     replace: 'const written = undefined;',
     run: { ...byAll, onDisk: true, faults: ['slow-disk', 'ruin'] },
@@ -205,7 +205,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a message that arrives by two routes is delivered twice',
-    file: 'cluster/dist/store/broadcast/reorder-buffer.js',
+    file: 'cluster/dist/leaderless/broadcast/reorder-buffer.js',
     find: 'if (number <= this.#last)',
     replace: 'if (number < 0)',
     run: { nodes: 4, seconds: 40, faults: ['partition', 'pause'] },
@@ -213,7 +213,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'a session token covers writes but not removals',
-    file: 'cluster/dist/store/sessions/observed-state.js',
+    file: 'cluster/dist/leaderless/sessions/observed-state.js',
     find: 'enableWinsFlag.merge(seen, this.wanted) !== seen',
     replace: '!seen.context.includes(this.wanted.context)',
     run: { ...byAll, faults: ['partition'] },
@@ -221,7 +221,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'the owner that applies a write does not record it in the session',
-    file: 'cluster/dist/store/partitions/quorum/writes.js',
+    file: 'cluster/dist/leaderless/partitions/quorum/writes.js',
     find: 'settings.sight?.saw(observedStateOf(kind, delta));',
     replace: '',
     run: { ...bySome, faults: ['partition'] },
@@ -229,7 +229,7 @@ export const storeMutants: readonly StoreMutant[] = [
   },
   {
     name: 'the log is truncated beyond the snapshot',
-    file: 'cluster/dist/store/disk/durable-content.js',
+    file: 'cluster/dist/leaderless/disk/durable-content.js',
     find: 'this.#storage.log.release(this.#content.group, mark.index);',
     replace: 'this.#storage.log.release(this.#content.group, this.#journal.lastIndex);',
     run: { ...byAll, onDisk: true, faults: ['slow-disk', 'crash', 'blackout', 'kill'] },

@@ -5,14 +5,14 @@ import { built, text } from './built.js';
 
 const { ByteReader, ByteWriter } = await built('patterns/dist/base/index.js');
 const { packetsOf, readPacket } = await built('cluster/dist/membership/packets.js');
-const codec = await built('cluster/dist/store/replication/codec.js');
-const bulk = await built('cluster/dist/store/replication/bulk-copy.js');
-const { readBlock, writeBlock } = await built('cluster/dist/store/records/packed-block.js');
-const { encodeRecord } = await built('cluster/dist/store/records/packed-hash-map.js');
-const { readTarget, writeTarget } = await built('cluster/dist/store/partitions/replicas/holdings.js');
-const { decodeRefusal, PROCESS_PAUSED } = await built('cluster/dist/store/partitions/rpc/refusals.js');
+const codec = await built('cluster/dist/leaderless/replication/codec.js');
+const bulk = await built('cluster/dist/leaderless/replication/bulk-copy.js');
+const { readBlock, writeBlock } = await built('cluster/dist/leaderless/records/packed-block.js');
+const { encodeRecord } = await built('cluster/dist/leaderless/records/packed-hash-map.js');
+const { readTarget, writeTarget } = await built('cluster/dist/leaderless/partitions/replicas/holdings.js');
+const { decodeRefusal, PROCESS_PAUSED } = await built('cluster/dist/leaderless/partitions/rpc/refusals.js');
 const epochs = await built('cluster/dist/protocol/epoch-records.js');
-const { encodeParts, broadcastMessageIn } = await built('cluster/dist/store/broadcast/messages.js');
+const { encodeParts, broadcastMessageIn } = await built('cluster/dist/leaderless/broadcast/messages.js');
 const { RequestReader } = await built('gateways/dist/redis/resp/request-reader.js');
 const { parseScript } = await built('gateways/dist/redis/lua/parser.js');
 

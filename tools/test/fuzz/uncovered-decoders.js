@@ -10,7 +10,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
 /** Files whose functions match the naming pattern but only read the node's own data or perform lookups. */
 const TRUSTED_INPUT = [
   /^actors\/src\/(?:directory\/directory|host\/record)\.ts/,
-  /^cluster\/src\/(?:storage|store\/disk)\//,
+  /^cluster\/src\/(?:storage|leaderless\/disk)\//,
   /^cluster\/src\/node\/(?:survivor|origin)\.ts/,
   /^cluster\/src\/core\/machine\/range\.ts/,
   /^gateways\/src\/http\/live\//,

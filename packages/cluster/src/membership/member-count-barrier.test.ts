@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { SimApps } from '../store/testing/apps.fixture.ts';
+import { SimApps } from '../leaderless/testing/apps.fixture.ts';
 import { MemberCountBarrier } from './member-count-barrier.ts';
 
 test('resolves once data reaches the required number of processes', async () => {

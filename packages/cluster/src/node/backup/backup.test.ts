@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { DataNode, StoreDisk } from '../../store/index.ts';
+import { DataNode, StoreDisk } from '../../leaderless/index.ts';
 import { type App, addressOf, SimCluster } from '../cluster.fixture.ts';
 import { recoverDataDirectory, restoreBackup, startCoreNode, summarizeBackup } from '../index.ts';
 import { openPasswords } from '../passwords.fixture.ts';

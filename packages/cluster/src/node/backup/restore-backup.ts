@@ -1,10 +1,10 @@
 import type { Env } from '@quorate/env';
 import { foundingSnapshot } from '../../core/machine/index.ts';
+import { restoreStores } from '../../leaderless/backup.ts';
 import { FOUNDING_INDEX } from '../../raft/offline.ts';
 import { foundedRecord } from '../../ranges/founding-record.ts';
 import { foundingOf, foundRanges, type RangesPlan } from '../../ranges/offline/found-ranges.ts';
 import { type RangesConfig, settingsOf } from '../../ranges/settings.ts';
-import { restoreStores } from '../../store/backup.ts';
 import { CRDT_DIRECTORY, checkFounding } from '../config.ts';
 import { founder } from '../identity.ts';
 import { expectEmpty, foundWith, type RestoreConfig, type Restored } from '../restore.ts';

@@ -41,7 +41,7 @@ test('FLUSHALL also deletes a key that holds only an expiry', async () => {
 test('a counter reset written by release 0.1 can be read', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'quorate-sample-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const sample = new URL('../../../../cluster/src/store/disk/testdata/times_1.json', import.meta.url);
+  const sample = new URL('../../../../cluster/src/leaderless/disk/testdata/times_1.json', import.meta.url);
   for (const [name, text] of Object.entries<string>(JSON.parse(readFileSync(sample, 'utf8')))) {
     mkdirSync(dirname(join(directory, name)), { recursive: true });
     writeFileSync(join(directory, name), inflateSync(Buffer.from(text, 'base64')));

@@ -67,6 +67,6 @@ export const experiment: DataExperiment = {
   why: 'This is anti-entropy. Two processes that connect compare one hash of all their data, the root of a Merkle tree. If it differs, they compare the hashes of its parts, down to the keys that differ, and send only those. They repeat this every few seconds, to repair any other loss.',
   sources: [
     { name: 'MerkleTree', path: 'packages/patterns/src/integrity/merkle-tree.ts' },
-    { name: 'Replicator', path: 'packages/cluster/src/store/replication/replicator.ts' },
+    { name: 'Replicator', path: 'packages/cluster/src/leaderless/replication/replicator.ts' },
   ],
 };

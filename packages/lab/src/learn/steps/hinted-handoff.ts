@@ -65,6 +65,6 @@ export const experiment: DataExperiment = {
   why: 'With a sloppy quorum, other processes accept the write, together with a hint that names the intended replica. When that replica returns, they hand the write over and delete the hint. This is hinted handoff. Until then, a read may miss the write. A store with a strict quorum rejects such writes instead.',
   sources: [
     { name: 'sloppyQuorum', path: 'packages/patterns/src/quorum/sloppy.ts' },
-    { name: 'Partition exchange', path: 'packages/cluster/src/store/partitions/replicas/exchange.ts' },
+    { name: 'Partition exchange', path: 'packages/cluster/src/leaderless/partitions/replicas/exchange.ts' },
   ],
 };

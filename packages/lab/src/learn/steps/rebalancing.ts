@@ -44,6 +44,6 @@ export const experiment: DataExperiment = {
   why: 'The new process takes a few partitions from each of the others, and nothing moves between those. A partition’s old replicas serve it until the transfer is complete. So a process can join without interrupting reads or writes.',
   sources: [
     { name: 'planPlacement', path: 'packages/patterns/src/partitioning/placement-plan.ts' },
-    { name: 'Partition exchange', path: 'packages/cluster/src/store/partitions/replicas/exchange.ts' },
+    { name: 'Partition exchange', path: 'packages/cluster/src/leaderless/partitions/replicas/exchange.ts' },
   ],
 };
