@@ -1,7 +1,7 @@
 /**
  * Builds the repository.
  *
- *     node tools/build/main.js             compiles all projects, and bundles the lab's pages and the command
+ *     node tools/build/main.js             compiles all projects, and bundles the web pages and the command
  *     node tools/build/main.js --package   builds what the package contains, including `dist`, and nothing else
  *
  * Each bundling step is skipped if no source has changed since it last ran.
@@ -27,6 +27,7 @@ const typescript = dirname(createRequire(import.meta.url).resolve('typescript/pa
 runScript(join(typescript, 'bin/tsc'), '--build', options.package ? 'packages/quorate' : 'tsconfig.build.json');
 
 await step('lab', 'packages/lab/dist/site', async () => runScript('tools/lab/main.js'));
+await step('dashboard', 'packages/dashboard/dist/site', async () => runScript('tools/lab/dashboard.js'));
 await step('command', 'packages/quorate/dist/cli', async () => {
   const { command } = await import('./rolldown.config.js');
   await bundle([await command()]);

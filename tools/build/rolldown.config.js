@@ -25,7 +25,7 @@ const CHUNK_PER_FOLDER = ['patterns', 'env', 'sim', 'cluster'];
  * Packages that Rolldown splits by entry point, because only some of their modules need Node.js, an optional peer
  * dependency or files on disk. Every other package becomes one chunk.
  */
-const CHUNK_PER_ENTRY = ['engines', 'services', 'actors', 'adapters', 'gateways', 'lab', 'quorate'];
+const CHUNK_PER_ENTRY = ['engines', 'services', 'actors', 'adapters', 'gateways', 'lab', 'dashboard', 'quorate'];
 
 /** Node.js compiles a chunk of this size in less time than it needs to find and open the file. */
 const SMALL_CHUNK_BYTES = 12_000;
@@ -57,7 +57,7 @@ export async function command() {
     preserveEntrySignatures: 'allow-extension',
   };
   const output = { dir: join(COMPILED, 'cli'), comments: false, keepNames: true, chunkFileNames: '[name].js' };
-  const chunks = await chunksOf({ ...input, plugins: [externalLab, fileUrls()] }, output);
+  const chunks = await chunksOf({ ...input, plugins: [externalSites, fileUrls()] }, output);
   const small = selfContainedModules(chunks, ({ code }) => code.length < SMALL_CHUNK_BYTES);
   // `quorate --version` loads only what the entry point imports, so those modules stay apart from the others.
   const imports = chunks.find(({ name }) => name === 'main')?.imports ?? [];
@@ -67,20 +67,26 @@ export async function command() {
   const minify = { compress: false, mangle: { keepNames: true }, codegen: { removeWhitespace: false } };
   return {
     ...input,
-    plugins: [externalLab, fileUrls(), licenseFile()],
+    plugins: [externalSites, fileUrls(), licenseFile()],
     output: [{ ...output, codeSplitting, minify }],
   };
 }
 
 /**
- * The lab finds its static files relative to its own module, and they are in another place in each kind of
- * installation. Both manifests of `quorate` map `#lab` to the right module.
+ * The lab and the dashboard find their static files relative to their own modules, which are in another place in each
+ * kind of installation. Both manifests of `quorate` map `#lab` and `#dashboard-site` to the right module.
  *
  * @type {Plugin}
  */
-const externalLab = {
-  name: 'external-lab',
-  resolveId: { filter: { id: /^@quorate\/lab$/ }, handler: () => ({ id: '#lab', external: true }) },
+const externalSites = {
+  name: 'external-sites',
+  resolveId: {
+    filter: { id: /^@quorate\/lab$|\/site\.js$/ },
+    handler(id, importer = '') {
+      if (id === '@quorate/lab') return { id: '#lab', external: true };
+      return importer.startsWith(join(ROOT, 'packages/dashboard')) ? { id: '#dashboard-site', external: true } : null;
+    },
+  },
 };
 
 /**

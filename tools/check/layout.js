@@ -19,6 +19,7 @@ export const MAY_IMPORT = {
   adapters: { code: ['patterns'], tests: [] },
   scenarios: { code: ['patterns', 'env', 'sim', 'cluster'], tests: [] },
   lab: { code: ['patterns', 'env', 'sim', 'cluster', 'scenarios'], tests: [] },
+  dashboard: { code: ['patterns', 'cluster', 'gateways', 'engines', 'services', 'actors', 'lab'], tests: ['env'] },
   quorate: {
     code: [
       'patterns',
@@ -33,6 +34,7 @@ export const MAY_IMPORT = {
       'adapters',
       'scenarios',
       'lab',
+      'dashboard',
     ],
     tests: [],
   },
@@ -117,6 +119,7 @@ export const PRODUCTION_FOLDERS = {
   'packages/services/src/': 'services',
   'packages/actors/src/': 'actors',
   'packages/adapters/src/': 'adapters',
+  'packages/dashboard/src/': 'dashboard',
   'packages/quorate/src/': 'command line',
   'packages/scenarios/src/store/measure/': 'measurements',
 };
@@ -135,8 +138,7 @@ const MAY_DO_IO = {
 
 /** Code that is bundled with its imports, which may therefore be development dependencies. The value says where. */
 export const IN_ONE_FILE = {
-  'packages/lab/src/live/': 'bundled into live.js by tools/lab/main.js',
-  'packages/lab/src/database/': 'bundled into database.js by tools/lab/main.js',
+  'packages/dashboard/src/page/': 'bundled into one script by tools/lab/dashboard.js',
   'packages/lab/src/data/': 'bundled into data.js and data-worker.js by tools/lab/main.js',
   'packages/lab/src/histories/': 'bundled into histories.js and histories-worker.js by tools/lab/main.js',
   'packages/quorate/src/certificates/make.ts':

@@ -41,15 +41,6 @@ const { metafile } = await build({
   metafile: true,
 });
 
-// The database dashboard is served from a single URL, against which the relative import of a chunk would not resolve.
-await build({
-  ...BROWSER,
-  entryPoints: { database: built('database/main.js') },
-  outdir: fileURLToPath(SITE),
-  format: 'esm',
-});
-writeStyle(['parts', 'live', 'database'], 'database');
-
 await bundleWorkers(fileURLToPath(SITE));
 writeFileSync(new URL('licenses.txt', SITE), licensesOf(Object.keys(metafile.inputs)));
 copyFileSync(new URL('parts/icon.svg', SOURCES), new URL('icon.svg', SITE));
@@ -77,7 +68,9 @@ for (const { name, title, folder, section } of PAGES) {
  * @param {string} name
  */
 function writeStyle(folders, name) {
-  const sheets = folders.map((folder) => new URL(`${folder}/style.css`, SOURCES)).filter((sheet) => existsSync(sheet));
+  const sheets = folders
+    .map((folder) => new URL(`${folder.replace('/dist/', '/src/')}/style.css`, SOURCES))
+    .filter((sheet) => existsSync(sheet));
   if (sheets.length === 0) return false;
   const source = sheets.map((sheet) => readFileSync(sheet, 'utf8')).join('\n');
   writeFileSync(new URL(`${name}.css`, SITE), transformSync(source, { loader: 'css', minify: true }).code);

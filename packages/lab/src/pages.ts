@@ -16,5 +16,5 @@ export const PAGES: readonly SitePage[] = [
   { name: 'index', title: 'Raft simulation', folder: 'page', section: 'learn' },
   { name: 'data', title: 'CRDT simulation', folder: 'data', section: 'learn' },
   { name: 'histories', title: 'History checker', folder: 'histories', section: 'learn' },
-  { name: 'live', title: 'Dashboard', folder: 'live', section: 'operate' },
+  { name: 'live', title: 'Dashboard', folder: '../../dashboard/dist/page/cluster', section: 'operate' },
 ];

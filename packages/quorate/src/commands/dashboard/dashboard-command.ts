@@ -1,7 +1,7 @@
 import { isLoopback } from '@quorate/cluster/client';
+import { DashboardApi } from '@quorate/dashboard/internal';
 import { Command } from 'commander';
 import { SettingsError } from '../../config/settings-error.ts';
-import { DashboardApi } from '../../dashboard/api.ts';
 import type { ServeMessage } from '../../dev/supervised-process.ts';
 import { type ConnectionFlags, exitSoon, forDisplay, withEngineOptions } from '../engines/engine-flags.ts';
 import { engineUrlOf } from '../engines/engine-or-cluster.ts';

@@ -4,10 +4,8 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import { type AddressInfo, isIP } from 'node:net';
 import { formatAddress } from '@quorate/cluster/client';
-import type { DashboardApi } from '../../dashboard/api.ts';
-import { handlerOf, send } from '../../dashboard/http/frameworks.ts';
-import { jsonReply, type Reply } from '../../dashboard/http/replies.ts';
-import { Router } from '../../dashboard/http/router.ts';
+import type { DashboardApi } from '@quorate/dashboard/internal';
+import { handlerOf, jsonReply, type Reply, Router, send } from '@quorate/dashboard/internal';
 
 export interface ServerSettings {
   readonly host: string;

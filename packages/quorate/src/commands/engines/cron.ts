@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
+import { scheduleText } from '@quorate/dashboard/internal';
 import type { Coordinator, JobStatus, ListOptions } from '@quorate/engines';
 import { type Action, type Listing, listed } from './engine-command.ts';
-import { scheduleText } from './schedule-text.ts';
 
 /**
  * Returns the names of jobs with an abandoned run: one that is recorded as running both before and after a moment at

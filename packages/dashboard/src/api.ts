@@ -1,0 +1,64 @@
+import { HttpError, notFound, required, type Section, type Shared } from './section.ts';
+import { allSections } from './sections/all.ts';
+import type { Params, Session, View } from './views.ts';
+
+/** Bounds the load that the dashboard puts on a pool that it shares with the application. */
+const VIEWS_IN_FLIGHT_MAX = 8;
+/** Some requests to a backend have no timeout of their own. */
+const VIEW_TIMEOUT_MS = 35_000;
+
+/** The operations behind the page, without HTTP. */
+export class DashboardApi {
+  readonly #shared: Shared;
+  readonly #title: string;
+  readonly #sections: readonly Section[];
+  /** Browsers that show the same view share one read. */
+  readonly #inFlight = new Map<string, Promise<View>>();
+  /** Part of the key of a read, so that nobody joins one that began before their action. */
+  #actionsDone = 0;
+
+  constructor(shared: Shared, title: string = 'Quorate dashboard') {
+    this.#shared = shared;
+    this.#title = title;
+    this.#sections = allSections().filter((section) => section.isSupported?.(shared) ?? true);
+  }
+
+  session(isReadOnly: boolean): Session {
+    const sections = this.#sections.map(({ id, title }) => ({ id, title }));
+    return { title: this.#title, backend: this.#shared.backend.name, isReadOnly, sections };
+  }
+
+  async view(params: Params): Promise<View> {
+    const key = JSON.stringify([this.#actionsDone, params]);
+    let view = this.#inFlight.get(key);
+    if (view === undefined) {
+      if (this.#inFlight.size >= VIEWS_IN_FLIGHT_MAX)
+        throw new HttpError(503, 'The dashboard is still waiting for earlier requests to the database.');
+      const read = inTime(this.#section(params).view(this.#shared, params));
+      view = read.finally(() => this.#inFlight.delete(key));
+      this.#inFlight.set(key, view);
+    }
+    return view;
+  }
+
+  async act(params: Params): Promise<string> {
+    const [{ actions = {} }, name] = [this.#section(params), required(params, 'action')];
+    if (!Object.hasOwn(actions, name)) throw notFound(`There is no action ${name}.`);
+    return actions[name]!(this.#shared, params).finally(() => this.#actionsDone++);
+  }
+
+  #section(params: Params): Section {
+    const id = required(params, 'section');
+    const section = this.#sections.find((each) => each.id === id);
+    if (section === undefined) throw notFound(`There is no section ${id} on ${this.#shared.backend.name}.`);
+    return section;
+  }
+}
+
+function inTime(view: Promise<View>): Promise<View> {
+  return new Promise((resolve, reject) => {
+    const expire = (): void => reject(new Error(`the database did not respond within ${VIEW_TIMEOUT_MS / 1000} s`));
+    const timer = setTimeout(expire, VIEW_TIMEOUT_MS).unref();
+    view.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
+}

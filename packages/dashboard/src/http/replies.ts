@@ -1,0 +1,49 @@
+import type { EngineError } from '@quorate/engines';
+import { HttpError } from '../section.ts';
+import type { Failure } from '../views.ts';
+
+export interface Reply {
+  readonly status: number;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: string;
+}
+
+const POLICY = [
+  "default-src 'none'",
+  "script-src 'self'",
+  "style-src 'self'",
+  "img-src 'self'",
+  "connect-src 'self'",
+  "base-uri 'none'",
+  "form-action 'none'",
+  "frame-ancestors 'none'",
+  // Makes the browser refuse `innerHTML` and its relatives.
+  "require-trusted-types-for 'script'",
+].join('; ');
+
+const HEADERS = {
+  'content-security-policy': POLICY,
+  'x-content-type-options': 'nosniff',
+  'x-frame-options': 'DENY',
+  'cross-origin-resource-policy': 'same-origin',
+  // With `no-referrer`, browsers may send `Origin: null` even to the page's own server.
+  'referrer-policy': 'same-origin',
+  'cache-control': 'no-store',
+};
+
+export function reply(status: number, type: string, body: string, headers?: Reply['headers']): Reply {
+  return { status, headers: { ...HEADERS, 'content-type': `${type}; charset=utf-8`, ...headers }, body };
+}
+
+export function jsonReply(status: number, value: object, headers?: Reply['headers']): Reply {
+  return reply(status, 'application/json', JSON.stringify(value), headers);
+}
+
+export function failureReply(error: unknown, redact: (error: unknown) => unknown): Reply {
+  if (error instanceof HttpError) return jsonReply(error.status, { message: error.message } satisfies Failure);
+  const { code, reason, retryable, outcome }: Partial<EngineError> = Object(error);
+  const status = reason === 'not-found' ? 404 : code === 'invalid-argument' ? 400 : retryable === true ? 503 : 500;
+  // A refusal quotes the request. Redacting it would tell the sender that it has guessed a secret.
+  const { message = String(error) }: Partial<Error> = Object(status < 500 ? error : redact(error));
+  return jsonReply(status, { message, isOutcomeUnknown: outcome !== 'not-applied' } satisfies Failure);
+}

@@ -1,0 +1,92 @@
+/**
+ * The dashboard's HTTP interface. It ignores the path and never reads a body, so it works under any prefix, behind a
+ * proxy that rewrites paths, and after any body parser.
+ *
+ *     GET                          the page
+ *     GET  ?file=NAME              its script, style sheet and icon
+ *     GET  ?api=session            the sections, and whether the user may act
+ *     GET  ?api=view&section=…     a view
+ *     POST ?api=action&section=…   an action
+ */
+
+import type { DashboardApi } from '../api.ts';
+import { HttpError, notFound } from '../section.ts';
+import type { Params } from '../views.ts';
+import { fileReply, pageReply } from './page.ts';
+import { failureReply, jsonReply, type Reply } from './replies.ts';
+
+/** A request of any framework. */
+export interface HttpRequest {
+  readonly method: string;
+  /** A path or a whole URL, with the query. */
+  readonly url: string;
+  header(name: string): string | undefined;
+  /** The framework's own object, for `authorize`. */
+  readonly native: unknown;
+}
+
+const QUERY_LENGTH_MAX = 8192;
+
+export class Router {
+  readonly #api: DashboardApi;
+  readonly #authorize: (native: unknown) => Promise<unknown>;
+  readonly #redact: (error: unknown) => unknown;
+
+  /** @param redact Prepares an error for the browser. */
+  constructor(
+    api: DashboardApi,
+    authorize: (native: unknown) => Promise<unknown>,
+    redact: (error: unknown) => unknown = (error) => error,
+  ) {
+    this.#api = api;
+    this.#authorize = authorize;
+    this.#redact = redact;
+  }
+
+  /** Rejects only if `authorize` does. */
+  async respond(request: HttpRequest): Promise<Reply> {
+    const access = await this.#authorize(request.native);
+    if (access !== true && access !== 'read-only')
+      return jsonReply(403, { message: 'You are not authorised to use this dashboard.' });
+    return this.#route(request, access === 'read-only').catch((error: unknown) => failureReply(error, this.#redact));
+  }
+
+  async #route(request: HttpRequest, isReadOnly: boolean): Promise<Reply> {
+    const params = paramsOf(request.url);
+    const { api, file } = params;
+    const methods = api === 'action' ? ['POST'] : ['GET', 'HEAD'];
+    if (!methods.includes(request.method))
+      return jsonReply(405, { message: `Use ${methods[0]}.` }, { allow: methods.join(', ') });
+    if (api === undefined) return file === undefined ? pageReply() : fileReply(file);
+    if (!isFromOwnPage(request))
+      throw new HttpError(403, 'Cross-site requests are refused. A proxy on plain HTTP must forward the Host header.');
+    switch (api) {
+      case 'session':
+        return jsonReply(200, this.#api.session(isReadOnly));
+      case 'view':
+        return jsonReply(200, await this.#api.view(params));
+      case 'action':
+        if (isReadOnly) throw new HttpError(403, 'The dashboard is read-only.');
+        return jsonReply(200, { message: await this.#api.act(params) });
+      default:
+        throw notFound(`There is no API ${api}.`);
+    }
+  }
+}
+
+function paramsOf(url: string): Params {
+  const query = /\?(.*)/s.exec(url)?.[1] ?? '';
+  if (query.length > QUERY_LENGTH_MAX) throw new HttpError(414, `The query has over ${QUERY_LENGTH_MAX} characters.`);
+  return Object.fromEntries(new URLSearchParams(query));
+}
+
+/**
+ * Another site cannot send the custom header without a CORS preflight. The application's CORS middleware may approve
+ * that, so the origin is checked too. Browsers send `Sec-Fetch-Site` only over HTTPS and to loopback addresses.
+ */
+function isFromOwnPage({ header }: HttpRequest): boolean {
+  if (header('x-quorate-dashboard') === undefined) return false;
+  const [site, origin] = [header('sec-fetch-site'), header('origin')];
+  if (site !== undefined) return site === 'same-origin';
+  return origin === undefined || (URL.canParse(origin) && new URL(origin).host === header('host'));
+}

@@ -1,0 +1,155 @@
+import { useSignal } from '@preact/signals';
+import type { JSX } from 'preact';
+import { useEffect, useRef } from 'preact/hooks';
+import { usePolling } from '../../use-polling.ts';
+import { type Key, readable, textOf } from '../calls/key.ts';
+import { ConfirmButton } from '../confirm-button.tsx';
+import { formatRoute, type Route } from '../route.ts';
+import { Editor } from './editor.tsx';
+import { type Entry, readEntry, remove } from './entry.ts';
+import { HistoryView } from './history-view.tsx';
+import { RestoreButton } from './restore-button.tsx';
+import { useSeen } from './seen.ts';
+import { ValueText } from './value-text.tsx';
+
+const EVERY_MS = 2000;
+
+interface Props {
+  readonly route: Route;
+  readonly open: Key;
+  readonly mayWrite: boolean;
+  /** Called after this view has changed the key. */
+  readonly changed: () => void;
+}
+
+/** Shows one key with its value, metadata and history, and the actions on it. */
+export function EntryView({ route, open, mayWrite, changed }: Props): JSX.Element {
+  const { revision = 0 } = route;
+  const { shown, refresh } = usePolling(`${revision} ${open}`, EVERY_MS, async () => ({
+    entry: await readEntry(open, revision),
+  }));
+  const section = useRef<HTMLElement>(null);
+  const editing = useSignal<Entry | undefined>(undefined);
+  const { value: found, problem } = shown.value;
+  const isRead = found !== undefined;
+  // On a phone the panel opens above the list, so it may be out of view.
+  useEffect(() => {
+    if (isRead && (section.current?.getBoundingClientRect().top ?? 0) < 0) section.current?.scrollIntoView();
+  }, [isRead]);
+  const { open: _, ...list } = route;
+  const entry = found?.entry;
+  const done = (): void => {
+    editing.value = undefined;
+    refresh();
+    changed();
+  };
+  const toPresent = (): void => {
+    location.hash = formatRoute({ view: 'keys', under: route.under, open });
+  };
+  return (
+    <section ref={section} class="card entry" aria-label="Key">
+      <header>
+        <h2>{readable(open)}</h2>
+        <a class="close" href={formatRoute(list)}>
+          Close
+        </a>
+      </header>
+      {problem !== undefined && (
+        <p class="trouble" role="alert">
+          {problem}
+        </p>
+      )}
+      {found !== undefined && entry === undefined && editing.value === undefined && (
+        <p class="hint">
+          {revision === 0 ? 'This key does not exist.' : `This key did not exist at revision ${revision}.`}
+        </p>
+      )}
+      {editing.value !== undefined ? (
+        <Editor entry={editing.value} mayWrite={mayWrite && revision === 0} done={done} />
+      ) : (
+        entry !== undefined && (
+          <>
+            <ValueText value={entry.value} />
+            {mayWrite && revision > 0 && <RestoreButton version={entry} present={undefined} done={toPresent} />}
+            {mayWrite && revision === 0 && (
+              <Actions
+                entry={entry}
+                edit={() => {
+                  editing.value = entry;
+                }}
+                done={done}
+              />
+            )}
+          </>
+        )
+      )}
+      {entry !== undefined && <Metadata entry={entry} />}
+      {entry !== undefined && <HistoryView entry={entry} mayWrite={mayWrite && revision === 0} done={done} />}
+    </section>
+  );
+}
+
+function Metadata({ entry }: { readonly entry: Entry }): JSX.Element {
+  return (
+    <dl class="facts">
+      <div>
+        <dt>modified at revision</dt>
+        <dd>
+          {entry.modRevision} (version {entry.version})
+        </dd>
+      </div>
+      <div>
+        <dt>lease</dt>
+        <dd>
+          {entry.lease === 0 ? (
+            'none (the key does not expire)'
+          ) : (
+            <>
+              <a href="#leases">{entry.leaseHex}</a> (the key is deleted when the lease expires)
+            </>
+          )}
+        </dd>
+      </div>
+      <div>
+        <dt>written by</dt>
+        <dd>{entry.lease === 0 ? 'not recorded' : 'the lease holder'}</dd>
+      </div>
+    </dl>
+  );
+}
+
+function Actions({
+  entry,
+  edit,
+  done,
+}: {
+  readonly entry: Entry;
+  readonly edit: () => void;
+  readonly done: () => void;
+}) {
+  const isConfirming = useSignal(false);
+  const seen = useSeen(entry, isConfirming);
+  const isText = textOf(entry.value) !== undefined && !entry.value.includes('\r');
+  const confirm = async (): Promise<void> => {
+    const outcome = await remove(seen.current);
+    done();
+    if (outcome.done) return;
+    seen.current = outcome.theirs ?? entry;
+    throw new Error('another client changed the key in the meantime. Its current value is shown above');
+  };
+  return (
+    <div class="actions">
+      <button type="button" disabled={!isText} onClick={edit}>
+        Edit
+      </button>
+      <ConfirmButton
+        isConfirming={isConfirming}
+        title="Delete…"
+        what="Deletes the key for all clients. Earlier versions stay readable until they are compacted."
+        yes="Delete key"
+        act={confirm}
+      />
+      {!isText && <p class="hint">Only plain text can be edited here. Use a client to change this value.</p>}
+    </div>
+  );
+}

@@ -1,0 +1,113 @@
+import { useSignal } from '@preact/signals';
+import type { JSX } from 'preact';
+import { useEffect, useMemo } from 'preact/hooks';
+import { parseTypedKey, readable } from '../calls/key.ts';
+import { formatRoute, type Route, routeToKey } from '../route.ts';
+import { TableHead } from '../table-head.tsx';
+import { type Connection, EVENTS_MAX, PrefixWatch, type SeenEvent } from './prefix-watch.ts';
+
+/** Shows puts and deletions as they happen. */
+export function WatchView({ route }: { readonly route: Route }): JSX.Element {
+  const { under } = route;
+  const watching = useMemo(() => new PrefixWatch(under), [under]);
+  useEffect(() => {
+    const follow = (): void => (document.hidden ? watching.rest() : watching.wake());
+    document.addEventListener('visibilitychange', follow);
+    follow();
+    void watching.run();
+    return () => {
+      document.removeEventListener('visibilitychange', follow);
+      watching[Symbol.dispose]();
+    };
+  }, [watching]);
+  /** The frozen list while the view is paused. The watch keeps running. */
+  const held = useSignal<readonly SeenEvent[] | undefined>(undefined);
+  const events = held.value ?? watching.events.value;
+  const text = useSignal(readable(under));
+  return (
+    <section class="card" aria-label="Events">
+      <form
+        class="search events-of"
+        onSubmit={(event) => {
+          event.preventDefault();
+          location.hash = formatRoute({ view: 'watch', under: parseTypedKey(text.value) });
+        }}
+      >
+        <label>
+          <span>Key prefix</span>
+          <input
+            type="search"
+            value={text.value}
+            placeholder="all keys"
+            autocomplete="off"
+            spellcheck={false}
+            onInput={(event) => {
+              text.value = event.currentTarget.value;
+            }}
+          />
+        </label>
+        <button type="submit">Watch</button>
+        <button
+          type="button"
+          onClick={() => {
+            held.value = held.value === undefined ? watching.events.value : undefined;
+          }}
+        >
+          {held.value === undefined ? 'Pause' : 'Resume'}
+        </button>
+      </form>
+      <ConnectionState connection={watching.connection.value} />
+      {watching.isIncomplete.value && (
+        <p class="trouble">Events may be missing: the history was compacted while the watch was disconnected.</p>
+      )}
+      {watching.wentBackTo.value !== undefined && (
+        <p class="trouble">
+          The cluster went back to revision {watching.wentBackTo.value}, because it was restored or recreated. Earlier
+          events in this list may no longer apply.
+        </p>
+      )}
+      {events.length === 0 && <p class="hint">No events yet.</p>}
+      {events.length > 0 && (
+        <table class="list events">
+          <TableHead columns={['Event', 'Key', 'Value', 'Revision']} />
+          <tbody>
+            {events.map((event) => (
+              <tr key={event.number}>
+                <td class={event.type}>{event.type}</td>
+                <th scope="row" class="name">
+                  <a href={formatRoute(routeOf(event))}>{readable(event.key)}</a>
+                </th>
+                <td class="name">
+                  {readable(event.value)}
+                  {event.isTruncated ? '…' : ''}
+                </td>
+                <td>{event.revision}</td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      )}
+      {(events[0]?.number ?? 0) > EVENTS_MAX && <p class="hint">Only the latest {EVENTS_MAX} events are shown.</p>}
+    </section>
+  );
+}
+
+/** Returns the route to an event's key. A deleted key opens at the revision before its deletion. */
+function routeOf({ key, type, revision }: SeenEvent): Route {
+  const route = routeToKey(key);
+  return type === 'put' ? route : { ...route, revision: revision - 1 };
+}
+
+function ConnectionState({ connection }: { readonly connection: Connection }): JSX.Element {
+  const since = connection.since.toLocaleTimeString();
+  const words = {
+    connecting: 'Connecting…',
+    listening: `Watching since ${since}.`,
+    broken: `Disconnected since ${since}: ${connection.reason}. The watch reconnects and fetches the missed events.`,
+  };
+  return (
+    <p class={`connection ${connection.kind}`} role="status">
+      {words[connection.kind]}
+    </p>
+  );
+}

@@ -1,0 +1,69 @@
+import type { JSX } from 'preact';
+import type { Block, Stat } from '../../views.ts';
+import { ChartView } from './chart-view.tsx';
+import { useScope } from './scope.ts';
+import { TableView } from './table-view.tsx';
+import { ValueView } from './value-view.tsx';
+
+export function BlockView({ block }: { readonly block: Block }): JSX.Element {
+  switch (block.kind) {
+    case 'table':
+      return <TableView table={block} />;
+    case 'stats':
+      return (
+        <div class="stats">
+          {block.stats.map((stat) => (
+            <StatView key={stat.label} stat={stat} />
+          ))}
+        </div>
+      );
+    case 'charts':
+      return (
+        <div class="charts">
+          {block.charts.map((chart) => (
+            <ChartView key={chart.title} chart={chart} />
+          ))}
+        </div>
+      );
+    case 'facts':
+      return (
+        <dl class="card details">
+          {block.facts.map(([label, value]) => (
+            <div key={label}>
+              <dt>{label}</dt>
+              <dd>
+                <ValueView value={value} />
+              </dd>
+            </div>
+          ))}
+        </dl>
+      );
+    case 'text':
+      return (
+        <section class="card" aria-label={block.title}>
+          <h3>{block.title}</h3>
+          <pre class={`value ${block.tone ?? ''}`}>{block.text}</pre>
+        </section>
+      );
+    case 'notice':
+      return <p class={`notice ${block.tone}`}>{block.text}</p>;
+  }
+}
+
+function StatView({ stat: { label, value, to, isSelected } }: { readonly stat: Stat }): JSX.Element {
+  const { hrefOf } = useScope();
+  const content = (
+    <>
+      <span>{label}</span>{' '}
+      <strong>
+        <ValueView value={value} />
+      </strong>
+    </>
+  );
+  if (to === undefined) return <div class="card stat">{content}</div>;
+  return (
+    <a class="card stat" href={hrefOf(to)} aria-current={isSelected === true ? 'true' : undefined}>
+      {content}
+    </a>
+  );
+}

@@ -1,0 +1,95 @@
+import type { JSX } from 'preact';
+import type { View } from '../../views.ts';
+import { usePolling } from '../use-polling.ts';
+import { ActionButtons, useActions } from './actions.tsx';
+import { BlockView } from './block-view.tsx';
+import { fetchView } from './requests.ts';
+import { formatRoute, type Route } from './route.ts';
+import { type Scope, ScopeContext } from './scope.ts';
+import { ValueView } from './value-view.tsx';
+
+const POLL_MS = 3000;
+/** A search reads much more than it shows. */
+const SEARCH_POLL_MS = 30_000;
+
+/** Polls the view that `route` selects, and runs its actions. */
+export function SectionView({
+  route,
+  isReadOnly,
+}: {
+  readonly route: Route;
+  readonly isReadOnly: boolean;
+}): JSX.Element {
+  const hash = formatRoute(route);
+  const everyMs = 'search' in route.params ? SEARCH_POLL_MS : POLL_MS;
+  // The previous view stays on screen while the next one loads, which keeps the focus and the scroll position.
+  const { shown, refresh } = usePolling(
+    route.section,
+    everyMs,
+    async () => ({ hash, view: await fetchView(route) }),
+    hash,
+  );
+  const { start, isBusy, feedback } = useActions(route.section, refresh);
+  const { value, problem } = shown.value;
+  const isCurrent = value?.hash === hash;
+  const view = isCurrent || problem === undefined ? value?.view : undefined;
+  const scope: Scope = {
+    route,
+    isReadOnly,
+    isBusy: isBusy || !isCurrent,
+    hrefOf: (params) => formatRoute({ section: route.section, params }),
+    start,
+  };
+  return (
+    <ScopeContext.Provider value={scope}>
+      <main class="live" aria-busy={!isCurrent && problem === undefined}>
+        {problem !== undefined && <Problem text={problem} isStale={view !== undefined} retry={refresh} />}
+        {view === undefined && problem === undefined && <p class="loading">Loading…</p>}
+        {view !== undefined && <Heading view={view} />}
+        {view?.blocks.map((block, position) => (
+          <BlockView key={position} block={block} />
+        ))}
+        {feedback}
+      </main>
+    </ScopeContext.Provider>
+  );
+}
+
+function Heading({ view: { title, trail = [], badges = [], actions = [] } }: { readonly view: View }): JSX.Element {
+  return (
+    <div class="heading">
+      {trail.length > 0 && (
+        <nav class="trail" aria-label="Breadcrumb">
+          {trail.map((link, position) => (
+            <span key={position}>
+              <ValueView value={link} />
+            </span>
+          ))}
+        </nav>
+      )}
+      <h2>{title}</h2>
+      <ValueView value={{ kind: 'group', values: badges }} />
+      <ActionButtons actions={actions} />
+    </div>
+  );
+}
+
+interface ProblemProps {
+  readonly text: string;
+  /** Whether older data is still on screen. */
+  readonly isStale?: boolean;
+  retry(): void;
+}
+
+export function Problem({ text, isStale = false, retry }: ProblemProps): JSX.Element {
+  return (
+    <div class="notice bad" role="alert">
+      <p>
+        <strong>{isStale ? 'The data below is out of date.' : 'This view could not be loaded.'}</strong> {text}
+      </p>
+      <button type="button" onClick={retry}>
+        Try again
+      </button>
+    </div>
+  );
+}

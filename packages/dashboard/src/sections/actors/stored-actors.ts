@@ -1,0 +1,148 @@
+/** The views of the stored actors of a type, and of one actor. */
+import {
+  type ActorAddress,
+  type ActorAdmin,
+  type ActorDetails,
+  type ActorMessage,
+  type ActorSummary,
+  actorAdmin,
+} from '@quorate/actors';
+import { formatErrorDetails } from '@quorate/engines/internal';
+import { conflict, HttpError, notFound, required, type Section, type Shared } from '../../section.ts';
+import type { Action, Badge, Link, Params, Table, View } from '../../views.ts';
+import { PAGE_ROWS, pageOf } from '../paging.ts';
+import { badge, count, errorBlock, errorExcerpt, jsonBlock, jsonExcerpt, link, time } from '../values.ts';
+
+/** The listing has no cursor, so each page reads those before it. */
+const PAGES_MAX = 40;
+
+const STATUSES: Readonly<Record<ActorMessage['status'], Badge>> = {
+  pending: badge('Pending', 'neutral'),
+  failing: badge('Failing', 'bad'),
+  deferred: badge('Deferred', 'bad'),
+};
+
+const adminOf = (shared: Shared, params: Params): ActorAdmin =>
+  actorAdmin(shared, { group: required(params, 'group') });
+
+export const actorActions: NonNullable<Section['actions']> = {
+  async delete(shared, params) {
+    const [type, id] = [required(params, 'type'), required(params, 'id')];
+    if (!(await adminOf(shared, params).delete(type, id))) throw conflict('This actor no longer has anything stored.');
+    return `Deleted ${type} ${id}.`;
+  },
+  async drop(shared, params) {
+    const [type, id, message] = [required(params, 'type'), required(params, 'id'), required(params, 'message')];
+    if (!(await adminOf(shared, params).dropMessage(type, id, message)))
+      throw conflict('This actor no longer has the message.');
+    return 'Dropped the message.';
+  },
+};
+
+export async function typeView(shared: Shared, params: Params): Promise<View> {
+  const [group, type, page] = [required(params, 'group'), required(params, 'type'), Number(params['page'] ?? 1)];
+  if (!Number.isInteger(page) || page < 1 || page > PAGES_MAX)
+    throw new HttpError(400, `The page must be an integer from 1 to ${PAGES_MAX}, not ${params['page']}.`);
+  const found: ActorSummary[] = [];
+  for await (const actor of adminOf(shared, params).list(type, { prefix: params['search'] }))
+    if (found.push(actor) > page * PAGE_ROWS) break;
+  const hasMore = found.length > page * PAGE_ROWS;
+  const table: Table = {
+    kind: 'table',
+    title: 'Stored actors',
+    search: 'Search by the start of the id',
+    columns: ['Id', 'Shard', 'Version', 'State bytes', 'Alarms', 'Undelivered messages'],
+    rows: found.slice((page - 1) * PAGE_ROWS, page * PAGE_ROWS).map((actor) => ({
+      id: actor.id,
+      cells: [
+        link(actor.id, { group, type, id: actor.id }),
+        String(actor.shard),
+        count(actor.version),
+        count(actor.sizeBytes),
+        count(actor.alarmCount),
+        count(actor.outboxCount, 'warning'),
+      ],
+    })),
+    empty: { title: 'No stored actors', hint: 'An actor appears here once a call has used its state.' },
+    note: hasMore && page === PAGES_MAX ? 'Search to find the others.' : undefined,
+    next: hasMore && page < PAGES_MAX ? String(page + 1) : undefined,
+  };
+  return { title: type, trail: [link('Actors', { group })], blocks: [table] };
+}
+
+export async function actorView(shared: Shared, params: Params): Promise<View> {
+  const [group, type, id] = [required(params, 'group'), required(params, 'type'), required(params, 'id')];
+  const actor = await adminOf(shared, params).get(type, id);
+  if (actor === undefined) throw notFound(`The actor ${type} ${id} has nothing stored.`);
+  const remove: Action = {
+    label: 'Delete',
+    name: 'delete',
+    params: { group, type, id },
+    confirm: `Delete the state, alarms and undelivered messages of ${type} ${id}? This cannot be undone.`,
+    goTo: { group, type },
+  };
+  const { errorDetails } = [...actor.messages, ...actor.alarms].find((each) => each.errorDetails !== undefined) ?? {};
+  return {
+    title: id,
+    trail: [link('Actors', { group }), link(type, { group, type })],
+    actions: [remove],
+    blocks: [
+      {
+        kind: 'facts',
+        facts: [
+          ['Shard', String(actor.shard)],
+          ['State version', count(actor.version)],
+          ['State bytes', count(actor.sizeBytes)],
+        ],
+      },
+      ...jsonBlock('State', actor.state),
+      alarmsTable(actor),
+      messagesTable(group, actor, params),
+      ...errorBlock('Details of the first error', errorDetails && formatErrorDetails(errorDetails)),
+    ],
+  };
+}
+
+const alarmsTable = ({ alarms }: ActorDetails): Table => ({
+  kind: 'table',
+  title: 'Alarms',
+  columns: ['Alarm', 'Id', 'Runs', 'Argument', 'Failures', 'Error'],
+  rows: alarms.slice(0, PAGE_ROWS).map(({ name, id, runAt, argument, failures, error }) => ({
+    id: JSON.stringify([name, id]),
+    cells: [name, id ?? null, time(runAt), jsonExcerpt(argument), count(failures, 'bad'), errorExcerpt(error)],
+  })),
+  empty: { title: 'No alarms' },
+  note: alarms.length > PAGE_ROWS ? `The next ${PAGE_ROWS} of ${alarms.length}` : undefined,
+});
+
+function messagesTable(group: string, { type, id, messages }: ActorDetails, params: Params): Table {
+  const { items, footer } = pageOf(messages, params, () => []);
+  const linkTo = (actor: ActorAddress): Link => link(`${actor.type} ${actor.id}`, { group, ...actor });
+  return {
+    kind: 'table',
+    title: 'Undelivered messages',
+    columns: ['Status', 'From', 'To', 'Method', 'Arguments', 'Failures', 'Error'],
+    rows: items.map((message) => ({
+      id: message.id,
+      cells: [
+        STATUSES[message.status],
+        linkTo(message.from),
+        linkTo(message.to),
+        message.method,
+        jsonExcerpt(message.args),
+        count(message.failures, 'bad'),
+        errorExcerpt(message.error),
+      ],
+      actions: [
+        {
+          label: 'Drop',
+          name: 'drop',
+          params: { group, type, id, message: message.id },
+          confirm: `Drop the message ${message.method}? It will not be retried.`,
+        },
+      ],
+    })),
+    empty: { title: 'No undelivered messages' },
+    ...footer,
+  };
+}

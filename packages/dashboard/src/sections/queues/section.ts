@@ -1,0 +1,156 @@
+import type { Queue, QueueCounts, QueueJobState } from '@quorate/engines';
+import { HttpError, type Section, type Shared } from '../../section.ts';
+import type { Action, Badge, Params, Row, Table, Value, View } from '../../views.ts';
+import { matches, pageOf } from '../paging.ts';
+import { badge, count, duration, group, link, time } from '../values.ts';
+import { ACTIONS, queueOf } from './actions.ts';
+import { QueueActivity } from './activity.ts';
+import { jobsTable, jobView } from './jobs.ts';
+import { STATE_NAMES, STATES, stateNamed } from './states.ts';
+
+const TITLE = 'Queues';
+/** Counting takes time in proportion to the result. It stops here in the list of queues, and in the view of one. */
+const LIST_COUNT_MAX = 10_000;
+const QUEUE_COUNT_MAX = 100_000;
+
+const SORTS = [
+  { id: 'name', label: 'By name' },
+  { id: 'dead', label: 'Most dead letters first' },
+  { id: 'waiting', label: 'Most waiting jobs first' },
+] as const;
+/** Sorting by a count reads every queue, and not only those on the page. */
+const SORTED_QUEUES_MAX = 500;
+
+export function queuesSection(): Section {
+  const activity = new QueueActivity();
+  return {
+    id: 'queues',
+    title: TITLE,
+    isSupported: ({ backend }) => backend.queues !== undefined,
+    async view(shared, params) {
+      if (params['queue'] === undefined) return listView(shared, params);
+      if (params['job'] !== undefined) return jobView(queueOf(shared, params), params['job']);
+      return queueView(shared, params, activity);
+    },
+    actions: ACTIONS,
+  };
+}
+
+async function listView(shared: Shared, params: Params): Promise<View> {
+  // `shared.queues()` would also count the queues on other pages.
+  const names = (await shared.backend.queues!.names()).toSorted();
+  const counted = new Map<string, QueueCounts>();
+  const countsOf = async (name: string): Promise<QueueCounts> => {
+    if (!counted.has(name)) counted.set(name, await shared.queue(name).counts({ limit: LIST_COUNT_MAX + 1 }));
+    return counted.get(name)!;
+  };
+  const sort = SORTS.find(({ id }) => id === (params['sort'] ?? 'name'))?.id;
+  if (sort === undefined) throw new HttpError(400, `The order must be one of ${SORTS.map(({ id }) => id).join(', ')}.`);
+  const found = names.filter((name) => matches(params, [name]));
+  const isSorted = sort === 'name' || found.length <= SORTED_QUEUES_MAX;
+  if (sort !== 'name' && isSorted) {
+    for (const name of found) await countsOf(name);
+    found.sort((a, b) => counted.get(b)![sort] - counted.get(a)![sort]);
+  }
+  const { items, footer } = pageOf(found, params, (name) => [name]);
+  const note = isSorted
+    ? footer.note
+    : `Only up to ${SORTED_QUEUES_MAX} queues can be sorted by a count. Search first.`;
+  const rows: Row[] = [];
+  // One at a time, because the pool is the application's.
+  for (const name of items) {
+    const counts = await countsOf(name);
+    const cells = STATE_NAMES.map((state) => countOf(counts, state, LIST_COUNT_MAX));
+    const waitingMs = counts.waiting === 0 ? undefined : await shared.backend.queues!.waitingMs?.(name);
+    const title = group(link(name, { queue: name }), ...badgesOf(counts));
+    rows.push({ id: name, cells: [title, ...cells, duration(waitingMs)], actions: actionsOf(name, counts) });
+  }
+  const empty = { title: 'No queues yet', hint: 'A queue appears here while it has jobs. Add one with queue.add().' };
+  const columns = ['Queue', ...STATE_NAMES.map((state) => STATES[state].label), 'Oldest wait'];
+  return {
+    title: TITLE,
+    blocks: [
+      {
+        kind: 'table',
+        title: 'All queues',
+        search: 'Search by name',
+        columns,
+        rows,
+        empty,
+        sorts: SORTS,
+        ...footer,
+        note,
+      },
+    ],
+  };
+}
+
+async function queueView(shared: Shared, params: Params, activity: QueueActivity): Promise<View> {
+  const queue = queueOf(shared, params);
+  const selected = stateNamed(params['state'] ?? 'waiting');
+  const counts = await queue.counts({ limit: QUEUE_COUNT_MAX + 1 });
+  const stats = STATE_NAMES.map((state) => ({
+    label: STATES[state].label,
+    value: countOf(counts, state, QUEUE_COUNT_MAX),
+    to: { queue: queue.name, state },
+    isSelected: state === selected,
+  }));
+  return {
+    title: queue.name,
+    trail: [link(TITLE, {})],
+    badges: badgesOf(counts),
+    actions: [
+      ...actionsOf(queue.name, counts),
+      {
+        label: 'Delete queue',
+        name: 'delete-queue',
+        params: { queue: queue.name },
+        confirm: `Cancel the running jobs of ${queue.name}, and delete all its jobs permanently?`,
+        goTo: {},
+      },
+    ],
+    blocks: [
+      { kind: 'charts', charts: await activity.charts(shared, queue.name) },
+      { kind: 'stats', stats },
+      await jobsTable(queue, selected, params),
+      await workersTable(queue),
+    ],
+  };
+}
+
+async function workersTable(queue: Queue): Promise<Table> {
+  const rows = (await queue.workers()).map(({ host, pid, running, concurrentMax, startedAt, seenAt }, index) => ({
+    id: String(index),
+    cells: [
+      host ?? null,
+      pid === undefined ? null : String(pid),
+      count(running),
+      count(concurrentMax),
+      time(startedAt),
+      time(seenAt),
+    ],
+  }));
+  const columns = ['Host', 'Process', 'Running', 'Concurrency', 'Started', 'Last report'];
+  return {
+    kind: 'table',
+    title: 'Workers',
+    columns,
+    rows,
+    empty: { title: 'No worker has reported', hint: 'Start one with queue.work().' },
+  };
+}
+
+const countOf = (counts: QueueCounts, state: QueueJobState, max: number): Value => ({
+  kind: 'count',
+  count: Math.min(counts[state], max),
+  isCapped: counts[state] > max,
+  ...(state === 'dead' && { tone: 'bad' }),
+});
+
+const badgesOf = ({ isPaused }: QueueCounts): Badge[] => (isPaused ? [badge('Paused', 'warning')] : []);
+
+const actionsOf = (queue: string, { isPaused }: QueueCounts): Action[] => [
+  isPaused
+    ? { label: 'Resume', name: 'resume', params: { queue } }
+    : { label: 'Pause', name: 'pause', params: { queue }, confirm: `Stop all workers from starting jobs of ${queue}?` },
+];

@@ -1,0 +1,55 @@
+/** Builds the values that views consist of. */
+import type { ErrorDetails } from '@quorate/engines';
+import { formatErrorDetails } from '@quorate/engines/internal';
+import type { Badge, Block, Link, Params, Tone, Value } from '../views.ts';
+
+/** The length of a payload or an error in a table. */
+const EXCERPT_LENGTH_MAX = 200;
+
+export const link = (text: string, to: Params): Link => ({ kind: 'link', text, to });
+
+export const badge = (text: string, tone: Tone): Badge => ({ kind: 'badge', text, tone });
+
+export const group = (...values: readonly Value[]): Value => ({ kind: 'group', values });
+
+export const count = (count: number | undefined, tone?: Tone): Value =>
+  count === undefined ? null : { kind: 'count', count, ...(tone && { tone }) };
+
+export const time = (at: Date | number | undefined): Value =>
+  at === undefined ? null : { kind: 'time', atMs: Number(at) };
+
+export const duration = (ms: number | undefined): Value => (ms === undefined ? null : { kind: 'duration', ms });
+
+export const elapsed = (from: Date | undefined, to: Date | undefined): Value =>
+  from === undefined || to === undefined ? null : duration(Math.max(0, Number(to) - Number(from)));
+
+const shortened = (text: string): string =>
+  text.length > EXCERPT_LENGTH_MAX ? `${text.slice(0, EXCERPT_LENGTH_MAX)}…` : text;
+
+export const errorExcerpt = (text: string | undefined): Value =>
+  text === undefined ? null : { kind: 'error', text: shortened(text) };
+
+export const jsonExcerpt = (value: unknown): Value =>
+  value === undefined ? null : { kind: 'code', text: shortened(JSON.stringify(value)) };
+
+/** Shows the stack and the causes, if they were recorded. */
+export const errorBlock = (title: string, text: string | undefined, details?: ErrorDetails): Block[] =>
+  text === undefined ? [] : [{ kind: 'text', title, text: details ? formatErrorDetails(details) : text, tone: 'bad' }];
+
+export const jsonBlock = (title: string, value: unknown): Block[] =>
+  value === undefined ? [] : [{ kind: 'text', title, text: indented(value) }];
+
+/** Indentation grows with the square of the depth, so deeply nested values stay on one line. */
+function indented(value: unknown): string {
+  const compact = JSON.stringify(value);
+  let [depth, depthMax] = [0, 0];
+  for (const [bracket] of compact.matchAll(/[[\]{}]/g)) {
+    depth += bracket === '[' || bracket === '{' ? 1 : -1;
+    depthMax = Math.max(depthMax, depth);
+  }
+  return depthMax > 32 ? compact : JSON.stringify(value, undefined, 2);
+}
+
+/** Formats a count with its noun: `1 job`, `1,200 jobs`. */
+export const counted = (count: number, noun: string): string =>
+  `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`;

@@ -1,0 +1,29 @@
+/** Bundles the dashboard's page into `packages/dashboard/dist/site`. Part of `npm run build`. */
+import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { build, transformSync } from 'esbuild';
+import { ROOT } from '../build/entries.js';
+import { licensesOf } from '../build/licenses.js';
+import { BROWSER } from './bundle-worker.js';
+
+const SITE = join(ROOT, 'packages/dashboard/dist/site');
+const SHEETS = [
+  'lab/src/parts/style.css',
+  'dashboard/src/page/cluster/style.css',
+  'dashboard/src/page/views/style.css',
+];
+
+rmSync(SITE, { recursive: true, force: true });
+mkdirSync(SITE, { recursive: true });
+// The page is served from a single URL, against which the relative import of a chunk would not resolve.
+const { metafile } = await build({
+  ...BROWSER,
+  entryPoints: { database: join(ROOT, 'packages/dashboard/dist/page/views/main.js') },
+  outdir: SITE,
+  format: 'esm',
+  metafile: true,
+});
+const style = SHEETS.map((sheet) => readFileSync(join(ROOT, 'packages', sheet), 'utf8')).join('\n');
+writeFileSync(join(SITE, 'database.css'), transformSync(style, { loader: 'css', minify: true }).code);
+writeFileSync(join(SITE, 'licenses.txt'), licensesOf(Object.keys(metafile.inputs)));
+copyFileSync(join(ROOT, 'packages/lab/src/parts/icon.svg'), join(SITE, 'icon.svg'));
