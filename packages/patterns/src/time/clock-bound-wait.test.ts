@@ -39,7 +39,7 @@ test('releases waits with equal timestamps in arrival order', () => {
   expect(step(waits, 111, tick)).toEqual(['released 1', 'released 2', 'released 3']);
 });
 
-test('appends effects to existing ones', () => {
+test('step() keeps the effects that are already in the output array', () => {
   const waits = new ClockBoundWait({ waitsMax: 1 });
   const out: ClockBoundWaitEffect[] = [];
   waits.step(wait(1, 105), around(100), Instant.of(100), out);

@@ -78,7 +78,7 @@ test('reserves 1,024 dots by default, and at least one', () => {
   for (const reserveCount of [0, 1.5]) expect(() => new DotSource({ node: 'n', reserveCount })).toThrow(/reserveCount/);
 });
 
-test('appends effects to existing ones', () => {
+test('step() keeps the effects that are already in the output array', () => {
   const out: DotSourceEffect[] = [];
   for (const epoch of [1, 2]) new DotSource({ node: `${epoch}` }).step({ kind: 'lost', epoch }, out);
   expect(out.map(({ reservation }) => reservation.epoch)).toEqual([1, 2]);

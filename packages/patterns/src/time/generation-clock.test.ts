@@ -86,7 +86,7 @@ test('a win counts once, and only for a candidate of that generation', () => {
   expect(clock.role).toBe('following');
 });
 
-test('appends effects to existing ones', () => {
+test('step() keeps the effects that are already in the output array', () => {
   const clock = new GenerationClock();
   const out: GenerationEffect[] = [];
   for (const input of [stand, persisted(1), won(1), seen(1, 2)]) clock.step(input, out);

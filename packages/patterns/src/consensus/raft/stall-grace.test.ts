@@ -5,7 +5,7 @@ import { StallGrace } from './stall-grace.ts';
 const GRACE_MS = 10;
 const at = Instant.of;
 
-test('a tick that is late by more than the grace period starts one, counted from the tick', () => {
+test('a grace period starts at a tick that is late by more than that period', () => {
   const grace = new StallGrace(GRACE_MS);
   grace.ticked(at(110), at(100));
   expect(grace.until).toBe(Number.NEGATIVE_INFINITY);
@@ -13,7 +13,7 @@ test('a tick that is late by more than the grace period starts one, counted from
   expect(grace.until).toBe(221);
 });
 
-test('a second late tick starts none until a message has arrived', () => {
+test('a second late tick starts no grace period until a message has arrived', () => {
   const grace = new StallGrace(GRACE_MS);
   grace.ticked(at(150), at(100));
   grace.ticked(at(250), at(200));
