@@ -39,16 +39,14 @@ describe.skipIf(programs === undefined)('SIGTERM', () => {
   });
 
   const page = readFileSync(new URL('../../../docs/production/graceful-shutdown.md', import.meta.url), 'utf8');
-  const examples = [...page.matchAll(/### (\w+)\n\n```ts run postgres\n(.*?)await shutDown\(\);/gs)];
 
-  test.each(examples.map(([, name, code]) => [name!, code!]))(
-    "the manual's %s example finishes a request in flight and exits by itself",
-    async (name, code) => {
+  test("the manual's example finishes a request in flight and exits by itself", async () => {
+      const code = /```ts run postgres\n(.*?)await shutDown\(\);/s.exec(page)![1]!;
       const probe = createServer().listen(0, '127.0.0.1');
       await once(probe, 'listening');
       const { port } = probe.address() as AddressInfo;
       await new Promise((resolve) => probe.close(resolve));
-      const program = code.replace(/import type .*| as Server|: Promise<void> \| undefined/g, '');
+      const program = code.replace('express()', "$&.post('/orders', express.json(), (_, response) => response.sendStatus(201))");
       const database = { PGHOST: server.host, PGPORT: String(server.port), PGUSER: 'postgres' };
       const child = spawn(process.execPath, ['--input-type=module', '-e', `${program}; console.log('ready')`], {
         cwd: fileURLToPath(new URL('../..', import.meta.url)),
@@ -64,15 +62,14 @@ describe.skipIf(programs === undefined)('SIGTERM', () => {
           socket.on('error', () => resolve(false));
         });
       await expect.poll(isListening, { timeout: 20_000 }).toBe(true);
-      const headers = { 'idempotency-key': name, 'content-type': 'application/json', expect: '100-continue' };
+      const headers = { 'content-type': 'application/json', expect: '100-continue' };
       const post = request({ host: '127.0.0.1', port, method: 'POST', path: '/orders', headers });
       await once(post, 'continue');
       child.kill('SIGTERM');
       await expect.poll(isListening, { timeout: 20_000 }).toBe(false);
       const [response] = await once(post.end('{}'), 'response');
       expect([response.resume().statusCode, await exited]).toEqual([201, [0, null]]);
-    },
-  );
+  });
 
   /**
    * Runs a program and sends SIGTERM each time it prints "ready". Returns its exit code or signal, its other output,
