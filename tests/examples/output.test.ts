@@ -6,10 +6,10 @@ import { describe, expect, test } from 'vitest';
 
 const examples = fileURLToPath(new URL('../../examples/', import.meta.url));
 /**
- * The example programs. `embedded` prints in no fixed order, and the others are servers, so they have separate tests.
+ * The example programs. `embedded` prints in no fixed order, and `cells-postgres` is a server, so they have separate tests.
  */
 const programs = readdirSync(examples, { recursive: true, encoding: 'utf8' })
-  .filter((path) => path.endsWith('.mjs') && !/^(?:embedded|mailer|cells-postgres)/.test(path))
+  .filter((path) => path.endsWith('.mjs') && !/^(?:embedded|cells-postgres)/.test(path))
   .sort();
 
 /** Builds a pattern from the expected output in a program's header comment, where `…` matches any text on a line. */

@@ -41,34 +41,37 @@ describe.skipIf(programs === undefined)('SIGTERM', () => {
   const page = readFileSync(new URL('../../../docs/production/graceful-shutdown.md', import.meta.url), 'utf8');
 
   test("the manual's example finishes a request in flight and exits by itself", async () => {
-      const code = /```ts run postgres\n(.*?)await shutDown\(\);/s.exec(page)![1]!;
-      const probe = createServer().listen(0, '127.0.0.1');
-      await once(probe, 'listening');
-      const { port } = probe.address() as AddressInfo;
-      await new Promise((resolve) => probe.close(resolve));
-      const program = code.replace('express()', "$&.post('/orders', express.json(), (_, response) => response.sendStatus(201))");
-      const database = { PGHOST: server.host, PGPORT: String(server.port), PGUSER: 'postgres' };
-      const child = spawn(process.execPath, ['--input-type=module', '-e', `${program}; console.log('ready')`], {
-        cwd: fileURLToPath(new URL('../..', import.meta.url)),
-        env: { ...process.env, ...database, HOST: '127.0.0.1', PORT: String(port) },
-        stdio: ['ignore', 'pipe', 'inherit'],
+    const code = /```ts run postgres\n(.*?)await shutDown\(\);/s.exec(page)![1]!;
+    const probe = createServer().listen(0, '127.0.0.1');
+    await once(probe, 'listening');
+    const { port } = probe.address() as AddressInfo;
+    await new Promise((resolve) => probe.close(resolve));
+    const program = code.replace(
+      'express()',
+      "$&.post('/orders', express.json(), (_, response) => response.sendStatus(201))",
+    );
+    const database = { PGHOST: server.host, PGPORT: String(server.port), PGUSER: 'postgres' };
+    const child = spawn(process.execPath, ['--input-type=module', '-e', `${program}; console.log('ready')`], {
+      cwd: fileURLToPath(new URL('../..', import.meta.url)),
+      env: { ...process.env, ...database, HOST: '127.0.0.1', PORT: String(port) },
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
+    onTestFinished(() => void child.kill('SIGKILL'));
+    const exited = once(child, 'exit');
+    await once(child.stdout, 'data');
+    const isListening = (): Promise<boolean> =>
+      new Promise((resolve) => {
+        const socket = connect(port, '127.0.0.1', () => resolve(socket.destroy().destroyed));
+        socket.on('error', () => resolve(false));
       });
-      onTestFinished(() => void child.kill('SIGKILL'));
-      const exited = once(child, 'exit');
-      await once(child.stdout, 'data');
-      const isListening = (): Promise<boolean> =>
-        new Promise((resolve) => {
-          const socket = connect(port, '127.0.0.1', () => resolve(socket.destroy().destroyed));
-          socket.on('error', () => resolve(false));
-        });
-      await expect.poll(isListening, { timeout: 20_000 }).toBe(true);
-      const headers = { 'content-type': 'application/json', expect: '100-continue' };
-      const post = request({ host: '127.0.0.1', port, method: 'POST', path: '/orders', headers });
-      await once(post, 'continue');
-      child.kill('SIGTERM');
-      await expect.poll(isListening, { timeout: 20_000 }).toBe(false);
-      const [response] = await once(post.end('{}'), 'response');
-      expect([response.resume().statusCode, await exited]).toEqual([201, [0, null]]);
+    await expect.poll(isListening, { timeout: 20_000 }).toBe(true);
+    const headers = { 'content-type': 'application/json', expect: '100-continue' };
+    const post = request({ host: '127.0.0.1', port, method: 'POST', path: '/orders', headers });
+    await once(post, 'continue');
+    child.kill('SIGTERM');
+    await expect.poll(isListening, { timeout: 20_000 }).toBe(false);
+    const [response] = await once(post.end('{}'), 'response');
+    expect([response.resume().statusCode, await exited]).toEqual([201, [0, null]]);
   });
 
   /**

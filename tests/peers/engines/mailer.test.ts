@@ -5,13 +5,13 @@ import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { PostgresServer, postgresPrograms } from '../peers/engines/postgres-server.fixture.ts';
+import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 
-const MAIN = fileURLToPath(new URL('../../examples/mailer/main.mjs', import.meta.url));
+const MAIN = fileURLToPath(new URL('./mailer.fixture.mjs', import.meta.url));
 const WAIT = { timeout: 40_000, interval: 50 };
 const programs = postgresPrograms();
 
-describe.skipIf(programs === undefined)('the mailer example', () => {
+describe.skipIf(programs === undefined)('an Express application with a queue and the dashboard', () => {
   test('sends one e-mail per user despite an outage, dead-letters a rejected one, and stops cleanly', async () => {
     const database = await PostgresServer.start(programs!);
     onTestFinished(() => database.stop());

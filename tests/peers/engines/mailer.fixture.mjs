@@ -1,7 +1,7 @@
 // A web API that signs up users and sends their welcome e-mails through a job queue on PostgreSQL.
 // Start any number of instances. An e-mail survives a crash, a deployment and an outage of the mail provider.
 //
-//   DATABASE_URL=postgres://localhost/app node main.mjs
+//   DATABASE_URL=postgres://localhost/app node mailer.fixture.mjs
 //   curl localhost:3000/users --json '{"email":"ann@example.com"}'
 //   curl localhost:3000/emails/ID
 //
