@@ -63,7 +63,27 @@ test('the catalogue rule reports outdated rows', () => {
   const right = withColumn(text, rowsInUse(repoOf(repo), text));
   expect(right).toBe(page(' |', ' |', ` ${link} |`));
   const problems = (catalogued: string): number[] =>
-    catalogue.check(repoOf({ ...repo, 'docs/catalogue.md': catalogued })).map(({ line }) => line);
+    catalogue
+      .check(repoOf({ ...repo, 'docs/catalogue.md': catalogued }))
+      .flatMap(({ line, message }) => (message.startsWith('run npm run catalogue') ? line : []));
   expect(problems(text)).toEqual([1, 3]);
   expect(problems(right)).toEqual([]);
+});
+
+const NOTE = 'A reference implementation: no Quorate feature uses it.';
+const marked = {
+  [`${toys}/top.ts`]: `export type Colour = 1;\n/**\n * ${NOTE} See\n * ${core}/a.ts.\n */\nexport class Top {}`,
+  [`${toys}/spin.ts`]: `/** ${NOTE} */\nexport const spin = 1;\n/** Rests. */\nexport const rest = 0;`,
+};
+
+test('a reference implementation links to the production code that its doc comment names', () =>
+  expect(usesWith(marked)).toEqual([linkTo('Reference', 'cluster/src/core/a.ts'), 'Reference', '']));
+
+test('the catalogue rule reports an unused kernel without the note, and a used one with it', () => {
+  const repo = { ...files, ...marked, [`${core}/b.ts`]: useOf('spin') };
+  const text = withColumn(page(), rowsInUse(repoOf(repo), page()));
+  expect(catalogue.check(repoOf({ ...repo, 'docs/catalogue.md': text }))).toMatchObject([
+    { line: 2, message: expect.stringContaining('spin is no longer a reference implementation') },
+    { line: 3, message: expect.stringContaining('add to the doc comment of rest') },
+  ]);
 });

@@ -38,6 +38,22 @@ export function usersOf(repo) {
   };
 }
 
+/**
+ * Returns a function that finds the doc comment of a pattern export (`family/name`), or '' if it has none.
+ *
+ * @param {Repo} repo
+ * @returns {(name: string) => string}
+ */
+export function commentsOf(repo) {
+  const publicExports = new Patterns(repo).publicExports();
+  return (name) => {
+    const [path, declared] = publicExports.get(name)?.split('#') ?? [];
+    if (path === undefined) return '';
+    const documented = new RegExp(`/\\*\\*((?:(?!\\*/).)*)\\*/\\nexport \\w+ ${declared}\\b`, 'gs');
+    return [...repo.text(path).matchAll(documented)].map((match) => match[1]).join('');
+  };
+}
+
 /** The dependency graph of the declarations in the patterns package. Each is identified as `path#name`. */
 class Patterns {
   /** @type {Map<string, Names>} */

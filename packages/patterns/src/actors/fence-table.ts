@@ -21,6 +21,9 @@ export interface FenceTableOptions {
  *
  * An activation must also present its token when it *reads*. Otherwise a write from an earlier activation could land
  * between its read and its first write, and be lost.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/actors/src/directory/process-lease.ts.
  */
 export class FenceTable<K> {
   readonly #keysMax: number;

@@ -85,7 +85,12 @@ interface Waiting {
 /** Maximum number of initiators that a turn remembers. A forgotten probe may be forwarded again, up to `hopsMax`. */
 const PASSED_MAX = 1_000;
 
-/** Detects distributed deadlocks by sending probes along wait-for edges. */
+/**
+ * Detects distributed deadlocks by sending probes along wait-for edges.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/actors/src/calls/caller.ts.
+ */
 export class WaitForGraph {
   readonly #scheduler: string;
   readonly #probeAfterMs: number;

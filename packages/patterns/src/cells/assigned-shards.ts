@@ -30,7 +30,12 @@ export type Assignment =
   /** `handsMax` is reached. */
   | { readonly kind: 'full' };
 
-/** Assigns shuffle shards so that any two share at most `overlapMax` workers. */
+/**
+ * Assigns shuffle shards so that any two share at most `overlapMax` workers.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/services/src/balancer/instance-pool.ts.
+ */
 export class AssignedShards {
   readonly #shards: ShuffleShards;
   readonly #overlapMax: number;

@@ -63,7 +63,12 @@ export function handCount({ zones, perZone }: Deck): bigint {
   return zones.reduce((product, workers) => product * binomial(workers, perZone), 1n);
 }
 
-/** Returns an array whose element j is the probability that two independent hands share exactly j workers. */
+/**
+ * Returns an array whose element j is the probability that two independent hands share exactly j workers.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/services/src/balancer/instance-pool.ts.
+ */
 export function overlapShares(deck: Deck): number[] {
   const all = handCount(deck);
   return overlapCounts(deck).map((count) => shareOf(count, all));

@@ -29,7 +29,12 @@ const SLOT_BITS = 16;
 const SLOTS_MAX: number = 1 << SLOT_BITS;
 const GENERATION_MASK = 0x7fff;
 
-/** Keeps a window of requests in flight, and matches responses by id. */
+/**
+ * Keeps a window of requests in flight, and matches responses by id.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/transport/pending-requests.ts.
+ */
 export class RequestPipeline<T> {
   readonly #windowMax: number;
   readonly #windowBytesMax: number;

@@ -41,7 +41,12 @@ interface Waiting<K, N, V> extends Due {
   readonly answers: Answer<N, V>[];
 }
 
-/** `K` is the request id type, `N` the node id type, and `V` the response type. */
+/**
+ * `K` is the request id type, `N` the node id type, and `V` the response type.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/transport/pending-requests.ts.
+ */
 export class RequestWaitingList<K, N, V> {
   readonly #waitingMax: number;
   readonly #waiting = new Map<K, Waiting<K, N, V>>();

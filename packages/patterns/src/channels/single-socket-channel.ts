@@ -36,7 +36,12 @@ interface Asked<T> {
   readonly payload: Uint8Array;
 }
 
-/** The client side of the channel. `T` is a tag by which the caller identifies its requests. */
+/**
+ * The client side of the channel. `T` is a tag by which the caller identifies its requests.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/transport/peer-link.ts.
+ */
 export class AskingChannel<T> {
   readonly #pipeline: RequestPipeline<Asked<T>>;
   readonly #writer = new FrameWriter();

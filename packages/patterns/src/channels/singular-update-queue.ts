@@ -52,7 +52,12 @@ interface Update<U, R> {
 /** Batches never linger here, so `RequestBatch` needs no real time. */
 const ANY_TIME: Instant = Instant.of(0);
 
-/** Applies queued updates in order, one batch at a time. */
+/**
+ * Applies queued updates in order, one batch at a time.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/raft/apply-queue.ts.
+ */
 export class SingularUpdateQueue<U, R> {
   readonly #apply: ApplyUpdates<U, R>;
   readonly #batch: RequestBatch<Update<U, R>>;

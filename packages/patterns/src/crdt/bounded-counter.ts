@@ -40,6 +40,10 @@ export interface BoundedCounterType extends Crdt<BoundedCounter> {
 
 const NOTHING: BoundedCounter = { added: VectorClock.empty, used: VectorClock.empty, given: new Map() };
 
+/**
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/leaderless/records/kinds.ts.
+ */
 export const boundedCounter: BoundedCounterType = {
   name: 'bounded-counter',
   code: 3,

@@ -15,6 +15,10 @@ export interface GSetType extends Crdt<GSet> {
 
 const UNION: MergeRule<true> = { both: (mine) => mine, theirs: (theirs) => theirs };
 
+/**
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/leaderless/records/kinds.ts.
+ */
 export const gSet: GSetType = {
   name: 'g-set',
   code: 5,

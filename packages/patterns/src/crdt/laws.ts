@@ -29,6 +29,8 @@ const REPLICAS = ['a', 'b', 'c'] as const;
 /**
  * Checks the CRDT laws on one random history of `steps` steps (default 12). Returns a description of the first violated
  * law, or undefined if all hold.
+ *
+ * A reference implementation: no Quorate feature uses it.
  */
 export function checkLaws<S>(
   subject: LawSubject<S>,

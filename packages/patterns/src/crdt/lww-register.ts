@@ -25,6 +25,10 @@ export interface LwwRegisterType<T> extends Crdt<LwwRegister<T>> {
   value(state: LwwRegister<T>): T | undefined;
 }
 
+/**
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/leaderless/records/kinds.ts.
+ */
 export function lwwRegister<T>(codec: Codec<T>): LwwRegisterType<T> {
   const order = (a: NonNullable<LwwRegister<T>>, b: NonNullable<LwwRegister<T>>): number => {
     const byStamp = compareNodeTimestamps(a.stamp, b.stamp);

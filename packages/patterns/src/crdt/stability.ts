@@ -29,6 +29,10 @@ export interface StabilityEffect<S> {
   readonly state: S;
 }
 
+/**
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/leaderless/tombstones/tombstones.ts.
+ */
 export class StabilityTracker<S> {
   readonly #snapshotsMax: number;
   /**

@@ -24,6 +24,10 @@ export interface TwoPhaseSetType extends Crdt<TwoPhaseSet> {
   value(state: TwoPhaseSet): string[];
 }
 
+/**
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/leaderless/records/kinds.ts.
+ */
 export const twoPhaseSet: TwoPhaseSetType = {
   name: 'two-phase-set',
   code: 6,

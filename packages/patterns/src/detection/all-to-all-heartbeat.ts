@@ -8,6 +8,10 @@
 import type { Instant } from '../base/index.ts';
 import { HeartbeatExchange, type HeartbeatOptions } from './heartbeat-exchange.ts';
 
+/**
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/membership/members.ts.
+ */
 export class AllToAllHeartbeat extends HeartbeatExchange {
   constructor(options: HeartbeatOptions, now: Instant) {
     const linksOf = (members: readonly string[]) => {

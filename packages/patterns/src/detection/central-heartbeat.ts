@@ -12,6 +12,10 @@ export interface CentralHeartbeatOptions extends HeartbeatOptions {
   readonly monitor: string;
 }
 
+/**
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/membership/members.ts.
+ */
 export class CentralHeartbeat extends HeartbeatExchange {
   constructor(options: CentralHeartbeatOptions, now: Instant) {
     const { self, monitor } = options;

@@ -63,6 +63,10 @@ interface Known {
 /** Only this many recently lost members are retried, because most never return. */
 const MAX_LOST = 100;
 
+/**
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/membership/members.ts.
+ */
 export class GossipHeartbeat {
   readonly #options: GossipHeartbeatOptions;
   readonly #known = new Map<string, Known>();

@@ -13,6 +13,10 @@ export interface RingHeartbeatOptions extends HeartbeatOptions {
   readonly successors?: number;
 }
 
+/**
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/membership/members.ts.
+ */
 export class RingHeartbeat extends HeartbeatExchange {
   constructor(options: RingHeartbeatOptions, now: Instant) {
     const { self, successors = 2 } = options;

@@ -12,6 +12,10 @@ import { assert, Instant } from '../base/index.ts';
 import { expectTime } from '../base/numbers.ts';
 import type { FailureDetector } from './failure-detector.ts';
 
+/**
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/membership/peer-failure-detector.ts.
+ */
 export class TimeoutDetector implements FailureDetector {
   readonly #timeoutMs: number;
   #heardAt: Instant | undefined;

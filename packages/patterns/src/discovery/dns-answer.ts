@@ -30,7 +30,12 @@ const STALE_ANSWER: ExtendedDnsError = { code: 3, text: 'stale answer' };
 const STALE_NXDOMAIN: ExtendedDnsError = { code: 19, text: 'stale NXDOMAIN answer' };
 const NO_AUTHORITY: ExtendedDnsError = { code: 22, text: 'no reachable authority' };
 
-/** Returns the response to a query, truncated to fit one message. */
+/**
+ * Returns the response to a query, truncated to fit one message.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/gateways/src/dns/responder.ts.
+ */
 export function answerDns(
   question: DnsQuestion,
   view: DnsView,

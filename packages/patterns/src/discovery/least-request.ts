@@ -27,7 +27,12 @@ export interface LeastRequestOptions {
   readonly slowStart?: SlowStart;
 }
 
-/** A load balancer that prefers endpoints with few outstanding requests. */
+/**
+ * A load balancer that prefers endpoints with few outstanding requests.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/services/src/balancer/instance-pool.ts.
+ */
 export class LeastRequest implements Picker {
   readonly #endpoints: Endpoints;
   readonly #candidates: Candidates;

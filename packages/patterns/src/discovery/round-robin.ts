@@ -14,6 +14,9 @@ export interface RoundRobinOptions {
 /**
  * Unweighted round robin. It cycles in slot order, so membership changes do not disturb the rotation. O(1) plus the
  * skipped slots, with no allocation.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/services/src/balancer/instance-pool.ts.
  */
 export class RoundRobin implements Picker {
   readonly #candidates: Candidates;

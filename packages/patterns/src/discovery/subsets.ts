@@ -20,6 +20,9 @@ export interface ClientPosition {
  * clients still move when the number of subsets, ⌊backends / size⌋, changes.
  *
  * The total number of clients is not needed. Throws `RangeError` if `client` is negative or fractional.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/services/src/balancer/instance-pool.ts.
  */
 export function deterministicSubset(backends: readonly string[], client: number, size: number): string[] {
   checkSize(size);

@@ -46,7 +46,12 @@ export type BullyEffect =
   | { readonly kind: 'send'; readonly to: string; readonly message: BullyMessage }
   | { readonly kind: 'leader'; readonly leadership: AdvisoryLeadership };
 
-/** Advisory leader election in which the live member with the highest name wins. */
+/**
+ * Advisory leader election in which the live member with the highest name wins.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/raft/host.ts.
+ */
 export class Bully implements Election<AdvisoryLeadership, BullyInput, BullyEffect> {
   readonly #options: BullyOptions;
   readonly #higher: readonly string[];

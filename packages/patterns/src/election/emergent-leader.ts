@@ -58,7 +58,12 @@ type Role =
   | { readonly kind: 'claiming'; readonly generation: number; readonly votes: Set<string>; outbid: boolean }
   | { readonly kind: 'leading'; readonly acks: Set<string>; committed: boolean; confirmed: boolean };
 
-/** Safe leader election in which the oldest member leads, with the votes of a majority. */
+/**
+ * Safe leader election in which the oldest member leads, with the votes of a majority.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/engines/src/features/lock/election.ts.
+ */
 export class EmergentLeader implements Election<SafeLeadership, EmergentLeaderInput, EmergentLeaderEffect> {
   readonly #self: string;
   readonly #retryMs: number;

@@ -56,7 +56,12 @@ export type ExternalLeaderEffect =
   | { readonly kind: 'leader'; readonly leadership: SafeLeadership }
   | { readonly kind: 'lost'; readonly leadership: SafeLeadership };
 
-/** Tracks a leadership held in an external service, and decides when it is safe to act on it. */
+/**
+ * Tracks a leadership held in an external service, and decides when it is safe to act on it.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/engines/src/features/lock/election.ts.
+ */
 export class ExternalLeader implements Election<SafeLeadership, ExternalLeaderInput, ExternalLeaderEffect> {
   readonly #options: ExternalLeaderOptions;
   #isCandidate = false;

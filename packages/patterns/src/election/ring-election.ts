@@ -45,7 +45,12 @@ export type RingElectionEffect =
   | { readonly kind: 'send'; readonly to: string; readonly message: RingMessage }
   | { readonly kind: 'leader'; readonly leadership: AdvisoryLeadership };
 
-/** Advisory leader election on a ring (Chang and Roberts). */
+/**
+ * Advisory leader election on a ring (Chang and Roberts).
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/raft/host.ts.
+ */
 export class RingElection implements Election<AdvisoryLeadership, RingElectionInput, RingElectionEffect> {
   readonly #options: RingElectionOptions;
   readonly #repeatMs: number;

@@ -52,7 +52,12 @@ export type AntiEntropyEffect<Value> =
   /** A peer sent an entry newer than the local one. */
   | { readonly kind: 'changed'; readonly entry: VersionedEntry<Value> };
 
-/** Synchronises versioned entries by periodically comparing digests with a random peer. */
+/**
+ * Synchronises versioned entries by periodically comparing digests with a random peer.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/leaderless/replication/anti-entropy.ts.
+ */
 export class AntiEntropy<Value> {
   readonly #options: Required<AntiEntropyOptions>;
   readonly #entries = new Map<string, VersionedEntry<Value>>();

@@ -11,7 +11,11 @@
  */
 import { assert, type RandomNumber } from '../base/index.ts';
 
-/** The minimum and maximum of all merged values. */
+/**
+ * The minimum and maximum of all merged values.
+ *
+ * A reference implementation: no Quorate feature uses it.
+ */
 export class Extrema {
   static readonly none: Extrema = new Extrema(Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY);
   readonly min: number;

@@ -42,7 +42,11 @@ export const pushSumStart: {
 /** Below this weight nothing is shared, because further halving would underflow and corrupt the ratio. */
 const LEAST_WEIGHT = 2 ** -900;
 
-/** Computes a mean, sum or count by gossip. */
+/**
+ * Computes a mean, sum or count by gossip.
+ *
+ * A reference implementation: no Quorate feature uses it.
+ */
 export class PushSum {
   #epoch: number;
   #sum: number;

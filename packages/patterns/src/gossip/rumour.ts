@@ -69,7 +69,12 @@ interface Hot<Body> {
   knownAlready: boolean;
 }
 
-/** Spreads rumours to random peers until most members know them. */
+/**
+ * Spreads rumours to random peers until most members know them.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/leaderless/broadcast/trees.ts.
+ */
 export class RumourMonger<Body> {
   readonly #options: Required<RumourOptions>;
   readonly #known = new Map<string, true>();

@@ -22,7 +22,12 @@ const BYTES = WORDS * 4;
 const THREE = 62 ** 3;
 const words: Float64Array = new Float64Array(WORDS);
 
-/** Generates KSUIDs: 27-character ids that sort by second. */
+/**
+ * Generates KSUIDs: 27-character ids that sort by second.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/engines/src/features/ids/ids.ts.
+ */
 export class KsuidGenerator {
   readonly #random: RandomPool;
 

@@ -20,6 +20,9 @@ const long: Crc = /* @__PURE__ */ longCrc(TABLE, POLYNOMIAL, [117, 121, 138, 146
 /**
  * Returns the CRC-32 of `bytes[from, to)` as an unsigned 32-bit integer. Pass 0 as `crc` to start, or the previous
  * result to continue. O(to − from).
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/patterns/src/integrity/crc32c.ts.
  */
 export function crc32(crc: number, bytes: Uint8Array, from: number = 0, to: number = bytes.length): number {
   return to - from < LONG_BYTES ? slicedCrc(TABLE, crc, bytes, from, to) : long(crc, bytes, from, to);

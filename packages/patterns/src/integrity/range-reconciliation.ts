@@ -41,6 +41,10 @@ const EMPTY: Uint8Array = new Uint8Array(0);
 
 type Bound = Uint8Array | undefined;
 
+/**
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/leaderless/replication/anti-entropy.ts.
+ */
 export class RangeReconciliation {
   readonly #set: RangeSet;
   readonly #digest: Digest<'adversaries'>;

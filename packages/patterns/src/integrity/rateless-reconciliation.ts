@@ -33,6 +33,10 @@ function expectedCount(items: number, cell: number): number {
   return Math.round(items / (1 + cell / 2));
 }
 
+/**
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/leaderless/replication/anti-entropy.ts.
+ */
 export class RatelessEncoder {
   readonly #cells: RatelessCells;
   #produced = 0;

@@ -20,7 +20,12 @@ export function sipKey(bytes: Uint8Array): SipKey {
   return [view.getInt32(0, true), view.getInt32(4, true), view.getInt32(8, true), view.getInt32(12, true)];
 }
 
-/** Writes the hash of `bytes[from, to)` into `out`. O(to − from). */
+/**
+ * Writes the hash of `bytes[from, to)` into `out`. O(to − from).
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/patterns/src/integrity/crc32c.ts.
+ */
 export function sipHash(
   key: SipKey,
   bytes: Uint8Array,

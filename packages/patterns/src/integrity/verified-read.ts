@@ -56,6 +56,10 @@ type Phase =
   | { readonly kind: 'done'; readonly bytes: Uint8Array }
   | { readonly kind: 'failed' };
 
+/**
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/storage/log-recovery.ts.
+ */
 export class VerifiedRead<Source> {
   readonly #options: VerifiedReadOptions<Source>;
   /** Each source's failed response: a corrupt copy, undefined if it had none, or 'error'. */

@@ -12,6 +12,9 @@ const stripes: Stripes = (bytes, from, end) =>
 /**
  * Writes the xxHash64 of `bytes[from, to)` into `out`. `seed` is an integer from 0 to 2^53 − 1. O(to − from), with no
  * allocation. Long inputs use WebAssembly if it is available.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/patterns/src/integrity/crc32c.ts.
  */
 export function xxHash64(
   bytes: Uint8Array,

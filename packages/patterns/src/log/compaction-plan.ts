@@ -39,6 +39,9 @@ export interface CompactionPlan {
 /**
  * Plans a compaction. `cleanedTo` is where the last one ended, or 0. Records below `highWaterMark` are committed.
  * O(segments).
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/storage/log-store.ts.
  */
 export function planCompaction(
   segments: readonly SegmentSummary[],

@@ -27,7 +27,12 @@ export interface MemoryLogOptions {
 const DAY_MS = 24 * 60 * 60 * 1000;
 const SEGMENT_BYTES_MAX = 1024 ** 3;
 
-/** An in-memory segmented log with retention and compaction. */
+/**
+ * An in-memory segmented log with retention and compaction.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/storage/log-store.ts.
+ */
 export class MemoryLog {
   readonly #options: MemoryLogOptions;
   /** Never empty. The last one is the active segment. */

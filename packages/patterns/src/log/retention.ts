@@ -41,7 +41,12 @@ export interface ExpiredSegment {
   readonly why: 'age' | 'size';
 }
 
-/** Returns the segments that can be removed, oldest first. O(segments). */
+/**
+ * Returns the segments that can be removed, oldest first. O(segments).
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/storage/log-store.ts.
+ */
 export function expiredSegments(
   segments: readonly SegmentSummary[],
   policy: RetentionPolicy,

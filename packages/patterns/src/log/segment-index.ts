@@ -50,7 +50,12 @@ const FORMAT_VERSION = 1;
 const INTERVAL_BYTES = 4096;
 const ENTRIES_MAX = 1024 * 1024;
 
-/** The sparse offset index and time index of one segment. */
+/**
+ * The sparse offset index and time index of one segment.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/storage/log-store.ts.
+ */
 export class SegmentIndex {
   readonly baseOffset: number;
   readonly #intervalBytes: number;

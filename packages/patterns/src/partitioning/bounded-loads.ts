@@ -18,6 +18,10 @@ export interface BoundedLoadsOptions {
   readonly epsilon?: number;
 }
 
+/**
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/services/src/balancer/instance-pool.ts.
+ */
 export class BoundedLoads {
   readonly epsilon: number;
   #ring: HashRing;

@@ -28,6 +28,10 @@ export type DirectoryChange =
   /** The directory already holds `keysMax` keys. */
   | { readonly kind: 'full' };
 
+/**
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/services/src/cells/control/cell-control.ts.
+ */
 export class Directory {
   readonly #keysMax: number;
   readonly #entries = new Map<string, DirectoryEntry>();

@@ -17,6 +17,9 @@ const SECOND_SEED = 0x9e3779b9;
 /**
  * Returns the bucket, from 0 to `buckets` − 1, of a 64-bit key given as two 32-bit halves. Throws `RangeError` unless
  * `buckets` is an integer from 1 to 2^31 − 1. Expected O(log buckets); allocates nothing.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/leaderless/partitions/placement/ring.ts.
  */
 export function jump(keyHigh: number, keyLow: number, buckets: number): number {
   if (!Number.isInteger(buckets) || buckets < 1 || buckets > 0x7fff_ffff)

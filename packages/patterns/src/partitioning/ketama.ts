@@ -45,6 +45,10 @@ const POINTS_WEIGHTED = 160;
 const POINTS_UNWEIGHTED = 100;
 const POINTS_PER_DIGEST = 4;
 
+/**
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/services/src/balancer/instance-pool.ts.
+ */
 export class Ketama {
   /** The servers in the given order, which breaks ties between colliding points. */
   readonly servers: readonly KetamaServer[];

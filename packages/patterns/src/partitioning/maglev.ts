@@ -26,6 +26,10 @@ const TABLE_SIZE_DEFAULT = 65_537;
 const TABLE_SIZE_MAX = 5_000_011;
 const EMPTY = 0xffff;
 
+/**
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/services/src/balancer/instance-pool.ts.
+ */
 export class Maglev implements Placement {
   /** Sorted by id. */
   readonly nodes: readonly PlacementNode[];

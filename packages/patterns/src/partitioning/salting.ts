@@ -17,6 +17,9 @@ export const SALT_WAYS_MAX = 1024;
  * number, or a hash of the client if its writes must stay in order. Salt 0 is the key itself, so an unsalted key needs
  * no migration.
  *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/leaderless/inspection/hot-keys.ts.
+ *
  * @throws `RangeError` unless `ways` is from 1 to 1,024, or if the key is already salted.
  */
 export function saltedKey(key: string, ways: number, salt: number): string {

@@ -17,7 +17,12 @@ export interface FlexibleOptions<Member> {
   readonly accept: number;
 }
 
-/** A quorum system whose two Paxos phases have different sizes. */
+/**
+ * A quorum system whose two Paxos phases have different sizes.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/raft/host.ts.
+ */
 export class FlexibleQuorum<Member> implements QuorumSystem<Member> {
   readonly members: readonly Member[];
   readonly prepare: number;

@@ -8,7 +8,12 @@
  */
 import { expectDistinct, type QuorumKind, type QuorumSystem } from './quorum-system.ts';
 
-/** A quorum system that arranges its members in a grid, with quorums of about √n members. */
+/**
+ * A quorum system that arranges its members in a grid, with quorums of about √n members.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/raft/host.ts.
+ */
 export class GridQuorum<Member> implements QuorumSystem<Member> {
   readonly members: readonly Member[];
   readonly columns: readonly (readonly Member[])[];

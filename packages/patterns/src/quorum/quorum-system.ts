@@ -35,6 +35,9 @@ export const CHECKED_MEMBERS_MAX = 20;
  * Checks exhaustively that quorums intersect, for tests and for validating configurations. It is enough to test each
  * set against its complement, the largest set disjoint from it. O(2^members · members). Throws `RangeError` for more
  * than twenty members.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/raft/host.ts.
  */
 export function checkIntersection<Member>(system: QuorumSystem<Member>): QuorumCheck<Member> {
   let writesSeeWrites = true;

@@ -12,7 +12,12 @@ export interface WeightedOptions<Member> {
   readonly write: number;
 }
 
-/** A quorum system in which members have different numbers of votes. */
+/**
+ * A quorum system in which members have different numbers of votes.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/raft/host.ts.
+ */
 export class WeightedQuorum<Member> implements QuorumSystem<Member> {
   readonly members: readonly Member[];
   readonly totalVotes: number;

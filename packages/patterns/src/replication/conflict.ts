@@ -37,7 +37,12 @@ export interface Resolved<V> {
   readonly hidden: readonly V[];
 }
 
-/** An immutable record that keeps concurrent writes as siblings until a later write supersedes them. */
+/**
+ * An immutable record that keeps concurrent writes as siblings until a later write supersedes them.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/leaderless/records/kinds.ts.
+ */
 export class ReplicatedRecord<V> {
   static none<V>(): ReplicatedRecord<V> {
     return new ReplicatedRecord<V>(DottedVersionVectorSet.of<RecordVersion<V>>([]));

@@ -71,7 +71,12 @@ interface Answer {
   readonly end: number;
 }
 
-/** Fences the replicas of a log, and chooses the most up-to-date one as the next leader. */
+/**
+ * Fences the replicas of a log, and chooses the most up-to-date one as the next leader.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/raft/host.ts.
+ */
 export class Failover {
   readonly #options: FailoverOptions;
   readonly #eligible: readonly string[];

@@ -28,7 +28,12 @@ export interface GenerationEnd {
   readonly end: number;
 }
 
-/** An immutable record of where each leader generation starts in a log. */
+/**
+ * An immutable record of where each leader generation starts in a log.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/raft/host.ts.
+ */
 export class GenerationHistory {
   // Use `this`, not the class name: the compiler replaces the name with an alias that is not yet assigned here.
   static readonly empty: GenerationHistory = new this([]);

@@ -12,7 +12,12 @@
 import { assert } from '../base/index.ts';
 import { expectAtLeast } from '../base/numbers.ts';
 
-/** Computes a log's low-water mark from the positions that its holders still need. */
+/**
+ * Computes a log's low-water mark from the positions that its holders still need.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/raft/trailing-entries.ts.
+ */
 export class LogHolds {
   readonly #retainMax: number;
   readonly #holdersMax: number;

@@ -42,7 +42,12 @@ type Role =
 
 const FENCED: Role = { kind: 'fenced' };
 
-/** One replica of a leader-follower log with fencing by generation, as a state machine without I/O. */
+/**
+ * One replica of a leader-follower log with fencing by generation, as a state machine without I/O.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/raft/host.ts.
+ */
 export class LogReplica {
   readonly #options: LogLeaderOptions;
   readonly #state: LogState;

@@ -85,7 +85,12 @@ interface Neighbour {
   assumed: VectorClock;
 }
 
-/** Propagates changes between leaders in any topology, applying each exactly once. */
+/**
+ * Propagates changes between leaders in any topology, applying each exactly once.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/leaderless/replication/replicator.ts.
+ */
 export class MultiLeader<T> {
   readonly #options: MultiLeaderOptions;
   readonly #neighbours = new Map<string, Neighbour>();

@@ -13,6 +13,10 @@
  * acknowledgement.
  */
 
+/**
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/raft/host.ts.
+ */
 export type ReplicationMode =
   | { readonly kind: 'asynchronous' }
   | { readonly kind: 'semi-synchronous'; readonly followers: number }

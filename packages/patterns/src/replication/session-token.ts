@@ -48,7 +48,12 @@ export const timePositions: Positions<HybridTimestamp> = {
 export type ReadGuarantee = 'read-your-writes' | 'monotonic-reads';
 export type WriteGuarantee = 'writes-follow-reads' | 'monotonic-writes';
 
-/** An immutable record of how far a client has written and read, for session guarantees. */
+/**
+ * An immutable record of how far a client has written and read, for session guarantees.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/leaderless/sessions/observed-state.ts.
+ */
 export class SessionToken<P> {
   readonly #positions: Positions<P>;
   readonly written: P;

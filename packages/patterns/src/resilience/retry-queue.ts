@@ -74,7 +74,12 @@ interface Limit<T> extends Due {
   readonly queued: Queued<T>;
 }
 
-/** A queue that retries items with backoff until they succeed or are dead-lettered. */
+/**
+ * A queue that retries items with backoff until they succeed or are dead-lettered.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/engines/src/features/queue/worker.ts.
+ */
 export class RetryQueue<T> {
   readonly #random: RandomNumber;
   readonly #backoff: Backoff;

@@ -17,6 +17,9 @@ export interface ShedLoadOptions extends PolicyOptions, AdaptiveThrottleOptions 
  * A policy that applies an `AdaptiveThrottle`. Rejected calls fail with `throttled`. Place it inside `Retry`, so that
  * each attempt counts, and close to the operation, so that rejections by an inner circuit breaker are not mistaken for
  * the service's.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/ranges/coordinator/admission.ts.
  */
 export class ShedLoad implements Policy {
   readonly endsWithAttempts = true;

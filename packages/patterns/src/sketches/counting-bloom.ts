@@ -17,6 +17,9 @@ const VERSION = 1;
 const SATURATED = 15;
 const hash: Hash64 = { high: 0, low: 0 };
 
+/**
+ * A reference implementation: no Quorate feature uses it.
+ */
 export class CountingBloomFilter {
   readonly counters: number;
   readonly hashes: number;

@@ -37,6 +37,9 @@ export interface QuotientFilterOptions extends QuotientSize {
   readonly copiesMax?: number;
 }
 
+/**
+ * A reference implementation: no Quorate feature uses it.
+ */
 export class QuotientFilter {
   readonly copiesMax: number;
   #quotientBits: number;

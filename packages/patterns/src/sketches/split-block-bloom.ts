@@ -30,6 +30,9 @@ const HEADER_END: Uint8Array = Uint8Array.of(0x1c, 0x1c, 0, 0, 0x1c, 0x1c, 0, 0,
 const HEADER_LENGTH_FIELD = 0x15;
 const hash: Hash64 = { high: 0, low: 0 };
 
+/**
+ * A reference implementation: no Quorate feature uses it.
+ */
 export class SplitBlockBloomFilter {
   readonly blocks: number;
   readonly #words: Int32Array;

@@ -25,6 +25,10 @@ export interface DvvEntry<V> {
   readonly values: readonly V[];
 }
 
+/**
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/leaderless/partitions/quorum/writes.ts.
+ */
 export class DottedVersionVectorSet<V> {
   /** Sorted by actor. */
   readonly entries: readonly DvvEntry<V>[];

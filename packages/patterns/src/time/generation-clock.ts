@@ -42,6 +42,10 @@ export type GenerationEffect =
   /** The sender is stale. Respond with `generation`, the current one. */
   | { readonly kind: 'refused'; readonly id: number; readonly generation: number };
 
+/**
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/raft/host.ts.
+ */
 export class GenerationClock {
   #generation: number;
   #durable: number;

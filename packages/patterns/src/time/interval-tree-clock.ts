@@ -24,6 +24,10 @@ const DEPTH_MAX = 1000;
 /** The cost of deepening the tree, which must exceed that of any path (section 5.3.3: "N is a large constant"). */
 const DEEPER = 1_000_000;
 
+/**
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/leaderless/partitions/quorum/writes.ts.
+ */
 export class IntervalTreeClock {
   /** The stamp of the first member: (1, 0). */
   static readonly seed: IntervalTreeClock = new IntervalTreeClock(1, 0);

@@ -16,6 +16,10 @@ export interface LamportStamp {
   readonly node: string;
 }
 
+/**
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/leaderless/records/write-clock.ts.
+ */
 export class LamportClock {
   readonly node: string;
   /** The time of the last local event, or 0 before the first. A safe integer. */

@@ -101,7 +101,12 @@ interface Committed {
 /** The coordinator's state for one transaction. */
 export type CoordinatedTransaction = Collecting | Recording | Committed;
 
-/** The coordinator of two-phase commit with presumed abort. */
+/**
+ * The coordinator of two-phase commit with presumed abort.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/ranges/machine/two-phase-commit.ts.
+ */
 export class CommitCoordinator {
   readonly #options: CommitCoordinatorOptions;
   readonly #transactionsMax: number;

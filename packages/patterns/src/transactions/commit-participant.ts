@@ -48,7 +48,12 @@ import { TransactionTimers } from './transaction-timers.ts';
 
 type Out<W> = CommitParticipantEffect<W>[];
 
-/** A participant of two-phase commit. `W` is the data that its resource manager logs when it prepares. */
+/**
+ * A participant of two-phase commit. `W` is the data that its resource manager logs when it prepares.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/ranges/machine/two-phase-commit.ts.
+ */
 export class CommitParticipant<W> {
   readonly #options: CommitParticipantOptions;
   readonly #transactionsMax: number;

@@ -22,7 +22,12 @@ export type DecisionCommand =
   /** A record from the coordinator of this generation. If the result is `superseded`, pass that to the coordinator. */
   | { readonly kind: 'record'; readonly generation: number; readonly record: CoordinatorRecord };
 
-/** The replicated state of a two-phase commit coordinator's log, fenced by generation. */
+/**
+ * The replicated state of a two-phase commit coordinator's log, fenced by generation.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/ranges/machine/two-phase-commit.ts.
+ */
 export class DecisionRegister {
   #generation = 0;
   readonly #open = new Map<TransactionId, readonly string[]>();

@@ -72,7 +72,12 @@ export function collectionOf(tombstones: readonly Tombstone[]): CollectionState 
   return { step: undefined, tombstones, sweeping: [], kept: [], ages: [], answeredBy: [], deadline: undefined };
 }
 
-/** Erases the tombstones of deleted CASPaxos registers from all acceptors. */
+/**
+ * Erases the tombstones of deleted CASPaxos registers from all acceptors.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/raft/host.ts.
+ */
 export class GarbageCollection {
   readonly #options: GarbageCollectionOptions;
   readonly #steps: readonly CollectionStep[];

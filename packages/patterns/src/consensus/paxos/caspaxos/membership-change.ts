@@ -27,7 +27,12 @@ export type MembershipStep =
   | { readonly kind: 'configure'; readonly configuration: RegisterConfiguration }
   | { readonly kind: 'rescan' };
 
-/** Returns the steps that add an acceptor to `current`, which must be a majority configuration. */
+/**
+ * Returns the steps that add an acceptor to `current`, which must be a majority configuration.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/raft/changes.ts.
+ */
 export function growthSteps(current: RegisterConfiguration, acceptor: NodeId): MembershipStep[] {
   const before = membersOf(current);
   assert(!before.includes(acceptor), `acceptor ${acceptor} is already a member`);

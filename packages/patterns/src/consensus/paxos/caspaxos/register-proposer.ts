@@ -41,7 +41,12 @@ export function restartedRegisterProposer(record: RegisterProposerRecord): Regis
   return { record, rounds, ticket: 0, changes: [], waiting: [], ready: [], queries: [], outdatedBy: undefined };
 }
 
-/** The CASPaxos proposer kernel. `Registers` wraps it in a promise-based API. */
+/**
+ * The CASPaxos proposer kernel. `Registers` wraps it in a promise-based API.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/raft/host.ts.
+ */
 export class RegisterProposer<Value> {
   readonly #core: ProposerCore<Value>;
   readonly #ready: ReadyRegisters<Value>;

@@ -58,7 +58,12 @@ export function restartedReplica<Value>(restart: MultiPaxosRestart<Value>): Mult
   };
 }
 
-/** One replica of a Multi-Paxos log, as a state machine without I/O. */
+/**
+ * One replica of a Multi-Paxos log, as a state machine without I/O.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/raft/host.ts.
+ */
 export class MultiPaxos<Value> {
   readonly #core: ReplicaCore<Value>;
   readonly #learning: Learning<Value>;

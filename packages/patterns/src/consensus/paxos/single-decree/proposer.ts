@@ -102,7 +102,12 @@ export function restartedProposer(reservedRound: number): ProposerState<never> {
   };
 }
 
-/** The proposer of single-decree Paxos. */
+/**
+ * The proposer of single-decree Paxos.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/raft/host.ts.
+ */
 export class Proposer<Value> {
   readonly #options: ProposerOptions;
   readonly #backoff: Backoff;
