@@ -23,3 +23,13 @@ export function subpaths() {
     ...Object.fromEntries(names.map((name) => [name, `by-name/${name}`])),
   };
 }
+
+/**
+ * Returns a subpath's entry in the `exports` of package.json. TypeScript finds the declarations beside each file.
+ *
+ * @param {string} subpath
+ */
+export function exportOf(subpath) {
+  const file = `./dist/subpaths/${subpath}`;
+  return { module: `${file}.js`, 'module-sync': `${file}.js`, import: `${file}.js`, default: `${file}.cjs` };
+}
