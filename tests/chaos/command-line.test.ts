@@ -241,6 +241,12 @@ describe('bench', () => {
   });
 });
 
+test('the commands for application features use the cluster without --engine', async () => {
+  const names = ['queues', 'workflows', 'streams', 'cron', 'locks', 'sagas', 'actors'];
+  const ended = await Promise.all(names.map((name) => on(name, '--json')));
+  expect(ended).toMatchObject(names.map(() => ({ status: 0, err: '' })));
+});
+
 const NODE = ['--name', 'a', '--data-dir', join(directory, 'a'), '--initial-cluster', 'a=127.0.0.1:7500'];
 
 describe('usage', () => {

@@ -278,7 +278,7 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
     orders.work();
     for (const id of ['7', '8']) await orders.start(id, 'confidential');
     await expect.poll(async () => (await orders.list('waiting')).runs.length, { timeout: 20_000 }).toBe(2);
-    const run = (...args: string[]): Promise<Ended> => ask('workflows', ...args, '--prefix', 'flows');
+    const run = (...args: string[]): Promise<Ended> => ask('workflows', ...args, '--schema', 'flows');
     const [all, listed, shown] = await Promise.all([run(), run('orders', '--json'), run('show', 'orders', '7')]);
     expect(all.out).toMatch(/\norders +0 +0 +2 +0 +0 +0\n$/);
     expect([objects(listed).length, listed.out.includes('confidential')]).toEqual([2, false]);

@@ -29,7 +29,7 @@ export function rowsInUse(repo, text) {
       const all = paths.map((path) => `[${part}](${relative(dirname(CATALOGUE), path)})`);
       return all.find((link) => row.usedBy.includes(link)) ?? all[0];
     });
-    const [note, production] = REFERENCE.exec(commentOf(kernels[0] ?? '')) ?? [];
+    const [note, production] = REFERENCE.exec(kernels.map(commentOf).join('')) ?? [];
     if (note === undefined) return { ...row, usedBy: links.join(', ') };
     const reference = production ? `[${REFERENCE_CELL}](${relative(dirname(CATALOGUE), production)})` : REFERENCE_CELL;
     return { ...row, usedBy: [reference, ...links].join(', ') };

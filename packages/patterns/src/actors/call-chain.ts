@@ -12,10 +12,6 @@ export interface Call {
   readonly turn: number;
 }
 
-/**
- * A reference implementation: no Quorate feature uses it. For the same problem in production, see
- * packages/actors/src/calls/caller.ts.
- */
 export type CallChain = readonly Call[];
 
 /** Returns the cycle of actors that results from calling the actor at index `from` again. O(length). */

@@ -13,10 +13,6 @@
  * acknowledgement.
  */
 
-/**
- * A reference implementation: no Quorate feature uses it. For the same problem in production, see
- * packages/cluster/src/raft/host.ts.
- */
 export type ReplicationMode =
   | { readonly kind: 'asynchronous' }
   | { readonly kind: 'semi-synchronous'; readonly followers: number }
@@ -64,7 +60,12 @@ function copiesOf(mode: ReplicationMode): number {
   }
 }
 
-/** Explains a mode's guarantees and risks in English sentences. */
+/**
+ * Explains a mode's guarantees and risks in English sentences.
+ *
+ * A reference implementation: no Quorate feature uses it. For the same problem in production, see
+ * packages/cluster/src/raft/host.ts.
+ */
 export function describeReplication(mode: ReplicationMode, replicas: number): string[] {
   const facts = replicationFacts(mode, replicas);
   const survives = `An acknowledged record is on ${count(facts.copies, 'copy', 'copies')} at least and survives the loss of any ${facts.lossesTolerated}.`;

@@ -37,7 +37,7 @@ export const creatingSteps = (migrations: readonly Migration[]): (MigrationStep 
     steps.flatMap((step) => (step.creates ? [{ ...step, creates: step.creates }] : [])),
   );
 
-/** The tables that the core features use. If any other is missing, the schema exists but needs an upgrade. */
+/** The tables that the core features use. If any other is missing, the schema may only need an upgrade. */
 const CORE_TABLE = /quorate_(?:lease|fence|record|log|meter|quota|claim|outbox|outbox_number|waiting)\b/;
 
 /** Translates a server's "no such table" error. `advice` names the backend's option that pins the tables' location. */
@@ -48,7 +48,8 @@ export function missingTable(serverMessage: string, advice: string, cause: unkno
       `${serverMessage}: call prepare() once, or run the SQL in shared.migration; ${advice}`,
       { cause },
     );
-  return new EngineError('not-prepared', `${serverMessage}: ${UPGRADE_ADVICE}`, { cause, reason: 'schema-outdated' });
+  const message = `${serverMessage}: either the tables are somewhere else, or ${UPGRADE_ADVICE}; ${advice}`;
+  return new EngineError('not-prepared', message, { cause, reason: 'schema-outdated' });
 }
 
 export const UPGRADE_ADVICE =

@@ -6,7 +6,8 @@ import { type CellControl, type CellControlOptions, cellControl } from '@quorate
 import { Command, Option } from 'commander';
 import { SettingsError } from '../../config/settings-error.ts';
 import type { ClientTlsFlags } from '../../config/tls-settings.ts';
-import { engineUrlOf, withClusterOptions } from '../engines/engine-or-cluster.ts';
+import { withEngineOptions } from '../engines/engine-flags.ts';
+import { engineUrlOf } from '../engines/engine-or-cluster.ts';
 import { openEngine, withoutSecrets } from '../engines/engine-url.ts';
 import { withTlsOptions } from '../support/tls-flags.ts';
 
@@ -27,10 +28,8 @@ export function cellsSubcommand(name: string, description: string): Command {
     .description(description)
     .addOption(new Option('--config <file>', config).env('QUORATE_CELLS_CONFIG'))
     .option('--name <name>', 'the set of cells, if the backend has several (default: default)')
-    .addOption(new Option('--engine <url>', engine).env('QUORATE_ENGINE'))
-    .option('--prefix <text>', 'the schema, database or key prefix that the application uses, if it sets one')
     .option('--json', 'print one JSON object per line', false);
-  return withTlsOptions(withClusterOptions(command), 'for the control plane; ');
+  return withTlsOptions(withEngineOptions(command, engine), 'for the control plane; ');
 }
 
 export async function withControl(

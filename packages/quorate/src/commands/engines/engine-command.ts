@@ -6,7 +6,7 @@ import { columns } from '../support/columns.ts';
 import { withTlsOptions } from '../support/tls-flags.ts';
 import { print, timeoutOption, withExamples } from '../support/with-client.ts';
 import { type ConnectionFlags, exitSoon, forDisplay, withEngineOptions } from './engine-flags.ts';
-import { engineUrlOf, withClusterOptions } from './engine-or-cluster.ts';
+import { engineUrlOf } from './engine-or-cluster.ts';
 import { openEngine } from './engine-url.ts';
 
 /** The flags that a command adds with {@link Listing.options}. */
@@ -82,8 +82,6 @@ export interface Listing {
   readonly description: string;
   readonly argument: readonly [name: string, description: string];
   readonly examples: readonly string[];
-  /** Whether the command uses the cluster at `--endpoints` if `--engine` is not set. */
-  readonly defaultsToCluster?: true;
   readonly actions?: readonly Action[];
   readonly options?: () => readonly Option[];
   /** The description of `--all`, which replaces the last argument of the actions that mention it there. */
@@ -199,7 +197,6 @@ export function engineCommand(listing: Listing): Command {
   const command = new Command(name).description(description).argument(`[${argument[0]}]`, argument[1]);
   withEngineOptions(command).option('--json', 'print one JSON object per line', false).addOption(timeoutOption());
   if (listing.formerName !== undefined) command.alias(listing.formerName);
-  if (listing.defaultsToCluster) withClusterOptions(command);
   for (const option of listing.options?.() ?? []) command.addOption(option);
   if (allFlag !== undefined) command.option('--all', allFlag);
   if (listing.lost !== undefined) command.option('--lost', listing.lost.description);

@@ -1,6 +1,7 @@
 /** The flags that select an application's backend, and the handling of its connection that all commands share. */
 import { type Command, Option } from 'commander';
 import type { ClientTlsFlags } from '../../config/tls-settings.ts';
+import { withClusterOptions } from './engine-or-cluster.ts';
 import { namingFlags } from './engine-tls.ts';
 import { withoutSecrets } from './engine-url.ts';
 
@@ -11,12 +12,18 @@ export interface ConnectionFlags extends ClientTlsFlags {
 
 const CLOSING_MS = 1000;
 
-export function withEngineOptions(command: Command): Command {
-  const engine =
-    'URL of the database, with the scheme sqlite, postgres, redis, valkey, mysql, etcd, consul, zookeeper or quorate';
-  return command
-    .addOption(new Option('--engine <url>', engine).env('QUORATE_ENGINE'))
-    .option('--prefix <text>', 'the schema, database or key prefix that the application uses, if it sets one');
+const ANY_DATABASE =
+  'URL of the database, instead of a cluster; the scheme is sqlite, postgres, redis, valkey, mysql, etcd, consul, zookeeper or quorate';
+
+/** Adds the flags that name a database or a cluster. `--schema` arrives as `prefix`. */
+export function withEngineOptions(command: Command, engineHelp: string = ANY_DATABASE): Command {
+  return withClusterOptions(command.addOption(new Option('--engine <url>', engineHelp).env('QUORATE_ENGINE')))
+    .option('--prefix <text>', 'the schema, database or key prefix that the application uses, if it sets one')
+    .addOption(new Option('--schema <name>', 'the same as --prefix').conflicts('prefix'))
+    .hook('preAction', () => {
+      const { schema } = command.opts<{ schema?: string }>();
+      if (schema !== undefined) command.setOptionValue('prefix', schema);
+    });
 }
 
 /** Removes the URL's secrets from an error's message, and names flags instead of options. */

@@ -8,7 +8,7 @@ import { parseEngineUrl } from './engine-url.ts';
 
 interface BackendFlags extends LoginFlags {
   readonly engine?: string;
-  readonly endpoints?: string;
+  readonly endpoints: string;
 }
 
 /** Adds `--endpoints` and the login flags. */
@@ -28,10 +28,6 @@ export function engineUrlOf(command: Command): URL {
     if (url.password !== '') warnOfCommandLine(engine, 'QUORATE_ENGINE');
     return url;
   }
-  if (endpoints === undefined)
-    throw new SettingsError(
-      'no engine given: pass --engine or set QUORATE_ENGINE to a URL such as postgres://user@host/database',
-    );
   const login = loginOf(flags, process.env);
   const user = login === undefined ? '' : `${encodeURIComponent(login.user)}:${encodeURIComponent(login.password)}@`;
   return parseEngineUrl(`quorate://${user}${endpoints}`);

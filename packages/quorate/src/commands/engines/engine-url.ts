@@ -1,6 +1,7 @@
 /** Opens the backend named by `--engine URL`, with the flags of a command in place of the options of `openBackend`. */
 import { type Coordinator, openBackend } from '@quorate/engines';
 import { OpenError, parseBackendUrl } from '@quorate/engines/internal';
+import { LOCAL_ENDPOINTS } from '../../client/local-endpoints.ts';
 import { SettingsError } from '../../config/settings-error.ts';
 import { type ClientTlsFlags, clientTlsOf } from '../../config/tls-settings.ts';
 import { engineTlsOf, withTlsAdvice } from './engine-tls.ts';
@@ -21,6 +22,10 @@ export interface EngineAccess {
   /** Whether the command outlasts outages, so that its client must reconnect. */
   readonly isLongRunning?: boolean;
 }
+
+const LOCAL_URL = parseBackendUrl(`quorate://${LOCAL_ENDPOINTS}`);
+const NO_BACKEND_ADVICE =
+  '\n  quorate dev starts a cluster at these addresses; for a database, pass --engine or set QUORATE_ENGINE to its URL';
 
 function asSettingsError(error: unknown): unknown {
   if (!(error instanceof OpenError)) return error;
@@ -55,6 +60,7 @@ export async function openEngine(access: EngineAccess): Promise<OpenEngine> {
     });
     return { shared, close: () => shared.close({ timeoutMs: 0 }) };
   } catch (error) {
+    if (error instanceof Error && url.host === LOCAL_URL.host) error.message += NO_BACKEND_ADVICE;
     const isRedis = url.protocol.startsWith('redis') && !(error instanceof OpenError);
     throw isRedis ? withTlsAdvice(error, tls !== undefined || url.protocol === 'rediss:') : asSettingsError(error);
   }

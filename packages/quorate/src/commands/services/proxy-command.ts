@@ -8,7 +8,8 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { SettingsError } from '../../config/settings-error.ts';
 import type { ClientTlsFlags } from '../../config/tls-settings.ts';
 import { cellRouterOptionsOf, openEngineEventually, withCellOptions } from '../cells/proxy-mode.ts';
-import { engineUrlOf, withClusterOptions } from '../engines/engine-or-cluster.ts';
+import { withEngineOptions } from '../engines/engine-flags.ts';
+import { engineUrlOf } from '../engines/engine-or-cluster.ts';
 import { type OpenEngine, openEngine, withoutSecrets } from '../engines/engine-url.ts';
 import { seconds, wholeNumber } from '../support/arguments.ts';
 import { onStopSignal } from '../support/stop-signals.ts';
@@ -70,14 +71,9 @@ export function proxyCommand(): Command {
     .option('--allow <services>', 'with --to: comma-separated services that may call, or * for all')
     .option('--allow-plaintext', 'with --to: also admit anyone without TLS, while it is being rolled out', false)
     .option('--metrics-listen <host:port>', 'serve Prometheus metrics at /metrics on this address', endpoint)
-    .option('--insecure', 'allow listening on addresses other than loopback; clients are not authenticated', false)
-    .addOption(
-      new Option('--engine <url>', 'URL of the database that has the registry, instead of a cluster').env(
-        'QUORATE_ENGINE',
-      ),
-    )
-    .option('--prefix <text>', 'the schema, database or key prefix that the application uses, if it sets one');
-  withExamples(withTlsOptions(withClusterOptions(withCellOptions(command)), 'for the registry; for a cluster also '), [
+    .option('--insecure', 'allow listening on addresses other than loopback; clients are not authenticated', false);
+  withEngineOptions(withCellOptions(command), 'URL of the database that has the registry, instead of a cluster');
+  withExamples(withTlsOptions(command, 'for the registry; for a cluster also '), [
     'quorate proxy --listen 127.0.0.1:8080 --service orders',
     'quorate proxy --engine postgres://app@db.example/shop',
     'quorate proxy --listen 127.0.0.1:6000 --service search --tcp',

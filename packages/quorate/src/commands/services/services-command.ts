@@ -7,7 +7,6 @@ export function servicesCommand(): Command {
     name: 'services',
     description: 'list the registered services with their instances and health',
     argument: ['name', 'list only the instances of this service'],
-    defaultsToCluster: true,
     examples: [
       'quorate services',
       'quorate services orders --json',

@@ -29,7 +29,7 @@ const REMEDIES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   },
   EngineError: {
     'not-prepared':
-      "Quorate's tables were not found: check the database in the URL; on a database server, pass --prefix for another schema (--schema for quorate kv)",
+      "Quorate's tables were not found: check the database in the URL; on a database server, pass --schema if the application sets one",
   },
   StorageError: {
     'in-use': 'stop that process first, or choose another directory with --data-dir',
