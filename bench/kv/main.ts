@@ -7,11 +7,11 @@ import { median } from '../core/report.ts';
 import { inBatches, type KvContender, type RecordContender } from './contender.ts';
 import { EtcdContender } from './etcd-contender.ts';
 import { below, type LoadResult, runLoad, zipfian } from './load.ts';
-import { benchOnDisk } from './on-disk.ts';
+import { benchBulkLoad, benchOnDisk } from './on-disk.ts';
 import { PostgresContender } from './postgres-contender.ts';
 import { QuorateContender } from './quorate-contender.ts';
 
-const GROUPS: readonly string[] = ['bank', 'hot', 'ycsb', 'latency', 'disk'];
+const GROUPS: readonly string[] = ['bank', 'hot', 'ycsb', 'latency', 'load', 'disk'];
 const RANGES = 16;
 const HOT_ACCOUNTS = 10;
 const RECORD = randomBytes(1000);
@@ -44,8 +44,9 @@ export async function benchKv(
     print(`bench: --only takes ${GROUPS.join(', ')}, not ${unknown}`);
     return 2;
   }
+  if (only.includes('load')) await benchBulkLoad(short, print);
   if (only.includes('disk')) await benchOnDisk(short, print);
-  if (only.length > 0 && only.every((group) => group === 'disk')) return 0;
+  if (only.length > 0 && only.every((group) => group === 'load' || group === 'disk')) return 0;
   const wants = (group: string): boolean => only.length === 0 || only.includes(group);
   const size: Size = short
     ? { accounts: 10_000, records: 1000, forMs: 600 }
@@ -75,8 +76,10 @@ export async function benchKv(
         );
 
     const workloads = [
-      ...(wants('bank') ? [100, 1000].map((inFlight) => bank(banks, size.accounts, inFlight, 3)) : []),
-      ...(wants('hot') ? [bank(banks, HOT_ACCOUNTS, 100, 1)] : []),
+      ...(wants('bank')
+        ? [100, 1000].map((inFlight) => bank(banks, size.accounts, inFlight, { etcd: 3, postgres: 1.5 }))
+        : []),
+      ...(wants('hot') ? [bank(banks, HOT_ACCOUNTS, 100, { etcd: 1, postgres: 1 })] : []),
       ...(wants('ycsb') ? ycsb(stores, size.records) : []),
       ...(wants('latency') ? [commitLatency(quorate, size.accounts)] : []),
     ];
@@ -106,13 +109,13 @@ const bank = (
   contenders: readonly KvContender[],
   accounts: number,
   inFlight: number,
-  etcdTarget: number,
+  targets: { readonly etcd: number; readonly postgres: number },
 ): Workload => ({
   label: `Transfers among ${accounts.toLocaleString('en-US')} accounts`,
   inFlight,
   variants: contenders.map((contender) => ({
     name: contender.name,
-    target: contender.name === 'etcd' ? etcdTarget : 1,
+    target: contender.name === 'etcd' ? targets.etcd : targets.postgres,
     operation(isOver) {
       const from = below(accounts);
       return contender.transfer(from, (from + 1 + below(accounts - 1)) % accounts, isOver);

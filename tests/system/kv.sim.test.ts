@@ -9,7 +9,7 @@ const RUN: Omit<KvSeedOptions, 'seed' | 'timestamps'> = {
   nodes: 4,
   seconds: IS_LONG ? 6 : 3,
   families: FAULT_FAMILIES,
-  shape: IS_LONG ? {} : { meanPauseMs: 80, initialSplits: 2 },
+  shape: IS_LONG ? {} : { meanPauseMs: 80, initialSplits: 2, loaders: 0 },
 };
 
 describe('the transactional key-value store', () => {
@@ -26,6 +26,14 @@ describe('the transactional key-value store', () => {
     },
     240_000,
   );
+
+  test('keeps every commit of an ascending load whose ranges split under faults', async () => {
+    for (let seed = 1; seed <= SEEDS; seed++) {
+      const shape = { clients: 0, localCallers: 0, loaders: 3, ranges: { rangeBytesMax: 8000 } };
+      const { violations } = await new KvRun({ ...RUN, shape, timestamps: 'oracle', seed: String(seed) }).run();
+      expect({ seed, violations }).toEqual({ seed, violations: [] });
+    }
+  }, 240_000);
 
   if (IS_LONG) {
     test('survives a node whose ranges return to an older state', async () => {

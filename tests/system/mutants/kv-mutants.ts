@@ -44,7 +44,15 @@ export async function findViolations(mutant: KvMutant, seeds: number = SEEDS): P
   return (await runChanged(change, PROGRAM, { run, seeds: numbers, checks: CHECKS })) as Found[];
 }
 
-const BUSY: Partial<KvShape> = { clients: 4, callers: 2, localCallers: 0, meanPauseMs: 10, keys: 6, initialSplits: 4 };
+const BUSY: Partial<KvShape> = {
+  clients: 4,
+  callers: 2,
+  localCallers: 0,
+  meanPauseMs: 10,
+  keys: 6,
+  initialSplits: 4,
+  loaders: 0,
+};
 
 function aimed(families: KvSeedOptions['families'], shape: Partial<KvShape> = {}, seconds = 4): KvMutant['run'] {
   return { nodes: 3, seconds, timestamps: 'oracle', families, shape: { ...BUSY, ...shape } };
@@ -177,6 +185,19 @@ export const kvMutants: readonly KvMutant[] = [
     find: 'this.#changes.push({ key, version })',
     replace: 'void 0',
     run: resizing,
+  },
+  {
+    name: 'a split ahead of a load assumes that there is nothing to copy',
+    file: 'leader/exporter.js',
+    find: 'while (this.#cursor < end)',
+    replace: 'while (false)',
+    run: aimed([], {
+      clients: 0,
+      initialSplits: 0,
+      meanOperationMs: 10_000,
+      loaders: 3,
+      ranges: { rangeBytesMax: 8000 },
+    }),
   },
   {
     name: 'a split drops locks',

@@ -170,6 +170,10 @@ export class HostedGroup implements RaftGroup {
     this.#port.schedule(this);
   }
 
+  campaign(): void {
+    this.enqueue({ kind: 'campaign' });
+  }
+
   configure(voters: readonly NodeId[], learners: readonly NodeId[]): Promise<void> {
     if (this.#stopped) return Promise.reject(stopped());
     this.#port.schedule(this);

@@ -79,6 +79,8 @@ export interface RaftGroup {
   readBarrier(done: (error: Error | undefined) => void): void;
   /** Makes the leader send its commit index at the end of this turn, because a follower is waiting for it. */
   tellCommit(): void;
+  /** Starts an election now, so that a new group does not wait for an election timeout. */
+  campaign(): void;
   /** Changes the membership. Resolves when the final, non-joint configuration is committed. */
   configure(voters: readonly NodeId[], learners: readonly NodeId[]): Promise<void>;
   transferLeadership(to: NodeId): Promise<void>;

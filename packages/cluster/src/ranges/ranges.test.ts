@@ -108,6 +108,50 @@ describe('ranges', () => {
       await until(app, async () => (await client.ranges.status()).ranges[0]!.sizeBytes === 0);
     }));
 
+  test.each([
+    { beyond: 0, where: 'at the end of the keys' },
+    { beyond: 200, where: 'in front of other keys' },
+  ])('split ahead of an ascending load $where, so that it is written about once', ({ beyond }) => {
+    const [rangeBytesMax, commits, keysPerCommit, valueBytes] = [400_000, 200, 10, 1000];
+    return clusterWith({ rangeBytesMax }, 1).run(async (app) => {
+      await using client = await app.connect();
+      const kv = client.kv();
+      const value = new Uint8Array(valueBytes);
+      for (let i = 0; i < beyond; i++) await kv.set(['z', (i * 77) % beyond], 'x'.repeat(500));
+      const { ranges } = app.cluster.running.get('a')!;
+      let largestBytes = 0;
+      let next = 0;
+      const load = async (): Promise<void> => {
+        while (next < commits * keysPerCommit) {
+          const atomic = kv.atomic();
+          for (let i = 0; i < keysPerCommit; i++) atomic.set(['k', next++], value);
+          await atomic.commit();
+          largestBytes = Math.max(largestBytes, ...ranges.replicas().map(({ sizeBytes }) => sizeBytes));
+        }
+      };
+      await Promise.all([load(), load(), load()]);
+      await app.sleep(5000);
+      const sizes = (await client.ranges.status()).ranges.map(({ sizeBytes }) => sizeBytes);
+      expect(await kv.count({ prefix: [] })).toBe(next + beyond);
+      expect(Math.max(...sizes)).toBeLessThanOrEqual(rangeBytesMax);
+      // A range also holds the keys that it has handed over, until it has deleted them.
+      expect(largestBytes).toBeLessThan(1.25 * rangeBytesMax);
+      // A split at the median would leave ranges that are half full.
+      expect(sizes.filter((sizeBytes) => sizeBytes > 0.9 * rangeBytesMax).length).toBeGreaterThanOrEqual(4);
+    });
+  });
+
+  test('go on accepting an ascending load while too few nodes are up for a split', () =>
+    clusterWith({ rangeBytesMax: 50_000 }).run(async (app) => {
+      await using client = await app.connect();
+      await client.kv().set(['k'], 1);
+      app.cluster.world.node('c').kill();
+      await app.sleep(3000);
+      for (let i = 0; i < 100; i++) await client.kv().set(['k', i], new Uint8Array(1000));
+      expect(await client.kv().count({ prefix: ['k'] })).toBe(100);
+      expect(await rangeCount(client)).toBe(1);
+    }));
+
   test('split by load', () =>
     clusterWith({ rangeOperationsMax: 100 }, 1).run(async (app) => {
       await using client = await app.connect();

@@ -10,11 +10,13 @@ import type { SeededStream } from '@quorate/sim/random';
 import type { World } from '@quorate/sim/world';
 import type { Violations } from '../core/violations.ts';
 import { BlindWrites } from './blind-writes.ts';
+import { BulkLoad } from './bulk-load.ts';
 import type { KvCluster } from './kv-cluster.ts';
 import type { KvShape } from './shape.ts';
 
 const TRANSACTION_TIMEOUT_MS = 5000;
 const OPERATION_TIMEOUT_MS = 3000;
+const LOAD_PAUSE_MS = 30;
 const PREFIXES = { lists: 'lists', bank: 'accounts', counters: 'counters', events: 'counters' } as const;
 
 export type KvOutcomes = Readonly<Record<'committed' | 'aborted' | 'unknown', number>>;
@@ -40,6 +42,7 @@ export class KvWorkload {
   readonly #lists: ListAppendWorkload;
   readonly #bank: BankWorkload;
   readonly #blind: BlindWrites;
+  readonly #load = new BulkLoad();
   /** The machines whose callers have not finished. */
   readonly #busy = new Set<string>();
   #isBankOpen = false;
@@ -74,10 +77,11 @@ export class KvWorkload {
   }
 
   start(): void {
-    const { clients, callers, meanOperationMs } = this.#shape;
+    const { clients, callers, loaders, meanOperationMs } = this.#shape;
     for (let i = 0; i < clients; i++) {
       this.#startClient(`c${i + 1}`, i, (env, client) => this.#runCallers(env, client.kv(), `c${i + 1}`, callers));
     }
+    if (loaders > 0) this.#startClient('loader', 1, (env, client) => this.#runLoaders(env, client.kv(), loaders));
     this.#startClient('operator', 0, (env, client) =>
       this.#repeat(env, meanOperationMs, () => attempt(this.#operate(client))),
     );
@@ -96,6 +100,9 @@ export class KvWorkload {
     const bank = this.#isBankOpen ? await this.#bank.readAll(kv, 'final') : lists;
     const failure = lists.error ?? bank.error;
     if (failure !== undefined) return `reads fail: ${failure.message}`;
+    const loaded = await attempt(this.#load.check(kv));
+    if (loaded === undefined) return 'the loaded keys cannot be read';
+    for (const problem of loaded) this.#violations.report('exactly-once', problem);
     const blind = await attempt(this.#blind.check(kv));
     for (const problem of blind?.problems ?? []) this.#violations.report('exactly-once', problem);
     return blind?.hasExpired === true ? undefined : 'an expired key is still there';
@@ -133,6 +140,10 @@ export class KvWorkload {
     await Promise.all(
       Array.from({ length: count }, (_, i) => this.#repeat(env, meanPauseMs, () => this.#step(kv, `${name}.${i}`))),
     );
+  }
+
+  async #runLoaders(env: Env, kv: Kv, count: number): Promise<void> {
+    await Promise.all(Array.from({ length: count }, () => this.#repeat(env, LOAD_PAUSE_MS, () => this.#load.step(kv))));
   }
 
   async #repeat(env: Env, meanPauseMs: number, step: () => Promise<unknown>): Promise<void> {

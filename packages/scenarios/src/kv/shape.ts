@@ -21,6 +21,8 @@ export interface KvShape {
   readonly meanOperationMs: number;
   /** Whether the nodes keep their keys in a storage engine. */
   readonly hasEngine: boolean;
+  /** The callers of a bulk load of ascending keys, which makes ranges split at their end. */
+  readonly loaders: number;
   readonly segmentBytes: number;
   readonly ranges: RangesConfig;
 }
@@ -52,5 +54,6 @@ export function drawKvShape(seed: string): KvShape {
         trailingEntries: random.pick([0, snapshotEntries]),
       },
     },
+    loaders: random.pick([0, 0, 3]),
   };
 }

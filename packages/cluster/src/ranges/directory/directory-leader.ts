@@ -37,6 +37,8 @@ import { balanceLeaders, balanceReplicas, finishMove, forgetRemovedNodes, isCopy
 
 /** The interval between rounds while nothing is changing. Otherwise there is one per tick. */
 const IDLE_SYNC_MS = 500;
+/** Rounds stay frequent for this long after a transfer, because a bulk load soon fills the next range. */
+const ALERT_MS = 2000;
 /** A new leader plans only after every live node has had time to report. */
 const FIRST_PLAN_AFTER_MS = 300;
 /** The pages of a transferred span that are deleted per round trip. Neither range can split until all are gone. */
@@ -88,6 +90,7 @@ export class DirectoryLeader {
   /** The background jobs in progress: named ones, and transfers by their id. */
   readonly #jobs: Jobs<'plan' | 'horizon' | 'mark' | number>;
   #syncedAt = Number.NEGATIVE_INFINITY;
+  #transferringAt = Number.NEGATIVE_INFINITY;
 
   constructor(parts: DirectoryLeaderParts) {
     const { env, leadership, machine } = parts;
@@ -120,9 +123,10 @@ export class DirectoryLeader {
     if (directory === undefined) return this.#jobs.start('plan', () => this.#found());
     this.#jobs.start('mark', () => membership.markFounded());
     const view = this.#view(directory);
-    const isChanging =
-      directory.transfers.length > 0 || directory.groups.some((g) => g.isFounding || isCopying(g, view));
     const now = env.clock.monotonic();
+    if (directory.transfers.length > 0) this.#transferringAt = now;
+    const isChanging =
+      now - this.#transferringAt < ALERT_MS || directory.groups.some((g) => g.isFounding || isCopying(g, view));
     // The first round knows of no live nodes, so its reports call every follower lagging.
     const isNew = now - this.#since < FIRST_PLAN_AFTER_MS;
     if (isChanging || isNew || now - this.#syncedAt >= IDLE_SYNC_MS) this.#sync(directory, view);
@@ -147,10 +151,17 @@ export class DirectoryLeader {
       live: view.live,
       leaders: [...reported, { group: DIRECTORY_GROUP, node: peers.self, term: leadership.term }],
     } as const;
-    for (const reply of this.#nodes.send(nodes, sync)) spawn(reply);
+    const replies = Promise.all(this.#nodes.send(nodes, sync));
+    // The key at which a growing range wants to split is outdated by the next tick.
+    spawn(directory.transfers.length > 0 ? replies.then(() => this.#planNow()) : replies);
     // An idle store takes no timestamps, so that it writes nothing.
     if (![...view.reports.values()].some(({ wantsHorizon }) => wantsHorizon)) return;
     this.#jobs.start('horizon', async () => this.#horizon.advance((await timestamps.forSnapshot()) ?? 0));
+  }
+
+  #planNow(): void {
+    const { leadership, machine } = this.#parts;
+    if (!leadership.isOver) this.#plan(machine.directory!, this.#view(machine.directory!));
   }
 
   #plan(directory: Directory, view: ClusterView): void {
@@ -168,7 +179,7 @@ export class DirectoryLeader {
 
   /** Does the work of a transfer's present phase, or a part of it. */
   async #drive(transfer: Transfer): Promise<void> {
-    const { router, leadership, machine } = this.#parts;
+    const { router, leadership } = this.#parts;
     if (transfer.phase === 'copying') {
       if ((await router.call(transfer.from, { kind: 'export', transfer })).kind !== 'ok') return;
     } else {
@@ -183,7 +194,7 @@ export class DirectoryLeader {
     }
     this.#finished.set(transfer.id, transfer.phase);
     // The span is unavailable until the nodes learn of its new owner, so do not wait for the next tick.
-    if (!leadership.isOver) this.#plan(machine.directory!, this.#view(machine.directory!));
+    this.#planNow();
   }
 
   async #commit(next: Directory): Promise<boolean> {

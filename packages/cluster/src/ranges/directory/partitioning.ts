@@ -58,7 +58,21 @@ export function finishFounding(directory: Directory, view: ClusterView): Directo
     const report = group.isFounding ? reportOf(view, group) : undefined;
     return report !== undefined && report.voters.length > 0 && !report.lagging.some((node) => view.live.includes(node));
   });
-  return founded && revise(directory, [{ ...founded, isFounding: false }]);
+  if (founded === undefined) return undefined;
+  // Nothing has been copied yet, so a split can still move to the key that its source wants by now.
+  const transfers = directory.transfers.map((transfer) => {
+    if (transfer.to !== founded.id || founded.isPinned) return transfer;
+    const source = directory.groups.find(({ id }) => id === transfer.from)!;
+    return { ...transfer, start: wantedSplitKey(view, source) ?? transfer.start };
+  });
+  return revise(directory, [{ ...founded, isFounding: false }], { transfers });
+}
+
+/** The key at which a range's leader asks to split because of its size, if it does. */
+function wantedSplitKey(view: ClusterView, range: Group): string | undefined {
+  const [start, key, ...others] = reportOf(view, range)?.sampleKeys ?? [];
+  if (start !== range.start || key === undefined || others.length > 0) return undefined;
+  return range.start < key && key < range.end ? key : undefined;
 }
 
 export function advanceTransfer(directory: Directory, view: ClusterView): Directory | undefined {
@@ -84,7 +98,7 @@ export function advanceTransfer(directory: Directory, view: ClusterView): Direct
   return undefined;
 }
 
-/** Splits a range that is too large or too busy, or merges two that are small and quiet. */
+/** Splits a range that is filling up or too busy, or merges two that are small and quiet. */
 export function resize(directory: Directory, view: ClusterView): Directory | undefined {
   if (directory.transfers.length >= TRANSFERS_MAX) return undefined;
   const { rangeBytesMax, rangeOperationsMax } = view.settings;
@@ -99,6 +113,10 @@ export function resize(directory: Directory, view: ClusterView): Directory | und
     const range = byId.get(id)!;
     return range.isFounding || isTransferring(directory, range) ? undefined : reportOf(view, range);
   };
+  for (const range of ranges) {
+    const key = loadOf(range) && wantedSplitKey(view, range);
+    if (key !== undefined) return split(directory, view, range, key, false);
+  }
   const busy = ranges.filter(
     (range) => (view.reports.get(range.id)?.operationsPerSecond ?? 0) > rangeOperationsMax / 4,
   );

@@ -2,6 +2,7 @@
 import type { Lock } from '../machine/lock-table.ts';
 import type { RangeObserver } from '../machine/range-state.ts';
 import { holds } from '../machine/validation.ts';
+import { sizeOf, sizeOfWrites } from '../machine/version-store.ts';
 import type { Command, Decision, Version } from '../protocol/commands.ts';
 import type { Transfer } from '../protocol/directory.ts';
 import { failed, type GroupReport, MOVED, OK, type RangeRequest, type Reply, retry } from '../protocol/messages.ts';
@@ -9,6 +10,7 @@ import { containsKey } from '../protocol/spans.ts';
 import { anchorOf, type Check, isOlder, type Transaction } from '../protocol/transactions.ts';
 import { NO_LEADER } from '../routing/peers.ts';
 import type { Timestamps } from '../time/timestamps.ts';
+import { AscendingLoad } from './ascending-load.ts';
 import { CommandBatcher } from './command-batcher.ts';
 import { Exporter } from './exporter.ts';
 import type { LeaderContext } from './leader-context.ts';
@@ -21,10 +23,14 @@ import { Waiters } from './waiters.ts';
 const LOCK_WAIT_MS = 500;
 /** How many locks one command waits for in turn. */
 const LOCK_WAITS_MAX = 3;
+/** How long a write waits for a split. After a second, other ranges abort the parts that they have prepared. */
+const SPLIT_WAIT_MS = 500;
 /** How long a `wait` is held if nothing changes. */
 export const WATCH_MS = 2500;
 /** How long an `export` is held while the copy is running. */
 const EXPORT_POLL_MS = 1000;
+
+const SPLITTING = retry('the range is being split');
 
 export interface RangeLeaderParts extends Omit<LeaderContext, 'batcher'> {
   readonly timestamps: Timestamps;
@@ -39,9 +45,13 @@ export class RangeLeader implements RangeObserver {
   readonly #isFull: () => boolean;
   readonly #lockWaiters: Waiters<Lock>;
   readonly #watchers: Waiters<string>;
+  readonly #splitWaiters: Waiters<'split'>;
   readonly #resolver: Resolver;
   readonly #sweeper: Sweeper;
+  readonly #ascending: AscendingLoad;
   #load: LoadMeter;
+  /** The size of the writes that have been submitted and not answered. */
+  #pendingBytes = 0;
   #exporter: Exporter | undefined;
 
   constructor(parts: RangeLeaderParts) {
@@ -50,8 +60,10 @@ export class RangeLeader implements RangeObserver {
     this.#isFull = parts.isFull;
     this.#lockWaiters = new Waiters(env.clock, LOCK_WAIT_MS);
     this.#watchers = new Waiters(env.clock, WATCH_MS);
+    this.#splitWaiters = new Waiters(env.clock, SPLIT_WAIT_MS);
     this.#resolver = new Resolver(this.#context);
     this.#sweeper = new Sweeper(this.#context);
+    this.#ascending = new AscendingLoad(this.#context);
     this.#load = new LoadMeter(env.clock);
     state.observer = this;
   }
@@ -73,6 +85,7 @@ export class RangeLeader implements RangeObserver {
   tick(): void {
     this.#lockWaiters.expire();
     this.#watchers.expire();
+    this.#splitWaiters.expire();
     this.#resolver.tick();
     this.#sweeper.tick();
   }
@@ -84,8 +97,9 @@ export class RangeLeader implements RangeObserver {
     const { medianKey, wantsHorizon } = this.#sweeper;
     this.#sweeper.offerHorizon(horizon);
     const operationsPerSecond = this.#load.perSecond();
+    const splitKey = this.#ascending.splitKey() ?? (sizeBytes > settings.rangeBytesMax ? medianKey : undefined);
     let sampleKeys: readonly string[] = [];
-    if (sizeBytes > settings.rangeBytesMax && medianKey !== undefined) sampleKeys = [state.span.start, medianKey];
+    if (splitKey !== undefined) sampleKeys = [state.span.start, splitKey];
     else if (operationsPerSecond > settings.rangeOperationsMax) sampleKeys = this.#load.sortedSamples();
     return { sizeBytes, keys, locks: state.locks.size, operationsPerSecond, sampleKeys, wantsHorizon };
   }
@@ -93,6 +107,7 @@ export class RangeLeader implements RangeObserver {
   stop(): void {
     this.#context.state.observer = undefined;
     this.#lockWaiters.expireAll();
+    this.#splitWaiters.expireAll();
     this.#watchers.expireAll();
   }
 
@@ -101,6 +116,7 @@ export class RangeLeader implements RangeObserver {
   written(key: string, version: Version): void {
     this.#watchers.wake(key);
     this.#sweeper.written(key, version);
+    this.#ascending.written(key, sizeOf(key, version));
     this.#exporter?.written(key, version);
   }
 
@@ -115,6 +131,8 @@ export class RangeLeader implements RangeObserver {
   resized(): void {
     this.#load = new LoadMeter(this.#context.env.clock);
     this.#sweeper.resized();
+    this.#ascending.resized();
+    this.#splitWaiters.wake('split');
     this.#watchers.expireAll();
   }
 
@@ -122,23 +140,40 @@ export class RangeLeader implements RangeObserver {
 
   async #propose(command: Command): Promise<Reply> {
     const { batcher, state, leadership, settings } = this.#context;
+    let sizeBytes = 0;
     if (command.kind === 'prepare' || command.kind === 'commit') {
+      sizeBytes = sizeOfWrites(command.part.mutations);
       this.#load.count(anchorOf(command.part));
       if (this.#isFull() && storesValues(command.part)) {
         const advice = 'delete keys, add nodes, or keep the data on disk';
         return failed('no-space', `a node holds more than its quota of ${settings.quotaBytes} bytes: ${advice}`);
       }
+      if (this.#mustAwaitSplit(command.part, sizeBytes) && !(await this.#splitWaiters.wait(['split'])))
+        return SPLITTING;
       const delay = this.#exporter?.admit(command.part);
       if (delay !== undefined) await delay;
+      // Applying the command would find the same, but only after its values had been written to the log.
+      if (!command.part.mutations.every(({ start }) => containsKey(state.span, start))) return MOVED;
     }
     for (let waits = 0; ; waits++) {
+      this.#pendingBytes += sizeBytes;
       const result = await batcher.submit(command);
+      this.#pendingBytes -= sizeBytes;
       if (result.kind !== 'locked') return result;
       const { lock } = result;
       if (leadership.isOver) return NO_LEADER;
       if (waits === LOCK_WAITS_MAX || !mayWaitFor(command, lock)) return LOCKED;
       if (state.locks.of(lock.id) === lock && !(await this.#lockWaiters.wait([lock]))) return LOCKED;
     }
+  }
+
+  /** Whether a write of an ascending load would overfill the range, or be copied right after it is applied. */
+  #mustAwaitSplit(part: Transaction, sizeBytes: number): boolean {
+    if (!this.#ascending.isSplitImminent || !storesValues(part)) return false;
+    const { state, settings } = this.#context;
+    if (state.versions.usage.sizeBytes + this.#pendingBytes + sizeBytes > settings.rangeBytesMax) return true;
+    const moving = this.#exporter?.transfer;
+    return moving !== undefined && part.mutations.some(({ start }) => containsKey(moving, start));
   }
 
   async #waitForChange(checks: readonly Check[]): Promise<Reply> {

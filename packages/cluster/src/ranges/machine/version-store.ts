@@ -7,7 +7,7 @@
 import { ByteWriter } from '@quorate/patterns/base';
 import { DELETED, type KeyVersion, type Version } from '../protocol/commands.ts';
 import { ALL_KEYS, KEY_END, keyAfter, type Span } from '../protocol/spans.ts';
-import { compareStamps } from '../protocol/transactions.ts';
+import { compareStamps, type Mutation } from '../protocol/transactions.ts';
 import type { Chain, EngineChange, EngineSpace } from './engine.ts';
 import { SortedKeys } from './sorted-keys.ts';
 
@@ -30,6 +30,11 @@ const NO_VERSIONS: Chain = [];
 
 export function sizeOf(key: string, version: Version): number {
   return key.length + version.data.length + VERSION_OVERHEAD_BYTES;
+}
+
+/** The size of the versions that the mutations would add. */
+export function sizeOfWrites(mutations: readonly Mutation[]): number {
+  return mutations.reduce((bytes, { start, data }) => bytes + start.length + data.length + VERSION_OVERHEAD_BYTES, 0);
 }
 
 /** The version that a snapshot sees, or undefined if the key does not exist in it. */

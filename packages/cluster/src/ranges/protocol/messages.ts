@@ -122,7 +122,10 @@ export interface GroupReport {
   readonly keys: number;
   readonly locks: number;
   readonly operationsPerSecond: number;
-  /** Sorted keys whose median divides the range. Empty unless it is too large or too busy. */
+  /**
+   * Sorted keys whose median divides the range. A range that is too busy reports a sample of its load. One that is too
+   * large, or soon will be, reports its start and the key at which it wants to split. Otherwise the list is empty.
+   */
   readonly sampleKeys: readonly string[];
   /** Whether a later horizon would let it discard something. */
   readonly wantsHorizon: boolean;

@@ -1,4 +1,4 @@
-import type { GroupStatus, RaftCounters } from '../../raft/index.ts';
+import type { GroupStatus, RaftCounters, RaftGroup } from '../../raft/index.ts';
 import { DirectoryLeader, type DirectoryLeaderParts } from '../directory/directory-leader.ts';
 import { DirectoryMachine } from '../directory/directory-machine.ts';
 import { RangeLeader } from '../leader/range-leader.ts';
@@ -158,7 +158,10 @@ export class Replicas {
       nextSlot: manifest.nextSlot + added.length,
       replicas: [...kept, ...added],
     });
-    for (const record of added) await this.#start(storage, record);
+    for (const record of added) {
+      const group = await this.#start(storage, record);
+      if (record.founders[0] === this.#parts.peers.self) group.campaign();
+    }
     for (const { group, slot } of removed) {
       this.#running.get(group)!.stop();
       this.#running.delete(group);
@@ -168,7 +171,7 @@ export class Replicas {
     }
   }
 
-  async #start(storage: ReplicaStorage, record: ReplicaRecord): Promise<void> {
+  async #start(storage: ReplicaStorage, record: ReplicaRecord): Promise<RaftGroup> {
     const { env, spawn, router, settings, rollCall } = this.#parts;
     const id = record.group;
     const machine =
@@ -184,5 +187,6 @@ export class Replicas {
     const onLeader = (node: number, term: number): void => router.learnLeader({ group: id, node, term });
     this.#running.set(id, new Replica({ env, id, group, spawn, rollCall, lead, onLeader }));
     if (machine instanceof RangeMachine) this.#ranges.set(id, machine);
+    return group;
   }
 }
