@@ -26,6 +26,7 @@ function sqlStateOf(error: unknown): string | undefined {
 const SERIALIZATION_FAILURE = '40001';
 const DEADLOCK = '40P01';
 const UNKNOWN_PREPARED_STATEMENT = '26000';
+const DUPLICATE_PREPARED_STATEMENT = '42P05';
 const IN_FAILED_TRANSACTION = '25P02';
 const UNIQUE_VIOLATION = '23505';
 const LOCK_NOT_AVAILABLE = '55P03';
@@ -34,7 +35,10 @@ const UNTRANSLATABLE_CHARACTER = '22P05';
 // These predicates accept the driver's error or its translation.
 export const isServerError = (error: unknown): boolean => sqlStateOf(error) !== undefined;
 export const isInFailedTransaction = (error: unknown): boolean => codeOf(error) === IN_FAILED_TRANSACTION;
-export const isUnknownStatement = (error: unknown): boolean => codeOf(error) === UNKNOWN_PREPARED_STATEMENT;
+/** The session lacks a prepared statement, has it from another client, or has it for a table that was altered since. */
+export const isUnusableStatement = (error: unknown): boolean =>
+  [UNKNOWN_PREPARED_STATEMENT, DUPLICATE_PREPARED_STATEMENT].includes(codeOf(error) as string) ||
+  (codeOf(error) === '0A000' && Object(driverErrorOf(error)).routine === 'RevalidateCachedQuery');
 export const isLockTimeout = (error: unknown): boolean => codeOf(error) === LOCK_NOT_AVAILABLE;
 export const isUntranslatable = (error: unknown): boolean => codeOf(error) === UNTRANSLATABLE_CHARACTER;
 /** postgres.js refuses a transaction on a connection that it has not set aside. */

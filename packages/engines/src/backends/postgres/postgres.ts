@@ -35,7 +35,7 @@ import {
   queryOf,
   unwrapped,
 } from './client.ts';
-import { preparing } from './driver/automatic-prepares.ts';
+import { preparedQuery } from './driver/automatic-prepares.ts';
 import { type QueryWithin, queryWithin } from './driver/in-transaction.ts';
 import { adaptPgPool } from './driver/pg-pool-adapter.ts';
 import type { PgliteClient, PgliteDatabase } from './driver/pglite.ts';
@@ -67,8 +67,8 @@ export interface PostgresOptions extends BackendOptions {
   readonly schema?: string;
   /**
    * Whether to use prepared statements, which saves planning time. A pooler in transaction mode must support them, as
-   * PgBouncer 1.21 and later does with `max_prepared_statements`. By default, only rate limits and
-   * contended locks use them, and only on a `pg.Pool` that connects straight to the server.
+   * PgBouncer 1.21 and later does with `max_prepared_statements`. By default, they are used on a `pg.Pool` that
+   * connects straight to the server. Statements in your transactions are never prepared.
    */
   readonly prepares?: boolean;
   /**
@@ -125,7 +125,7 @@ export class PostgresBackend implements Backend<PostgresClient> {
       () => adaptPgPool(client) ?? adaptPostgresJs(client, env),
     );
     const route = connection.route('other');
-    const query = queryOf(client, 'client', { warnings, prepares: () => Boolean(prepares), route });
+    const query = preparedQuery({ env, warnings, client, prepares }, route);
     const within: QueryWithin = (tx) => queryWithin(tx, warnings);
     const tables = tablesIn(schema, isPool(client) && !hasOnlyOne(client));
     const tablesWithin = tablesIn(schema);
@@ -142,7 +142,7 @@ export class PostgresBackend implements Backend<PostgresClient> {
     this.logs = new PostgresLogs(query, tables);
     this.actors = new PostgresActors(queryOf(client, 'client', { warnings, route }), tables);
     // Rate limits stay off the reserved connection. They bound their own requests by the state of the pool.
-    const limits = metered(client, queryOf(client, 'client', { warnings, ...preparing(client, prepares) }), prepares);
+    const limits = metered(client, preparedQuery({ env, warnings, client, prepares }), prepares);
     this.meters = new PostgresMeters(
       limits.query,
       tables,

@@ -1,67 +1,110 @@
 /**
  * Uses prepared statements on those connections of a `pg.Pool` that lead straight to the server. Planning takes about
- * half the time of a short statement. Behind a pooler, each statement may reach a different session.
+ * half the time of a short statement. Behind a pooler, each statement may reach a different session. See
+ * docs/decisions/0042.
  */
+import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { stateOf } from '../../../runtime/process/shared-state.ts';
+import type { Warnings } from '../../../runtime/warnings.ts';
 import type { PoolAdapter, Route } from '../../sql/reserved-connection.ts';
-import type { PgClient, PostgresClient, QueryOptions } from '../client.ts';
-import { isUnknownStatement } from '../errors.ts';
+import { type PgClient, type PostgresClient, type Query, queryOf } from '../client.ts';
+import { isUnusableStatement } from '../errors.ts';
+import { isInTransaction } from './in-transaction.ts';
 import { adaptPgPool, leadsToServer, PgSession } from './pg-pool-adapter.ts';
+
+/**
+ * A session's plans are discarded when its prepared statements have taken this long in total. A plan that was made for
+ * an empty table scans all of it, and the server would keep that plan until it next analyses the table.
+ */
+const REPLAN_AFTER_MS = 1000;
+
+export interface PreparedQueryOptions {
+  readonly env: EngineEnv;
+  readonly warnings: Warnings;
+  readonly client: PostgresClient;
+  /** The option of `postgres()`. Unless it is set, the connection decides. */
+  readonly prepares: boolean | undefined;
+}
+
+type Send<T> = (connection: PostgresClient) => Promise<T>;
+
+/** Returns the query function for frequent statements. Each text stays in the session, so there must be few of them. */
+export function preparedQuery(options: PreparedQueryOptions, route?: Route<PostgresClient>): Query {
+  const { env, warnings, client, prepares } = options;
+  const pool = prepares === undefined || prepares ? adaptPgPool(client) : undefined;
+  if (pool === undefined)
+    return queryOf(client, 'client', { warnings, prepares: () => Boolean(prepares), ...(route && { route }) });
+  const sessions = new PreparingSessions(env, client, pool, prepares === undefined);
+  return queryOf(client, 'client', {
+    warnings,
+    prepares: (connection) => sessions.prepares(connection),
+    route: (send) => route?.((connection) => sessions.run(connection, send)) ?? sessions.run(client, send),
+  });
+}
 
 /** Set when a pool has a pooler, or its sessions lose their statements because the application runs `discard all`. */
 class PoolPrepares {
   isDisabled = false;
 }
 
-/** Returns the query options for statements that take `route`. An explicit `prepares` option decides by itself. */
-export function preparing(
-  client: PostgresClient,
-  prepares: boolean | undefined,
-  route?: Route<PostgresClient>,
-): QueryOptions {
-  const pool = adaptPgPool(client);
-  if (prepares !== undefined || pool === undefined)
-    return { prepares: () => Boolean(prepares), ...(route && { route }) };
-  const state = stateOf(client, PoolPrepares);
-  const chosen = route ?? ((send) => (state.isDisabled ? send(client) : onCheckedConnection(pool, state, send)));
-  const noteLoss = (error: unknown): never => {
-    state.isDisabled ||= isUnknownStatement(error);
-    throw error;
-  };
-  return {
-    prepares: (connection) => !state.isDisabled && stateOf(connection, PgSession).isDirect === true,
-    route: (send) => chosen(send).catch(noteLoss),
-  };
-}
+class PreparingSessions {
+  readonly #env: EngineEnv;
+  readonly #client: PostgresClient;
+  readonly #pool: PoolAdapter<PostgresClient>;
+  /** Undefined if the application has asked for prepared statements, and so vouches for its pooler. */
+  readonly #automatic: PoolPrepares | undefined;
 
-/** Like `preparing`, but also checks the connections that `route` leaves to the pool. */
-export function preparingAll(
-  client: PostgresClient,
-  prepares: boolean | undefined,
-  route: Route<PostgresClient>,
-): QueryOptions {
-  const options = preparing(client, prepares);
-  const onPool = options.route ?? ((send) => send(client));
-  return {
-    ...options,
-    route: (send) => route((connection) => (connection === client ? onPool(send) : send(connection))),
-  };
-}
+  constructor(env: EngineEnv, client: PostgresClient, pool: PoolAdapter<PostgresClient>, isAutomatic: boolean) {
+    this.#env = env;
+    this.#client = client;
+    this.#pool = pool;
+    this.#automatic = isAutomatic ? stateOf(client, PoolPrepares) : undefined;
+  }
 
-/** Like `pool.query()`, but first checks a new connection for a pooler. */
-async function onCheckedConnection<T>(
-  pool: PoolAdapter<PostgresClient>,
-  state: PoolPrepares,
-  send: (connection: PostgresClient) => Promise<T>,
-): Promise<T> {
-  const checkout = await pool.borrow(() => {});
-  try {
-    if (!(await leadsToServer(checkout.client as PgClient))) state.isDisabled = true;
-    return await send(checkout.client);
-  } catch (error) {
-    checkout.failed(error);
-    throw error;
-  } finally {
-    checkout.release();
+  /** On a pool of one connection, the application may have begun a transaction, which a lost statement would abort. */
+  prepares(connection: PostgresClient): boolean {
+    return this.#automatic === undefined || !(this.#automatic.isDisabled || isInTransaction(connection));
+  }
+
+  /** @param connection A connection that is checked out, or the pool itself. */
+  run<T>(connection: PostgresClient, send: Send<T>): Promise<T> {
+    if (this.#automatic?.isDisabled === true) return send(connection);
+    return connection === this.#client ? this.#runOnAny(send) : this.#runOn(connection as PgClient, send);
+  }
+
+  /** Like `pool.query()`, which does not reveal its connection. */
+  async #runOnAny<T>(send: Send<T>): Promise<T> {
+    const checkout = await this.#pool.borrow(() => {});
+    try {
+      return await this.#runOn(checkout.client as PgClient, send);
+    } catch (error) {
+      checkout.failed(error);
+      throw error;
+    } finally {
+      checkout.release();
+    }
+  }
+
+  async #runOn<T>(connection: PgClient, send: Send<T>): Promise<T> {
+    const [automatic, { clock }] = [this.#automatic, this.#env];
+    const session = stateOf(connection, PgSession);
+    if (automatic !== undefined && !(session.isDirect ?? (await leadsToServer(connection)))) automatic.isDisabled = true;
+    if (!this.prepares(connection)) return send(connection);
+    if (session.plansUsedMs >= REPLAN_AFTER_MS) {
+      session.plansUsedMs = 0;
+      // Some compatible servers lack this command. A broken connection fails the statement too.
+      await connection.query('discard plans').catch(() => {});
+    }
+    const sentAt = clock.monotonic();
+    try {
+      return await send(connection);
+    } catch (error) {
+      if (automatic === undefined || !isUnusableStatement(error)) throw error;
+      // The server has not executed the statement, so it is safe to send it again.
+      automatic.isDisabled = true;
+      return await send(connection);
+    } finally {
+      session.plansUsedMs += clock.monotonic() - sentAt;
+    }
   }
 }

@@ -21,6 +21,8 @@ interface Pool {
 export class PgSession {
   /** Whether the connection leads straight to a server. Undefined until that has been checked. */
   isDirect: boolean | undefined;
+  /** How long prepared statements have taken since the session's plans were last discarded. */
+  plansUsedMs = 0;
   /** Set while the session listens. `stop` runs before the connection returns to the pool, and returns a statement. */
   listening: { stop(): string } | undefined;
 }

@@ -13,8 +13,8 @@ import type { Warnings } from '../../../runtime/warnings.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
 import { describeExhaustion, has, saturatingRequests } from '../../sql/pool.ts';
 import { SCAN_NAMES, UNUSED_MS, UnusedNames } from '../../sql/unused-names.ts';
-import { type PostgresClient, type Query, queryOf, type Row } from '../client.ts';
-import { preparing } from '../driver/automatic-prepares.ts';
+import { type PostgresClient, type Query, type Row } from '../client.ts';
+import { preparedQuery } from '../driver/automatic-prepares.ts';
 import { isInTransaction, queryWithin } from '../driver/in-transaction.ts';
 import { isConcurrentUpdate } from '../errors.ts';
 import { prefixCondition } from '../expressions.ts';
@@ -61,7 +61,7 @@ export class PostgresLeases implements LeaseStore {
         ? stateOf(client, PoolListener, () => new PoolListener(env, client, connection.route('session')))
         : undefined;
     const queryIn = (lane: 'lease' | 'renewal'): Query =>
-      queryOf(client, 'client', { warnings, ...preparing(client, prepares, connection.route(lane)) });
+      preparedQuery({ env, warnings, client, prepares }, connection.route(lane));
     this.maxConcurrentAcquires = saturatingRequests(client);
     this.#client = client;
     this.#connection = connection;

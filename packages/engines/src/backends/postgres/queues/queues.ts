@@ -25,7 +25,7 @@ import { AddBatcher } from '../../support/add-batcher.ts';
 import { CLAIM_MAX, invalidCursor } from '../../support/queue-limits.ts';
 import { isFinished } from '../../support/queue-stages.ts';
 import { type PostgresClient, type Query, queryOf } from '../client.ts';
-import { preparingAll } from '../driver/automatic-prepares.ts';
+import { preparedQuery } from '../driver/automatic-prepares.ts';
 import { queryWithin } from '../driver/in-transaction.ts';
 import { isNull } from '../driver/rows.ts';
 import { isLockTimeout } from '../errors.ts';
@@ -142,10 +142,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     this.#warnings = warnings;
     this.#query = queryOf(client, 'client', { warnings });
     this.#workerQuery = queryOf(client, 'client', { warnings, route: connection.route('other') });
-    const prepared = queryOf(client, 'client', {
-      warnings,
-      ...preparingAll(client, prepares, connection.route('other')),
-    });
+    const prepared = preparedQuery({ env, warnings, client, prepares }, connection.route('other'));
     this.#journals = new PostgresJournals(tables, { application: this.#query, worker: this.#workerQuery, prepared });
     this.#floors = new ScanFloors(env, this.#workerQuery, this.#sql.probe());
     this.#batcher = new AddBatcher(env, (queue, jobs) => this.#add(queue, jobs));
