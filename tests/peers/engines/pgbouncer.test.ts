@@ -117,7 +117,9 @@ describe.skipIf(programs === undefined || path === undefined)('PgBouncer in tran
       await shared.prepare();
       const insert = `insert into growing.quorate_record (key, value, rev) select n, '', 1 from generate_series($1::int, $2::int) n`;
       await pool.query(insert, [0, 0]);
-      await pool.query('alter table growing.quorate_record set (autovacuum_enabled = off); analyze growing.quorate_record');
+      await pool.query(
+        'alter table growing.quorate_record set (autovacuum_enabled = off); analyze growing.quorate_record',
+      );
       const planAfter = async (reads: number): Promise<string> => {
         for (let i = 0; i < reads; i++) await shared.backend.records.get('0');
         const { rows } = await pool.query('select name from pg_prepared_statements');

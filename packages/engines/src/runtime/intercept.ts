@@ -16,17 +16,46 @@ const STREAMS: readonly PropertyKey[] = ['released', 'watch', 'wakeups', 'ending
   | keyof QueueStore
 )[];
 
-/** Wraps one request. `subject` is its first argument: a name or key, or an object with a name. */
-export type Interceptor = (method: string, subject: unknown, send: () => Promise<unknown>) => Promise<unknown>;
+/** Sends one request. Its first argument is its subject: a name or key, or an object with a name. */
+export type Send = (...args: unknown[]) => Promise<unknown>;
 
-/** Returns a live view of `port` whose requests pass through `interceptor`. Optional methods stay optional. */
-export function intercept<Port extends object>(port: Port, interceptor: Interceptor): Port {
-  return viewOf(port, (name) => {
-    const member: unknown = Reflect.get(port, name);
-    if (typeof member !== 'function') return member;
-    if (LOCAL_METHODS.includes(name) || STREAMS.includes(name)) return member.bind(port);
-    return (...args: unknown[]) => interceptor(name as string, args[0], () => member.apply(port, args));
+/**
+ * Returns a view of `target` in which `wrap` has replaced each method and object. A member is wrapped once, on first
+ * use, and again only if it is replaced, as a spy in a test does. Optional members stay optional.
+ */
+export function wrapMembers<T extends object>(target: T, wrap: (name: PropertyKey, member: object) => unknown): T {
+  const known = new Map<PropertyKey, { readonly member: object; readonly wrapped: unknown }>();
+  return viewOf(target, (name) => {
+    const member: unknown = target[name as keyof T];
+    if (typeof member !== 'function' && (typeof member !== 'object' || member === null)) return member;
+    const entry = known.get(name);
+    if (entry?.member === member) return entry.wrapped;
+    const wrapped = wrap(name, member);
+    known.set(name, { member, wrapped });
+    return wrapped;
   });
+}
+
+/** Returns a view of `port` in which `wrap` has replaced each method that sends a request. */
+export function wrapRequests<Port extends object>(port: Port, wrap: (method: string, send: Send) => Send): Port {
+  return wrapMembers(port, (name, member) => {
+    if (typeof member !== 'function') return member;
+    const bound: Send = member.bind(port);
+    return LOCAL_METHODS.includes(name) || STREAMS.includes(name) ? bound : wrap(name as string, bound);
+  });
+}
+
+/** Returns a view of `port` whose requests pass through `interceptor`. */
+export function intercept<Port extends object>(
+  port: Port,
+  interceptor: (method: string, subject: unknown, send: () => Promise<unknown>) => Promise<unknown>,
+): Port {
+  return wrapRequests(
+    port,
+    (method, send) =>
+      (...args) =>
+        interceptor(method, args[0], () => send(...args)),
+  );
 }
 
 /** Returns an object whose properties are read with `get`. It wraps an empty one, because `target` may be frozen. */

@@ -52,8 +52,19 @@ export function withTimeout<T>(
   return new Promise<T>((resolve, reject) => {
     const deadline = Instant.add(env.clock.monotonic(), timeoutMs);
     const timer = env.timers.at(deadline, () => reject(timedOut(deadline)));
-    // The inner promise turns a synchronous throw into a rejection.
-    new Promise<T>((done) => done(call())).then(resolve, reject).finally(() => timer[Symbol.dispose]());
+    const succeed = (value: T): void => {
+      timer[Symbol.dispose]();
+      resolve(value);
+    };
+    const fail = (error: unknown): void => {
+      timer[Symbol.dispose]();
+      reject(error);
+    };
+    try {
+      Promise.resolve(call()).then(succeed, fail);
+    } catch (error) {
+      fail(error);
+    }
   });
 }
 

@@ -9,13 +9,16 @@ import type { Keys } from './keys.ts';
 
 /**
  * Lua that issues the next token: the last one plus 1, or the time in microseconds if that is greater, so tokens
- * increase even after data loss. `tostring` would lose digits. This form is exact until the year 2255.
+ * increase even after data loss. It is usually the time, which then needs one write and no formatting. `tostring` would
+ * lose digits. This form is exact until the year 2255.
  */
 export const NEXT_TOKEN = `
 local function grown(key)
   local time = redis.call('time')
-  local last = tonumber(redis.call('get', key) or '0')
-  local next = string.format('%.0f', math.max(time[1] * 1000000 + time[2], last + 1))
+  local next = time[1] .. string.sub('00000' .. time[2], -6)
+  local last = tonumber(redis.call('getset', key, next) or '0')
+  if last < tonumber(next) then return next end
+  next = string.format('%.0f', last + 1)
   redis.call('set', key, next)
   return next
 end
@@ -59,8 +62,8 @@ if redis.call('hget', KEYS[1], 'token') ~= ARGV[1] then return 0 end
 return redis.call('pexpire', KEYS[1], ARGV[2])`);
 
 /**
- * KEYS: lease, waiting, last. ARGV: attempt, channel, and the time in which the first waiter must claim the lease,
- * which is handed to it. Returns 2 if only polling waiters remain.
+ * KEYS: lease, waiting, last. ARGV: attempt, channel. The lease is handed to the first waiter, which must claim it
+ * within its turn. Returns 2 if only polling waiters remain.
  */
 const RELEASE = scriptOf(`${NEXT_TOKEN}
 local owner, awaited = unpack(redis.call('hmget', KEYS[1], 'owner', 'awaited'))
@@ -74,7 +77,7 @@ if not first or type(redis.pcall('publish', ARGV[2], first)) ~= 'number' then re
 redis.call('zrem', KEYS[2], first)
 redis.call('hset', KEYS[1], 'owner', first, 'token', grown(KEYS[3]))
 if redis.call('exists', KEYS[2]) == 1 then redis.call('hset', KEYS[1], 'awaited', '1') end
-redis.call('pexpire', KEYS[1], ARGV[3])
+redis.call('pexpire', KEYS[1], '${TURN_MS}')
 return 1`);
 
 /**
@@ -142,7 +145,7 @@ export class RedisLeases implements LeaseStore {
   async release(name: string, attempt: string): Promise<boolean> {
     this.#standing.set(attempt, false);
     const keys = [this.#keys.lease(name), this.#keys.waiting(name), this.#keys.last];
-    const released = Number(await this.#run(RELEASE, keys, [attempt, this.#keys.turns, String(TURN_MS)]));
+    const released = Number(await this.#run(RELEASE, keys, [attempt, this.#keys.turns]));
     this.#hadWaiters.set(name, released === 2);
     return released > 0;
   }

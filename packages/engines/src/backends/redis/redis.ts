@@ -93,10 +93,14 @@ export class RedisBackend implements Backend {
     const ask = runOf(client);
     // A user that only shares data may have access to the keys of stores alone.
     this.#check = memoized(() => checkEviction(ask, [keys.last, `{${prefix}/0}`], eviction, warnings));
-    const run: Run = async (...request) => {
-      await this.#check();
-      return ask(...request);
-    };
+    let isChecked = false;
+    const run: Run = (...request) =>
+      isChecked
+        ? ask(...request)
+        : this.#check().then(() => {
+            isChecked = true;
+            return ask(...request);
+          });
     this.#asksInfo = eviction !== 'accept';
     this.#run = run;
     this.#keys = keys;

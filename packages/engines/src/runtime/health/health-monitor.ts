@@ -6,7 +6,7 @@
 import type { Backend } from '../../ports/backend.ts';
 import type { EngineEnv } from '../async/time.ts';
 import { isOutage } from '../errors/classify.ts';
-import { nameOfSubject } from '../intercept.ts';
+import type { Send } from '../intercept.ts';
 import type { Warnings } from '../warnings.ts';
 import { OUTAGE_MS, OutageDetector } from './outage-detector.ts';
 import type { PortName, Request } from './request.ts';
@@ -41,47 +41,56 @@ export class HealthMonitor {
     return guard;
   }
 
-  /** Observes a request that has just been sent. Its error may be reclassified as transient. */
-  observe<T>(port: PortName, method: string, subject: unknown, response: Promise<T>): Promise<T> {
-    // A custom backend may have further methods that return no promise.
-    if (typeof Object(response).then !== 'function') return response;
+  /** Wraps one method of a port, so that its requests are observed. Their errors may be reclassified as transient. */
+  observing(port: PortName, method: string, send: Send): Send {
     const { clock } = this.#env;
-    const request: Request = { port, method, key: () => `${method} ${nameOfSubject(subject)}` };
-    const now = clock.monotonic();
-    if (this.#outages.sent(now))
-      this.#warnOfOutage('the server is not responding, or the client has no free connection');
+    const { availability } = this.guard(port);
     // A relay reports its own stalls, and the clock has no table that could be locked.
-    const canStall = port !== 'outboxes' && port !== 'clock';
-    if (canStall && this.#stalls.sent(method, now)) this.#warnOfStall(request);
-    return response.then(
-      (value) => {
-        if (canStall) this.#stalls.responded(method);
-        this.#guards.get(port)?.availability.responded(now, clock.monotonic());
-        this.#refusals.succeeded(request);
-        if (this.#outages.succeeded(request, value, clock)) this.#hasWarned = false;
-        return value;
-      },
-      (original: unknown) => {
-        const error = this.#refusals.classify(request, original, clock.monotonic());
-        if (canStall && isOutage(error)) this.#stalls.failed(method, error.message);
-        else if (canStall) this.#stalls.responded(method);
-        if (!isOutage(error)) this.#guards.get(port)?.availability.responded(now, clock.monotonic());
-        if (!isOutage(error)) this.#outages.refused();
-        else if (this.#outages.failed(request, clock.monotonic())) this.#warnOfOutage(error.message);
-        throw error;
-      },
-    );
+    const stalls = port === 'outboxes' || port === 'clock' ? undefined : this.#stalls;
+    return (...args) => {
+      const response = send(...args);
+      // A custom backend may have further methods that return no promise.
+      if (typeof response?.then !== 'function') return response;
+      const request: Request = { port, method, subject: args[0] };
+      const sentAt = clock.monotonic();
+      if (this.#outages.sent(sentAt))
+        this.#warnOfOutage('the server is not responding, or the client has no free connection');
+      if (stalls?.sent(method, sentAt)) this.#warnOfStall(request);
+      return response.then(
+        (value) => {
+          stalls?.responded(method);
+          availability.responded(sentAt, clock.monotonic());
+          this.#refusals.succeeded(request);
+          if (this.#outages.succeeded(request, value, clock)) this.#hasWarned = false;
+          return value;
+        },
+        (original: unknown) => {
+          const now = clock.monotonic();
+          const error = this.#refusals.classify(request, original, now);
+          if (isOutage(error)) {
+            stalls?.failed(method, error.message);
+            if (this.#outages.failed(request, now)) this.#warnOfOutage(error.message);
+          } else {
+            stalls?.responded(method);
+            availability.responded(sentAt, now);
+            this.#outages.refused();
+          }
+          throw error;
+        },
+      );
+    };
   }
 
-  /** Observes only whether the server accepted the credentials. */
-  observeLogin<T>(response: Promise<T>): Promise<T> {
-    return response.then(
-      (value) => {
-        this.#refusals.loggedIn();
-        return value;
-      },
-      (error: unknown) => Promise.reject(this.#refusals.classifyLogin(error)),
-    );
+  /** Like `observing`, but observes only whether the server accepts the credentials. */
+  observingLogin(send: Send): Send {
+    return (...args) =>
+      send(...args).then(
+        (value) => {
+          this.#refusals.loggedIn();
+          return value;
+        },
+        (error: unknown) => Promise.reject(this.#refusals.classifyLogin(error)),
+      );
   }
 
   #warnOfStall({ port, method }: Request): void {

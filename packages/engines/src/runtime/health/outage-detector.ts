@@ -1,5 +1,5 @@
 import type { EngineEnv } from '../async/time.ts';
-import type { Request } from './request.ts';
+import { keyOf, type Request } from './request.ts';
 import { GAP_MS, SILENCE_STEP_MS } from './stall-detector.ts';
 
 /** Failures or silence count as an outage after this time. */
@@ -60,7 +60,7 @@ export class OutageDetector {
 
   /** Returns true if requests have been failing long enough. */
   failed(request: Request, now: number): boolean {
-    const [key, silentMs, before] = [request.key(), this.#silentMs ?? 0, this.#failures];
+    const [key, silentMs, before] = [keyOf(request), this.#silentMs ?? 0, this.#failures];
     this.#silentMs = undefined;
     this.#isRecovering = false;
     if (request.port !== 'meters') this.#storeFailedAt = now;
@@ -80,7 +80,7 @@ export class OutageDetector {
     if (request.port === 'meters' && now - this.#storeFailedAt <= GAP_MS) return false;
     const hasWritten = isWrite(request, response);
     if (hasWritten) this.#wroteAt = now;
-    if (this.#failing.delete(request.key())) this.#isRecovering = true;
+    if (this.#failing.delete(keyOf(request))) this.#isRecovering = true;
     if (!this.#isRecovering && !hasWritten) return false;
     // A server with a full disk can still update rows in place.
     for (const failedAt of this.#failing.values()) if (failedAt > now - RETRYING_MS) return false;

@@ -7,9 +7,10 @@ export const GAP_MS = 15_000;
 
 interface Stall {
   lastedMs: number;
+  /** Negative infinity after a response. The entry stays, because deleting it would cost every request a rehash. */
   sentAt: number;
   isReported: boolean;
-  error?: string;
+  error: string | undefined;
 }
 
 /** Detects one method that keeps failing while others work. One table may be locked, or locked only for writes. */
@@ -20,7 +21,7 @@ export class StallDetector {
   sent(method: string, now: number): boolean {
     const stall = this.#stalls.get(method);
     if (stall === undefined || now - stall.sentAt > GAP_MS) {
-      this.#stalls.set(method, { lastedMs: 0, sentAt: now, isReported: false });
+      this.#stalls.set(method, { lastedMs: 0, sentAt: now, isReported: false, error: undefined });
       return false;
     }
     stall.lastedMs += Math.min(now - stall.sentAt, SILENCE_STEP_MS);
@@ -34,7 +35,8 @@ export class StallDetector {
   }
 
   responded(method: string): void {
-    this.#stalls.delete(method);
+    const stall = this.#stalls.get(method);
+    if (stall !== undefined) stall.sentAt = Number.NEGATIVE_INFINITY;
   }
 
   lastError(method: string): string | undefined {

@@ -40,7 +40,7 @@ test.each([
 
 test('the minute restarts after an outage, and after a period without requests', () => {
   const refusals = new TransientRefusals();
-  const request = { port: 'leases', method: 'acquire', key: () => 'x' } as const;
+  const request = { port: 'leases', method: 'acquire', subject: 'x' } as const;
   const [refused, away] = [
     new EngineError('refused', 'odd', { reason: 'possibly-transient' }),
     new EngineError('unavailable', 'away'),

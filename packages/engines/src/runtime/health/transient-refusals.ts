@@ -1,6 +1,6 @@
 import { LruMap } from '@quorate/patterns/resilience';
 import { EngineError } from '../errors/engine-error.ts';
-import type { Request } from './request.ts';
+import { keyOf, type Request } from './request.ts';
 
 const WINDOW_MS = 60_000;
 const REQUESTS_MAX = 10_000;
@@ -23,7 +23,7 @@ export class TransientRefusals {
   succeeded(request: Request): void {
     this.#hasLoggedIn = true;
     this.#workingMethods.add(request.method);
-    if (this.#refused.size > 0) this.#refused.delete(request.key());
+    if (this.#refused.size > 0) this.#refused.delete(keyOf(request));
   }
 
   /** Credentials that have worked before are probably being rotated. */
@@ -36,7 +36,7 @@ export class TransientRefusals {
 
   /** Returns the error to give to the caller. */
   classify(request: Request, original: unknown, now: number): unknown {
-    const [error, key] = [this.classifyLogin(original), request.key()];
+    const [error, key] = [this.classifyLogin(original), keyOf(request)];
     // A request made under a lease may be the first of its kind.
     const hasWorked = this.#workingMethods.has(request.method) || this.#workingMethods.has('acquire');
     if (Object(error).code === 'unavailable') this.#refused.delete(key);

@@ -88,7 +88,8 @@ class PreparingSessions {
   async #runOn<T>(connection: PgClient, send: Send<T>): Promise<T> {
     const [automatic, { clock }] = [this.#automatic, this.#env];
     const session = stateOf(connection, PgSession);
-    if (automatic !== undefined && !(session.isDirect ?? (await leadsToServer(connection)))) automatic.isDisabled = true;
+    if (automatic !== undefined && !(session.isDirect ?? (await leadsToServer(connection))))
+      automatic.isDisabled = true;
     if (!this.prepares(connection)) return send(connection);
     if (session.plansUsedMs >= REPLAN_AFTER_MS) {
       session.plansUsedMs = 0;

@@ -13,7 +13,7 @@ import type { Warnings } from '../../../runtime/warnings.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
 import { describeExhaustion, has, saturatingRequests } from '../../sql/pool.ts';
 import { SCAN_NAMES, UNUSED_MS, UnusedNames } from '../../sql/unused-names.ts';
-import { type PostgresClient, type Query, type Row } from '../client.ts';
+import type { PostgresClient, Query, Row } from '../client.ts';
 import { preparedQuery } from '../driver/automatic-prepares.ts';
 import { isInTransaction, queryWithin } from '../driver/in-transaction.ts';
 import { isConcurrentUpdate } from '../errors.ts';
