@@ -48,10 +48,11 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
   --only a,b   run only these groups (patterns and ready; for store: writes, reads, restart, growth;
                for queue: redis, postgres, sqlite, drain, add, latency, keys, and on request backlog, long-transaction;
                for streams: append, replay, scale, latency, redis;
+               for core: writes;
                for services: proxy, fetch, dns, health;
                for workflows: throughput, alone, signal, children, sleeping;
                for actors: calls, peers, pauses, memory;
-               for kv: bank, hot, ycsb, latency, and on request disk;
+               for kv: bank, hot, ycsb, latency, and on request load, disk;
                for engines: locks, limits, outbox, jobs)
   --keys N     number of keys (store; default: 1,000,000)`;
 
@@ -113,7 +114,7 @@ async function bench({ name, short, runs: asked, only, keys }: Options): Promise
             pageKeys: [10_000, 100_000, 1_000_000],
             checkPerf: true,
           };
-      return benchCore({ runs, ...size }, print);
+      return benchCore({ runs, only, ...size }, print);
     }
     case 'embedded':
       return benchEmbedded({ runs, ...(short ? { keys: 1000, forMs: 200 } : { keys: 10_000, forMs: 1000 }) }, print);

@@ -14,6 +14,8 @@ import { type Figure, table } from './report.ts';
 
 export interface CoreBenchOptions {
   readonly runs: number;
+  /** `writes` measures only writes with 1,000 in flight. Empty for everything. */
+  readonly only: readonly string[];
   readonly seconds: number;
   readonly gapRounds: number;
   readonly watchers: number;
@@ -27,9 +29,15 @@ export interface CoreBenchOptions {
 const ETCD = 'etcd';
 const GATEWAY = 'Quorate, etcd protocol';
 const NATIVE = 'Quorate, native';
+const WRITE_TARGETS = { [GATEWAY]: 4, [NATIVE]: 6 };
 
 /** Runs the benchmark and returns the exit status, which is 2 if etcd is not installed. */
 export async function benchCore(options: CoreBenchOptions, print: (text: string) => void): Promise<number> {
+  const unknown = options.only.find((group) => group !== 'writes');
+  if (unknown !== undefined) {
+    print(`bench: --only takes writes, not ${unknown}`);
+    return 2;
+  }
   const program = findProgram('etcd');
   if (program === undefined) {
     print('bench core: etcd is not installed (on Debian: apt-get install etcd-server)');
@@ -37,7 +45,7 @@ export async function benchCore(options: CoreBenchOptions, print: (text: string)
   }
   const figures: Figure[] = [];
   // Paged reads use fresh clusters, because their million keys would distort the other measurements.
-  for (const part of [measure, pages]) {
+  for (const part of options.only.length > 0 ? [concurrentWrites] : [measure, pages]) {
     const etcd = await EtcdCluster.start(program);
     const quorate = await QuorateCluster.start();
     try {
@@ -60,6 +68,19 @@ async function connectAll(etcd: EtcdCluster, quorate: QuorateCluster): Promise<S
     { name: GATEWAY, cluster: quorate, contender: await EtcdContender.connect(GATEWAY, gateway) },
     { name: NATIVE, cluster: quorate, contender: await NativeContender.connect(NATIVE, quorate.native) },
   ];
+}
+
+async function concurrentWrites(
+  etcd: EtcdCluster,
+  quorate: QuorateCluster,
+  options: CoreBenchOptions,
+  print: (text: string) => void,
+): Promise<Figure[]> {
+  const sides = await connectAll(etcd, quorate);
+  for (const { cluster, contender } of sides) await throughput(cluster, putOf(contender), 100, 1);
+  const figures = await rates('writes, 1,000 in flight', sides, putOf, 1000, options, print, WRITE_TARGETS);
+  for (const { contender } of sides) await contender.close();
+  return figures;
 }
 
 /** Measures paged reads. The cost of a page should not depend on the total number of keys. */
@@ -95,7 +116,7 @@ async function measure(
   const figures = [
     ...(await rates('writes, one at a time', sides, putOf, 1, options, print, { [NATIVE]: 1.2 })),
     ...(await rates('writes, 100 in flight', sides, putOf, 100, options, print)),
-    ...(await rates('writes, 1,000 in flight', sides, putOf, 1000, options, print, { [GATEWAY]: 4, [NATIVE]: 5 })),
+    ...(await rates('writes, 1,000 in flight', sides, putOf, 1000, options, print, WRITE_TARGETS)),
     ...(await rates('linearizable reads, 100 in flight', sides, getOf, 100, options, print)),
     ...(await rates('linearizable reads, 1,000 in flight', sides, getOf, 1000, options, print)),
     await fanOut(sides, options, print),

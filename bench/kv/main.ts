@@ -162,6 +162,8 @@ function commitLatency(quorate: QuorateContender, accounts: number): Workload {
 /** Measures the variants in alternation, and returns a table row of medians for each. */
 async function measure({ label, inFlight, variants }: Workload, runs: number, forMs: number): Promise<string[]> {
   const results = variants.map((): LoadResult[] => []);
+  // A process that has just started spends its first seconds compiling.
+  for (const { operation } of variants) await runLoad(inFlight, forMs, operation);
   for (let run = 0; run < runs; run++)
     for (const [at, { operation }] of variants.entries()) results[at]!.push(await runLoad(inFlight, forMs, operation));
   const medianOf = (at: number, field: Exclude<keyof LoadResult, 'errors'>): number =>

@@ -195,6 +195,23 @@ describe('ranges', () => {
     }));
 });
 
+describe('a commit across ranges', () => {
+  test('is visible without delay, although a busy range puts off releasing its locks', () =>
+    clusterWith().run(async (app) => {
+      await using client = await app.connect();
+      const kv = client.kv();
+      await client.ranges.split(['m']);
+      await app.sleep(1000);
+      for (let round = 1; round <= 5; round++) {
+        await Promise.all([0, 1, 2].map((i) => kv.atomic().set(['a', i], round).set(['z', i], round).commit()));
+        await app.sleep(10);
+        const began = app.env.clock.monotonic();
+        expect((await kv.get(['z', 0])).value).toBe(round);
+        expect(app.env.clock.monotonic() - began).toBeLessThan(20);
+      }
+    }));
+});
+
 describe('a snapshot', () => {
   test('outlives the retention period while it is open', () =>
     clusterWith({}, 1).run(async (app) => {

@@ -68,6 +68,7 @@ function expectLike(value: unknown, path: string, sample: object): void {
 const RAFT: { readonly [option in keyof Required<NonNullable<Scenario['raft']>>]: Check } = {
   electionTimeoutMs: number,
   heartbeatIntervalMs: number,
+  commitNoticeMs: number,
   preVote: boolean,
   checkQuorum: boolean,
   reads: (value, path) => expectOneOf(value, path, ['index', 'lease']),

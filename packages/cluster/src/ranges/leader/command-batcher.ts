@@ -112,6 +112,13 @@ export class CommandBatcher {
   }
 
   submit(command: Command): Promise<Result> {
+    const result = this.submitLater(command);
+    this.flush();
+    return result;
+  }
+
+  /** Adds a command to the next batch without starting one. It waits for the next `submit` or `flush`. */
+  submitLater(command: Command): Promise<Result> {
     if (this.#leadership.isOver) return Promise.resolve(NO_LEADER);
     let batch = this.#open[this.#open.length - 1];
     if (batch === undefined || batch.isFull) {
@@ -119,11 +126,13 @@ export class CommandBatcher {
       batch = new Batch(this.#closed);
       this.#open.push(batch);
     }
-    if (!this.#isRunning) {
-      this.#isRunning = true;
-      this.#tasks.defer(() => void this.#run());
-    }
     return batch.add(command);
+  }
+
+  flush(): void {
+    if (this.#isRunning || this.#open.length === 0) return;
+    this.#isRunning = true;
+    this.#tasks.defer(() => void this.#run());
   }
 
   /** Returns the `settled` promises of the closed batches that may write in the spans. */

@@ -74,7 +74,7 @@ export class RangeLeader implements RangeObserver {
         for (const { start } of request.scans) this.#load.count(start);
         return serveRead(this.#context, this.#lockWaiters, request.at, request.scans);
       case 'propose':
-        return this.#propose(request.command);
+        return request.command.kind === 'resolve' ? this.#resolve(request.command) : this.#propose(request.command);
       case 'wait':
         return this.#waitForChange(request.checks);
       case 'export':
@@ -83,6 +83,7 @@ export class RangeLeader implements RangeObserver {
   }
 
   tick(): void {
+    this.#context.batcher.flush();
     this.#lockWaiters.expire();
     this.#watchers.expire();
     this.#splitWaiters.expire();
@@ -106,6 +107,7 @@ export class RangeLeader implements RangeObserver {
 
   stop(): void {
     this.#context.state.observer = undefined;
+    this.#context.batcher.flush();
     this.#lockWaiters.expireAll();
     this.#splitWaiters.expireAll();
     this.#watchers.expireAll();
@@ -138,6 +140,17 @@ export class RangeLeader implements RangeObserver {
 
   // --- Requests
 
+  /**
+   * In a busy range, a resolution that no request is waiting for shares the log entry of the next command. Another lock
+   * shows that one is coming.
+   */
+  #resolve(command: Command): Promise<Reply> {
+    const { batcher, state } = this.#context;
+    const canWait = state.locks.size > 1 && this.#lockWaiters.isEmpty && this.#watchers.isEmpty;
+    // Only `prepare` and `commit` can meet a lock.
+    return (canWait ? batcher.submitLater(command) : batcher.submit(command)) as Promise<Reply>;
+  }
+
   async #propose(command: Command): Promise<Reply> {
     const { batcher, state, leadership, settings } = this.#context;
     let sizeBytes = 0;
@@ -162,6 +175,8 @@ export class RangeLeader implements RangeObserver {
       if (result.kind !== 'locked') return result;
       const { lock } = result;
       if (leadership.isOver) return NO_LEADER;
+      // The command that releases the lock may be waiting for a batch.
+      batcher.flush();
       if (waits === LOCK_WAITS_MAX || !mayWaitFor(command, lock)) return LOCKED;
       if (state.locks.of(lock.id) === lock && !(await this.#lockWaiters.wait([lock]))) return LOCKED;
     }
@@ -177,8 +192,9 @@ export class RangeLeader implements RangeObserver {
   }
 
   async #waitForChange(checks: readonly Check[]): Promise<Reply> {
-    const { state } = this.#context;
+    const { state, batcher } = this.#context;
     if (!checks.every(({ key }) => containsKey(state.span, key))) return MOVED;
+    batcher.flush();
     if (checks.every((check) => holds(state, check))) await this.#watchers.wait(checks.map(({ key }) => key));
     return OK;
   }

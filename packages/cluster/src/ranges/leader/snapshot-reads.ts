@@ -39,6 +39,8 @@ export async function serveRead(
     let lock: Lock | undefined;
     for (const scan of scans) lock ??= state.locks.writerOf(scan, mayPrecede);
     if (lock === undefined) break;
+    // The command that releases the lock may be waiting for a batch.
+    batcher.flush();
     if (!(await lockWaiters.wait([lock]))) return LOCKED;
   }
   if (at < state.horizon) return SNAPSHOT_EXPIRED;

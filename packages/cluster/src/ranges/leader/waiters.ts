@@ -30,6 +30,10 @@ export class Waiters<K> {
     });
   }
 
+  get isEmpty(): boolean {
+    return this.#deadlines.size === 0;
+  }
+
   wake(key: K): void {
     if (this.#byKey.size > 0) for (const waiter of this.#byKey.get(key) ?? []) this.#end(waiter, true);
   }

@@ -133,6 +133,8 @@ export class ReplicaStorage {
     const options: GroupOptions = {
       electionTimeoutMs: 400,
       heartbeatIntervalMs: 80,
+      // Followers serve no requests, so they can learn of a commit with the next entry or heartbeat.
+      commitNoticeMs: 80,
       snapshotEntries: 20_000,
       snapshotBytes: this.#sizes.snapshotBytes,
       ...this.#parts.config.raft,

@@ -14,8 +14,6 @@ import type { NodeId, RaftMessage } from './types.ts';
 
 type Heartbeat = Extract<RaftMessage, { kind: 'heartbeat' }>;
 
-/** The longest delay before followers are sent a new commit index, if no append request carries it sooner. */
-const COMMIT_NOTICE_MS = 1;
 const NEVER = Instant.of(Number.POSITIVE_INFINITY);
 
 export class Heartbeats {
@@ -113,7 +111,7 @@ export class Heartbeats {
 
   /** Schedules a heartbeat to announce the new commit index, unless an append request carries it first. */
   commitAdvanced(): void {
-    this.#noticeAt = Instant.of(Math.min(this.#noticeAt, this.#raft.after(COMMIT_NOTICE_MS)));
+    this.#noticeAt = Instant.of(Math.min(this.#noticeAt, this.#raft.after(this.#raft.settings.commitNoticeMs)));
   }
 
   /** Cancels the scheduled announcement, because append requests have carried the commit index. */

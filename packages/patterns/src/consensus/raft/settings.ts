@@ -6,6 +6,7 @@ export interface Settings {
   readonly id: NodeId;
   readonly electionTimeoutMs: number;
   readonly heartbeatIntervalMs: number;
+  readonly commitNoticeMs: number;
   readonly preVote: boolean;
   readonly checkQuorum: boolean;
   readonly leaseReads: boolean;
@@ -27,6 +28,7 @@ export function settingsOf(options: RaftOptions): Settings {
     id: options.id,
     electionTimeoutMs,
     heartbeatIntervalMs: options.heartbeatIntervalMs ?? 60,
+    commitNoticeMs: options.commitNoticeMs ?? 1,
     preVote: options.preVote ?? true,
     checkQuorum: options.checkQuorum ?? true,
     leaseReads: options.reads === 'lease',
@@ -46,6 +48,7 @@ function check(settings: Settings): void {
   const positive = [
     'electionTimeoutMs',
     'heartbeatIntervalMs',
+    'commitNoticeMs',
     'inflightMessagesMax',
     'inflightBytesMax',
     'appendBytesMax',

@@ -139,7 +139,7 @@ export type RaftInput =
   | { readonly kind: 'snapshot-received'; readonly from: NodeId; readonly term: number; readonly mark: SnapshotMark }
   | { readonly kind: 'transfer'; readonly to: NodeId }
   /**
-   * On the leader: send the commit index now rather than within a millisecond, because a client is waiting for it on a
+   * On the leader: send the commit index now rather than within `commitNoticeMs`, because a client is waiting for it on a
    * follower.
    */
   | { readonly kind: 'tell-commit' }
@@ -225,6 +225,11 @@ export interface RaftOptions {
    * groups are sent together. Default 60.
    */
   readonly heartbeatIntervalMs?: number;
+  /**
+   * The longest delay before followers are sent a new commit index, if no other message carries it sooner. Raise it if
+   * followers serve no clients. Default 1.
+   */
+  readonly commitNoticeMs?: number;
   /**
    * Whether to run a pre-vote before an election (thesis 9.6). A `founding` member with an empty log always does.
    * Default true.
