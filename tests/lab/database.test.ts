@@ -1,4 +1,4 @@
-/** The database dashboard in a browser, mounted in Express. */
+/** The dashboard's features in a browser, mounted in Express. */
 import { once } from 'node:events';
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -23,7 +23,7 @@ async function confirm(page: Page, within: Page | Locator, name: string): Promis
   await button(page.getByRole('dialog'), name).click();
 }
 
-describe.skipIf(path === undefined)('the database dashboard, in a browser', { timeout: 300_000 }, () => {
+describe.skipIf(path === undefined)('a mounted dashboard, in a browser', { timeout: 300_000 }, () => {
   let shared: Coordinator;
   let server: Server;
   let browser: Browser;
@@ -60,8 +60,8 @@ describe.skipIf(path === undefined)('the database dashboard, in a browser', { ti
   }
 
   test.each([
-    ['light', 1200, ['queues?queue=emails&state=dead', 'sagas?saga=orders&id=order-9', 'outboxes?outbox=webhooks']],
-    ['dark', 320, ['queues', 'queues?queue=emails&state=dead', 'cron']],
+    ['light', 1200, ['', 'queues?queue=emails&state=dead', 'sagas?saga=orders&id=order-9', 'outboxes?outbox=webhooks']],
+    ['dark', 320, ['', 'queues', 'queues?queue=emails&state=dead', 'cron']],
   ] as const)('is accessible and fits the window: %s, %i pixels wide', async (colorScheme, width, hashes) => {
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize({ width, height: 800 });
@@ -81,6 +81,8 @@ describe.skipIf(path === undefined)('the database dashboard, in a browser', { ti
   test('shows a queue’s counts and charts, and finds and redrives a dead letter', async () => {
     const { dead } = await shared.queue('emails').counts();
     await open('');
+    await page.getByRole('link', { name: `Dead letters ${dead + 2}` }).click();
+    await page.getByRole('heading', { name: 'All queues' }).waitFor();
     await page.getByRole('link', { name: 'emails' }).click();
     await page.getByRole('img', { name: /^Throughput.* The peak is [1-9]\d\d\./ }).waitFor();
     await page.getByRole('img', { name: /^Wait time.* The peak is [\d.]+ s\./ }).waitFor();

@@ -49,9 +49,10 @@ describe.skipIf(path === undefined)('the dashboard', () => {
     const leader = await cluster.untilLeader(3);
     const [own, other] = cluster.nodes.filter((node) => node !== leader);
     const page = await open(own!);
+    await page.getByRole('link', { name: 'Unhealthy members 0' }).click();
     await member(page, leader.name, 'leader').waitFor();
     await page.getByText('Any one member can be restarted now.').waitFor();
-    expect(await page.locator('header dd').textContent()).toBe(own!.name);
+    expect(await page.getByRole('banner').textContent()).toContain(`served by ${own!.name}`);
     await cluster.kill(leader);
     await member(page, leader.name, 'unreachable').waitFor();
     await page
@@ -71,7 +72,7 @@ describe.skipIf(path === undefined)('the dashboard', () => {
     const alert = page.getByRole('alert');
     await alert.getByText(`${own!.name}, which serves this dashboard, has been unreachable`).waitFor();
     expect(await alert.getByRole('link', { name: other!.name }).getAttribute('href')).toBe(
-      `http://127.0.0.1:${other!.httpPort}/`,
+      `http://127.0.0.1:${other!.httpPort}/#members`,
     );
     await page.getByRole('link', { name: 'Leases' }).click();
     await alert.locator(`a[href="http://127.0.0.1:${other!.httpPort}/#leases"]`).waitFor();
@@ -179,6 +180,7 @@ describe.skipIf(path === undefined)('the dashboard', () => {
   test('shows the term, lag, request rate and write latency of a member', async () => {
     const leader = await cluster.untilLeader(3);
     const page = await open(leader);
+    await page.getByRole('link', { name: 'Members', exact: true }).click();
     const field = (name: string) => page.locator(`[data-member="${leader.name}"] dt:text-is("${name}") + dd`);
     await expect
       .poll(
@@ -229,7 +231,7 @@ describe.skipIf(path === undefined)('the dashboard', () => {
     const firstToken = await tokenIn(/^invoices lock a1 \d+ 1 a1 /);
     expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBeLessThanOrEqual(360);
 
-    await page.getByRole('navigation', { name: 'Dashboard' }).getByRole('link', { name: 'Leases' }).click();
+    await page.getByRole('navigation', { name: 'Cluster' }).getByRole('link', { name: 'Leases' }).click();
     await page.getByRole('button', { name: 'Enable editing' }).click();
     await page.getByRole('row', { name: /^a1 / }).getByRole('button', { name: 'Revoke…' }).click();
     expect(await headings(page)).toEqual(['Lease ID', 'TTL remaining', 'Keys', 'Actions']);
@@ -243,7 +245,7 @@ describe.skipIf(path === undefined)('the dashboard', () => {
     const node = await cluster.untilLeader(3);
     const page = await open(node);
     await page.getByRole('link', { name: 'Services' }).click();
-    await page.getByText('No services are registered.').waitFor();
+    await page.getByText('No services yet').waitFor();
     const keys = new InstanceKeys();
     for (const [id, ttlMs] of [
       ['permanent', undefined],
@@ -255,31 +257,25 @@ describe.skipIf(path === undefined)('the dashboard', () => {
       await post(node, 'kv/put', { key: btoa(keys.record(instanceRecordName(instance))), value });
     }
     await post(node, 'kv/put', { key: btoa(`${keys.leases}${encodeURIComponent('orders/value/leased')}/1`) });
-    await page.getByRole('row', { name: 'orders leased 10.0.0.7:3000 passing' }).waitFor();
-    expect(await page.locator('tbody td:last-child').allTextContents()).toEqual([
-      'critical (Its lease has expired)',
-      'passing',
-      'passing',
-    ]);
+    await page.getByRole('link', { name: 'orders' }).click();
+    for (const name of [
+      /^leased Passing 10\.0\.0\.7:3000/,
+      /^permanent Passing/,
+      /^crashed Critical.*Its lease has expired/,
+    ])
+      await page.getByRole('row', { name }).waitFor();
     await page.close();
   });
 
   test('keeps the teaching pages apart from the operator’s pages in the navigation', async () => {
     const page = await open(cluster.nodes[0]!);
     const links = (name: string) => page.getByRole('navigation', { name }).getByRole('link');
-    await links('Dashboard').first().waitFor();
-    expect(await links('Dashboard').allTextContents()).toEqual([
-      'Members',
-      'Keys',
-      'Locks',
-      'Leases',
-      'Services',
-      'Events',
-      'Ranges',
-      'Replicated stores',
-      'Backup',
+    await links('Cluster').first().waitFor();
+    expect([await links('Features').allTextContents(), await links('Cluster').allTextContents()]).toEqual([
+      ['Overview', 'Queues', 'Workflows', 'Cron jobs', 'Streams', 'Sagas', 'Locks', 'Services', 'Cells', 'Actors'],
+      ['Members', 'Keys', 'Leases', 'Events', 'Ranges', 'Replicated stores', 'Backup', 'Lab'],
     ]);
-    await links('Learn').click();
+    await links('Cluster').last().click();
     await links('Operate').waitFor();
     expect(await links('Learn').allTextContents()).toEqual([
       'Experiments',

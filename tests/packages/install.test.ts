@@ -142,7 +142,7 @@ describe('on Node.js', () => {
         });
         const client = await node.client();
         await client.cluster.changeUsers({ action: 'add-user', user: 'root', password: 'secret' });
-        const script = await fetch('http://127.0.0.1:${httpPort}/lab/live.js');
+        const script = await fetch('http://127.0.0.1:${httpPort}/lab/live.html?file=database.js');
         console.log(job.name, script.status, (await script.text()).length > 1000);
         await client.close();
         await node.stop();

@@ -139,6 +139,7 @@ const MAY_DO_IO = {
 /** Code that is bundled with its imports, which may therefore be development dependencies. The value says where. */
 export const IN_ONE_FILE = {
   'packages/dashboard/src/page/': 'bundled into one script by tools/lab/dashboard.js',
+  'packages/lab/src/no-cluster/': 'bundled into live.js by tools/lab/main.js',
   'packages/lab/src/data/': 'bundled into data.js and data-worker.js by tools/lab/main.js',
   'packages/lab/src/histories/': 'bundled into histories.js and histories-worker.js by tools/lab/main.js',
   'packages/quorate/src/certificates/make.ts':

@@ -8,9 +8,8 @@ import { BROWSER } from './bundle-worker.js';
 
 const SITE = join(ROOT, 'packages/dashboard/dist/site');
 const SHEETS = [
-  'lab/src/parts/style.css',
-  'dashboard/src/page/cluster/style.css',
-  'dashboard/src/page/views/style.css',
+  'lab/src/parts/base.css',
+  ...['', '/cluster', '/views'].map((folder) => `dashboard/src/page${folder}/style.css`),
 ];
 
 rmSync(SITE, { recursive: true, force: true });
@@ -18,7 +17,7 @@ mkdirSync(SITE, { recursive: true });
 // The page is served from a single URL, against which the relative import of a chunk would not resolve.
 const { metafile } = await build({
   ...BROWSER,
-  entryPoints: { database: join(ROOT, 'packages/dashboard/dist/page/views/main.js') },
+  entryPoints: { database: join(ROOT, 'packages/dashboard/dist/page/main.js') },
   outdir: SITE,
   format: 'esm',
   metafile: true,

@@ -44,13 +44,13 @@ const { metafile } = await build({
 await bundleWorkers(fileURLToPath(SITE));
 writeFileSync(new URL('licenses.txt', SITE), licensesOf(Object.keys(metafile.inputs)));
 copyFileSync(new URL('parts/icon.svg', SOURCES), new URL('icon.svg', SITE));
-writeStyle(['parts'], 'style');
+writeStyle(['parts/base.css', 'parts/style.css'], 'style');
 const steps = await Promise.all(STEPS.map(({ load }) => load()));
 const sourcePaths = steps.flatMap(({ experiment }) => experiment.sources.map(({ path }) => path));
 writeCodePage(SITE, SITE_POLICY, sourcePaths);
 const template = readFileSync(new URL('parts/page.html', SOURCES), 'utf8').replace('POLICY', SITE_POLICY);
 for (const { name, title, folder, section } of PAGES) {
-  const ownStyle = writeStyle([folder], name) ? `<link rel="stylesheet" href="${name}.css">` : '';
+  const ownStyle = writeStyle([`${folder}/style.css`], name) ? `<link rel="stylesheet" href="${name}.css">` : '';
   const page = template
     .replace(
       'TITLE',
@@ -62,15 +62,13 @@ for (const { name, title, folder, section } of PAGES) {
 }
 
 /**
- * Minifies the style sheets of some folders into one file of the site. Returns false if they have none.
+ * Minifies style sheets into one file of the site. Returns false if none of them exists.
  *
- * @param {readonly string[]} folders
+ * @param {readonly string[]} paths
  * @param {string} name
  */
-function writeStyle(folders, name) {
-  const sheets = folders
-    .map((folder) => new URL(`${folder.replace('/dist/', '/src/')}/style.css`, SOURCES))
-    .filter((sheet) => existsSync(sheet));
+function writeStyle(paths, name) {
+  const sheets = paths.map((path) => new URL(path, SOURCES)).filter((sheet) => existsSync(sheet));
   if (sheets.length === 0) return false;
   const source = sheets.map((sheet) => readFileSync(sheet, 'utf8')).join('\n');
   writeFileSync(new URL(`${name}.css`, SITE), transformSync(source, { loader: 'css', minify: true }).code);

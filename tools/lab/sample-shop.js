@@ -1,4 +1,4 @@
-/** The data of an imaginary shop, for the picture and the browser tests of the database dashboard. */
+/** The data of an imaginary shop, for the browser tests of the dashboard. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { memory } from 'quorate/engines/memory';
 import { createNodeEnv } from 'quorate/env/node';
@@ -16,16 +16,17 @@ const BOUNCES = ['550 mailbox unavailable', '421 too many connections', 'connect
 /**
  * Returns a memory backend with queues, cron jobs, an outbox, a saga and a lock.
  *
- * @param {() => number} wall The current time. The history of the queue `emails` is played before it.
+ * The history of the queue `emails` is played before the current time.
+ *
  * @returns {Promise<Coordinator>}
  */
-export async function sampleShop(wall = Date.now) {
-  const startedAtMs = wall();
+export async function sampleShop() {
+  const startedAtMs = Date.now();
   let playedMs = 0;
   const node = createNodeEnv();
   const clock = {
-    wall: () => WallTime.of(wall() - HISTORY_SECONDS * 1000 + playedMs),
-    monotonic: () => Instant.of(wall() - startedAtMs + playedMs),
+    wall: () => WallTime.of(Date.now() - HISTORY_SECONDS * 1000 + playedMs),
+    monotonic: () => Instant.of(Date.now() - startedAtMs + playedMs),
   };
   /** @type {Timers} */
   const timers = {

@@ -144,7 +144,7 @@ async function keys() {
     }
     const page = await newPage();
     await page.goto(`${node}/lab/live.html`);
-    await page.locator('main.live').waitFor();
+    await page.locator('main').waitFor();
     const times = [];
     for (const [hash, text] of [
       ['keys', '100,000 keys'],

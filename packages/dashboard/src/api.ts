@@ -1,5 +1,10 @@
+import type { Client } from '@quorate/cluster/client';
+import { clusterReader } from '@quorate/gateways/internal';
+import type { ClusterStatus } from './cluster/status.ts';
 import { HttpError, notFound, required, type Section, type Shared } from './section.ts';
 import { allSections } from './sections/all.ts';
+import { FEATURE_CHECKS, membersCheck } from './sections/overview/checks.ts';
+import { overviewSection } from './sections/overview/section.ts';
 import type { Params, Session, View } from './views.ts';
 
 /** Bounds the load that the dashboard puts on a pool that it shares with the application. */
@@ -7,25 +12,50 @@ const VIEWS_IN_FLIGHT_MAX = 8;
 /** Some requests to a backend have no timeout of their own. */
 const VIEW_TIMEOUT_MS = 35_000;
 
+interface Cluster {
+  readonly kind: NonNullable<Session['cluster']>;
+  read(): Promise<ClusterStatus>;
+}
+
+function clusterOf({ backend }: Shared): Cluster | undefined {
+  const { clusterClient: client } = backend as { readonly clusterClient?: Client };
+  return client?.to === undefined ? undefined : { kind: 'client', read: clusterReader(client) };
+}
+
 /** The operations behind the page, without HTTP. */
 export class DashboardApi {
   readonly #shared: Shared;
   readonly #title: string;
+  readonly #cluster: Cluster | undefined;
   readonly #sections: readonly Section[];
   /** Browsers that show the same view share one read. */
   readonly #inFlight = new Map<string, Promise<View>>();
   /** Part of the key of a read, so that nobody joins one that began before their action. */
   #actionsDone = 0;
 
-  constructor(shared: Shared, title: string = 'Quorate dashboard') {
+  constructor(shared: Shared, title: string = 'Quorate dashboard', cluster: Cluster | undefined = clusterOf(shared)) {
     this.#shared = shared;
     this.#title = title;
-    this.#sections = allSections().filter((section) => section.isSupported?.(shared) ?? true);
+    this.#cluster = cluster;
+    const features = allSections().filter((section) => section.isSupported?.(shared) ?? true);
+    const checks = FEATURE_CHECKS.filter(({ section }) => features.some(({ id }) => id === section));
+    this.#sections = [overviewSection(cluster ? [...checks, membersCheck(cluster.read)] : checks), ...features];
   }
 
   session(isReadOnly: boolean): Session {
     const sections = this.#sections.map(({ id, title }) => ({ id, title }));
-    return { title: this.#title, backend: this.#shared.backend.name, isReadOnly, sections };
+    return {
+      title: this.#title,
+      backend: this.#shared.backend.name,
+      isReadOnly,
+      cluster: this.#cluster?.kind,
+      sections,
+    };
+  }
+
+  async cluster(): Promise<ClusterStatus> {
+    if (this.#cluster === undefined) throw notFound('The backend is not a Quorate cluster.');
+    return this.#cluster.read();
   }
 
   async view(params: Params): Promise<View> {

@@ -29,8 +29,8 @@ export interface DashboardOptions<R = any> {
 export type DashboardHandler = (...parameters: any[]) => any;
 
 /**
- * Creates a web page that shows and controls the queues, cron jobs, outboxes, sagas and locks of a backend. It works
- * under any path, and does not need the application's handlers.
+ * Creates a web page that shows and controls the queues, workflows, streams and other features of a backend, and shows
+ * the members of a Quorate cluster. It works under any path, and does not need the application's handlers.
  *
  * @example
  * const page = dashboard(shared, { authorize: (request) => request.user?.isAdmin === true });

@@ -1,5 +1,6 @@
 /** What the `quorate` package needs to serve the dashboard from a command or a node. Not part of the public API. */
 export { DashboardApi } from './api.ts';
+export { NodeDashboard } from './cluster/node-dashboard.ts';
 export { handlerOf, send } from './http/frameworks.ts';
 export { jsonReply, type Reply } from './http/replies.ts';
 export { Router } from './http/router.ts';

@@ -3,7 +3,7 @@ import type { Params, View } from './views.ts';
 
 export type Shared = Coordinator<never>;
 
-/** One tab of the dashboard. To add one, list it in `sections/all.ts`. */
+/** One feature's page in the dashboard. To add one, list it in `sections/all.ts`. */
 export interface Section {
   /** Its name in URLs. */
   readonly id: string;

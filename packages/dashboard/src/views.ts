@@ -1,5 +1,5 @@
 /**
- * What the database dashboard's server sends to its page. The server describes each view as data, and the page renders
+ * What the dashboard's server sends to its page. The server describes each view as data, and the page renders
  * every string in it as text. See docs/decisions/0024-dashboard-views.md.
  */
 
@@ -8,7 +8,7 @@ export type Params = Readonly<Record<string, string>>;
 
 export type Tone = 'good' | 'warning' | 'bad' | 'neutral';
 
-/** A link to another view of the same section. */
+/** A link to another view. It stays in the same section unless it has the parameter `section`. */
 export interface Link {
   readonly kind: 'link';
   readonly text: string;
@@ -90,6 +90,8 @@ export interface Table {
   readonly title: string;
   readonly columns: readonly string[];
   readonly rows: readonly Row[];
+  /** Whether the cells make sense without their headings, so that a phone can show each row on several lines. */
+  readonly isSummary?: boolean;
   /** Shown instead of a table without rows. */
   readonly empty: { readonly title: string; readonly hint?: string };
   /** The label of a search box, which sets the parameter `search`. */
@@ -128,6 +130,8 @@ export interface Session {
   /** The name of the backend, such as `postgres`. */
   readonly backend: string;
   readonly isReadOnly: boolean;
+  /** Set if the backend is a Quorate cluster: whether one of its nodes serves the page, or a client of it. */
+  readonly cluster?: 'node' | 'client' | undefined;
   readonly sections: readonly { readonly id: string; readonly title: string }[];
 }
 

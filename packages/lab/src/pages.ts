@@ -6,7 +6,7 @@ export interface SitePage {
   readonly title: string;
   /** The folder under `src` with the page's `main.tsx` and optional `style.css`. */
   readonly folder: string;
-  /** `learn` for the lab's teaching pages, `operate` for pages that show a real cluster. */
+  /** `learn` for the lab's teaching pages, `operate` for the link to the dashboard. */
   readonly section: 'learn' | 'operate';
 }
 
@@ -16,5 +16,5 @@ export const PAGES: readonly SitePage[] = [
   { name: 'index', title: 'Raft simulation', folder: 'page', section: 'learn' },
   { name: 'data', title: 'CRDT simulation', folder: 'data', section: 'learn' },
   { name: 'histories', title: 'History checker', folder: 'histories', section: 'learn' },
-  { name: 'live', title: 'Dashboard', folder: '../../dashboard/dist/page/cluster', section: 'operate' },
+  { name: 'live', title: 'Dashboard', folder: 'no-cluster', section: 'operate' },
 ];

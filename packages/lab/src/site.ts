@@ -1,4 +1,4 @@
-/** The directory with the built lab and dashboard: static files that any web server can serve. */
+/** The directory with the built lab: static files that any web server can serve. */
 export const SITE: URL = new URL('../dist/site/', import.meta.url);
 
 /**

@@ -4,10 +4,11 @@ import { walk } from '../walk.js';
 /** @import { Node, Rule } from '../types.ts' */
 
 /** The packages that build on `@quorate/env/async`. The others lie below it, or run without an `Env`. */
-const PACKAGES = ['cluster', 'gateways', 'engines', 'services', 'actors', 'quorate'];
+const PACKAGES = ['cluster', 'gateways', 'engines', 'services', 'actors', 'dashboard', 'quorate'];
 
 /** Files that may look like a copy, with the reason. @type {Readonly<Record<string, string>>} */
 const ALLOWED = {
+  'packages/dashboard/src/page/cluster/watches/prefix-watch.ts': 'runs in a browser, without an Env',
   'packages/engines/src/runtime/async/time.ts': "adds the coordinator's timeout error to withTimeout",
   'packages/engines/src/runtime/process/next-iteration.ts': 'must work while a test has faked the timers',
 };

@@ -117,6 +117,16 @@ export class Client implements KeyCalls, AsyncDisposable {
     return this.#requester.reached();
   }
 
+  /**
+   * Returns a new client that starts at one member. It uses the same network and certificate, and does not log in.
+   *
+   * @internal
+   */
+  to(address: string): Client {
+    const { env, dial, name } = this.#requester.options;
+    return new Client({ env, dial, name, endpoints: [address], clusterId: this.clusterId });
+  }
+
   /** Resolves when this client has been closed. */
   get closed(): Promise<void> {
     return this.#requester.closed;

@@ -2,6 +2,7 @@ import { readFile } from 'node:fs/promises';
 import { notFound } from '../section.ts';
 import { type Reply, reply } from './replies.ts';
 
+/** Releases must agree on these names, because two of them may serve one page during an upgrade. */
 const FILE_TYPES = new Map([
   ['database.js', 'text/javascript'],
   ['database.css', 'text/css'],

@@ -45,5 +45,6 @@ export function failureReply(error: unknown, redact: (error: unknown) => unknown
   const status = reason === 'not-found' ? 404 : code === 'invalid-argument' ? 400 : retryable === true ? 503 : 500;
   // A refusal quotes the request. Redacting it would tell the sender that it has guessed a secret.
   const { message = String(error) }: Partial<Error> = Object(status < 500 ? error : redact(error));
-  return jsonReply(status, { message, isOutcomeUnknown: outcome !== 'not-applied' } satisfies Failure);
+  const isOutcomeUnknown = outcome !== 'not-applied';
+  return jsonReply(reason === 'permission-denied' ? 403 : status, { message, isOutcomeUnknown } satisfies Failure);
 }

@@ -5,6 +5,7 @@
  *     GET                          the page
  *     GET  ?file=NAME              its script, style sheet and icon
  *     GET  ?api=session            the sections, and whether the user may act
+ *     GET  ?api=cluster            the members of a Quorate cluster
  *     GET  ?api=view&section=…     a view
  *     POST ?api=action&section=…   an action
  */
@@ -27,20 +28,22 @@ export interface HttpRequest {
 
 const QUERY_LENGTH_MAX = 8192;
 
+interface RouterOptions {
+  /** Prepares an error for the browser. */
+  readonly redact?: (error: unknown) => unknown;
+  /** Is told about every action that was attempted. */
+  readonly audit?: (entry: { command: string; about: string; error?: string }) => void;
+}
+
 export class Router {
   readonly #api: DashboardApi;
   readonly #authorize: (native: unknown) => Promise<unknown>;
-  readonly #redact: (error: unknown) => unknown;
+  readonly #options: Required<RouterOptions>;
 
-  /** @param redact Prepares an error for the browser. */
-  constructor(
-    api: DashboardApi,
-    authorize: (native: unknown) => Promise<unknown>,
-    redact: (error: unknown) => unknown = (error) => error,
-  ) {
+  constructor(api: DashboardApi, authorize: (native: unknown) => Promise<unknown>, options: RouterOptions = {}) {
     this.#api = api;
     this.#authorize = authorize;
-    this.#redact = redact;
+    this.#options = { redact: (error) => error, audit() {}, ...options };
   }
 
   /** Rejects only if `authorize` does. */
@@ -48,7 +51,9 @@ export class Router {
     const access = await this.#authorize(request.native);
     if (access !== true && access !== 'read-only')
       return jsonReply(403, { message: 'You are not authorised to use this dashboard.' });
-    return this.#route(request, access === 'read-only').catch((error: unknown) => failureReply(error, this.#redact));
+    return this.#route(request, access === 'read-only').catch((error: unknown) =>
+      failureReply(error, this.#options.redact),
+    );
   }
 
   async #route(request: HttpRequest, isReadOnly: boolean): Promise<Reply> {
@@ -63,13 +68,29 @@ export class Router {
     switch (api) {
       case 'session':
         return jsonReply(200, this.#api.session(isReadOnly));
+      case 'cluster':
+        return jsonReply(200, await this.#api.cluster());
       case 'view':
         return jsonReply(200, await this.#api.view(params));
       case 'action':
         if (isReadOnly) throw new HttpError(403, 'The dashboard is read-only.');
-        return jsonReply(200, { message: await this.#api.act(params) });
+        return jsonReply(200, { message: await this.#act(params) });
       default:
         throw notFound(`There is no API ${api}.`);
+    }
+  }
+
+  async #act(params: Params): Promise<string> {
+    // The value of a signal is the user's data, which does not belong in a log.
+    const { api: _, value: __, section, action, ...target } = params;
+    const entry = { command: `${section}-${action}`, about: String(new URLSearchParams(target)) };
+    try {
+      const message = await this.#api.act(params);
+      this.#options.audit(entry);
+      return message;
+    } catch (error) {
+      this.#options.audit({ ...entry, error: (error as Error).message });
+      throw error;
     }
   }
 }

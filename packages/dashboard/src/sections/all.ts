@@ -10,7 +10,7 @@ import { servicesSection } from './services.ts';
 import { streamsSection } from './streams.ts';
 import { workflowsSection } from './workflows/section.ts';
 
-/** Returns the sections of one dashboard, in the order of its tabs. */
+/** Returns the sections of one dashboard, in the order of its navigation. */
 export const allSections = (): readonly Section[] => [
   queuesSection(),
   workflowsSection,

@@ -2,21 +2,8 @@ import type { JSX } from 'preact';
 import { PAGES, type SitePage } from '../pages.ts';
 import { lastRun } from './last-run.ts';
 
-/**
- * The site's navigation, which keeps the lab's teaching pages apart from the operator's dashboard.
- *
- * The dashboard has its own tabs, so it shows the whole lab as one link.
- */
+/** The site's navigation, which keeps the lab's teaching pages apart from the operator's dashboard. */
 export function PagesMenu({ open }: { readonly open: string }): JSX.Element {
-  const isDashboard = PAGES.some(({ name, section }) => name === open && section === 'operate');
-  if (isDashboard) {
-    return (
-      <nav class="site" aria-label="Learn">
-        <span>Learn</span>
-        <a href="learn.html">Lab</a>
-      </nav>
-    );
-  }
   return (
     <>
       <Section label="Learn" section="learn" open={open} />

@@ -1,4 +1,4 @@
-/** Runs the instances of the application that `quorate dev --app` names, and the dashboard for its features. */
+/** Runs the instances of the application that `quorate dev --app` names, and their dashboard. */
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { SettingsError } from '../config/settings-error.ts';
@@ -11,7 +11,7 @@ export interface ApplicationProcess extends SupervisedNode {
 }
 
 export interface Application {
-  /** A separate process, so that the page stays available while an instance is down. */
+  /** A separate process, so that the page stays available while an instance or a node is down. */
   readonly dashboard: ApplicationProcess;
   readonly instances: readonly ApplicationProcess[];
 }

@@ -51,7 +51,7 @@ export function applicationSummary(
   nodes: readonly DevNode[],
   { dashboard, instances }: Application,
   processes: readonly ProcessInfo[],
-  { directory, tls, verbose }: DevOptions,
+  { directory, verbose }: DevOptions,
 ): string {
   const [first] = nodes as [DevNode];
   const example = processes.find((each) => each.example !== undefined)?.example;
@@ -60,12 +60,11 @@ export function applicationSummary(
     '',
     `Quorate is up: ${pluralize(nodes.length, 'node')} and ${pluralize(instances.length, 'application instance')}`,
     '',
-    `  Dashboard          ${dashboard.url}/ (workflows, queues, streams and actors)`,
-    `  Cluster dashboard  ${clusterDashboard(first, tls)}`,
-    `  Application        ${instances.map(({ url }) => url).join(', ')}`,
-    `  Ports of ${first.name}        etcd ${first.etcdPort}, Redis ${first.redisPort}, Consul ${first.consulPort}`,
-    `  Process IDs        ${ids.join(' ')} (kill one, and it restarts)`,
-    ...(verbose === true ? [] : [`  Logs               ${join(directory, '*.log')} (--verbose prints them here)`]),
+    `  Dashboard    ${dashboard.url}/`,
+    `  Application  ${instances.map(({ url }) => url).join(', ')}`,
+    `  Ports of ${first.name}  etcd ${first.etcdPort}, Redis ${first.redisPort}, Consul ${first.consulPort}`,
+    `  Process IDs  ${ids.join(' ')} (kill one, and it restarts)`,
+    ...(verbose === true ? [] : [`  Logs         ${join(directory, '*.log')} (--verbose prints them here)`]),
     '',
     ...(example === undefined ? [] : ['Try this in another terminal:', `  ${example}`, '']),
     'Press Ctrl-C to stop. The data is kept for the next start.',

@@ -46,6 +46,6 @@ export function startNode(given: SharingNodeSettings): Promise<SharingNode>;
 export function startNode(given: StartNodeSettings): Promise<RunningNode>;
 export async function startNode(given: StartNodeSettings | SharingNodeSettings): Promise<RunningNode | SharingNode> {
   const loaded = await import('../node/start.ts');
-  loaded.pagesFrom(() => import('../node/site-files.ts'));
+  loaded.pagesFrom(() => import('../node/pages.ts'));
   return loaded.startNode(given as StartNodeSettings);
 }

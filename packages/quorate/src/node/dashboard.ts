@@ -1,8 +1,9 @@
 import type { NodeEnv } from '@quorate/env/node';
-import type { LiveOptions, SiteFile } from '@quorate/gateways/http';
+import type { LiveDashboard, LiveOptions, SiteFile } from '@quorate/gateways/http';
 import { CLUSTER_BACKUP, withFooter } from '../commands/backup/snapshot-file.ts';
 
 interface Site {
+  readonly NodeDashboard: new () => LiveDashboard;
   siteFiles(): Promise<ReadonlyMap<string, SiteFile>>;
 }
 
@@ -37,6 +38,7 @@ export function livePages(
         throw new Error(`the dashboard's files were not found: ${advice}`, { cause });
       }
     },
+    ...(load && { dashboard: async () => new (await load!()).NodeDashboard() }),
     copyToFile: withFooter,
     backupToFile: (chunks) => withFooter(chunks, CLUSTER_BACKUP),
   };

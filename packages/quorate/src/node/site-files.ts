@@ -1,4 +1,4 @@
-/** Loads the static files of the lab and the dashboard, which `quorate lab` and every node's HTTP port serve. */
+/** Loads the static files of the lab, which `quorate lab` and every node's HTTP port serve. */
 import { readdir, readFile } from 'node:fs/promises';
 import { extname } from 'node:path';
 import type { SiteFile } from '@quorate/gateways/http';

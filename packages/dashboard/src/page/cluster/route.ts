@@ -1,8 +1,7 @@
-/** The dashboard's state is kept in the URL fragment, so that links can be shared and the back button works. */
-import { type Signal, signal } from '@preact/signals';
+/** The URL fragment of a cluster's page, such as `#keys&under=jobs/`. Its parameters are bytes. */
 import { bytesOf, type Key } from './calls/key.ts';
 
-export const VIEWS = ['members', 'keys', 'locks', 'leases', 'services', 'watch', 'ranges', 'data', 'copy'] as const;
+export const VIEWS = ['members', 'keys', 'leases', 'watch', 'ranges', 'data', 'copy'] as const;
 export type View = (typeof VIEWS)[number];
 
 export interface Route {
@@ -52,13 +51,4 @@ export function parseRoute(hash: string): Route {
     ...(open === undefined ? {} : { open: decoded(open) }),
     ...(Number.isSafeInteger(revision) && revision > 0 ? { revision } : {}),
   };
-}
-
-/** Returns a signal that tracks the page's URL fragment. */
-export function currentRoute(): Signal<Route> {
-  const route = signal(parseRoute(location.hash));
-  addEventListener('hashchange', () => {
-    route.value = parseRoute(location.hash);
-  });
-  return route;
 }

@@ -2,7 +2,7 @@ import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import type { Action } from '../../views.ts';
-import { type RequestError, runAction } from './requests.ts';
+import { type RequestError, runAction } from '../requests.ts';
 import { formatRoute } from './route.ts';
 import { useScope } from './scope.ts';
 

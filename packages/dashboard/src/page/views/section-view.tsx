@@ -1,9 +1,9 @@
-import type { JSX } from 'preact';
+import type { ComponentChildren, JSX } from 'preact';
 import type { View } from '../../views.ts';
+import { fetchView } from '../requests.ts';
 import { usePolling } from '../use-polling.ts';
 import { ActionButtons, useActions } from './actions.tsx';
 import { BlockView } from './block-view.tsx';
-import { fetchView } from './requests.ts';
 import { formatRoute, type Route } from './route.ts';
 import { type Scope, ScopeContext } from './scope.ts';
 import { ValueView } from './value-view.tsx';
@@ -12,14 +12,15 @@ const POLL_MS = 3000;
 /** A search reads much more than it shows. */
 const SEARCH_POLL_MS = 30_000;
 
-/** Polls the view that `route` selects, and runs its actions. */
-export function SectionView({
-  route,
-  isReadOnly,
-}: {
+interface Props {
   readonly route: Route;
   readonly isReadOnly: boolean;
-}): JSX.Element {
+  /** Shown below the view. */
+  readonly children: ComponentChildren;
+}
+
+/** Polls the view that `route` selects, and runs its actions. */
+export function SectionView({ route, isReadOnly, children }: Props): JSX.Element {
   const hash = formatRoute(route);
   const everyMs = 'search' in route.params ? SEARCH_POLL_MS : POLL_MS;
   // The previous view stays on screen while the next one loads, which keeps the focus and the scroll position.
@@ -37,18 +38,19 @@ export function SectionView({
     route,
     isReadOnly,
     isBusy: isBusy || !isCurrent,
-    hrefOf: (params) => formatRoute({ section: route.section, params }),
+    hrefOf: ({ section = route.section, ...params }) => formatRoute({ section, params }),
     start,
   };
   return (
     <ScopeContext.Provider value={scope}>
-      <main class="live" aria-busy={!isCurrent && problem === undefined}>
+      <main aria-busy={!isCurrent && problem === undefined}>
         {problem !== undefined && <Problem text={problem} isStale={view !== undefined} retry={refresh} />}
         {view === undefined && problem === undefined && <p class="loading">Loading…</p>}
         {view !== undefined && <Heading view={view} />}
         {view?.blocks.map((block, position) => (
           <BlockView key={position} block={block} />
         ))}
+        {children}
         {feedback}
       </main>
     </ScopeContext.Provider>

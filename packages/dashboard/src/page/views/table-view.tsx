@@ -47,7 +47,7 @@ interface RowsProps {
   readonly checked: Signal<readonly string[]>;
 }
 
-function Rows({ table: { title, columns, rows, selectionActions = [] }, checked }: RowsProps): JSX.Element {
+function Rows({ table: { title, columns, rows, isSummary, selectionActions = [] }, checked }: RowsProps): JSX.Element {
   const { isReadOnly } = useScope();
   const hasActions = !isReadOnly && rows.some(({ actions = [] }) => actions.length > 0);
   const isSelectable = !isReadOnly && selectionActions.length > 0;
@@ -63,7 +63,7 @@ function Rows({ table: { title, columns, rows, selectionActions = [] }, checked 
   );
   return (
     <section class="scrolls" aria-label={title} tabindex={0}>
-      <table class={hasActions ? 'list with-actions' : 'list'}>
+      <table class={hasActions ? 'list with-actions' : isSummary ? 'list summary' : 'list'}>
         <thead>
           <tr>
             {isSelectable && (

@@ -44,6 +44,11 @@ export class QuorateBackend extends KeyspaceEngine {
     this.#hasPrefix = options.prefix !== undefined;
   }
 
+  /** For the dashboard, which shows the cluster's members. @internal */
+  get clusterClient(): QuorateClient {
+    return this.#client;
+  }
+
   /** Opens the cluster's transactional key-value store, which is the same as that of `client.kv()`. */
   kv({ env, signal }: { readonly env: KvEnv; readonly signal: AbortSignal }): Kv {
     const store = this.#client.kv?.().store;

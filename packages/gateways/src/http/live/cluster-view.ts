@@ -61,8 +61,11 @@ export type AskMember = (member: MemberStatus) => Promise<CoreStatus>;
 
 type AskHealth = (member: MemberStatus) => Promise<MemberHealth>;
 
+/** The node that collects the status. Outside the cluster, there is only a list of members. */
+type Source = Pick<Core, 'members'> & Partial<Pick<Core, 'status' | 'node'>>;
+
 export class ClusterView {
-  readonly #core: Core;
+  readonly #core: Source;
   readonly #ask: AskMember;
   readonly #answers: StatusCache<number, CoreStatus>;
 
@@ -70,7 +73,7 @@ export class ClusterView {
   /** Apart from the statuses, because it can take seconds. */
   readonly #healths: StatusCache<number, MemberHealth>;
 
-  constructor(core: Core, ask: AskMember, nowMs: () => number, askHealth?: AskHealth) {
+  constructor(core: Source, ask: AskMember, nowMs: () => number, askHealth?: AskHealth) {
     this.#core = core;
     this.#ask = ask;
     this.#askHealth = askHealth;
@@ -79,26 +82,26 @@ export class ClusterView {
   }
 
   async read(): Promise<ClusterStatus> {
-    const { memberId } = this.#core.status;
-    const { members } = this.#core;
-    const others = members.flatMap(({ id }) => (id === memberId ? [] : [id]));
+    const { members, status } = this.#core;
+    const own = status === undefined ? [] : [status.memberId];
+    const others = members.flatMap(({ id }) => (own.includes(id) ? [] : [id]));
     const memberOf = (id: number): MemberStatus => members.find((member) => member.id === id)!;
     await Promise.all([
       this.#answers.refresh(others, (id) => this.#ask(memberOf(id))),
-      this.#askHealth && this.#healths.refresh([memberId, ...others], (id) => this.#healthOf(id, memberOf(id))),
+      this.#askHealth && this.#healths.refresh([...own, ...others], (id) => this.#healthOf(id, memberOf(id))),
     ]);
     return this.#summary();
   }
 
   async #healthOf(id: number, member: MemberStatus): Promise<MemberHealth> {
     const { node, status } = this.#core;
-    if (id !== status.memberId || node === undefined) return this.#askHealth!(member);
+    if (id !== status?.memberId || node === undefined) return this.#askHealth!(member);
     return { stop: await node.stopAdvice(), stores: node.health().stores };
   }
 
   #summary(): ClusterStatus {
     const { status, members } = this.#core;
-    const said = new Map<number, CoreStatus>([[status.memberId, status]]);
+    const said = new Map<number, CoreStatus>(status && [[status.memberId, status]]);
     const problems = new Map<number, string>();
     for (const { id } of members) {
       const [answer, problem] = [this.#answers.said(id), this.#answers.problem(id)];
@@ -110,11 +113,11 @@ export class ClusterView {
     const leader = heard.find(({ memberId, raft }) => memberId === leaderId && raft.role === 'leader');
     const lags = leader === undefined ? [] : nodeStatus({ status: leader, members }, 0).members;
     return {
-      clusterId: status.clusterId,
-      answeredBy: status.memberId,
+      clusterId: (status ?? heard[0])?.clusterId ?? 0,
+      answeredBy: status?.memberId ?? 0,
       leaderId,
       term,
-      alarms: (leader ?? status).alarms,
+      alarms: (leader ?? status ?? heard[0])?.alarms ?? [],
       members: members.map(({ id, name, peerAddress, isLearner }) => ({
         id,
         name,

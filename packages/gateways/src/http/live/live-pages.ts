@@ -1,6 +1,6 @@
 /** Serves the dashboard, the lab and the dashboard's API on a node's HTTP port. Other routes are left to the caller. */
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { ClientEnv } from '@quorate/cluster/client';
+import { Client, type ClientEnv } from '@quorate/cluster/client';
 import { type Audit, type AuditEntry, type Core, CoreError } from '@quorate/cluster/core';
 import { KvError } from '@quorate/cluster/kv';
 import type { NodeRanges } from '@quorate/cluster/node';
@@ -8,7 +8,7 @@ import type { Log } from '@quorate/env';
 import { queryOf } from '../target.ts';
 import { type BackupKind, Backups, type ToFile } from './backups.ts';
 import { LiveCalls } from './calls.ts';
-import { ClusterView } from './cluster-view.ts';
+import { type ClusterStatus, ClusterView } from './cluster-view.ts';
 import { DataView, type LiveData } from './data-view.ts';
 import { bodyOf } from './json-body.ts';
 import { keysPage } from './keys-page.ts';
@@ -27,12 +27,31 @@ export interface SiteFile {
   readonly headers: Readonly<Record<string, string>>;
 }
 
+/** What the port has established about a request for the dashboard's page. */
+export interface DashboardVisit {
+  /** The core with the user's permissions. */
+  readonly core: Core;
+  readonly user: string | undefined;
+  /** Whether the port accepts changes from this client. The user's permissions apply as well. */
+  readonly mayWrite: boolean;
+  readCluster(): Promise<ClusterStatus>;
+  /** Adds an action to the audit log. */
+  audit(entry: Pick<AuditEntry, 'command' | 'about' | 'error'>): void;
+}
+
+/** Serves the dashboard's page, and the views of the features that are stored in the cluster. */
+export interface LiveDashboard extends AsyncDisposable {
+  answer(request: IncomingMessage, response: ServerResponse, visit: DashboardVisit): void;
+}
+
 /** What the HTTP port needs to serve the dashboard. */
 export interface LiveOptions {
   /** The environment for the connections that query the other members' status. */
   readonly env: ClientEnv;
   /** Reads a file of the site. Resolves to undefined if there is no such file, and rejects if the site is missing. */
   readonly file: (name: string) => Promise<SiteFile | undefined>;
+  /** Creates the dashboard when it is first opened. Default: `file` supplies the page. */
+  readonly dashboard?: () => Promise<LiveDashboard>;
   /**
    * Returns the node's replicated stores, if it has any. Called per request, because they may start after the HTTP
    * port.
@@ -69,6 +88,9 @@ export class LivePages implements AsyncDisposable {
   readonly #backups: Backups;
   readonly #audit: Audit | undefined;
   #dataView: DataView | undefined;
+  #dashboard: Promise<LiveDashboard> | undefined;
+  /** Undefined if the page is a static file. */
+  readonly #visit: Respond | undefined;
   readonly #reads: ReadonlyMap<string, Respond>;
   readonly #posts: ReadonlyMap<string, { readonly isRead: boolean; readonly respond: Respond }>;
 
@@ -77,6 +99,7 @@ export class LivePages implements AsyncDisposable {
     {
       env,
       file,
+      dashboard,
       ranges,
       data = () => undefined,
       copyToFile = (chunks) => chunks,
@@ -88,7 +111,9 @@ export class LivePages implements AsyncDisposable {
     this.#logins = new Logins(core, port.audit);
     const coreFor = (request: IncomingMessage): Promise<Core> => this.#logins.coreFor(request);
     this.#file = file;
-    this.#members = new MemberConnections(env, core.status.clusterId);
+    this.#members = new MemberConnections(
+      (address) => new Client({ env, endpoints: [address], clusterId: core.status.clusterId, name: 'page' }),
+    );
     this.#calls = new LiveCalls(core, port);
     this.#writers = new WritePolicy(port.allowedSites);
     this.#backups = new Backups(core, { snapshot: copyToFile, backup: backupToFile });
@@ -98,6 +123,21 @@ export class LivePages implements AsyncDisposable {
       () => performance.now(),
       (member) => this.#members.health(member),
     );
+    this.#visit =
+      dashboard &&
+      (async (request, response) => {
+        // The page, its files and its list of sections hold no data, so that Members needs no login, like `/cluster`.
+        const { api = 'session' } = Object.fromEntries(queryOf(request.url ?? ''));
+        const anonymous = { core: core.users?.as(undefined) ?? core, user: undefined };
+        const entered = api === 'session' ? anonymous : await this.#logins.enter(request);
+        this.#dashboard ??= dashboard();
+        (await this.#dashboard).answer(request, response, {
+          ...entered,
+          mayWrite: this.#writers.refusal(request, this.#logins.areNeeded) === undefined,
+          readCluster: () => view.read(),
+          audit: (entry) => this.#record(request, entered.user, entry),
+        });
+      });
     this.#reads = new Map([
       [
         '/cluster',
@@ -131,6 +171,10 @@ export class LivePages implements AsyncDisposable {
 
   /** Handles a request if it is for one of the dashboard's routes. Returns false otherwise. */
   answer(path: string, request: IncomingMessage, response: ServerResponse): boolean {
+    if (path === `/${ENTRY}` && this.#visit !== undefined) {
+      this.#visit(request, response).catch((error: Error) => refuseFor(request, response, error));
+      return true;
+    }
     const post = this.#posts.get(path);
     const isCall = this.#calls.has(path);
     if (request.method === 'POST' && (isCall || post !== undefined)) {
@@ -241,6 +285,7 @@ export class LivePages implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#members[Symbol.asyncDispose]();
+    await (await this.#dashboard?.catch(() => undefined))?.[Symbol.asyncDispose]();
   }
 }
 

@@ -1,4 +1,4 @@
-import { Client, type ClientEnv, type CoreStatus, type MemberStatus } from '@quorate/cluster/client';
+import type { Client, CoreStatus, MemberStatus } from '@quorate/cluster/client';
 import type { MemberHealth } from './cluster-view.ts';
 
 /** A connection is closed after this long without use, such as after the dashboard was closed. */
@@ -15,13 +15,11 @@ interface Connected {
 
 /** Keeps one connection to each member while the dashboard polls its status. */
 export class MemberConnections implements AsyncDisposable {
-  readonly #env: ClientEnv;
-  readonly #clusterId: number;
+  readonly #connect: (address: string) => Client;
   readonly #open: Map<number, Connected> = new Map();
 
-  constructor(env: ClientEnv, clusterId: number) {
-    this.#env = env;
-    this.#clusterId = clusterId;
+  constructor(connect: (address: string) => Client) {
+    this.#connect = connect;
   }
 
   status(member: MemberStatus): Promise<CoreStatus> {
@@ -59,7 +57,7 @@ export class MemberConnections implements AsyncDisposable {
       return open;
     }
     void this.#close(id);
-    const client = new Client({ env: this.#env, endpoints: [address], clusterId: this.#clusterId, name: 'page' });
+    const client = this.#connect(address);
     const unused = setTimeout(() => void this.#close(id), UNUSED_MS);
     unused.unref();
     const connected = { client, address, unused };

@@ -2,14 +2,14 @@
 import { decodeKey, KvError, type KvKeyPart } from '@quorate/cluster/kv';
 import type { RangeAdministration, RangeStatus, RangesStatus } from '@quorate/cluster/ranges';
 
-interface RangeRow extends RangeStatus {
+export interface RangeRow extends RangeStatus {
   /** `start` as a tuple. Absent for the first range. */
   readonly startKey: string | undefined;
   /** `end` as a tuple. Absent for the last range. */
   readonly endKey: string | undefined;
 }
 
-interface RangesPage extends RangesStatus {
+export interface RangesPage extends RangesStatus {
   readonly ranges: readonly RangeRow[];
 }
 

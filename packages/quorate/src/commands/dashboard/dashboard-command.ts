@@ -23,7 +23,7 @@ interface DashboardFlags extends ConnectionFlags {
 
 export function dashboardCommand(): Command {
   const command = new Command('dashboard').description(
-    'serve a web page that shows and controls the queues, cron jobs, outboxes, sagas and locks in a database',
+    'serve a web page that shows and controls the queues, workflows, streams and other features of a backend',
   );
   withEngineOptions(command)
     .option('--port <port>', 'port to listen on, or 0 for any free port', wholeNumber(0, 65_535), 7400)

@@ -24,7 +24,9 @@ export interface DashboardServer extends Disposable {
 }
 
 export async function startDashboardServer(api: DashboardApi, settings: ServerSettings): Promise<DashboardServer> {
-  const handler = handlerOf(new Router(api, async () => (settings.isReadOnly ? 'read-only' : true), settings.redact));
+  const handler = handlerOf(
+    new Router(api, async () => (settings.isReadOnly ? 'read-only' : true), { redact: settings.redact }),
+  );
   const server = createServer((request, response) => {
     const refusal = refusalOf(request, settings);
     if (refusal === undefined) handler(request, response);

@@ -63,7 +63,7 @@ export async function runNode(prepare: () => Runnable): Promise<number> {
 }
 
 async function serve({ name, start }: Runnable): Promise<number> {
-  pagesFrom(() => import('../../node/site-files.ts'));
+  pagesFrom(() => import('../../node/pages.ts'));
   const stopped = untilStopSignal();
   let node: RunningNode;
   try {

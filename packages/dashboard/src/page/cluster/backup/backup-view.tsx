@@ -1,10 +1,10 @@
 import type { JSX } from 'preact';
+import type { ClusterStatus } from '../../../cluster/status.ts';
 import { NODE } from '../calls/calls.ts';
-import { formatBytes } from '../cluster/sizes.ts';
-import type { ClusterStatus } from '../cluster/status.ts';
+import { formatBytes } from '../status/sizes.ts';
 
 /** Offers a backup for download. The browser streams it to disk, because it may not fit into the page's memory. */
-export function BackupView({ status: { copy } }: { readonly status: ClusterStatus }): JSX.Element {
+export function BackupView({ status: { copy = null } }: { readonly status: ClusterStatus }): JSX.Element {
   const isRunning = copy?.state === 'running';
   return (
     <section class="card backup-view" aria-label="Backup">

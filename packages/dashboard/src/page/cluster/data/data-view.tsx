@@ -1,11 +1,8 @@
+import type { DataProcess, DataStatus } from '@quorate/gateways/http';
 import { Partitions } from '@quorate/lab/parts';
 import type { JSX } from 'preact';
-import { usePolling } from '../../use-polling.ts';
-import { read } from '../calls/calls.ts';
-import { TableHead } from '../table-head.tsx';
-import type { DataProcess, DataStatus } from './status.ts';
+import { List, Polled } from '../list.tsx';
 
-const EVERY_MS = 1000;
 const STATES: Readonly<Record<DataProcess['state'], string>> = {
   alive: 'alive',
   suspect: 'suspect (not responding)',
@@ -15,23 +12,16 @@ const STATES: Readonly<Record<DataProcess['state'], string>> = {
 
 /** Shows the leaderless stores: their processes, the owners of each partition, and conflicting values. */
 export function DataView(): JSX.Element {
-  const { shown } = usePolling('data', EVERY_MS, () => read<DataStatus>('data'));
-  const { value, problem } = shown.value;
   return (
-    <>
-      {problem !== undefined && (
-        <p class="card trouble" role="alert">
-          {problem}
-        </p>
-      )}
-      {value !== undefined && (
+    <Polled<DataStatus> path="data">
+      {(status) => (
         <>
-          <Processes processes={value.processes} />
-          <Ownership status={value} />
-          <Conflicts siblings={value.siblings} />
+          <Processes processes={status.processes} />
+          <Ownership status={status} />
+          <Conflicts siblings={status.siblings} />
         </>
       )}
-    </>
+    </Polled>
   );
 }
 
@@ -39,23 +29,20 @@ function Processes({ processes }: Pick<DataStatus, 'processes'>): JSX.Element {
   return (
     <section class="card" aria-label="Processes">
       <h2>Processes</h2>
-      <table class="list processes">
-        <TableHead columns={['Process', 'State', 'Hinted partitions', 'Repairs']} />
-        <tbody>
-          {processes.map(({ address, state, sinceMs, isSelf, figures, problem }) => (
-            <tr key={address} class={state} data-process={address}>
-              <th scope="row">{address}</th>
-              <td title={`since ${new Date(sinceMs).toLocaleString()}`}>
-                {STATES[state]}
-                {isSelf && ' (this node)'}
-                {problem !== null && state === 'alive' && `, status unavailable: ${problem}`}
-              </td>
-              <td>{hintedPartitionsOf(figures)}</td>
-              <td>{repairsOf(figures)}</td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
+      <List class="processes" columns={['Process', 'State', 'Hinted partitions', 'Repairs']}>
+        {processes.map(({ address, state, sinceMs, isSelf, figures, problem }) => (
+          <tr key={address} class={state} data-process={address}>
+            <th scope="row">{address}</th>
+            <td title={`since ${new Date(sinceMs).toLocaleString()}`}>
+              {STATES[state]}
+              {isSelf && ' (this node)'}
+              {problem !== null && state === 'alive' && `, status unavailable: ${problem}`}
+            </td>
+            <td>{hintedPartitionsOf(figures)}</td>
+            <td>{repairsOf(figures)}</td>
+          </tr>
+        ))}
+      </List>
       <p class="hint">Repairs counts anti-entropy and read repairs since the process started.</p>
     </section>
   );
@@ -106,20 +93,17 @@ function Conflicts({ siblings }: Pick<DataStatus, 'siblings'>): JSX.Element {
       {siblings === null && <p class="hint">You need permission to read all keys to see conflicts.</p>}
       {siblings?.length === 0 && <p class="hint">No key has conflicting values.</p>}
       {siblings !== null && siblings.length > 0 && (
-        <table class="list">
-          <TableHead columns={['Store', 'Key', 'Values']} />
-          <tbody>
-            {siblings.map(({ store, key, values }) => (
-              <tr key={`${store} ${key}`}>
-                <td class="name">{store}</td>
-                <th scope="row" class="name">
-                  {key}
-                </th>
-                <td class="name">{values.join(' or ')}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
+        <List columns={['Store', 'Key', 'Values']}>
+          {siblings.map(({ store, key, values }) => (
+            <tr key={`${store} ${key}`}>
+              <td class="name">{store}</td>
+              <th scope="row" class="name">
+                {key}
+              </th>
+              <td class="name">{values.join(' or ')}</td>
+            </tr>
+          ))}
+        </List>
       )}
     </section>
   );

@@ -3,8 +3,8 @@ import type { JSX } from 'preact';
 import { usePolling } from '../../use-polling.ts';
 import { ResponseError } from '../calls/calls.ts';
 import { parseTypedKey, readable, truncate } from '../calls/key.ts';
+import { List } from '../list.tsx';
 import { formatRoute, type Route } from '../route.ts';
-import { TableHead } from '../table-head.tsx';
 import { EntryView } from './entry-view.tsx';
 import { breadcrumbsTo, type FolderRow, type KeyRow, type Level, readLevel } from './level.ts';
 import { NewKey } from './new-key.tsx';
@@ -133,18 +133,15 @@ function Rows({ route, level }: { readonly route: Route; readonly level: Level }
         <p class="hint">{route.under === '' ? 'There are no keys yet.' : 'No key has this prefix.'}</p>
       )}
       {level.rows.length > 0 && (
-        <table class="list key-list">
-          <TableHead columns={['Name', 'Type', 'Revision']} />
-          <tbody>
-            {level.rows.map((row) =>
-              row.kind === 'folder' ? (
-                <FolderLine key={`folder ${row.prefix}`} row={row} route={route} />
-              ) : (
-                <KeyLine key={`key ${row.key}`} row={row} route={route} />
-              ),
-            )}
-          </tbody>
-        </table>
+        <List class="key-list" columns={['Name', 'Type', 'Revision']}>
+          {level.rows.map((row) =>
+            row.kind === 'folder' ? (
+              <FolderLine key={`folder ${row.prefix}`} row={row} route={route} />
+            ) : (
+              <KeyLine key={`key ${row.key}`} row={row} route={route} />
+            ),
+          )}
+        </List>
       )}
       {isPaged && (
         <nav class="pages" aria-label="Pagination">

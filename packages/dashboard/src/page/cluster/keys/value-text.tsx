@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { type Key, textOf, toHex } from '../calls/key.ts';
-import { formatBytes } from '../cluster/sizes.ts';
+import { formatBytes } from '../status/sizes.ts';
 
 /** Values are truncated to this many characters (bytes, if binary) until the user expands them. */
 const SHOWN_MAX = 4000;

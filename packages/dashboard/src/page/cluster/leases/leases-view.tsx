@@ -1,11 +1,10 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { usePolling } from '../../use-polling.ts';
-import { call, read } from '../calls/calls.ts';
+import { call } from '../calls/calls.ts';
 import { fromBase64, readable } from '../calls/key.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
+import { List, Polled } from '../list.tsx';
 import { formatRoute, routeToKey } from '../route.ts';
-import { TableHead } from '../table-head.tsx';
 import { formatLeaseId, TimeToLive } from './lease-cells.tsx';
 
 interface Lease {
@@ -23,45 +22,37 @@ interface Leases {
   readonly leases: readonly Lease[];
 }
 
-const EVERY_MS = 1000;
 const SHOWN_MAX = 100;
 /** The node inspects at most this many leases per request. */
 const INSPECTED_MAX = 500;
 
 /** Lists the leases with their keys, in order of expiry. */
 export function LeasesView({ mayWrite }: { readonly mayWrite: boolean }): JSX.Element {
-  const { shown, refresh } = usePolling('leases', EVERY_MS, () => read<Leases>('leases'));
-  const { value, problem } = shown.value;
-  const leases = value?.leases.slice(0, SHOWN_MAX) ?? [];
   return (
     <section class="card" aria-label="Leases">
       <p class="hint">
         Locks, elections and service registrations use leases. The next lease to expire is listed first.
       </p>
-      {problem !== undefined && (
-        <p class="trouble" role="alert">
-          {problem}
-        </p>
-      )}
-      {value?.count === 0 && <p class="hint">There are no leases.</p>}
-      {leases.length > 0 && (
-        <div class="scrolls">
-          <table class="list">
-            <TableHead columns={['Lease ID', 'TTL remaining', 'Keys', ...(mayWrite ? ['Actions'] : [])]} />
-            <tbody>
-              {leases.map((lease) => (
-                <LeaseRow key={lease.id} lease={lease} mayWrite={mayWrite} done={refresh} />
-              ))}
-            </tbody>
-          </table>
-        </div>
-      )}
-      {value !== undefined && value.count > leases.length && (
-        <p class="hint">
-          Showing {leases.length} of {value.count.toLocaleString('en')} leases.
-          {value.count > INSPECTED_MAX && ` Only ${INSPECTED_MAX} were inspected, so others may expire sooner.`}
-        </p>
-      )}
+      <Polled<Leases> path="leases">
+        {({ count, leases }, refresh) => (
+          <>
+            {count === 0 && <p class="hint">There are no leases.</p>}
+            {leases.length > 0 && (
+              <List columns={['Lease ID', 'TTL remaining', 'Keys', ...(mayWrite ? ['Actions'] : [])]}>
+                {leases.slice(0, SHOWN_MAX).map((lease) => (
+                  <LeaseRow key={lease.id} lease={lease} mayWrite={mayWrite} done={refresh} />
+                ))}
+              </List>
+            )}
+            {count > Math.min(leases.length, SHOWN_MAX) && (
+              <p class="hint">
+                Showing {Math.min(leases.length, SHOWN_MAX)} of {count.toLocaleString('en')} leases.
+                {count > INSPECTED_MAX && ` Only ${INSPECTED_MAX} were inspected, so others may expire sooner.`}
+              </p>
+            )}
+          </>
+        )}
+      </Polled>
     </section>
   );
 }

@@ -1,5 +1,5 @@
 /** One line of the activity log: a change between two polls of the cluster. */
-import { type ClusterStatus, type Member, nameOf } from '../cluster/status.ts';
+import { type ClusterStatus, type Member, nameOf } from '../../../cluster/status.ts';
 
 export interface Activity {
   readonly text: string;

@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
+import { type ClusterStatus, nameOf } from '../../../cluster/status.ts';
 import { call } from '../calls/calls.ts';
-import { type ClusterStatus, nameOf } from '../cluster/status.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
 
 type Raised = ClusterStatus['alarms'][number];

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { clusterOf, member } from '../cluster/cluster.fixture.ts';
+import { clusterOf, member } from '../../../cluster/cluster.fixture.ts';
 import { addition, isStillJoining, leadershipTransfer, removal, startCommand } from './changes.ts';
 
 const [n1, n2, n3] = [member('n1'), member('n2'), member('n3')];

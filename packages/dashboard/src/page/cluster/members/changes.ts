@@ -1,6 +1,5 @@
 /** The effect of a membership change, shown before the operator confirms it. */
-import { type ClusterStatus, type Member, nameOf } from '../cluster/status.ts';
-import { healthProblem } from './restart.ts';
+import { type ClusterStatus, healthProblem, type Member, nameOf } from '../../../cluster/status.ts';
 
 export interface Consequence {
   readonly what: string;

@@ -1,7 +1,7 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
+import { type ClusterStatus, type Member, nameOf } from '../../../cluster/status.ts';
 import { post } from '../calls/calls.ts';
-import { type ClusterStatus, type Member, nameOf } from '../cluster/status.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
 import { addition, isStillJoining, leadershipTransfer, removal, startCommand } from './changes.ts';
 

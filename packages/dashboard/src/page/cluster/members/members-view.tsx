@@ -1,11 +1,12 @@
+import type { StoreHealth } from '@quorate/cluster/client';
 import type { JSX } from 'preact';
-import type { TimedActivity } from '../cluster/cluster-poll.ts';
-import type { RequestRate } from '../cluster/request-rates.ts';
-import { formatBytes } from '../cluster/sizes.ts';
-import { type ClusterStatus, type Member, nameOf, type StoreHealth } from '../cluster/status.ts';
+import { byName, type ClusterStatus, isUnreachable, type Member, nameOf } from '../../../cluster/status.ts';
+import type { TimedActivity } from '../status/cluster-poll.ts';
+import type { RequestRate } from '../status/request-rates.ts';
+import { formatBytes } from '../status/sizes.ts';
 import { Alarms } from './alarms.tsx';
 import { AddMember, MemberActions } from './member-actions.tsx';
-import { type Advice, clusterAdvice, isUnreachable, restartAdvice } from './restart.ts';
+import { type Advice, clusterAdvice, restartAdvice } from './restart.ts';
 
 interface Props {
   readonly status: ClusterStatus;
@@ -74,10 +75,6 @@ export function MembersView({ status, isStale, rates, activity, mayWrite: isUnlo
     </>
   );
 }
-
-/** Sorts numerically, so that `n10` follows `n9`. */
-const byName = (one: Member, other: Member): number =>
-  nameOf(one).localeCompare(nameOf(other), undefined, { numeric: true });
 
 /** Describes the leader changes, as counted by the member that has seen the most. */
 function describeLeaderChanges({ members }: ClusterStatus): string {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { clusterOf, member } from '../cluster/cluster.fixture.ts';
-import type { Member } from '../cluster/status.ts';
+import { clusterOf, member } from '../../../cluster/cluster.fixture.ts';
+import type { Member } from '../../../cluster/status.ts';
 import { clusterAdvice, restartAdvice } from './restart.ts';
 
 const [n1, n2, n3] = [member('n1'), member('n2'), member('n3')];

@@ -1,23 +1,9 @@
 /** Whether a restart is safe now, and why. */
-import { type ClusterStatus, type Member, nameOf } from '../cluster/status.ts';
+import { type ClusterStatus, isUnreachable, type Member, nameOf } from '../../../cluster/status.ts';
 
 export interface Advice {
   readonly isSafe: boolean;
   readonly reason: string;
-}
-
-/** The lag, in log entries, that is still normal for a follower under heavy load. */
-const LAG_MAX = 5000;
-
-export const isUnreachable = ({ said, problem }: Member): boolean => said === null || problem !== null;
-
-/** Returns why a member cannot be counted on for the quorum, or undefined if it is healthy. */
-export function healthProblem(member: Member, cluster: ClusterStatus): string | undefined {
-  if (member.said === null || isUnreachable(member)) return `${nameOf(member)} is unreachable`;
-  if (member.said.damaged) return `${nameOf(member)} is repairing its log`;
-  if (member.said.term !== cluster.term) return `${nameOf(member)} is not in the current term yet`;
-  if (member.lag !== null && member.lag > LAG_MAX) return `${nameOf(member)} is ${member.lag} log entries behind`;
-  return undefined;
 }
 
 /** Returns the member's own answer, which covers all its stores. Undefined if it has given none. */

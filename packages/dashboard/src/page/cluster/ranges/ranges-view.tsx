@@ -1,13 +1,10 @@
 import type { RangeNodeStatus } from '@quorate/cluster/ranges';
+import type { RangeRow, RangesPage } from '@quorate/gateways/internal';
 import { countOf } from '@quorate/lab/parts';
 import type { JSX } from 'preact';
-import { usePolling } from '../../use-polling.ts';
 import { ResponseError, read } from '../calls/calls.ts';
-import { formatBytes } from '../cluster/sizes.ts';
-import { TableHead } from '../table-head.tsx';
-import type { RangeRow, RangesPage } from './status.ts';
-
-const EVERY_MS = 1000;
+import { List, Polled } from '../list.tsx';
+import { formatBytes } from '../status/sizes.ts';
 
 const formatCount = (count: number): string => Math.round(count).toLocaleString('en');
 
@@ -24,16 +21,10 @@ async function readRanges(): Promise<RangesPage | 'denied'> {
 
 /** Shows the ranges of the transactional key-value store, and each node's share of them. */
 export function RangesView(): JSX.Element {
-  const { value, problem } = usePolling('ranges', EVERY_MS, readRanges).shown.value;
   return (
-    <>
-      {problem !== undefined && (
-        <p class="card trouble" role="alert">
-          {value === undefined ? 'Could not read the ranges' : 'The data below is out of date'}: {problem}
-        </p>
-      )}
-      {value === undefined ? problem === undefined && <p class="card hint">Loading…</p> : <Content page={value} />}
-    </>
+    <Polled path="ranges" load={readRanges}>
+      {(page) => <Content page={page} />}
+    </Polled>
   );
 }
 
@@ -47,7 +38,6 @@ function Content({ page }: { readonly page: RangesPage | 'denied' }): JSX.Elemen
   if (page.timestamps === undefined)
     return (
       <section class="card" aria-label="Ranges">
-        <h2>Ranges</h2>
         <p class="hint">
           The transactional key-value store has not been used. It starts at the first request through{' '}
           <code>client.kv()</code>. Opening this page does not start it.
@@ -66,25 +56,20 @@ function Ranges({ page: { ranges, timestamps, directoryLeader } }: { readonly pa
   const total = (field: 'keys' | 'sizeBytes'): number => ranges.reduce((sum, range) => sum + range[field], 0);
   return (
     <section class="card" aria-label="Ranges">
-      <h2>Ranges</h2>
       <p class="hint">
         {countOf(ranges.length, 'range', 'ranges')}, {ranges.some(({ leader }) => leader === undefined) && 'at least '}
         {formatCount(total('keys'))} {total('keys') === 1 ? 'key' : 'keys'}, {formatBytes(total('sizeBytes'))}.{' '}
         {directoryLeader} leads the directory
         {timestamps === 'oracle' ? ' and runs the timestamp oracle.' : '. Timestamps use commit wait.'}
       </p>
-      <div class="scrolls">
-        <table class="list ranges">
-          <TableHead
-            columns={['Range', 'From', 'Up to', 'Leader', 'Replicas', 'Size', 'Keys', 'Rate', 'Locks', 'Activity']}
-          />
-          <tbody>
-            {ranges.map((range) => (
-              <Range key={range.id} range={range} />
-            ))}
-          </tbody>
-        </table>
-      </div>
+      <List
+        class="ranges"
+        columns={['Range', 'From', 'Up to', 'Leader', 'Replicas', 'Size', 'Keys', 'Rate', 'Locks', 'Activity']}
+      >
+        {ranges.map((range) => (
+          <Range key={range.id} range={range} />
+        ))}
+      </List>
     </section>
   );
 }
@@ -139,27 +124,22 @@ function Nodes({ page: { nodes, ranges } }: { readonly page: RangesPage }): JSX.
   return (
     <section class="card" aria-label="Nodes">
       <h2>Nodes</h2>
-      <div class="scrolls">
-        <table class="list ranges">
-          <TableHead columns={['Node', 'State', 'Replicas', 'Size', 'Ranges led']} />
-          <tbody>
-            {nodes
-              .toSorted((a, b) => compareNames(a.name, b.name))
-              .map((node) => (
-                <tr key={node.id} data-node={node.name}>
-                  <th scope="row">{node.name}</th>
-                  <td class={node.isLive ? undefined : 'trouble'}>{stateOf(node)}</td>
-                  <td>{formatCount(node.replicas)}</td>
-                  <td>{sizeOn(node.name)}</td>
-                  <td>
-                    {node.leaders} of {ranges.length}{' '}
-                    <progress max={ranges.length} value={node.leaders} aria-hidden="true" />
-                  </td>
-                </tr>
-              ))}
-          </tbody>
-        </table>
-      </div>
+      <List class="ranges" columns={['Node', 'State', 'Replicas', 'Size', 'Ranges led']}>
+        {nodes
+          .toSorted((a, b) => compareNames(a.name, b.name))
+          .map((node) => (
+            <tr key={node.id} data-node={node.name}>
+              <th scope="row">{node.name}</th>
+              <td class={node.isLive ? undefined : 'trouble'}>{stateOf(node)}</td>
+              <td>{formatCount(node.replicas)}</td>
+              <td>{sizeOn(node.name)}</td>
+              <td>
+                {node.leaders} of {ranges.length}{' '}
+                <progress max={ranges.length} value={node.leaders} aria-hidden="true" />
+              </td>
+            </tr>
+          ))}
+      </List>
       <p class="hint">A node’s replicas include its replica of the directory.</p>
     </section>
   );

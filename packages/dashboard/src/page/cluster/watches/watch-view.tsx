@@ -2,8 +2,8 @@ import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useMemo } from 'preact/hooks';
 import { parseTypedKey, readable } from '../calls/key.ts';
+import { List } from '../list.tsx';
 import { formatRoute, type Route, routeToKey } from '../route.ts';
-import { TableHead } from '../table-head.tsx';
 import { type Connection, EVENTS_MAX, PrefixWatch, type SeenEvent } from './prefix-watch.ts';
 
 /** Shows puts and deletions as they happen. */
@@ -68,24 +68,21 @@ export function WatchView({ route }: { readonly route: Route }): JSX.Element {
       )}
       {events.length === 0 && <p class="hint">No events yet.</p>}
       {events.length > 0 && (
-        <table class="list events">
-          <TableHead columns={['Event', 'Key', 'Value', 'Revision']} />
-          <tbody>
-            {events.map((event) => (
-              <tr key={event.number}>
-                <td class={event.type}>{event.type}</td>
-                <th scope="row" class="name">
-                  <a href={formatRoute(routeOf(event))}>{readable(event.key)}</a>
-                </th>
-                <td class="name">
-                  {readable(event.value)}
-                  {event.isTruncated ? '…' : ''}
-                </td>
-                <td>{event.revision}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
+        <List class="events" columns={['Event', 'Key', 'Value', 'Revision']}>
+          {events.map((event) => (
+            <tr key={event.number}>
+              <td class={event.type}>{event.type}</td>
+              <th scope="row" class="name">
+                <a href={formatRoute(routeOf(event))}>{readable(event.key)}</a>
+              </th>
+              <td class="name">
+                {readable(event.value)}
+                {event.isTruncated ? '…' : ''}
+              </td>
+              <td>{event.revision}</td>
+            </tr>
+          ))}
+        </List>
       )}
       {(events[0]?.number ?? 0) > EVENTS_MAX && <p class="hint">Only the latest {EVENTS_MAX} events are shown.</p>}
     </section>

@@ -1,4 +1,6 @@
-import type { Member, RequestCounters } from './status.ts';
+import type { Member } from '../../../cluster/status.ts';
+
+type RequestCounters = NonNullable<NonNullable<Member['said']>['requests']>;
 
 /** A member's load, averaged over the last few seconds. */
 export interface RequestRate {

@@ -1,6 +1,6 @@
 /** Requests go to the page's own path and differ only in their query, so the page works wherever it is mounted. */
-import type { Action, Failure, Params, Session, View } from '../../views.ts';
-import type { Route } from './route.ts';
+import type { Action, Failure, Params, Session, View } from '../views.ts';
+import type { Route } from './views/route.ts';
 
 /** Longer than the server's own timeouts, which have better messages. */
 const TIMEOUT_MS = 45_000;
@@ -16,7 +16,7 @@ export class RequestError extends Error {
   }
 }
 
-async function request<T>(method: 'GET' | 'POST', query: Params): Promise<T> {
+export async function request<T>(method: 'GET' | 'POST', query: Params): Promise<T> {
   const response = await fetch(`${location.origin}${location.pathname}?${new URLSearchParams(query)}`, {
     method,
     headers: { 'x-quorate-dashboard': '1' },
@@ -26,7 +26,7 @@ async function request<T>(method: 'GET' | 'POST', query: Params): Promise<T> {
     throw new RequestError({ message: 'The dashboard’s server did not respond.', isOutcomeUnknown: true });
   });
   if (response.type === 'opaqueredirect' || response.status === 401)
-    throw new RequestError({ message: 'You are no longer signed in. Reload the page.' });
+    throw new RequestError({ message: 'You are not signed in. Reload the page to sign in.' });
   const body = await response.json().catch(() => undefined);
   if (response.ok && body !== undefined) return body;
   const unexpected = { message: `Unexpected response with HTTP status ${response.status}.`, isOutcomeUnknown: true };

@@ -10,11 +10,15 @@ export function member(name: string, others: Partial<Member> = {}, said: Partial
     isLearner: false,
     lag: 0,
     problem: null,
-    health: { stores: [], stop: { isSafe: true, cost: 'nothing', reason: 'the other members form a quorum' } },
+    health: {
+      stores: [],
+      stop: { memberId: id, isSafe: true, cost: 'nothing', reason: 'the other members form a quorum' },
+    },
     said: {
       role: 'follower',
       version: '1.0.0',
       term: 3,
+      appliedIndex: 12,
       revision: 10,
       compactRevision: -1,
       sizeBytes: 100,
@@ -31,6 +35,7 @@ export function member(name: string, others: Partial<Member> = {}, said: Partial
 
 /** Builds a `/cluster` response served by n1, which is also the leader. */
 export const clusterOf = (members: readonly Member[], others: Partial<ClusterStatus> = {}): ClusterStatus => ({
+  clusterId: 1,
   answeredBy: 1,
   readOnly: null,
   hasSecurePeers: false,

@@ -1,12 +1,13 @@
-/** Polls `/cluster`, and keeps polling while the node is unreachable. */
+/** Polls the cluster's status, and keeps polling while the server is unreachable. */
 import { type Signal, signal } from '@preact/signals';
-import { ResponseError, read } from '../calls/calls.ts';
+import type { ClusterStatus } from '../../../cluster/status.ts';
+import { request } from '../../requests.ts';
+import { read } from '../calls/calls.ts';
 import { type Activity, activityBetween } from '../members/activity.ts';
 import { type RequestRate, RequestRates } from './request-rates.ts';
-import type { ClusterStatus } from './status.ts';
 
 const EVERY_MS = 1000;
-/** The interval while the tab is hidden, or the page is served without a cluster. */
+/** The interval while the tab is hidden. */
 const IDLE_EVERY_MS = 15_000;
 const TIMEOUT_MS = 4000;
 /** Limits the activity log, because a dashboard may stay open for weeks. */
@@ -27,8 +28,10 @@ export class ClusterPoll {
   readonly #requestRates = new RequestRates();
   #timer: ReturnType<typeof setTimeout> | undefined;
   #isAsking = false;
+  readonly #isNode: boolean;
 
-  start(): void {
+  constructor(server: 'node' | 'client') {
+    this.#isNode = server === 'node';
     document.addEventListener('visibilitychange', () => {
       if (!document.hidden) void this.ask();
     });
@@ -40,21 +43,20 @@ export class ClusterPoll {
     if (this.#isAsking) return;
     this.#isAsking = true;
     clearTimeout(this.#timer);
-    let isElsewhere = false;
     try {
-      this.#take(await read<ClusterStatus>('cluster', TIMEOUT_MS));
+      this.#take(
+        await (this.#isNode
+          ? read<ClusterStatus>('cluster', TIMEOUT_MS)
+          : request<ClusterStatus>('GET', { api: 'cluster' })),
+      );
     } catch (error) {
-      isElsewhere = error instanceof ResponseError && error.status === 404;
       this.problem.value = { since: this.problem.value?.since ?? new Date(), reason: (error as Error).message };
     }
     this.#isAsking = false;
-    const isAlone = this.status.value === undefined && isElsewhere;
-    this.#timer = setTimeout(() => void this.ask(), document.hidden || isAlone ? IDLE_EVERY_MS : EVERY_MS);
+    this.#timer = setTimeout(() => void this.ask(), document.hidden ? IDLE_EVERY_MS : EVERY_MS);
   }
 
   #take(status: ClusterStatus): void {
-    // A static file server may respond to unknown paths with status 200.
-    if (!Array.isArray(status.members)) throw new Error('the response did not come from a Quorate node');
     const before = this.status.value;
     const found = before === undefined ? [] : activityBetween(before, status);
     if (found.length > 0) {

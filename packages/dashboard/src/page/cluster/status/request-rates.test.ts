@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { member } from './cluster.fixture.ts';
+import { member } from '../../../cluster/cluster.fixture.ts';
 import { RequestRates } from './request-rates.ts';
 
 const sample = (atMs: number, reads: number, writes: number, writeMs = 0) => [

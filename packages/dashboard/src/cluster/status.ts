@@ -1,0 +1,43 @@
+/** The status of a cluster, for the server and the page alike. */
+import type { MemberView as Member, ClusterStatus as Members } from '@quorate/gateways/http';
+import type { BackupStatus } from '@quorate/gateways/internal';
+
+export type { Member };
+
+/** The response of `/cluster`. Only a node adds the optional fields, and elsewhere `answeredBy` is 0. */
+export interface ClusterStatus extends Members {
+  /** Why this client may not make changes, or null if it may. */
+  readonly readOnly?: string | null;
+  /** Whether connections between nodes use TLS. */
+  readonly hasSecurePeers?: boolean;
+  /** The member's current or most recent backup. */
+  readonly copy?: BackupStatus | null;
+}
+
+/** The lag, in log entries, that is still normal for a follower under heavy load. */
+const LAG_MAX = 5000;
+
+/** Returns a member's display name. A member that has never started has no name, so its id is used. */
+export const nameOf = ({ name, id }: Pick<Member, 'name' | 'id'>): string => (name === '' ? `member ${id}` : name);
+
+/** Sorts numerically, so that `n10` follows `n9`. */
+export const byName = (one: Member, other: Member): number =>
+  nameOf(one).localeCompare(nameOf(other), undefined, { numeric: true });
+
+export const isUnreachable = ({ said, problem }: Member): boolean => said === null || problem !== null;
+
+/** Returns why a member cannot be counted on for the quorum, or undefined if it is healthy. */
+export function healthProblem(member: Member, cluster: ClusterStatus): string | undefined {
+  if (member.said === null || isUnreachable(member)) return `${nameOf(member)} is unreachable`;
+  if (member.said.damaged) return `${nameOf(member)} is repairing its log`;
+  if (member.said.term !== cluster.term) return `${nameOf(member)} is not in the current term yet`;
+  if (member.lag !== null && member.lag > LAG_MAX) return `${nameOf(member)} is ${member.lag} log entries behind`;
+  return undefined;
+}
+
+/** Lists the dashboards of the other members. Only HTTP and HTTPS URLs become links, because members report them. */
+export const otherPages = ({ members, answeredBy }: ClusterStatus): { member: Member; url: string }[] =>
+  members.toSorted(byName).flatMap((member) => {
+    const url = member.said?.pagesUrl ?? '';
+    return member.id !== answeredBy && /^https?:\/\//.test(url) ? [{ member, url }] : [];
+  });

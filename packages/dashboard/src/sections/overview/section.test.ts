@@ -1,0 +1,80 @@
+import { memory } from '@quorate/engines/memory';
+import { expect, test, vi } from 'vitest';
+import { DashboardApi } from '../../api.ts';
+import { clusterOf, member } from '../../cluster/cluster.fixture.ts';
+import type { ClusterStatus } from '../../cluster/status.ts';
+import type { Shared } from '../../section.ts';
+import type { Badge, Link } from '../../views.ts';
+
+const open = (): Shared => memory({ onWarning: () => {} }) as Shared;
+const fail = (): never => {
+  throw Object.assign(new Error('out of stock'), { retryable: false });
+};
+
+async function overview(shared: Shared, status?: ClusterStatus) {
+  const api = new DashboardApi(shared, undefined, status && { kind: 'client', read: async () => status });
+  const { blocks } = await api.view({ section: 'overview' });
+  const rows = blocks.flatMap((block) => (block.kind === 'table' && block.title === 'Problems' ? block.rows : []));
+  return {
+    notices: blocks.flatMap((block) => (block.kind === 'notice' ? block.text : [])),
+    problems: rows.map(({ cells: [name, problem] }) => [(problem as Badge).text, (name as Link).to]),
+  };
+}
+
+test('work that is merely waiting is no problem', async () => {
+  await using shared = open();
+  await shared.queue('emails').add('hello');
+  const healthy = clusterOf([member('n1'), member('n2')]);
+  expect(await overview(shared, healthy)).toEqual({ notices: ['Nothing needs attention.'], problems: [] });
+});
+
+test('dead letters, stuck runs, stopped consumers and failing cron jobs each link to their view', async () => {
+  await using shared = open();
+  shared.queue('emails').work(fail);
+  await shared.queue('emails').add('hello');
+  await shared.sagas('refunds', [{ name: 'pay', run: fail, attemptsMax: 1 }]).run('r1', {});
+  await shared.stream('events').append([{ key: 'a', body: 1 }]);
+  shared.stream('events').consume('sales', fail);
+  await shared.cron('report', { everyMs: 100 }, fail);
+  await expect
+    .poll(async () => (await overview(shared)).problems, { timeout: 30_000 })
+    .toEqual([
+      ['1 dead letter', { section: 'queues', queue: 'emails', state: 'dead' }],
+      ['Stuck', { section: 'sagas', saga: 'refunds', id: 'r1' }],
+      [expect.stringContaining('stopped partition'), { section: 'streams', stream: 'events', group: 'sales' }],
+      ['The last run failed', { section: 'cron', job: 'report' }],
+    ]);
+});
+
+test('stuck workflow runs are listed before consumer lag, which is only a warning', async () => {
+  await using shared = open();
+  vi.spyOn(shared, 'workflows').mockResolvedValue([
+    { name: 'orders', queued: 0, running: 0, waiting: 0, stuck: 1001, completed: 0, unsuccessful: 0 },
+  ]);
+  const group = (name: string, lagMs: number) => ({ name, position: 1, lag: 9, lagMs, stopped: 0 });
+  const groups = [group('slow', 600_000), group('busy', 2000)];
+  vi.spyOn(shared, 'streams').mockResolvedValue([{ name: 'events', groups }] as never);
+  expect((await overview(shared)).problems).toEqual([
+    ['1,000+ stuck runs', { section: 'workflows', workflow: 'orders' }],
+    ['An event has waited for over 5 minutes', { section: 'streams', stream: 'events', group: 'slow' }],
+  ]);
+});
+
+test('an unreachable member and an alarm are problems, and a member that has not responded yet is none', async () => {
+  await using shared = open();
+  const members = [member('n1'), member('n2', { problem: 'connection refused' }), member('n3', { said: null })];
+  const status = clusterOf(members, { alarms: [{ alarm: 'no-space', memberId: 1 }] });
+  expect((await overview(shared, status)).problems).toEqual([
+    ['Alarm: no-space', { section: 'members' }],
+    ['n2 is unreachable', { section: 'members' }],
+  ]);
+});
+
+test('a check that fails is reported without its message, and does not hide the others', async () => {
+  await using shared = open();
+  vi.spyOn(shared, 'queues').mockRejectedValue(new Error('cannot reach postgres://app:secret@db'));
+  expect(await overview(shared, clusterOf([member('n1')], { leaderId: null }))).toEqual({
+    notices: ['1 problem needs attention.', 'Not checked: queues (the request failed).'],
+    problems: [['No leader', { section: 'members' }]],
+  });
+});
