@@ -108,7 +108,7 @@ test.each<[Params, number]>([
 test('a backend without queues has no such section', async () => {
   Object.assign(shared.backend, { queues: undefined });
   const { sections } = await (await send({ api: 'session' })).json();
-  expect(sections.slice(0, 2)).toMatchObject([{ id: 'cron' }, { id: 'outboxes' }]);
+  expect(sections.slice(0, 3)).toMatchObject([{ id: 'overview' }, { id: 'cron' }, { id: 'outboxes' }]);
   expect((await send({ api: 'view', section: 'queues' })).status).toBe(404);
 });
 

@@ -15,6 +15,7 @@ import { usePolling } from './use-polling.ts';
 import { parseRoute } from './views/route.ts';
 import { Problem, SectionView } from './views/section-view.tsx';
 
+const FIRST_PAGE = '#';
 const SESSION_POLL_MS = 30_000;
 
 export function App({ hash }: { readonly hash: Signal<string> }): JSX.Element {
@@ -28,7 +29,7 @@ export function App({ hash }: { readonly hash: Signal<string> }): JSX.Element {
     <>
       <header>
         <h1>
-          <a href={location.origin + location.pathname}>{session?.title ?? 'Quorate dashboard'}</a>
+          <a href={FIRST_PAGE}>{session?.title ?? 'Quorate dashboard'}</a>
         </h1>
         {session !== undefined && <span class="badge neutral">{session.backend}</span>}
         {node !== undefined && <span class="badge neutral">served by {nameOf(node)}</span>}

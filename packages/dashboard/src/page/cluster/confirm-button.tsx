@@ -2,6 +2,7 @@ import { type Signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import { describeWriteFailure } from './calls/calls.ts';
+import { Alert } from './form.tsx';
 
 interface Props {
   readonly isConfirming: Signal<boolean>;
@@ -76,11 +77,7 @@ export function ConfirmButton({ isConfirming, title, what, yes, refused, act }: 
       >
         Cancel
       </button>
-      {problem.value !== undefined && (
-        <p class="trouble" role="alert">
-          {problem.value}
-        </p>
-      )}
+      <Alert text={problem.value} />
     </fieldset>
   );
 }

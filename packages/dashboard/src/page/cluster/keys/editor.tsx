@@ -2,6 +2,7 @@ import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { describeWriteFailure } from '../calls/calls.ts';
 import { bytesOf, textOf } from '../calls/key.ts';
+import { Alert, Field } from '../form.tsx';
 import { type Entry, write } from './entry.ts';
 import { ValueText } from './value-text.tsx';
 
@@ -46,22 +47,8 @@ export function Editor({ entry, mayWrite, done }: Props): JSX.Element {
           {seen.value !== undefined && <ValueText value={seen.value.value} />}
         </div>
       )}
-      <label>
-        <span>{conflict.value ? 'Your value' : 'Value'}</span>
-        <textarea
-          rows={8}
-          spellcheck={false}
-          value={text.value}
-          onInput={(event) => {
-            text.value = event.currentTarget.value;
-          }}
-        />
-      </label>
-      {problem.value !== undefined && (
-        <p class="trouble" role="alert">
-          {problem.value}
-        </p>
-      )}
+      <Field label={conflict.value ? 'Your value' : 'Value'} text={text} rows={8} />
+      <Alert text={problem.value} />
       <div class="actions">
         <button type="submit" class="main" disabled={!mayWrite}>
           {conflict.value ? 'Overwrite with my value' : 'Save'}

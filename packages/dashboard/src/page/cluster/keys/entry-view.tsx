@@ -4,6 +4,7 @@ import { useEffect, useRef } from 'preact/hooks';
 import { usePolling } from '../../use-polling.ts';
 import { type Key, readable, textOf } from '../calls/key.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
+import { Alert } from '../form.tsx';
 import { formatRoute, type Route } from '../route.ts';
 import { Editor } from './editor.tsx';
 import { type Entry, readEntry, remove } from './entry.ts';
@@ -54,11 +55,7 @@ export function EntryView({ route, open, mayWrite, changed }: Props): JSX.Elemen
           Close
         </a>
       </header>
-      {problem !== undefined && (
-        <p class="trouble" role="alert">
-          {problem}
-        </p>
-      )}
+      <Alert text={problem} />
       {found !== undefined && entry === undefined && editing.value === undefined && (
         <p class="hint">
           {revision === 0 ? 'This key does not exist.' : `This key did not exist at revision ${revision}.`}

@@ -1,5 +1,6 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
+import { Alert } from '../form.tsx';
 import type { Entry } from './entry.ts';
 import { type History, loadOlderVersions } from './history.ts';
 import { RestoreButton } from './restore-button.tsx';
@@ -58,11 +59,7 @@ export function HistoryView({ entry, mayWrite, done }: Props): JSX.Element {
           </li>
         ))}
       </ol>
-      {problem.value !== undefined && (
-        <p class="trouble" role="alert">
-          {problem.value}
-        </p>
-      )}
+      <Alert text={problem.value} />
       {end !== undefined ? (
         <p class="hint">{end}</p>
       ) : (

@@ -3,6 +3,7 @@ import type { JSX } from 'preact';
 import { usePolling } from '../../use-polling.ts';
 import { ResponseError } from '../calls/calls.ts';
 import { parseTypedKey, readable, truncate } from '../calls/key.ts';
+import { Alert, Field } from '../form.tsx';
 import { List } from '../list.tsx';
 import { formatRoute, type Route } from '../route.ts';
 import { EntryView } from './entry-view.tsx';
@@ -34,11 +35,7 @@ export function KeysView({ route, mayWrite }: Props): JSX.Element {
       <section class="card" aria-label="Keys">
         <Breadcrumbs route={route} level={level} />
         <Search key={`${route.revision} ${route.under}`} route={route} />
-        {problem !== undefined && (
-          <p class="trouble" role="alert">
-            {problem}
-          </p>
-        )}
+        <Alert text={problem} />
         {level === undefined && problem === undefined && <p class="hint">Loading…</p>}
         {route.revision !== undefined && (
           <p class="then">
@@ -94,31 +91,8 @@ function Search({ route }: { readonly route: Route }): JSX.Element {
   };
   return (
     <form class="search" onSubmit={go}>
-      <label>
-        <span>Prefix</span>
-        <input
-          type="search"
-          value={text.value}
-          autocomplete="off"
-          spellcheck={false}
-          onInput={(event) => {
-            text.value = event.currentTarget.value;
-          }}
-        />
-      </label>
-      <label class="revision">
-        <span>As of revision</span>
-        <input
-          type="text"
-          inputMode="numeric"
-          pattern="\d*"
-          placeholder="now"
-          value={revision.value}
-          onInput={(event) => {
-            revision.value = event.currentTarget.value;
-          }}
-        />
-      </label>
+      <Field label="Prefix" text={text} type="search" />
+      <Field label="As of revision" text={revision} placeholder="now" isNumber />
       <button type="submit">Show</button>
     </form>
   );

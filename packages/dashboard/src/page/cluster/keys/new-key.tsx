@@ -2,6 +2,7 @@ import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { describeWriteFailure } from '../calls/calls.ts';
 import { bytesOf, type Key, readable, textOf } from '../calls/key.ts';
+import { Alert, Field } from '../form.tsx';
 import { formatRoute } from '../route.ts';
 import { write } from './entry.ts';
 
@@ -43,35 +44,9 @@ export function NewKey({ under, done }: { readonly under: Key; readonly done: ()
   }
   return (
     <form class="editor" onSubmit={(event) => void create(event)}>
-      <label>
-        <span>Key</span>
-        <input
-          type="text"
-          required
-          autocomplete="off"
-          spellcheck={false}
-          value={name.value}
-          onInput={(event) => {
-            name.value = event.currentTarget.value;
-          }}
-        />
-      </label>
-      <label>
-        <span>Value</span>
-        <textarea
-          rows={4}
-          spellcheck={false}
-          value={value.value}
-          onInput={(event) => {
-            value.value = event.currentTarget.value;
-          }}
-        />
-      </label>
-      {problem.value !== undefined && (
-        <p class="trouble" role="alert">
-          {problem.value}
-        </p>
-      )}
+      <Field label="Key" text={name} required />
+      <Field label="Value" text={value} rows={4} />
+      <Alert text={problem.value} />
       <div class="actions">
         <button type="submit" class="main">
           Create

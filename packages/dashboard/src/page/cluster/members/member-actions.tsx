@@ -3,6 +3,7 @@ import type { JSX } from 'preact';
 import { type ClusterStatus, type Member, nameOf } from '../../../cluster/status.ts';
 import { post } from '../calls/calls.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
+import { Field } from '../form.tsx';
 import { addition, isStillJoining, leadershipTransfer, removal, startCommand } from './changes.ts';
 
 interface Props {
@@ -62,29 +63,8 @@ export function AddMember({ status }: { readonly status: ClusterStatus }): JSX.E
     <section class="card add-member" aria-label="Add a member">
       <h2>Add a member</h2>
       <div class="search">
-        <label>
-          <span>Name</span>
-          <input
-            type="text"
-            value={name.value}
-            autocomplete="off"
-            onInput={(event) => {
-              name.value = event.currentTarget.value;
-            }}
-          />
-        </label>
-        <label>
-          <span>Peer address</span>
-          <input
-            type="text"
-            value={address.value}
-            placeholder="10.0.0.4:7410"
-            autocomplete="off"
-            onInput={(event) => {
-              address.value = event.currentTarget.value;
-            }}
-          />
-        </label>
+        <Field label="Name" text={name} />
+        <Field label="Peer address" text={address} placeholder="10.0.0.4:7410" />
       </div>
       <ConfirmButton
         isConfirming={isConfirming}

@@ -1,11 +1,12 @@
+import type { StopAdvice } from '@quorate/cluster/client';
 import { expect, test } from 'vitest';
 import { clusterOf, member } from '../../../cluster/cluster.fixture.ts';
 import type { Member } from '../../../cluster/status.ts';
 import { clusterAdvice, restartAdvice } from './restart.ts';
 
 const [n1, n2, n3] = [member('n1'), member('n2'), member('n3')];
-const refusing = (name: string, cost: string, reason: string): Member =>
-  member(name, { health: { stores: [], stop: { isSafe: false, cost, reason } } });
+const refusing = (name: string, cost: StopAdvice['cost'], reason: string): Member =>
+  member(name, { health: { stores: [], stop: { memberId: 0, isSafe: false, cost, reason } } });
 
 test('any of three members is safe to restart if each says so', () => {
   expect([n1, n2, n3].map((each) => restartAdvice(each)?.isSafe)).toEqual([true, true, true]);

@@ -2,6 +2,7 @@ import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useMemo } from 'preact/hooks';
 import { parseTypedKey, readable } from '../calls/key.ts';
+import { Field } from '../form.tsx';
 import { List } from '../list.tsx';
 import { formatRoute, type Route, routeToKey } from '../route.ts';
 import { type Connection, EVENTS_MAX, PrefixWatch, type SeenEvent } from './prefix-watch.ts';
@@ -33,19 +34,7 @@ export function WatchView({ route }: { readonly route: Route }): JSX.Element {
           location.hash = formatRoute({ view: 'watch', under: parseTypedKey(text.value) });
         }}
       >
-        <label>
-          <span>Key prefix</span>
-          <input
-            type="search"
-            value={text.value}
-            placeholder="all keys"
-            autocomplete="off"
-            spellcheck={false}
-            onInput={(event) => {
-              text.value = event.currentTarget.value;
-            }}
-          />
-        </label>
+        <Field label="Key prefix" text={text} type="search" placeholder="all keys" />
         <button type="submit">Watch</button>
         <button
           type="button"
