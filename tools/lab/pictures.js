@@ -99,7 +99,7 @@ try {
 /** @param {Picture} picture */
 async function take({ address, start, mutant, ready }) {
   const page = await browser.newPage({
-    viewport: { width: 1200, height: start ? 660 : 800 },
+    viewport: { width: 1200, height: start ? 680 : 800 },
     colorScheme: 'light',
     reducedMotion: 'reduce',
   });

@@ -14,7 +14,7 @@ const VIEW_TIMEOUT_MS = 35_000;
 
 interface Cluster {
   readonly kind: NonNullable<Session['cluster']>;
-  read(): Promise<ClusterStatus>;
+  read(waitMs?: number): Promise<ClusterStatus>;
 }
 
 function clusterOf({ backend }: Shared): Cluster | undefined {

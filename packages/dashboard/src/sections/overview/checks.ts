@@ -31,6 +31,8 @@ export interface Check {
 /** Counting takes time in proportion to the result, so it stops here. */
 export const COUNT_MAX = 1000;
 const SAGAS_MAX = 50;
+/** Longer than the timeout of a status request, or a member that hangs would be judged by its last response. */
+const MEMBER_WAIT_MS = 1500;
 /** Work that has been due for this long suggests that its workers are missing or overloaded. */
 const LATE_MINUTES = 5;
 const LATE_MS = LATE_MINUTES * 60_000;
@@ -125,10 +127,10 @@ function cronFinding({ name, runs, nextRunAt, isPaused, isStalled, isDuplicate }
   return { name, to: { job: name }, state: isPaused ? 'Paused' : outcome, count: fault ? 1 : 0, fault, warning };
 }
 
-export const membersCheck = (read: () => Promise<ClusterStatus>): Check => ({
+export const membersCheck = (read: (waitMs: number) => Promise<ClusterStatus>): Check => ({
   ...{ section: 'members', noun: 'Member', figure: 'Unhealthy members' },
   async run() {
-    const status = await read();
+    const status = await read(MEMBER_WAIT_MS);
     // A member is not unreachable while its first response is still on the way.
     const known = status.members.filter(({ said, problem }) => said !== null || problem !== null);
     const isLeaderless = status.leaderId === null && known.length === status.members.length;

@@ -7,7 +7,7 @@ import { StatusCache } from './status-cache.ts';
  * Returns a function that reads the status of all members from outside the cluster. It keeps the last list of members,
  * so it also works while there is no leader.
  */
-export function clusterReader(client: Client): () => Promise<ClusterStatus> {
+export function clusterReader(client: Client): (waitMs?: number) => Promise<ClusterStatus> {
   const nowMs = (): number => performance.now();
   const connections = new MemberConnections((address) => client.to(address));
   void client.closed.then(() => connections[Symbol.asyncDispose]());
@@ -19,9 +19,9 @@ export function clusterReader(client: Client): () => Promise<ClusterStatus> {
     nowMs,
     (member) => connections.health(member),
   );
-  return async () => {
+  return async (waitMs) => {
     await lists.refresh(['members'], () => client.cluster.members());
     known.members = lists.said('members') ?? (await client.cluster.members());
-    return view.read();
+    return view.read(waitMs);
   };
 }

@@ -70,3 +70,9 @@ test('a leader of an earlier term is not reported as the leader', async () => {
   );
   expect(await view.read()).toMatchObject({ leaderId: 3, term: 5 });
 });
+
+test('a caller that waits long enough learns in one read that a member has timed out', async () => {
+  const ask = (): Promise<CoreStatus> => new Promise((_, reject) => setTimeout(reject, 300, new Error('timed out')));
+  const { answeredBy, members: seen } = await new ClusterView({ members }, ask, () => 0).read(2000);
+  expect([answeredBy, seen.map(({ problem }) => problem)]).toEqual([0, members.map(() => 'timed out')]);
+});

@@ -81,13 +81,14 @@ export class ClusterView {
     this.#healths = new StatusCache(nowMs);
   }
 
-  async read(): Promise<ClusterStatus> {
+  /** A member that has not responded within `waitMs` keeps its last status for now. Default: a quarter of a second. */
+  async read(waitMs?: number): Promise<ClusterStatus> {
     const { members, status } = this.#core;
     const own = status === undefined ? [] : [status.memberId];
     const others = members.flatMap(({ id }) => (own.includes(id) ? [] : [id]));
     const memberOf = (id: number): MemberStatus => members.find((member) => member.id === id)!;
     await Promise.all([
-      this.#answers.refresh(others, (id) => this.#ask(memberOf(id))),
+      this.#answers.refresh(others, (id) => this.#ask(memberOf(id)), waitMs),
       this.#askHealth && this.#healths.refresh([...own, ...others], (id) => this.#healthOf(id, memberOf(id))),
     ]);
     return this.#summary();

@@ -34,7 +34,8 @@ export interface DashboardVisit {
   readonly user: string | undefined;
   /** Whether the port accepts changes from this client. The user's permissions apply as well. */
   readonly mayWrite: boolean;
-  readCluster(): Promise<ClusterStatus>;
+  /** Reads the members' status, and waits at most `waitMs` for slow ones. */
+  readCluster(waitMs?: number): Promise<ClusterStatus>;
   /** Adds an action to the audit log. */
   audit(entry: Pick<AuditEntry, 'command' | 'about' | 'error'>): void;
 }
@@ -134,7 +135,7 @@ export class LivePages implements AsyncDisposable {
         (await this.#dashboard).answer(request, response, {
           ...entered,
           mayWrite: this.#writers.refusal(request, this.#logins.areNeeded) === undefined,
-          readCluster: () => view.read(),
+          readCluster: (waitMs) => view.read(waitMs),
           audit: (entry) => this.#record(request, entered.user, entry),
         });
       });

@@ -29,10 +29,10 @@ export class StatusCache<K, T> {
    * Queries the peers whose status is stale, and forgets peers that are not listed. A rejection of `ask` is recorded as
    * the peer's problem.
    */
-  async refresh(who: readonly K[], ask: (peer: K) => Promise<T>): Promise<void> {
+  async refresh(who: readonly K[], ask: (peer: K) => Promise<T>, waitMs: number = WAIT_MS): Promise<void> {
     for (const known of this.#asked.keys()) if (!who.includes(known)) this.#asked.delete(known);
     const awaited = who.flatMap((one) => this.#refresh(one, ask).pending ?? []);
-    if (awaited.length > 0) await Promise.race([Promise.all(awaited), pause(WAIT_MS)]);
+    if (awaited.length > 0) await Promise.race([Promise.all(awaited), pause(waitMs)]);
   }
 
   /** Returns a peer's last response. */
