@@ -99,7 +99,7 @@ export const kvMutants: readonly KvMutant[] = [
     find: 'boundMs: machine.boundMs',
     replace: 'boundMs: 0',
     run: aimed(['kill', 'clock'], {}, 6),
-    from: 71,
+    from: 60,
   },
   {
     name: 'a deposed oracle issues timestamps',
@@ -142,7 +142,7 @@ export const kvMutants: readonly KvMutant[] = [
     find: 'await leadership.confirm()',
     replace: 'true',
     run: { ...aimed(['suspend'], { ...cutOff, workloads: ['lists'] }, 6), timestamps: 'commit-wait' },
-    from: 10,
+    from: 43,
   },
   {
     name: 'an abort leaves no record',

@@ -121,6 +121,15 @@ describe('announcing the commit index', () => {
     expect(new Solo().step({ kind: 'tell-commit' })).toEqual([]);
   });
 
+  test('is left to the next heartbeat if `commitNoticeMs` is as long as their interval', () => {
+    const node = new Solo({ raft: { commitNoticeMs: HEARTBEAT_MS } }).leadAndReplicate();
+    node.now = 0.5;
+    node.propose('a');
+    node.sync();
+    node.accepted(2, 2);
+    expect(node.raft.deadline).toBe(HEARTBEAT_MS);
+  });
+
   test('is not scheduled if the commit index has not advanced', () => {
     const node = new Solo({ voters: [1, 2, 3, 4, 5] }).leadAndReplicate();
     node.wait(5);
