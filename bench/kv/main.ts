@@ -77,7 +77,9 @@ export async function benchKv(
 
     const workloads = [
       ...(wants('bank')
-        ? [100, 1000].map((inFlight) => bank(banks, size.accounts, inFlight, { etcd: 3, postgres: 1.5 }))
+        ? [100, 1000].map((inFlight) =>
+            bank(banks, size.accounts, inFlight, { etcd: 3, postgres: inFlight === 100 ? 1.5 : 1 }),
+          )
         : []),
       ...(wants('hot') ? [bank(banks, HOT_ACCOUNTS, 100, { etcd: 1, postgres: 1 })] : []),
       ...(wants('ycsb') ? ycsb(stores, size.records) : []),
