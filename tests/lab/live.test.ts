@@ -99,6 +99,7 @@ describe.skipIf(path === undefined)('the dashboard', () => {
     const page = await open(node!);
     await page.getByRole('link', { name: 'Keys' }).click();
     await page.getByRole('row', { name: 'app/ folder, 2 keys' }).getByRole('link').click();
+    await page.getByRole('link', { name: markup }).waitFor();
     expect(await headings(page)).toEqual(['Name', 'Type', 'Revision']);
     await page.getByRole('link', { name: markup }).click();
     await page.getByText('<b>bold</b>', { exact: true }).waitFor();

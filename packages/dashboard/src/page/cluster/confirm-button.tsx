@@ -1,6 +1,6 @@
 import { type Signal, useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
-import { useEffect, useRef } from 'preact/hooks';
+import { useLayoutEffect, useRef } from 'preact/hooks';
 import { describeWriteFailure } from './calls/calls.ts';
 import { Alert } from './form.tsx';
 
@@ -38,7 +38,7 @@ export function ConfirmButton({ isConfirming, title, what, yes, refused, act }: 
   const isOpen = isConfirming.value;
   const wasOpen = useRef(false);
   // For keyboard users, move the focus into the confirmation when it opens, and back to the button when it closes.
-  useEffect(() => {
+  useLayoutEffect(() => {
     if (isOpen) question.current?.focus();
     else if (wasOpen.current) opener.current?.focus();
     wasOpen.current = isOpen;
