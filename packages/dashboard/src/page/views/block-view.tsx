@@ -1,5 +1,6 @@
 import type { JSX } from 'preact';
 import type { Block, Stat } from '../../views.ts';
+import { Facts } from '../facts.tsx';
 import { ChartView } from './chart-view.tsx';
 import { useScope } from './scope.ts';
 import { TableView } from './table-view.tsx';
@@ -27,16 +28,10 @@ export function BlockView({ block }: { readonly block: Block }): JSX.Element {
       );
     case 'facts':
       return (
-        <dl class="card details">
-          {block.facts.map(([label, value]) => (
-            <div key={label}>
-              <dt>{label}</dt>
-              <dd>
-                <ValueView value={value} />
-              </dd>
-            </div>
-          ))}
-        </dl>
+        <Facts
+          class="card details"
+          of={block.facts.map(([label, value]) => [label, <ValueView key={label} value={value} />])}
+        />
       );
     case 'text':
       return (

@@ -7,13 +7,13 @@ import { formatBytes } from '../status/sizes.ts';
 export function BackupView({ status: { copy = null } }: { readonly status: ClusterStatus }): JSX.Element {
   const isRunning = copy?.state === 'running';
   return (
-    <section class="card backup-view" aria-label="Backup">
+    <section class="card" aria-label="Backup">
       <p class="hint">
         A backup holds the core, the transactional store and, if this node hosts them, the CRDT stores. To start a new
         cluster from it, run <code>quorate restore</code>.
       </p>
       <p>
-        <a class="button" href={`${NODE}/backup`} download="quorate.backup" aria-disabled={isRunning}>
+        <a class="main" href={`${NODE}/backup`} download="quorate.backup" aria-disabled={isRunning}>
           Download a backup
         </a>
       </p>

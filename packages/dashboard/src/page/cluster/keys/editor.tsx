@@ -37,7 +37,7 @@ export function Editor({ entry, mayWrite, done }: Props): JSX.Element {
   return (
     <form class="editor" onSubmit={(event) => void save(event)}>
       {conflict.value && (
-        <div class="conflict" role="alert">
+        <div class="notice bad stacked" role="alert">
           <p>
             <strong>Not saved: another client changed this key.</strong>{' '}
             {seen.value === undefined

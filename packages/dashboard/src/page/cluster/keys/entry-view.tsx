@@ -1,6 +1,7 @@
 import { useSignal } from '@preact/signals';
 import type { JSX } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
+import { type Fact, Facts } from '../../facts.tsx';
 import { usePolling } from '../../use-polling.ts';
 import { type Key, readable, textOf } from '../calls/key.ts';
 import { ConfirmButton } from '../confirm-button.tsx';
@@ -87,32 +88,18 @@ export function EntryView({ route, open, mayWrite, changed }: Props): JSX.Elemen
 }
 
 function Metadata({ entry }: { readonly entry: Entry }): JSX.Element {
-  return (
-    <dl class="facts">
-      <div>
-        <dt>modified at revision</dt>
-        <dd>
-          {entry.modRevision} (version {entry.version})
-        </dd>
-      </div>
-      <div>
-        <dt>lease</dt>
-        <dd>
-          {entry.lease === 0 ? (
-            'none (the key does not expire)'
-          ) : (
-            <>
-              <a href="#leases">{entry.leaseHex}</a> (the key is deleted when the lease expires)
-            </>
-          )}
-        </dd>
-      </div>
-      <div>
-        <dt>written by</dt>
-        <dd>{entry.lease === 0 ? 'not recorded' : 'the lease holder'}</dd>
-      </div>
-    </dl>
-  );
+  const lease = [
+    <a key="id" href="#leases">
+      {entry.leaseHex}
+    </a>,
+    ' (the key is deleted when the lease expires)',
+  ];
+  const facts: Fact[] = [
+    ['modified at revision', `${entry.modRevision} (version ${entry.version})`],
+    ['lease', entry.lease === 0 ? 'none (the key does not expire)' : lease],
+    ['written by', entry.lease === 0 ? 'not recorded' : 'the lease holder'],
+  ];
+  return <Facts of={facts} />;
 }
 
 function Actions({

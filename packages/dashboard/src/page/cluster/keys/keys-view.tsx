@@ -38,7 +38,7 @@ export function KeysView({ route, mayWrite }: Props): JSX.Element {
         <Alert text={problem} />
         {level === undefined && problem === undefined && <p class="hint">Loading…</p>}
         {route.revision !== undefined && (
-          <p class="then">
+          <p class="notice warning">
             Showing revision {route.revision}.{' '}
             <a href={formatRoute({ view: 'keys', under: route.under })}>Show the latest revision</a>
           </p>
@@ -118,7 +118,7 @@ function Rows({ route, level }: { readonly route: Route; readonly level: Level }
         </List>
       )}
       {isPaged && (
-        <nav class="pages" aria-label="Pagination">
+        <nav class="footer" aria-label="Pagination">
           {route.from !== undefined && <a href={formatRoute(first)}>First page</a>}
           {level.next !== undefined && <a href={formatRoute({ ...route, from: level.next })}>Next page</a>}
         </nav>

@@ -11,7 +11,7 @@ interface Props {
 /** Shows how much of a lease's time to live remains. */
 export function TimeToLive({ remainingSeconds, grantedSeconds }: Props): JSX.Element {
   return (
-    <span class="ttl">
+    <span class="count">
       {remainingSeconds} s of {grantedSeconds} s{' '}
       <progress max={grantedSeconds} value={remainingSeconds} aria-hidden="true" />
     </span>

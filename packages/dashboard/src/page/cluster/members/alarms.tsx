@@ -41,7 +41,7 @@ function OneAlarm({ raised, status, mayWrite }: Props & { readonly raised: Raise
   const member = status.members.find(({ id }) => id === memberId);
   const name = member === undefined ? `member ${memberId}` : nameOf(member);
   return (
-    <div class="alarm" role="alert">
+    <div class="notice bad stacked" role="alert">
       <p>
         <strong>Alarm:</strong> {name} {known?.text ?? `has raised ${alarm}`}
       </p>

@@ -60,7 +60,7 @@ export function AddMember({ status }: { readonly status: ClusterStatus }): JSX.E
   const added = useSignal<{ readonly name: string; readonly command: string } | undefined>(undefined);
   const given = { name: name.value.trim(), address: address.value.trim() };
   return (
-    <section class="card add-member" aria-label="Add a member">
+    <section class="card" aria-label="Add a member">
       <h2>Add a member</h2>
       <div class="search">
         <Field label="Name" text={name} />

@@ -1,6 +1,7 @@
 import type { StoreHealth } from '@quorate/cluster/client';
 import type { JSX } from 'preact';
 import { byName, type ClusterStatus, isUnreachable, type Member, nameOf } from '../../../cluster/status.ts';
+import { type Fact, Facts } from '../../facts.tsx';
 import type { TimedActivity } from '../status/cluster-poll.ts';
 import type { RequestRate } from '../status/request-rates.ts';
 import { formatBytes } from '../status/sizes.ts';
@@ -41,10 +42,10 @@ export function MembersView({ status, isStale, rates, activity, mayWrite: isUnlo
               : `${nameOf(leader)} ${isStale ? 'was' : 'is'} the leader in term ${status.term}.`}
           </strong>
         </p>
-        <p class="advice">
+        <p class="none">
           {!isStale && describeAvailability(status)} {describeLeaderChanges(status)}
         </p>
-        <p class={`advice ${advice.isSafe ? '' : 'unsafe'}`}>{advice.reason}</p>
+        <p class={advice.isSafe ? 'none' : 'trouble'}>{advice.reason}</p>
         <Alarms status={status} mayWrite={mayWrite} />
       </section>
       <ul class="members" aria-label="Members">
@@ -118,6 +119,7 @@ function formatLag(lag: number | null): string {
   return `${lag.toLocaleString('en')} log ${lag === 1 ? 'entry' : 'entries'}`;
 }
 
+const ROLE_TONES: Readonly<Record<string, string>> = { leader: 'good', unreachable: 'bad' };
 const STORE_NAMES: Readonly<Record<string, string>> = { kv: 'Ranges', crdt: 'CRDT stores' };
 
 function formatUsage({ usedBytes, quotaBytes }: StoreHealth): string {
@@ -139,51 +141,27 @@ function MemberCard({ member, rate, status, isStale, mayWrite }: CardProps): JSX
   const advice = isStale ? undefined : restartAdvice(member);
   const stores = (isStale ? undefined : member.health?.stores) ?? [];
   const problems = stores.flatMap((store) => store.problems);
+  const otherStores = stores.filter(({ store }) => store !== 'core');
+  const safe = advice === undefined ? 'unknown' : `yes: ${advice.reason}`;
+  const facts: Fact[] = [
+    ['Term', said?.term ?? 'unknown'],
+    ['Lag', formatLag(member.lag)],
+    ['Request rate', formatRate(rate)],
+    ['Write latency', formatLatency(rate)],
+    ['Storage', said === null ? 'unknown' : `${formatBytes(said.sizeBytes)} of ${formatBytes(said.quotaBytes)}`],
+    ...otherStores.map((each): Fact => [STORE_NAMES[each.store] ?? each.store, formatUsage(each)]),
+    ['Health', stores.length === 0 ? 'unknown' : problems.map(({ message }) => message).join('; ') || 'no problems'],
+    ['Version', said?.version ?? 'unknown'],
+    ['Peer address', member.peerAddress],
+    ['Safe to restart', advice?.isSafe === false ? <span class="trouble">no: {advice.reason}</span> : safe],
+  ];
   return (
     <li class="card member" data-member={nameOf(member)} data-role={role}>
       <h2>
-        {nameOf(member)} <span class="role">{role}</span>
+        {nameOf(member)} <span class={`badge ${ROLE_TONES[role] ?? 'neutral'}`}>{role}</span>
       </h2>
-      <dl>
-        <Row name="Term">{said?.term ?? 'unknown'}</Row>
-        <Row name="Lag">{formatLag(member.lag)}</Row>
-        <Row name="Request rate">{formatRate(rate)}</Row>
-        <Row name="Write latency">{formatLatency(rate)}</Row>
-        <Row name="Storage">
-          {said === null ? 'unknown' : `${formatBytes(said.sizeBytes)} of ${formatBytes(said.quotaBytes)}`}
-        </Row>
-        {stores
-          .filter(({ store }) => store !== 'core')
-          .map((store) => (
-            <Row key={store.store} name={STORE_NAMES[store.store] ?? store.store}>
-              {formatUsage(store)}
-            </Row>
-          ))}
-        <Row name="Health">
-          {stores.length === 0 ? 'unknown' : problems.map(({ message }) => message).join('; ') || 'no problems'}
-        </Row>
-        <Row name="Version">{said?.version ?? 'unknown'}</Row>
-        <Row name="Peer address">{member.peerAddress}</Row>
-        <Row name="Safe to restart">
-          {advice === undefined ? (
-            'unknown'
-          ) : (
-            <>
-              <span class={advice.isSafe ? 'safe' : 'unsafe'}>{advice.isSafe ? 'yes' : 'no'}</span>: {advice.reason}
-            </>
-          )}
-        </Row>
-      </dl>
+      <Facts of={facts} />
       {mayWrite && <MemberActions member={member} status={status} />}
     </li>
-  );
-}
-
-function Row({ name, children }: { readonly name: string; readonly children: preact.ComponentChildren }): JSX.Element {
-  return (
-    <div>
-      <dt>{name}</dt>
-      <dd>{children}</dd>
-    </div>
   );
 }

@@ -86,8 +86,8 @@ function Range({ range }: { readonly range: RangeRow }): JSX.Element {
   return (
     <tr data-range={id}>
       <th scope="row">{id}</th>
-      <Boundary tuple={startKey} otherwise="start" />
-      <Boundary tuple={endKey} otherwise="end" />
+      <td class={startKey === undefined ? 'none' : 'name'}>{startKey ?? 'start'}</td>
+      <td class={endKey === undefined ? 'none' : 'name'}>{endKey ?? 'end'}</td>
       <td class={leader === undefined ? 'trouble' : undefined}>{leader ?? 'no leader'}</td>
       <td>
         {replicas.toSorted(compareNames).map((name, i) => (
@@ -100,19 +100,9 @@ function Range({ range }: { readonly range: RangeRow }): JSX.Element {
       {figures.map((figure, i) => (
         <td key={i}>{figure}</td>
       ))}
-      <td class={activity === 'idle' ? 'advice' : 'changing'}>{activity}</td>
+      <td class={activity === 'idle' ? 'none' : 'count warning'}>{activity}</td>
     </tr>
   );
-}
-
-function Boundary({
-  tuple,
-  otherwise,
-}: {
-  readonly tuple: string | undefined;
-  readonly otherwise: string;
-}): JSX.Element {
-  return tuple === undefined ? <td class="advice">{otherwise}</td> : <td class="name">{tuple}</td>;
 }
 
 function Nodes({ page: { nodes, ranges } }: { readonly page: RangesPage }): JSX.Element {
