@@ -30,8 +30,8 @@ export interface NewJob {
 export interface QueueClient {
   add(job: NewJob): Promise<unknown>;
   addMany(jobs: readonly NewJob[]): Promise<unknown>;
-  /** Starts a worker, which runs until `close`. */
-  work(handle: (data: Payload) => void): Promise<unknown>;
+  /** Starts a worker, which runs until `close`. Only Quorate has `keepMs`. */
+  work(handle: (data: Payload) => void, keepMs?: number): Promise<unknown>;
   /** Whether the server still has a claimed job that has not been acknowledged. */
   hasRunning(): Promise<boolean>;
   /** Reads what a dashboard shows. Only Quorate has it. */
@@ -62,13 +62,13 @@ function openPool(address: Address): pg.Pool {
   return new pg.Pool(postgresConfig(address)).on('error', ignore).on('connect', (client) => client.on('error', ignore));
 }
 
-/** Quorate runs with its defaults, so it keeps the completed jobs. */
+/** Quorate runs with its defaults, so it keeps the completed jobs unless a row sets `keepMs`. */
 function quorateClient<Tx>(shared: Coordinator<Tx>, disconnect: () => unknown): QueueClient {
   const queue = shared.queue<Payload>(QUEUE);
   return {
     add: ({ data, ...options }) => queue.add(data, options),
     addMany: (jobs) => queue.addMany(jobs),
-    work: async (handle) => queue.work(async ({ data }) => handle(data)),
+    work: async (handle, keepMs) => queue.work(async ({ data }) => handle(data), { keepMs }),
     hasRunning: async () => (await queue.list('running', { limit: 1 })).jobs.length > 0,
     inspect: () => Promise.all([queue.counts({ limit: 100_000 }), queue.list('waiting'), queue.list('delayed')]),
     close: () => shared.close().then(disconnect),

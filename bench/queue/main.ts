@@ -1,11 +1,13 @@
 /** Compares the job queue with BullMQ on Redis, graphile-worker and pg-boss on PostgreSQL, and two peers on SQLite. */
 import { againstBestPeer, type Figure, table } from '../core/report.ts';
 import { type Measure, measureAlternating } from '../engines/measure.ts';
+import { measureOneCaller } from './bare-driver.ts';
 import { CONTENDERS, type Contender, type ServerKind } from './contenders.ts';
 import { Site } from './site.ts';
 import { benchSqlite } from './sqlite/main.ts';
 import { Workers } from './workers.ts';
 import {
+  type Backlog,
   BULK,
   CALLERS,
   measureAdding,
@@ -43,25 +45,51 @@ async function measureRow(
   const { print, site } = rig;
   const contenders = CONTENDERS.filter(({ server }) => server === site.kind);
   const own = contenders.at(-1)!;
-  const rate = (label: string, target: number): Measure => ({
+  const rate = (label: string, target?: number): Measure => ({
     label: `${site.kind}: ${label}`,
     unit: 'jobs/s',
     better: 'higher',
-    target,
+    ...(target !== undefined && { target }),
   });
-  const compare = async (measures: Measure[], measure: (contender: Contender) => Promise<number[]>) =>
-    (await measureAlternating(options.runs, measures, contenders, measure, print)).map(againstBestPeer);
+  const compare = async (
+    measures: Measure[],
+    measure: (contender: Contender) => Promise<number[]>,
+    among = contenders,
+  ) => (await measureAlternating(options.runs, measures, among, measure, print)).map(againstBestPeer);
+  const drain = (measure: Measure, peer: string, backlog: Backlog) =>
+    compare([measure], async (contender) => [await measureDrain(rig, contender, backlog)], [
+      contenders.find(({ name }) => name.startsWith(peer))!,
+      own,
+    ]);
   switch (row) {
-    case 'drain':
-      return compare([rate(`draining ${count(jobs)} jobs`, site.kind === 'Redis' ? 2 : 1.2)], async (contender) => [
-        await measureDrain(rig, contender, { jobs }),
-      ]);
+    case 'drain': {
+      const label = `draining ${count(jobs)} jobs`;
+      if (site.kind === 'Redis') return drain(rate(label, 2), 'BullMQ', { jobs });
+      // pg-boss keeps completed jobs, and graphile-worker deletes them.
+      return [
+        ...(await drain(rate(`${label}, keeping them`, 1.3), 'pg-boss', { jobs })),
+        ...(await drain(rate(`${label}, keepMs: 0`, 1.2), 'graphile-worker', { jobs, keepMs: 0 })),
+      ];
+    }
     case 'add': {
-      const labels = ['adding one at a time', `adding singly, ${CALLERS} callers`, `adding ${count(BULK)} at a time`];
-      return compare(
-        labels.map((label) => rate(label, 1)),
-        (contender) => measureAdding(rig, contender, forMs),
-      );
+      const measures = [
+        rate('adding one at a time', site.kind === 'Redis' ? 1.1 : 1),
+        rate(`adding singly, ${CALLERS} callers`, 1),
+        rate(`adding ${count(BULK)} at a time`, 1),
+      ];
+      return [
+        ...(await compare(measures, (contender) => measureAdding(rig, contender, forMs))),
+        ...(await measureAlternating(
+          options.runs,
+          [rate('adding one at a time, against the bare driver')],
+          [
+            { name: 'bare driver', isBare: true },
+            { name: 'Quorate', isBare: false },
+          ],
+          async ({ isBare }) => [await measureOneCaller(rig, own, isBare, forMs)],
+          print,
+        )),
+      ];
     }
     case 'latency':
       return compare(
@@ -74,7 +102,7 @@ async function measureRow(
         { name: `Quorate, ${count(KEYS)} keys`, jobs: keyedJobs, keys: KEYS },
         { name: `Quorate, behind ${count(jobs)} blocked jobs`, jobs: keyedJobs, blocked: jobs },
       ];
-      const measures = [rate(`draining ${count(keyedJobs)} jobs`, 0.5)];
+      const measures = [rate(`draining ${count(keyedJobs)} jobs`, site.kind === 'Redis' ? 0.5 : 0.7)];
       return measureAlternating(
         options.runs,
         measures,

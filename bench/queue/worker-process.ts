@@ -3,7 +3,8 @@ import { type Address, CONTENDERS, type QueueClient } from './contenders.ts';
 
 export type Command =
   | { readonly kind: 'open'; readonly contender: number; readonly address: Address }
-  | { readonly kind: 'work' | 'report' | 'weigh' | 'close' };
+  | { readonly kind: 'work'; readonly keepMs?: number | undefined }
+  | { readonly kind: 'report' | 'weigh' | 'close' };
 
 export interface Report {
   readonly handled: number;
@@ -19,7 +20,7 @@ async function obey(command: Command): Promise<Report> {
     handled = 0;
     client = await CONTENDERS[command.contender]!.open(command.address);
   }
-  if (command.kind === 'work') await client!.work(() => void handled++);
+  if (command.kind === 'work') await client!.work(() => void handled++, command.keepMs);
   if (command.kind === 'close') await client!.close();
   if (command.kind === 'weigh') gc!();
   return { handled, heapBytes: command.kind === 'weigh' ? process.memoryUsage().heapUsed : 0 };

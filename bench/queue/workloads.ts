@@ -33,13 +33,13 @@ async function drain(
   { site, workers }: Rig,
   contender: Contender,
   client: QueueClient,
-  count: number,
+  { jobs: count, keepMs }: Backlog,
   onProgress?: (handled: number) => Promise<void>,
 ): Promise<number> {
   await site.analyze();
   await workers.send({ kind: 'open', contender: CONTENDERS.indexOf(contender), address: site.address });
   const startedAt = performance.now();
-  for (let { handled } = await workers.send({ kind: 'work' }); handled < count; ) {
+  for (let { handled } = await workers.send({ kind: 'work', keepMs }); handled < count; ) {
     await sleep(POLL_MS);
     ({ handled } = await workers.send({ kind: 'report' }));
     await onProgress?.(handled);
@@ -57,9 +57,15 @@ export interface Backlog {
   readonly keys?: number;
   /** The number of jobs in front of them, which wait for a delayed job of their key. */
   readonly blocked?: number;
+  /** The option of Quorate's workers. */
+  readonly keepMs?: number;
 }
 
-export const measureDrain = (rig: Rig, contender: Contender, { jobs, keys, blocked = 0 }: Backlog): Promise<number> =>
+export const measureDrain = (
+  rig: Rig,
+  contender: Contender,
+  { jobs, keys, blocked = 0, ...rest }: Backlog,
+): Promise<number> =>
   rig.site.withEmptyQueue(contender, async (client) => {
     await fill(client, blocked, (number) => ({
       ...plain(number),
@@ -67,10 +73,14 @@ export const measureDrain = (rig: Rig, contender: Contender, { jobs, keys, block
       delayMs: number === 0 ? 3_600_000 : 0,
     }));
     await fill(client, jobs, keys === undefined ? plain : (number) => ({ ...plain(number), key: `${number % keys}` }));
-    return drain(rig, contender, client, jobs);
+    return drain(rig, contender, client, { jobs, ...rest });
   });
 
-async function perSecond(callers: number, forMs: number, work: (call: number) => Promise<unknown>): Promise<number> {
+export async function perSecond(
+  callers: number,
+  forMs: number,
+  work: (call: number) => Promise<unknown>,
+): Promise<number> {
   let calls = 0;
   const during = async (ms: number): Promise<number> => {
     const [startedAt, before] = [performance.now(), calls];
@@ -123,7 +133,7 @@ export const reportBacklog = (rig: Rig, contender: Contender, jobs: number): Pro
     rig.print(`  counting up to 100,000 and listing: ${Math.round(performance.now() - startedAt)} ms`);
     let last: { readonly handled: number; readonly at: number } | undefined;
     let parts = 1;
-    const rate = await drain(rig, contender, client, jobs, async (handled) => {
+    const rate = await drain(rig, contender, client, { jobs }, async (handled) => {
       last ??= { handled, at: performance.now() };
       if (handled < (parts * jobs) / 5) return;
       const recent = ((handled - last.handled) / (performance.now() - last.at)) * 1000;

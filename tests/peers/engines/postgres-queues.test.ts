@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { quorate } from '../../chaos/quorate-command.ts';
 import { surviveOnPostgres } from './postgres-queue-survival.fixture.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
-import { HOUR_MS, idOf, testQueueStore } from './queue-store.fixture.ts';
+import { HOUR_MS, idOf, KEEP, testQueueStore } from './queue-store.fixture.ts';
 import { testQueueTransactions } from './sql-queues.fixture.ts';
 
 const programs = postgresPrograms();
@@ -94,6 +94,82 @@ describe.skipIf(programs === undefined)('a queue on PostgreSQL', () => {
     await queue.add(7, { key: 'k' });
     await store.maintain('bloated', { keepMs: 0, keepDeadMs: 0 });
     expect(await claim()).toEqual([7]);
+  });
+
+  /** A queue whose jobs are claimed and completed step by step, without a worker. */
+  async function openByHand(name: string) {
+    const shared = await openShared();
+    const [queue, store] = [shared.queue<string>(name), shared.backend.queues!];
+    const held = new Map<string, { id: string; claimId: string }>();
+    let claims = 0;
+    /** Completes the jobs with these payloads, and returns those of the jobs that the same request has claimed. */
+    const exchange = async (finished: string[], limit = 10): Promise<string[]> => {
+      const request = { claimId: idOf(++claims), isRepeat: false, limit, ttlMs: HOUR_MS, acceptsSuspect: true };
+      const settlements = finished.map((data) => ({
+        ...held.get(data)!,
+        kind: 'complete' as const,
+        result: undefined,
+      }));
+      const { jobs } = await store.exchange(name, settlements, request);
+      for (const { id, data } of jobs) held.set(JSON.parse(data), { id, claimId: request.claimId });
+      return jobs.map(({ data }) => JSON.parse(data)).sort();
+    };
+    return { queue, store, held, exchange, maintain: () => store.maintain(name, KEEP) };
+  }
+
+  test('a finished job passes the slot of its ordered key on in the same request', async () => {
+    const { queue, exchange, maintain } = await openByHand('passed');
+    await queue.addMany(['a1', 'a2', 'a3', 'a4', 'b1', 'b2'].map((data) => ({ data, key: data[0]! })));
+    await queue.add('b3', { key: 'b', delayMs: HOUR_MS });
+    await queue.add('b4', { key: 'b' });
+    await maintain();
+    expect(await exchange([])).toEqual(['a1', 'b1']);
+    expect(await exchange(['a1', 'b1'], 1), 'the limit holds').toEqual(['a2']);
+    expect(await exchange([]), 'the other heir has its slot').toEqual(['b2']);
+    await queue.add('older');
+    expect(await exchange(['a2', 'b2'], 1), 'keys take turns').toEqual(['older']);
+    expect(await exchange([]), 'a delayed heir holds its key back').toEqual(['a3']);
+    await queue.pause();
+    expect(await exchange(['a3']), 'paused').toEqual([]);
+    await queue.resume();
+    await maintain();
+    expect(await exchange([])).toEqual(['a4']);
+  });
+
+  test('a slot that cannot be passed on is assigned later, and only once', async () => {
+    const { queue, exchange, maintain } = await openByHand('unpassed');
+    const [, locked] = await queue.addMany(['a1', 'a2', 'a3', 'b1'].map((data) => ({ data, key: data[0]! })));
+    await maintain();
+    await queue.add('b2', { key: 'b', keyConcurrentMax: 2 });
+    await maintain();
+    await queue.add('b3', { key: 'b' });
+    await maintain();
+    expect(await exchange([])).toEqual(['a1', 'b1', 'b2']);
+    const tx = await begin();
+    await tx.query('select from quorate_queue_job where id = $1 for update', [locked]);
+    expect(await exchange(['a1', 'b1'])).toEqual([]);
+    await tx.query('commit');
+    await maintain();
+    expect(await exchange(['b2'])).toEqual(['a2']);
+    await maintain();
+    expect(await exchange([])).toEqual(['b3']);
+  });
+
+  test('a discarded job is deleted by its settlement, but only under its own claim', async () => {
+    const { queue, store, held, exchange } = await openByHand('discarded');
+    await queue.addMany([{ data: 'a' }, { data: 'b' }]);
+    await exchange([]);
+    const [a, b] = [held.get('a')!, held.get('b')!];
+    const outcome = { kind: 'complete', result: '1', isDiscarded: true } as const;
+    const discard = (...claims: (typeof a)[]) =>
+      store.exchange(
+        'discarded',
+        claims.map((claim) => ({ ...claim, ...outcome })),
+      );
+    expect(await discard(a, { ...b, claimId: idOf(99) })).toMatchObject({ rejected: [b.id], hasKeptNone: false });
+    expect(await queue.counts()).toMatchObject({ running: 1, completed: 0 });
+    expect(await discard(b)).toMatchObject({ rejected: [], hasKeptNone: true });
+    expect(await queue.counts()).toMatchObject({ running: 0, completed: 0 });
   });
 
   test('a sample of stored jobs runs in order', async () => {

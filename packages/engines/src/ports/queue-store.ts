@@ -86,6 +86,8 @@ export type QueueOutcome =
       readonly result: string | undefined;
       /** The job ends as `cancelled`, with its result. Set only for a {@link JournalStore}. */
       readonly isAbandoned?: boolean | undefined;
+      /** The worker keeps no finished jobs, so the store may delete this one instead of leaving that to `maintain`. */
+      readonly isDiscarded?: boolean | undefined;
     }
   | { readonly kind: 'retry'; readonly error: string; readonly delayMs: number }
   | { readonly kind: 'fail'; readonly error: string }
@@ -135,6 +137,8 @@ export interface QueueExchange {
   readonly rejected: readonly string[];
   /** Milliseconds until `maintain` can make more jobs claimable. Undefined if nothing is scheduled. */
   readonly dueInMs: number | undefined;
+  /** True if the job of every settlement was deleted, as `isDiscarded` allows. */
+  readonly hasKeptNone?: boolean | undefined;
 }
 
 /** The result of {@link QueueStore.extend}. Both lists contain job ids. */

@@ -153,7 +153,8 @@ export class PostgresBackend implements Backend<PostgresClient> {
     const listener = (): Listener | undefined =>
       subscriber === undefined ? usablePoolListener(env, client, connection) : listenerOn(subscriber, env, warnings);
     const unprepared = queryOf(client, 'client', { warnings });
-    const wakeups = new Wakeups({ env, query: unprepared, tables, isPool: isPool(client), connection, listener });
+    const prepared = preparedQuery({ env, warnings, client, prepares });
+    const wakeups = new Wakeups({ env, query: prepared, tables, isPool: isPool(client), connection, listener });
     this.#wakeups = wakeups;
     // These statements are never prepared, because the table can grow from empty to millions between two analyses.
     this.outboxes = new PostgresOutboxes(queryOf(client, 'client', { warnings, route }), within, tables, wakeups);

@@ -36,6 +36,18 @@ const CRASHES_MAX = 5;
 const PROGRESS_MAX_BYTES = 16_384;
 const ERROR_MAX_LENGTH = 2000;
 
+const READ_SIGNAL = Symbol('signal');
+type LazySignal = { readonly [READ_SIGNAL]: () => AbortSignal };
+
+/** All jobs share this getter. With one of its own, V8 would store each job as a hash table, which costs more than a trivial handler. */
+const SIGNAL: PropertyDescriptor = {
+  enumerable: true,
+  configurable: true,
+  get(this: LazySignal) {
+    return this[READ_SIGNAL]();
+  },
+};
+
 export const RELEASE: QueueOutcome = { kind: 'release', delayMs: 0 };
 
 /** A handler of Quorate's own, such as that of a workflow, which decides how the claim ends. It never rejects. */
@@ -166,10 +178,17 @@ export class Attempt<Tx> implements HandlerRun {
   }
 
   settlement(outcome: QueueOutcome): QueueSettlement {
+    const settlement: QueueSettlement = Object.assign(this.claim, outcome);
+    if (settlement.kind === 'complete') {
+      const { keepMs, onCompleted } = this.#config.settings;
+      // If the response is lost, the hook has to read whether the job was completed.
+      return keepMs === 0 && onCompleted === undefined ? Object.assign(settlement, { isDiscarded: true }) : settlement;
+    }
     const { dedupeKey } = this.#options;
     const hasNeverStarted = !this.#hasStarted && this.job.attempt === 1 && this.#options.errors === undefined;
-    const keepsDedupeKey = outcome.kind === 'release' && dedupeKey !== undefined && hasNeverStarted;
-    return { ...this.claim, ...outcome, ...(keepsDedupeKey && { dedupeKey }) };
+    return settlement.kind === 'release' && dedupeKey !== undefined && hasNeverStarted
+      ? { ...settlement, dedupeKey }
+      : settlement;
   }
 
   get runMaxMs(): number {
@@ -302,15 +321,14 @@ export class Attempt<Tx> implements HandlerRun {
   /** Its functions are bound, so that a handler can destructure it. */
   #view(data: unknown): QueueJob<unknown, unknown, Tx> {
     const { key, attempt } = this.job;
-    const signal = (): AbortSignal => this.signal;
-    return {
+    // V8 would name a function under a computed key at run time, which is slow.
+    const readSignal = (): AbortSignal => this.signal;
+    const completeWithin = (tx: Tx, result: unknown): void => this.#completeSynchronously(tx, result);
+    const view: Omit<QueueJob<unknown, unknown, Tx>, 'signal'> & LazySignal = {
       id: this.id,
       key,
       attempt,
       data,
-      get signal() {
-        return signal();
-      },
       progress: (value) => {
         this.progress = boundedJson('progress', value, PROGRESS_MAX_BYTES);
       },
@@ -321,8 +339,10 @@ export class Attempt<Tx> implements HandlerRun {
       postpone: (until) => this.#postpone(until),
       transaction: (work) => this.#transaction(work),
       complete: (tx, result) => this.#completeWithin(tx, result),
-      [COMPLETE_WITHIN]: (tx, result) => this.#completeSynchronously(tx, result),
+      [COMPLETE_WITHIN]: completeWithin,
+      [READ_SIGNAL]: readSignal,
     };
+    return Object.defineProperty(view, 'signal', SIGNAL) as typeof view & { readonly signal: AbortSignal };
   }
 
   #postpone(until: QueueDelay): never {

@@ -60,6 +60,11 @@ const COUNTED_CLEANUP_MS = 250;
 const CONTENDED_MS = 25;
 /** While prefetched jobs are left, settlements wait this long for them. */
 const GATHER_MS = 10;
+/**
+ * A claim that was not filled has probably emptied the queue. The next one waits this long, so that the handlers start
+ * first, and a quick one's settlement goes along.
+ */
+const RECHECK_MS = 1;
 /** The limits of the settlements in one request. */
 const SETTLEMENTS_MAX = 1000;
 const RESULTS_MAX_LENGTH = 4 * 2 ** 20;
@@ -239,13 +244,15 @@ export class Worker<Tx> implements QueueWorker {
     }).catch(() => undefined);
     this.#forget(ended, response?.rejected);
     if (response === undefined) return;
-    if (ended.length > 0) this.#cleanUpSoon();
+    if (ended.length > 0 && response.hasKeptNone !== true) this.#cleanUpSoon();
     // A repeated settlement is also rejected if the first one was applied.
     if (!isRepeat) this.#warnOfRejected(ended, response.rejected);
     const { jobs, dueInMs = Number.POSITIVE_INFINITY } = response;
     // Settlements can make jobs claimable that the same request did not see.
     const mayHaveMore = jobs.length > 0 || ended.some(([, { kind }]) => kind !== 'complete') || claim === undefined;
-    if (mayHaveMore || (this.#emptying && ended.length > 0)) this.#claimAt = Number.NEGATIVE_INFINITY;
+    const isShort = ended.length === 0 && jobs.length > 0 && jobs.length < claim!.limit;
+    if (isShort) this.#claimAt = Math.min(this.#claimAt, this.#now + RECHECK_MS);
+    else if (mayHaveMore || (this.#emptying && ended.length > 0)) this.#claimAt = Number.NEGATIVE_INFINITY;
     else if (this.#emptying) await this.#stopIfEmpty(this.#emptying, dueInMs);
     else {
       const options = { pollMs: settings.pollMs, backsOff: settings.backsOff, since: sentAt };

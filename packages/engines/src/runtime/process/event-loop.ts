@@ -27,9 +27,14 @@ export interface Scheduler {
 const uptime = globalThis.process?.uptime?.bind(process);
 export const realMs = (): number => uptime() * 1000;
 
+const timing = (globalThis as { performance?: { nodeTiming?: { idleTime?: number } } }).performance?.nodeTiming;
+/** For how long the event loop has waited for events so far. It stays 0 in a runtime that does not report this. */
+const waitedMs = (): number => timing?.idleTime ?? 0;
+
 /** Foreground work has a caller that awaits it, such as a lock callback. Background work is started by Quorate. */
 class EventLoopBudget implements Scheduler {
   #iterationStartedAt = 0;
+  #waitedBeforeMs = 0;
   #idleUntil = 0;
   #nextIteration: Promise<void> | undefined;
   /** CPU time of foreground work in this iteration. It yields for nothing else, because it holds locks. */
@@ -48,8 +53,10 @@ class EventLoopBudget implements Scheduler {
     return mustYield ? this.#runLater(work, callers) : this.#measure(work, isForeground);
   }
 
+  /** Waiting for events starves nothing. If it counted, each job of an idle worker would first have to yield. */
   #isExhausted(): boolean {
-    return realMs() - this.#iterationStartedAt > BUDGET_MS;
+    const elapsedMs = realMs() - this.#iterationStartedAt;
+    return elapsedMs > BUDGET_MS && elapsedMs - (waitedMs() - this.#waitedBeforeMs) > BUDGET_MS;
   }
 
   async #runLater<T>(work: () => T, callers: readonly Abortable[]): Promise<Awaited<T>> {
@@ -81,6 +88,7 @@ class EventLoopBudget implements Scheduler {
         const now = realMs();
         if (now < this.#idleUntil) return onNextIteration(check);
         this.#iterationStartedAt = now;
+        this.#waitedBeforeMs = waitedMs();
         this.#nextIteration = undefined;
         this.#foregroundMs = 0;
         this.#isForegroundFirst = !this.#isForegroundFirst || now < this.#foregroundFirstUntil;

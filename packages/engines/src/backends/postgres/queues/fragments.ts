@@ -1,5 +1,6 @@
 /** The pieces of SQL that the statements of job queues share. */
-import { QUEUE_NAME, RANK } from './tables.ts';
+import type { Tables } from '../schema.ts';
+import { HAS_SLOT, QUEUE_NAME, RANK, TURN } from './tables.ts';
 
 /** Unlike `clock_timestamp()`, it can bound an index scan. Unlike `now()`, it advances within a transaction. */
 export const NOW = 'statement_timestamp()';
@@ -21,7 +22,26 @@ export const GIVEN = '(select $2::text::jsonb)';
 export const FENCED: string = `id = any (array(select jsonb_object_keys(${GIVEN}))) and ${IN_QUEUE}
   and state = 'running' and claim_id = ${GIVEN} -> id ->> 'claimId'`;
 export const CHANGED = 'returning id, key, key_limit, state, due_at';
-export const CLAIMED = 'id, key, attempt, crashes, data::text as data, options::text as options';
+
+export const since = (floorMs: number | undefined): string =>
+  floorMs === undefined ? '' : `and due_at >= to_timestamp(${floorMs / 1000})`;
+
+/** One hint for now, and for a delayed job of an unordered key another for when it is due. */
+export const hintsFor = ({ queueHint }: Tables, changed: string): string => `hints as (
+  insert into ${queueHint} (queue, key, due_at)
+  select distinct $1::text, key, at from ${changed}, unnest(array[${NOW}, greatest(${NOW}, ${TURN})]) at
+  where key is not null and not ${HAS_SLOT} returning due_at
+)`;
+
+/**
+ * Has a row if the statement advances the queue's epoch from the value in its own snapshot. That snapshot then contains
+ * the changes of every statement that had the turn before.
+ */
+export const turn = ({ queue }: Tables, condition: string): string => `turn as (
+  insert into ${queue} as current (name, epoch) select $1, 1 where ${condition}
+  on conflict (name) do update set epoch = current.epoch + 1 where current.epoch = (select epoch from ${queue} where name = $1)
+  returning 1
+)`;
 
 /** The length of a nullable JSON column. */
 export const lengthOf = (column: string): string => `coalesce(octet_length(${column}::text), 0)`;

@@ -1,4 +1,5 @@
 /** Job queues in PostgreSQL. `statements.ts` has the SQL, and `tables.ts` the stored format. */
+import { LruMap } from '@quorate/patterns/resilience';
 import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
 import type {
   ClaimedQueueJob,
@@ -23,6 +24,7 @@ import { inLockOrder, mayCollide, untilUnlocked } from '../../sql/colliding-jobs
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
 import { CLAIM_MAX, invalidCursor } from '../../support/queue-limits.ts';
+import { isBareCompletion, isOnePlainJob } from '../../support/queue-short-paths.ts';
 import { isFinished } from '../../support/queue-stages.ts';
 import { type PostgresClient, type Query, queryOf } from '../client.ts';
 import { preparedQuery } from '../driver/automatic-prepares.ts';
@@ -31,12 +33,13 @@ import { isNull } from '../driver/rows.ts';
 import { isLockTimeout } from '../errors.ts';
 import type { Tables } from '../schema.ts';
 import type { Wakeups } from '../wakeups.ts';
+import { claimedIn, ENDINGS, ExchangeStatements, fieldsIn, type Settling } from './exchange.ts';
 import { ScanFloors } from './floors.ts';
 import { ascii } from './fragments.ts';
 import { PostgresJournals } from './journals.ts';
 import { pinExpiry, pinStatement } from './pins.ts';
 import { ReadingStatements, STORED_STATES } from './reading.ts';
-import { ENDINGS, QueueStatements } from './statements.ts';
+import { QueueStatements } from './statements.ts';
 
 export interface PostgresQueueOptions {
   readonly env: EngineEnv;
@@ -51,13 +54,18 @@ export interface PostgresQueueOptions {
 /** How long a statement waits for a row lock before it gives its connection back. Batches also wait for each other. */
 const LOCK_TIMEOUT_MS = 50;
 const BATCH_LOCK_TIMEOUT_MS = 2000;
+/**
+ * An exchange with more settlements is planned for the table's current size. A plan that was cached for a small table
+ * would scan the whole table for each key.
+ */
+const PREPARED_SETTLEMENTS_MAX = 10;
+const KEYED_QUEUES_MAX = 1000;
 
 const CURSOR = /^([a-z-]+) (-?\d{1,7}) (\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{1,18})$/;
 
-type ClaimedRow = Pick<ClaimedQueueJob, 'id' | 'data' | 'attempt' | 'crashes'> &
-  Record<'key' | 'options', string | null>;
-
-interface StoredRow extends ClaimedRow, Record<'progress' | 'result' | 'error', string | null> {
+interface StoredRow
+  extends Pick<ClaimedQueueJob, 'id' | 'data' | 'attempt' | 'crashes'>,
+    Record<'key' | 'options' | 'progress' | 'result' | 'error', string | null> {
   readonly state: QueueJobState;
   readonly priority: number;
   readonly added: number;
@@ -69,20 +77,13 @@ interface StoredRow extends ClaimedRow, Record<'progress' | 'result' | 'error', 
 
 const listIn = <T>(column: unknown): T[] => (isNull(column) ? [] : JSON.parse(column as string));
 
-const isPlain = ({ key, dedupeKey, delayMs, runAtMs, isNamed }: NewQueueJob): boolean =>
-  delayMs === 0 && isNamed !== true && (key ?? dedupeKey ?? runAtMs) === undefined;
-
-const claimedOf = ({ id, data, attempt, crashes, key, options }: ClaimedRow): ClaimedQueueJob => ({
-  id,
-  data,
-  attempt,
-  crashes,
-  key: key ?? undefined,
-  options: options ?? undefined,
-});
-
 const storedOf = (row: StoredRow): StoredQueueJob => ({
-  ...claimedOf(row),
+  id: row.id,
+  data: row.data,
+  attempt: row.attempt,
+  crashes: row.crashes,
+  key: row.key ?? undefined,
+  options: row.options ?? undefined,
   state: row.state,
   priority: row.priority,
   addedAtMs: row.added,
@@ -115,20 +116,41 @@ function byId(claims: readonly (QueueClaim | QueueSettlement)[]): string {
   return `{${entries}}`;
 }
 
+function settlingOf(settlements: readonly QueueSettlement[]): Settling {
+  if (settlements.length === 0) return 'none';
+  if (settlements.every((each) => each.kind === 'complete' && each.isDiscarded)) return 'deletions';
+  return settlements.every(isBareCompletion) ? 'completions' : 'mixed';
+}
+
+const claimIdsById = (claims: readonly QueueClaim[]): string =>
+  `{${claims.map(({ id, claimId }) => `${JSON.stringify(id)}:${JSON.stringify(claimId)}`)}}`;
+
+function inOrderOf(ids: readonly string[], jobs: readonly ClaimedQueueJob[]): readonly ClaimedQueueJob[] {
+  if (jobs.every(({ id }, at) => id === ids[at])) return jobs;
+  const found = new Map(jobs.map((job) => [job.id, job]));
+  return ids.map((id) => found.get(id)).filter((job) => job !== undefined);
+}
+
 export class PostgresQueues implements QueueStore<PostgresClient> {
   readonly limitsRunning: boolean = true;
   readonly #env: EngineEnv;
   readonly #tables: Tables;
   readonly #sql: QueueStatements;
+  readonly #exchanges: ExchangeStatements;
   readonly #reading: ReadingStatements;
   readonly #journals: PostgresJournals;
   readonly #floors: ScanFloors;
   readonly #warnings: Warnings;
-  /** For the application's calls. No statement is prepared, because the table's size changes faster than its plans. */
+  /** For the application's calls. */
   readonly #query: Query;
   /** For workers. These can use the reserved connection. */
   readonly #workerQuery: Query;
+  /** Like these two, for short statements, which take longer to plan than to run. */
+  readonly #preparedQuery: Query;
+  readonly #preparedWorkerQuery: Query;
   readonly #renewalQuery: Query;
+  /** The queues from which this process has claimed a job with a key. The others get a simpler statement. */
+  readonly #keyed = new LruMap<true>(KEYED_QUEUES_MAX);
   readonly #batcher: AddBatcher;
   readonly #wakeups: Wakeups;
   /** False once the default isolation level is known to be `read committed`. */
@@ -139,11 +161,14 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     this.#tables = tables;
     this.#reading = new ReadingStatements(tables);
     this.#sql = new QueueStatements(tables);
+    this.#exchanges = new ExchangeStatements(tables);
     this.#warnings = warnings;
     this.#query = queryOf(client, 'client', { warnings });
     this.#workerQuery = queryOf(client, 'client', { warnings, route: connection.route('other') });
     const prepared = preparedQuery({ env, warnings, client, prepares }, connection.route('other'));
     this.#journals = new PostgresJournals(tables, { application: this.#query, worker: this.#workerQuery, prepared });
+    this.#preparedWorkerQuery = prepared;
+    this.#preparedQuery = preparedQuery({ env, warnings, client, prepares });
     this.#floors = new ScanFloors(env, this.#workerQuery, this.#sql.probe());
     this.#batcher = new AddBatcher(env, (queue, jobs) => this.#add(queue, jobs));
     this.#renewalQuery = queryOf(client, 'client', { warnings, route: connection.route('renewal') });
@@ -156,7 +181,9 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
 
   async #add(queue: string, jobs: readonly NewQueueJob[], tx?: PostgresClient): Promise<readonly string[]> {
     const insertion = this.#insertion(queue, jobs, tx !== undefined);
-    const [row] = await (tx === undefined ? this.#insert(insertion) : queryWithin(tx, this.#warnings)(...insertion));
+    const [row] = await (tx === undefined
+      ? this.#insert(jobs, insertion)
+      : queryWithin(tx, this.#warnings)(...insertion));
     if (tx === undefined) this.#wakeups.notify(queue);
     else this.#wakeups.notifyAfterTransaction(queue);
     const kept = listIn<{ dedupe_key: string; id: string }>(row?.['kept']);
@@ -164,15 +191,17 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     return jobs.map(({ id, dedupeKey }) => ids.get(dedupeKey) ?? id);
   }
 
-  #insert(insertion: Parameters<Query>): ReturnType<Query> {
+  #insert(jobs: readonly NewQueueJob[], insertion: Parameters<Query>): ReturnType<Query> {
+    // Without duplicates to look for, the statement reads no table, so its plan suits any size.
+    const query = jobs.some(mayCollide) ? this.#query : this.#preparedQuery;
     return untilUnlocked(this.#env, 'PostgreSQL', () =>
-      this.#query(...insertion).catch((error: unknown) => (isLockTimeout(error) ? 'locked' : Promise.reject(error))),
+      query(...insertion).catch((error: unknown) => (isLockTimeout(error) ? 'locked' : Promise.reject(error))),
     );
   }
 
   #insertion(queue: string, jobs: readonly NewQueueJob[], isWithin: boolean): Parameters<Query> {
     const [first] = jobs;
-    if (jobs.length === 1 && isPlain(first!))
+    if (isOnePlainJob(jobs))
       return [this.#sql.addPlain(), [queue, first!.id, first!.priority, first!.data, first!.options ?? null]];
     const sorted = inLockOrder(jobs);
     const rows = sorted.map(({ job, offsetUs }) => ({
@@ -201,8 +230,8 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     claim?: QueueClaimRequest,
   ): Promise<QueueExchange> {
     if (claim?.isRepeat === true) {
-      const [row] = await this.#workerQuery(this.#sql.reclaim(), [queue, claim.claimId, claim.ttlMs]);
-      const jobs = listIn<ClaimedRow>(row?.['jobs']).map(claimedOf);
+      const [row] = await this.#workerQuery(this.#exchanges.reclaim(), [queue, claim.claimId, claim.ttlMs]);
+      const jobs = claimedIn(row?.['jobs']);
       if (jobs.length > 0) return { ...(await this.exchange(queue, settlements)), jobs };
     }
     const wanted = claim && [
@@ -211,22 +240,38 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
       Math.min(claim.limit, CLAIM_MAX),
       claim.acceptsSuspect ? 1 : 0,
     ];
-    const statement = this.#sql.exchange(settlements.length > 0, claim, this.#floors.of(queue));
-    const [row = {}] = await this.#workerQuery(statement, [queue, byId(settlements), ...(wanted ?? [])]);
+    const [settling, floors] = [settlingOf(settlements), this.#floors.of(queue)];
+    const statement = this.#exchanges.exchange({
+      settling,
+      hasClaim: claim !== undefined,
+      runningMax: claim?.runningMax,
+      passesSlots: settling !== 'none' && claim !== undefined && this.#keyed.get(queue) === true,
+      floors,
+    });
+    const isShort = floors === undefined && settlements.length <= PREPARED_SETTLEMENTS_MAX;
+    const given = settling === 'mixed' ? byId(settlements) : claimIdsById(settlements);
+    const [row = {}] = await (isShort ? this.#preparedWorkerQuery : this.#workerQuery)(statement, [
+      queue,
+      given,
+      ...(wanted ?? []),
+    ]);
     // This worker will not take the jobs that it has returned or unblocked.
     if (claim === undefined && settlements.length > 0) this.#wakeups.notify(queue);
-    const settled = new Set(listIn<string>(row['settled']));
     if (row['awaited'] === true) this.#wakeups.notify(ENDINGS + queue);
-    await this.#restoreDedupeKeys(
-      queue,
-      settlements.filter(({ id }) => settled.has(id)),
-    );
-    const claimed = new Map(listIn<ClaimedRow>(row['jobs']).map((job) => [job.id, job]));
-    this.#floors.exchanged(queue, claimed.size);
+    const settledIds = fieldsIn(row['settled']);
+    const settled = settledIds.length === settlements.length ? undefined : new Set(settledIds);
+    const isSettled = ({ id }: QueueClaim): boolean => settled?.has(id) ?? true;
+    if (settling === 'mixed') await this.#restoreDedupeKeys(queue, settlements.filter(isSettled));
+    const [picked, claimed] = [fieldsIn(row['ids']), claimedIn(row['jobs'])];
+    this.#floors.exchanged(queue, claimed.length);
+    if (claimed.some(({ key }) => key !== undefined)) this.#keyed.set(queue, true);
+    const dueInMs = isNull(row['due']) ? undefined : Math.max(0, Number(row['due']));
     return {
-      jobs: listIn<string>(row['ids']).map((id) => claimedOf(claimed.get(id)!)),
-      rejected: settlements.filter(({ id }) => !settled.has(id)).map(({ id }) => id),
-      dueInMs: isNull(row['due']) ? undefined : Math.max(0, Number(row['due'])),
+      jobs: inOrderOf(picked, claimed),
+      rejected: settlements.filter((each) => !isSettled(each)).map(({ id }) => id),
+      // A job that changed just before it was locked is left for the next claim.
+      dueInMs: claimed.length < picked.length ? 0 : dueInMs,
+      hasKeptNone: settling === 'deletions' && settled === undefined,
     };
   }
 
@@ -269,7 +314,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     idleMaxMs?: number,
   ): Promise<boolean> {
     const given = byId([{ ...claim, kind: 'complete', result }]);
-    return (await queryWithin(tx, this.#warnings)(this.#sql.settle(idleMaxMs), [queue, given])).length > 0;
+    return (await queryWithin(tx, this.#warnings)(this.#exchanges.settle(idleMaxMs), [queue, given])).length > 0;
   }
 
   append(queue: string, writes: readonly JournalWrite[], ttlMs: number): Promise<readonly (number | undefined)[]> {

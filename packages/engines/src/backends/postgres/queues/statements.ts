@@ -2,11 +2,12 @@
  * The SQL of job queues. Each operation is one statement without session state, so it works through a pooler. `$1` is
  * always the name of the queue. Lists are passed and returned as JSON text, which all drivers treat alike.
  *
- * Only `maintain` gives a job a slot of its key. Any statement that adds a job to a key or frees a slot also inserts a
- * hint. `maintain` sees a hint exactly when it sees the change, so no key is forgotten, and adding a job locks nothing.
+ * Only `maintain` gives a job a free slot of its key. Any statement that adds a job to a key or frees a slot also inserts
+ * a hint. `maintain` sees a hint exactly when it sees the change, so no key is forgotten, and adding a job locks nothing.
+ * The statements that make and end claims are in `exchange.ts`.
  */
-import type { FinishedJobState, QueueClaimRequest, QueueRetention } from '../../../ports/queue-store.ts';
-import { CLAIM_MAX, CLAIM_MAX_BYTES, MAINTAIN_MAX } from '../../support/queue-limits.ts';
+import type { FinishedJobState, QueueRetention } from '../../../ports/queue-store.ts';
+import { MAINTAIN_MAX } from '../../support/queue-limits.ts';
 import { NO_LOCK_TIMEOUT } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 import type { Floors } from './floors.ts';
@@ -14,36 +15,28 @@ import {
   after,
   asJson,
   CHANGED,
-  CLAIMED,
   dueAt,
   epochMs,
   FENCED,
   GIVEN,
+  hintsFor,
   IDS,
   IN_QUEUE,
   idIn,
-  idleTimeout,
   inState,
-  lengthOf,
   limit,
   NOW,
+  since,
   stateAt,
+  turn,
 } from './fragments.ts';
 import { IS_PIN, IS_PINNED, pinRenewal } from './pins.ts';
-import { HAS_SLOT, RANK, SUSPECT_RANK, TURN } from './tables.ts';
+import { HAS_SLOT, RANK, TURN } from './tables.ts';
 
 /** Floors stay this far behind the clock, so that a job whose `add` commits within this time is not missed. */
 const FLOOR_MARGIN_MS = 1000;
-/** With floors, `exchange` looks only this far ahead. Completed claims leave dead entries up to their old deadline. */
-const LOOK_AHEAD_MS = 1000;
 /** A probe looks at this many waiting jobs that have a priority. If there are more, claims get no floor. */
 const PROBED_MAX = 1000;
-
-/** With the name of a queue, the topic on which its finished jobs are announced. */
-export const ENDINGS = '\u0001ended ';
-
-const since = (floorMs: number | undefined): string =>
-  floorMs === undefined ? '' : `and due_at >= to_timestamp(${floorMs / 1000})`;
 
 export interface AddShape {
   /** Whether other senders may add the same jobs. */
@@ -100,7 +93,7 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
     priority, key, key_limit, dedupe_key, octet_length(data::text), data, options::json
   from given ${onConflict}
   ${CHANGED}, dedupe_key
-), ${this.#hintsFor('added')}
+), ${hintsFor(this.#tables, 'added')}
 select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key is not null union all table twins)') : 'null'} as kept`;
   }
 
@@ -122,108 +115,6 @@ select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key
   for update skip locked))`;
   }
 
-  /** `$2` has the settlements. With a claim, `$3` is its id, `$4` its TTL, `$5` its limit and `$6` that of suspects. */
-  exchange(hasSettlements: boolean, claim: QueueClaimRequest | undefined, floors: Floors | undefined): string {
-    const { queueJob: job, queueHint: hint, queueListener } = this.#tables;
-    const hasClaim = claim !== undefined;
-    const horizon = after(`${LOOK_AHEAD_MS}`);
-    const bounds = floors === undefined ? '' : `${since(floors.timed)} and due_at < ${horizon}`;
-    const earliest = (from: string): string => `(select due_at from ${from} ${bounds} order by due_at limit 1)`;
-    const dueTimes = [
-      ...(floors === undefined ? [] : [horizon]),
-      earliest(`${job} where ${inState('waiting-time')}`),
-      earliest(`${job} where ${inState('running')}`),
-      earliest(`${hint} where queue = $1`),
-      // A claim that has lost its turn is repeated soon.
-      ...(claim?.runningMax === undefined ? [] : [`(select ${NOW} where not exists (select from turn))`]),
-      // A statement does not see its own changes in the tables.
-      ...(hasSettlements
-        ? ['(select min(due_at) from hints)', `(select min(due_at) from settled where state = 'waiting-time')`]
-        : []),
-    ];
-    return `with ${hasSettlements ? this.#settle() : 'settled as (select $2::text as id where false)'}${hasClaim ? `, ${this.#claim(claim.runningMax, floors)}` : ''}
-select (select json_agg(id) from settled)::text as settled,
-  ${hasSettlements ? `exists (select from ${queueListener} where queue = '${ENDINGS}' || $1) as awaited,` : ''}
-  ${hasClaim ? `${asJson('claimed')} as jobs, (select json_agg(id order by n) from picked)::text as ids,` : ''}
-  ceil(extract(epoch from least(${dueTimes.join(',\n    ')}) - ${NOW}) * 1000)::text as due`;
-  }
-
-  /**
-   * Like `exchange` without a claim, but reads nothing else, which could make a serializable transaction fail. With
-   * `idleMaxMs`, it also lowers the transaction's idle timeout to that value.
-   */
-  settle(idleMaxMs: number | undefined): string {
-    if (idleMaxMs === undefined) return `with ${this.#settle()} select id from settled`;
-    return `with ${this.#settle()} select id, ${idleTimeout(idleMaxMs)} as timeout from settled`;
-  }
-
-  #settle(): string {
-    return `settled as (
-  update ${this.#tables.queueJob} job set (state, due_at, attempt, result, error, progress, options) = (
-    select next.state,
-      case when next.state < 'waiting' then ${NOW} when kind = 'release' and delay = 0 then job.added_at else ${after('delay')} end,
-      job.attempt - (kind = 'release')::int, given.result::json, coalesce(given.error::json, job.error),
-      coalesce(given.progress::json, job.progress), coalesce(given.options::json, job.options)
-    from jsonb_to_record(${GIVEN} -> job.id) as given (kind text, wanted float8, seen int, yields boolean, result text, error text, progress text, options text),
-      lateral (select case when seen is null then wanted when job.progress::text::int > seen then 0 else wanted end as delay) unless_posted,
-      lateral (select case when kind = 'complete' then 'completed' when job.cancelling or kind = 'abandon' then 'cancelled' when kind = 'fail' then 'dead'
-        when (kind = 'retry' or (yields and delay > 0)) and job.key_limit > 1 then 'waiting-key' when delay > 0 then 'waiting-time' else 'waiting' end as state) next)
-  where ${FENCED} ${CHANGED}
-), ${this.#hintsFor('settled')}`;
-  }
-
-  /**
-   * The subqueries are materialised, because the planner could otherwise repeat them and exceed the limit. The visible
-   * `CLAIM_MAX` keeps the estimated cost below the threshold of JIT.
-   */
-  #claim(runningMax: number | undefined, floors: Floors | undefined): string {
-    const { queue, queueJob: job } = this.#tables;
-    const locked = (rank: string, count: string): string => `select * from (
-  select id, size + ${lengthOf('options')} as size, ${RANK} as rank, due_at, seq from ${job} where queue = $1 and state = 'waiting' and ${RANK} ${rank}
-    ${since(floors?.waiting)} and not exists (select from ${queue} where name = $1 and paused)
-  order by ${RANK}, due_at, seq ${limit(count)} for update skip locked) locked`;
-    const next = (ranks: readonly string[], count: string): string =>
-      `select * from (${ranks.map((rank) => locked(rank, count)).join(' union all ')} ${limit(count)}) next limit ${CLAIM_MAX}`;
-    // A scan can start at a floor only within one rank, so the default priority gets its own.
-    const ranks = floors === undefined ? [`< ${SUSPECT_RANK}`] : ['< 0', '= 0', `between 1 and ${SUSPECT_RANK - 1}`];
-    const wanted = (count: string): string =>
-      runningMax === undefined ? `${count}::bigint` : `least(${count}::bigint, (table room))`;
-    return `${runningMax === undefined ? '' : `${this.#room(runningMax)},`} suspect as materialized (
-  ${next([`= ${SUSPECT_RANK}`], wanted('$6'))}
-), ordinary as materialized (
-  ${next(ranks, `(${wanted('$5')} - (select count(*) from suspect))`)}
-), picked as materialized (
-  select id, n from (
-    select id, row_number() over line as n, sum(size) over line as total from (table suspect union all table ordinary) found
-    window line as (order by rank <> ${SUSPECT_RANK}, rank, due_at, seq rows unbounded preceding)
-  ) sized where n = 1 or total <= ${CLAIM_MAX_BYTES}
-), claimed as (
-  update ${job} set state = 'running', claim_id = $3, due_at = ${after('$4')}, started_at = ${NOW}, attempt = attempt + 1, dedupe_key = null
-  where ${idIn('picked')} returning ${CLAIMED}
-)`;
-  }
-
-  /** How many more jobs may run. The count is exact, because only a statement that has the turn may claim. */
-  #room(runningMax: number): string {
-    return `${this.#turn('(select count(*) from settled) >= 0')}, room as materialized (
-  select case when exists (select from turn) then greatest(0, ${runningMax} + (select count(*) from settled)
-    - (select count(*) from ${this.#tables.queueJob} where ${inState('running')})) else 0 end
-)`;
-  }
-
-  /**
-   * Has a row if the statement advances the queue's epoch from the value in its own snapshot. That snapshot then
-   * contains the changes of every statement that had the turn before.
-   */
-  #turn(condition: string): string {
-    const { queue } = this.#tables;
-    return `turn as (
-  insert into ${queue} as current (name, epoch) select $1, 1 where ${condition}
-  on conflict (name) do update set epoch = current.epoch + 1 where current.epoch = (select epoch from ${queue} where name = $1)
-  returning 1
-)`;
-  }
-
   /** Returns the {@link Floors}, and how long it took to find them as `ms`. */
   probe(): string {
     const { queueJob: job, queueHint: hint } = this.#tables;
@@ -240,13 +131,6 @@ select (select json_agg(id) from settled)::text as settled,
   from started
 ) select least(waiting, timed)::text as waiting, timed::text, completed::text,
   (extract(epoch from clock_timestamp() - at) * 1000)::text as ms from floors`;
-  }
-
-  /** Renews and returns the jobs of the claim `$2`, with the TTL `$3`. */
-  reclaim(): string {
-    return `with claimed as (
-  update ${this.#tables.queueJob} set due_at = ${after('$3')} where ${inState('running')} and claim_id = $2 returning ${CLAIMED}, priority, seq
-) select ${asJson('(select * from claimed order by priority desc, seq)')} as jobs`;
   }
 
   /** Skips locked rows, so that one handler's open transaction cannot block the renewal of the other jobs. */
@@ -278,7 +162,7 @@ select (select json_agg(id) from settled)::text as settled,
   update ${job} set crashes = crashes + 1, state = case when cancelling then 'cancelled' else 'waiting' end,
     due_at = case when cancelling then ${NOW} else added_at end
   where id = any (array(${due('running', '0', floors?.timed)})) ${CHANGED}
-), ${this.#hintsFor('recovered')}, deleted as (
+), ${hintsFor(this.#tables, 'recovered')}, deleted as (
   delete from ${job} where id = any (array(${due('completed', '$2', floors?.completed)}) || array(${due('cancelled', '$2')}) || array(${due('dead', '$3')})
     ${beyond('completed', keepMax)}${beyond('cancelled', keepMax)}${beyond('dead', keepDeadMax)})
   returning 1
@@ -298,7 +182,7 @@ select (select count(*) from deleted) >= ${MAINTAIN_MAX} as more, exists (select
     const free = `greatest(0, head.key_limit - (select count(*) from ${ofKey} and ${HAS_SLOT}))`;
     return `due_hints as materialized (
   select seq, key from ${hint} where queue = $1 ${since(floors?.timed)} and due_at <= ${NOW} order by due_at ${limit(MAINTAIN_MAX)}
-), ${this.#turn('exists (select from due_hints)')}, candidates as materialized (
+), ${turn(this.#tables, 'exists (select from due_hints)')}, candidates as materialized (
   select next.id, keys.key from (select distinct key from due_hints where exists (select from turn)) keys,
     lateral (select key_limit from ${line} order by ${TURN}, seq limit 1) head,
     lateral (
@@ -315,15 +199,6 @@ select (select count(*) from deleted) >= ${MAINTAIN_MAX} as more, exists (select
 ), postponed as (
   insert into ${hint} (queue, key, due_at)
   select distinct $1, key, ${after('100')} from candidates where id not in (select id from unlocked)
-)`;
-  }
-
-  /** One hint for now, and for a delayed job of an unordered key another for when it is due. */
-  #hintsFor(changed: string): string {
-    return `hints as (
-  insert into ${this.#tables.queueHint} (queue, key, due_at)
-  select distinct $1::text, key, at from ${changed}, unnest(array[${NOW}, greatest(${NOW}, ${TURN})]) at
-  where key is not null and not ${HAS_SLOT} returning due_at
 )`;
   }
 
@@ -354,7 +229,7 @@ select (select count(*) from deleted) >= ${MAINTAIN_MAX} as more, exists (select
   }
 
   #counting(update: string): string {
-    return `with changed as (${update} ${CHANGED}), ${this.#hintsFor('changed')} select count(*)::text as count from changed`;
+    return `with changed as (${update} ${CHANGED}), ${hintsFor(this.#tables, 'changed')} select count(*)::text as count from changed`;
   }
 
   /** `$2` is a limit. Without a state, it is a list of ids. */

@@ -1,5 +1,5 @@
 /**
- * The stored format of a queue in Redis. All its keys share a hash tag, and every script declares all of them.
+ * The stored format of a queue in Redis. All its keys share a hash tag, and a script declares all that it may use.
  *
  * A job's `ref` is its sequence number in 12 hexadecimal digits, followed by its id. Sorted sets contain refs, so jobs
  * with equal scores are in the order in which they were added. Times are milliseconds on the server's clock.

@@ -17,6 +17,13 @@ export const ENDINGS = ':ended';
 
 const NAMED = [...HASHES, ...INDEXES].map((name) => name.toUpperCase());
 
+/** Ends the script if it does not know the queue's format. */
+export const READ_META: string = `
+local format, position, paused = unpack(redis.call('hmget', META, 'format', 'position', 'paused'))
+if format and tonumber(format) > ${FORMAT} then
+  return redis.error_reply('FORMAT this queue was written by a newer release of Quorate: upgrade this process')
+end`;
+
 const STORAGE = `
 local ${NAMED} = unpack(KEYS)
 local STAGE = {${STAGES.map((stage, at) => `${stage} = KEYS[${NAMED.length + at + 1}]`)}}
@@ -24,10 +31,7 @@ local IS_HASH = {${HASHES.map((name) => `[${name.toUpperCase()}] = true`)}}
 local input = cjson.decode(ARGV[3])
 local time = redis.call('time')
 local now = time[1] * 1000 + math.floor(time[2] / 1000)
-local format, position, paused = unpack(redis.call('hmget', META, 'format', 'position', 'paused'))
-if format and tonumber(format) > ${FORMAT} then
-  return redis.error_reply('FORMAT this queue was written by a newer release of Quorate: upgrade this process')
-end
+${READ_META}
 position = tonumber(position) or 0
 
 -- The jobs that were read, by id. Then the changed jobs, and the other buffered writes by Redis key.
@@ -51,6 +55,15 @@ local function callInParts(command, key, list)
   end
 end
 
+-- Redis would format each number as a float, which takes longer than storing it. Most scores of a call are equal.
+local lastScore, lastText
+local function scoreText(score)
+  if score ~= lastScore then
+    lastScore, lastText = score, type(score) == 'number' and score % 1 == 0 and string.format('%d', score) or score
+  end
+  return lastText
+end
+
 local function flush()
   for job in pairs(changed) do write(JOBS, idOf(job.ref), cjson.encode(job)) end
   for key, fields in pairs(writes) do
@@ -58,7 +71,7 @@ local function flush()
     for field, value in pairs(fields) do
       if not value then r = r + 1; removals[r] = field
       elseif isHash then p = p + 2; puts[p - 1] = field; puts[p] = value
-      else p = p + 2; puts[p - 1] = value; puts[p] = field end
+      else p = p + 2; puts[p - 1] = scoreText(value); puts[p] = field end
     end
     callInParts(isHash and 'hset' or 'zadd', key, puts)
     callInParts(isHash and 'hdel' or 'zrem', key, removals)

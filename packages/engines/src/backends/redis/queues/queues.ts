@@ -2,6 +2,7 @@
 
 import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
 import type {
+  ClaimedQueueJob,
   FinishedJobState,
   NewQueueJob,
   QueueClaim,
@@ -22,13 +23,14 @@ import { AddBatcher } from '../../support/add-batcher.ts';
 import { ChannelProof, ECHO_MS } from '../../support/channel-proof.ts';
 import { pageOf } from '../../support/journal-pages.ts';
 import { CLAIM_MAX, invalidCursor } from '../../support/queue-limits.ts';
+import { isBareCompletion, isOnePlainJob } from '../../support/queue-short-paths.ts';
 import { isFinished, type JobStage, publicState, WAITING_STAGES } from '../../support/queue-stages.ts';
 import type { ReleaseSubscription } from '../../support/release-subscription.ts';
 import type { Run, Script } from '../client.ts';
 import { type RedisSubscriber, turnsOn } from '../subscriber.ts';
 import { QueueDirectory } from './directory.ts';
 import * as journals from './journals.ts';
-import { type JobRecord, queueKeys, SEQ_DIGITS } from './layout.ts';
+import { type JobRecord, queueKey, queueKeys, SEQ_DIGITS } from './layout.ts';
 import { ENDINGS } from './library.ts';
 import * as scripts from './scripts.ts';
 
@@ -81,13 +83,27 @@ const inputOfJob = (job: NewQueueJob): object => ({
   replaces: job.replaces || undefined,
 });
 
-function inputOfSettlement(settlement: QueueSettlement): object {
-  if (settlement.kind === 'complete') return settlement;
+/** Returns false if it would repeat the previous settlement, as most do in a batch. */
+function inputOfSettlement(settlement: QueueSettlement, previous: QueueSettlement | undefined): object | false {
+  if (previous?.claimId === settlement.claimId && isBareCompletion(previous) && isBareCompletion(settlement))
+    return false;
+  if (settlement.kind === 'complete') return { ...settlement, id: undefined };
   return {
     ...settlement,
+    id: undefined,
     delayMs: 'delayMs' in settlement ? Math.ceil(settlement.delayMs) : undefined,
     error: 'error' in settlement ? JSON.stringify(settlement.error) : undefined,
   };
+}
+
+/** Reads the `jobs` that `EXCHANGE` returns. */
+function claimedIn(entries: readonly unknown[]): ClaimedQueueJob[] {
+  const jobs: ClaimedQueueJob[] = [];
+  for (let at = 0; at < entries.length; at += 3) {
+    const { options, key, attempt = 1, crashes = 0 } = (entries[at + 2] || {}) as Partial<ClaimedQueueJob>;
+    jobs.push({ id: entries[at] as string, data: entries[at + 1] as string, options, key, attempt, crashes });
+  }
+  return jobs;
 }
 
 export class RedisQueues implements QueueStore {
@@ -142,10 +158,21 @@ export class RedisQueues implements QueueStore {
   }
 
   async #add(queue: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
+    if (isOnePlainJob(jobs) && jobs[0]!.priority === 0) return this.#addPlain(queue, jobs[0]!);
     type Reply = { readonly isNew: boolean; readonly twins?: Readonly<Record<string, string>> };
     const { isNew, twins } = await this.#change<Reply>(scripts.ADD, queue, jobs.map(inputOfJob));
     await this.#directory.register(queue, isNew);
     return jobs.map(({ id }) => twins?.[id] ?? id);
+  }
+
+  async #addPlain(queue: string, { id, data, options }: NewQueueJob): Promise<readonly string[]> {
+    const keys = scripts.PLAIN_KEYS.map((suffix) => queueKey(this.#prefix, queue, suffix));
+    const args = [this.#channel, queue, id, data];
+    if (options !== undefined) args.push(JSON.stringify(options));
+    const isNew = Number(await this.#run(scripts.ADD_PLAIN, keys, args)) === 1;
+    this.#local.notify(queue);
+    await this.#directory.register(queue, isNew);
+    return [id];
   }
 
   async exchange(
@@ -153,13 +180,15 @@ export class RedisQueues implements QueueStore {
     settlements: readonly QueueSettlement[],
     claim?: QueueClaimRequest,
   ): Promise<QueueExchange> {
-    const reply = await this.#call<Partial<QueueExchange>>(scripts.EXCHANGE, queue, {
-      settlements: settlements.map(inputOfSettlement),
+    type Reply = Partial<Omit<QueueExchange, 'jobs'>> & { readonly jobs?: readonly unknown[] };
+    const reply = await this.#call<Reply>(scripts.EXCHANGE, queue, {
+      ids: settlements.map(({ id }) => id),
+      settlements: settlements.map((each, at) => inputOfSettlement(each, settlements[at - 1])),
       claim: claim && { ...claim, limit: Math.min(claim.limit, CLAIM_MAX), ttlMs: Math.ceil(claim.ttlMs) },
     });
     // This worker will not take the jobs that it has returned or unblocked.
     if (claim === undefined && settlements.length > 0) this.#local.notify(queue);
-    return { jobs: reply.jobs ?? [], rejected: reply.rejected ?? [], dueInMs: reply.dueInMs };
+    return { jobs: claimedIn(reply.jobs ?? []), rejected: reply.rejected ?? [], dueInMs: reply.dueInMs };
   }
 
   async extend(queue: string, claims: readonly QueueClaim[], ttlMs: number): Promise<QueueExtension> {

@@ -4,7 +4,7 @@
 import { CLAIM_MAX_BYTES, MAINTAIN_MAX } from '../../support/queue-limits.ts';
 import { type Script, scriptOf } from '../client.ts';
 import { FORMAT, SEQ_DIGITS } from './layout.ts';
-import { LIBRARY, PRIORITY_WEIGHT } from './library.ts';
+import { LIBRARY, PRIORITY_WEIGHT, READ_META } from './library.ts';
 
 const queueScript = (body: string): Script => scriptOf(LIBRARY + body);
 
@@ -36,9 +36,32 @@ if not format then write(META, 'format', ${FORMAT}) end
 commit()
 return cjson.encode({isNew = not format, twins = next(twins) and twins})`);
 
-const CLAIMS = `
-local function idOfClaim(claim) return claim.id end
+/** The keys that {@link ADD_PLAIN} declares. */
+export const PLAIN_KEYS = ['meta', 'jobs', 'data', 'ready'] as const;
 
+/**
+ * `ADD` for the commonest call: one job without a key, a dedupe key, a delay or a priority. Defining the library would
+ * take longer than its work. ARGV has the channel, the queue's name, and the job's id, payload and optional options as
+ * a JSON string. Returns 1 if the queue is new.
+ */
+export const ADD_PLAIN: Script = scriptOf(`
+local ${PLAIN_KEYS.map((name) => name.toUpperCase())} = unpack(KEYS)
+${READ_META}
+local time = redis.call('time')
+local now = time[1] .. string.sub('00000' .. time[2], -6, -4)
+position = (position or 0) + 1
+local id, data, place = ARGV[3], ARGV[4], string.format('%d', position)
+local ref = string.format('%0${SEQ_DIGITS}x', position) .. id
+local job = '{"ref":"' .. ref .. '","stage":"ready","added":' .. now .. ',"due":' .. now .. string.format(',"size":%d', #data)
+  .. (ARGV[5] and ',"options":' .. ARGV[5] .. '}' or '}')
+if redis.call('hsetnx', JOBS, id, job) == 0 then return 0 end
+redis.call('hset', DATA, id, data)
+redis.call('hset', META, 'position', place)
+redis.call('zadd', READY, place, ref)
+if redis.call('zcard', READY) == 1 then redis.pcall('publish', ARGV[1], ARGV[2]) end
+return format and 0 or redis.call('hset', META, 'format', ${FORMAT})`);
+
+const CLAIMS = `
 -- Returns whether the job is running under this claim, and if so stores what the worker reports.
 local function fence(job, claim)
   if not job or job.stage ~= 'running' or job.claim ~= claim.claimId then return false end
@@ -53,13 +76,17 @@ local function renew(job, ttl)
 end
 `;
 
-/** Input: `settlements`, and optionally a `claim`. Returns `jobs`, `rejected` and `dueInMs`. */
+/**
+ * Input: the `ids` of the settled jobs, their `settlements`, and optionally a `claim`. A settlement that is false equals
+ * the one before it. Returns `rejected`, `dueInMs`, and `jobs` with three entries each: the id, the payload, and the
+ * other fields, or false if those have their defaults.
+ */
 export const EXCHANGE: Script = queueScript(`${CLAIMS}
 local function settle(job, outcome)
   local kind = outcome.kind
   if kind == 'release' then job.attempt = job.attempt - 1 end
   job.error = outcome.error or job.error
-  if outcome.result then write(RESULTS, outcome.id, outcome.result) end
+  if outcome.result then write(RESULTS, idOf(job.ref), outcome.result) end
   if kind == 'complete' then return finish(job, outcome.isAbandoned and 'cancelled' or 'completed') end
   if outcome.inboxSeen and (job.inbox or 0) > outcome.inboxSeen then outcome.delayMs = 0 end
   if job.cancelling then return finish(job, 'cancelled') end
@@ -67,7 +94,7 @@ local function settle(job, outcome)
   local yieldsSlot = kind == 'retry' or (outcome.yieldsSlot and outcome.delayMs > 0)
   if yieldsSlot and job.key and job.limit > 1 then setTurn(job, nil) end
   schedule(job, now + outcome.delayMs, kind == 'release' and outcome.delayMs == 0 and seqOf(job))
-  if outcome.dedupeKey and job.attempt == 0 and redis.call('hsetnx', DEDUPE, outcome.dedupeKey, outcome.id) == 1 then
+  if outcome.dedupeKey and job.attempt == 0 and redis.call('hsetnx', DEDUPE, outcome.dedupeKey, idOf(job.ref)) == 1 then
     job.dedupe = outcome.dedupeKey
   end
 end
@@ -99,10 +126,10 @@ local function claimNext(claim)
 end
 
 allowWhenFull()
-local rejected, claimed, claim = {}, {}, input.claim
-for i, job in ipairs(load(map(input.settlements, idOfClaim))) do
-  local settlement = input.settlements[i]
-  if fence(job, settlement) then settle(job, settlement) else rejected[#rejected + 1] = settlement.id end
+local rejected, claimed, claim, settlement = {}, {}, input.claim, nil
+for i, job in ipairs(load(input.ids)) do
+  settlement = input.settlements[i] or settlement
+  if fence(job, settlement) then settle(job, settlement) else rejected[#rejected + 1] = input.ids[i] end
 end
 if claim then
   assignSlots()
@@ -112,7 +139,9 @@ if claim then
   for i, data in ipairs(readFields(DATA, ids)) do
     local job = jobs[i]
     if data then
-      claimed[#claimed + 1] = {id = ids[i], data = data, options = job.options, key = job.key, attempt = job.attempt, crashes = job.crashes or 0}
+      local at, isUnusual = #claimed, job.options or job.key or job.crashes or job.attempt > 1
+      claimed[at + 1], claimed[at + 2] = ids[i], data
+      claimed[at + 3] = isUnusual and {options = job.options, key = job.key, attempt = job.attempt, crashes = job.crashes} or false
     else
       job.error = '"Redis has evicted the payload of this job"'
       finish(job, 'dead')
@@ -127,7 +156,7 @@ return cjson.encode({jobs = claimed[1] and claimed, rejected = rejected[1] and r
 export const EXTEND: Script = queueScript(`${CLAIMS}
 allowWhenFull()
 local lost, cancelled = {}, {}
-for i, job in ipairs(load(map(input.claims, idOfClaim))) do
+for i, job in ipairs(load(map(input.claims, function(claim) return claim.id end))) do
   local claim = input.claims[i]
   if fence(job, claim) then
     renew(job, input.ttlMs)

@@ -1,0 +1,247 @@
+/** The statements that make and end claims, in the conventions of `statements.ts`. See docs/decisions/0043. */
+import { type ClaimedQueueJob, SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
+import { CLAIM_MAX, CLAIM_MAX_BYTES } from '../../support/queue-limits.ts';
+import { isNull } from '../driver/rows.ts';
+import type { Tables } from '../schema.ts';
+import type { Floors } from './floors.ts';
+import {
+  after,
+  CHANGED,
+  FENCED,
+  GIVEN,
+  hintsFor,
+  IN_QUEUE,
+  idleTimeout,
+  inState,
+  lengthOf,
+  limit,
+  NOW,
+  since,
+  stateAt,
+  turn,
+} from './fragments.ts';
+import { HAS_SLOT, RANK, SUSPECT_RANK, TURN } from './tables.ts';
+
+/** With floors, `exchange` looks only this far ahead. Completed claims leave dead entries up to their old deadline. */
+const LOOK_AHEAD_MS = 1000;
+
+/** With the name of a queue, the topic on which its finished jobs are announced. */
+export const ENDINGS = '\u0001ended ';
+
+/**
+ * What all settlements of a request have in common.
+ *
+ * - `completions`: they complete their jobs and store nothing else. `$2` has only the claim's id for each job.
+ * - `deletions`: likewise, and the jobs are not kept.
+ * - `mixed`: `$2` has an object for each job.
+ */
+export type Settling = 'none' | 'completions' | 'deletions' | 'mixed';
+
+export interface ExchangeShape {
+  readonly settling: Settling;
+  readonly hasClaim: boolean;
+  readonly runningMax: number | undefined;
+  /** Whether finished jobs pass the slots of their ordered keys on. It needs settlements and a claim. */
+  readonly passesSlots: boolean;
+  readonly floors: Floors | undefined;
+}
+
+/** JSON text cannot contain this character, so payloads are returned without being escaped. */
+const SEPARATOR = '\u0001';
+const FIELDS = ['id', 'attempt', 'crashes', `coalesce(to_json(key)::text, '')`, `coalesce(options::text, '')`, 'data'];
+const CLAIMED = `concat_ws('${SEPARATOR}', ${FIELDS.join(', ')}) as fields`;
+
+/** Splits a column that an exchange returns: `settled`, `ids` or `jobs`. */
+export const fieldsIn = (column: unknown): string[] => (isNull(column) ? [] : (column as string).split(SEPARATOR));
+
+export function claimedIn(column: unknown): ClaimedQueueJob[] {
+  const fields = fieldsIn(column);
+  const jobs: ClaimedQueueJob[] = [];
+  for (let at = 0; at < fields.length; at += FIELDS.length)
+    jobs.push({
+      id: fields[at]!,
+      attempt: Number(fields[at + 1]),
+      crashes: Number(fields[at + 2]),
+      key: fields[at + 3] === '' ? undefined : JSON.parse(fields[at + 3]!),
+      options: fields[at + 4] || undefined,
+      data: fields[at + 5]!,
+    });
+  return jobs;
+}
+
+const joined = (column: string, source: string): string =>
+  `(select string_agg(${column}, '${SEPARATOR}') from ${source})`;
+
+/** What a claim needs to know of a job that it has locked. */
+const candidate = (rank: string, dueAt: string): string =>
+  `ctid as tid, id, size + ${lengthOf('options')} as size, ${rank} as rank, ${dueAt} as due_at, seq`;
+
+/**
+ * Finds locked rows without a lookup in the primary key. It misses a row that changed between the statement's snapshot
+ * and its lock. The hashed test keeps a sequential scan, as planned for a small table, from taking quadratic time.
+ */
+const rowIn = (source: string): string =>
+  `(ctid in (select tid from ${source})) is true and ctid = any (array(select tid from ${source}))`;
+
+export class ExchangeStatements {
+  readonly #tables: Tables;
+  /** By their shape. Those that contain floors or a limit are not kept. */
+  readonly #exchanges = new Map<string, string>();
+
+  constructor(tables: Tables) {
+    this.#tables = tables;
+  }
+
+  /** `$2` has the settlements. With a claim, `$3` is its id, `$4` its TTL, `$5` its limit and `$6` that of suspects. */
+  exchange(shape: ExchangeShape): string {
+    if (shape.floors !== undefined || shape.runningMax !== undefined) return this.#exchange(shape);
+    const key = `${shape.settling} ${shape.hasClaim} ${shape.passesSlots}`;
+    if (!this.#exchanges.has(key)) this.#exchanges.set(key, this.#exchange(shape));
+    return this.#exchanges.get(key)!;
+  }
+
+  #exchange(shape: ExchangeShape): string {
+    const { settling, hasClaim, runningMax, passesSlots, floors } = shape;
+    const { queueJob: job, queueHint: hint, queueListener } = this.#tables;
+    const hasSettlements = settling !== 'none';
+    const horizon = after(`${LOOK_AHEAD_MS}`);
+    const bounds = floors === undefined ? '' : `${since(floors.timed)} and due_at < ${horizon}`;
+    const earliest = (from: string): string => `(select due_at from ${from} ${bounds} order by due_at limit 1)`;
+    const dueTimes = [
+      floors !== undefined && horizon,
+      earliest(`${job} where ${inState('waiting-time')}`),
+      earliest(`${job} where ${inState('running')}`),
+      earliest(`${hint} where queue = $1`),
+      // A claim that has lost its turn is repeated soon.
+      runningMax !== undefined && `(select ${NOW} where not exists (select from turn))`,
+      // A statement does not see its own changes in the tables.
+      hasSettlements && '(select min(due_at) from hints)',
+      settling === 'mixed' && `(select min(due_at) from settled where state = 'waiting-time')`,
+      // A worker that gets jobs asks for more by itself.
+      passesSlots && `(select min(due_at) from inherited where due_at > ${NOW} or not exists (select from claimed))`,
+    ];
+    const parts = [
+      this.#settle(settling),
+      passesSlots && this.#heirs(),
+      hasClaim && this.#claim(shape),
+      passesSlots && this.#inherit(),
+      hasSettlements && hintsFor(this.#tables, passesSlots ? 'unpassed' : 'settled'),
+    ];
+    return `with ${parts.filter(Boolean).join(', ')}
+select ${joined('id', 'settled')} as settled,
+  ${hasSettlements ? `exists (select from ${queueListener} where queue = '${ENDINGS}' || $1) as awaited,` : ''}
+  ${hasClaim ? `${joined('fields', 'claimed')} as jobs, (select string_agg(id, '${SEPARATOR}' order by n) from picked) as ids,` : ''}
+  ceil(extract(epoch from least(${dueTimes.filter(Boolean).join(',\n    ')}) - ${NOW}) * 1000)::text as due`;
+  }
+
+  /**
+   * Like `exchange` without a claim, but reads nothing else, which could make a serializable transaction fail. With
+   * `idleMaxMs`, it also lowers the transaction's idle timeout to that value.
+   */
+  settle(idleMaxMs: number | undefined): string {
+    const timeout = idleMaxMs === undefined ? '' : `, ${idleTimeout(idleMaxMs)} as timeout`;
+    return `with ${this.#settleMixed()}, ${hintsFor(this.#tables, 'settled')} select id${timeout} from settled`;
+  }
+
+  #settle(settling: Settling): string {
+    if (settling === 'none') return 'settled as (select $2::text as id where false)';
+    if (settling === 'mixed') return this.#settleMixed();
+    const job = this.#tables.queueJob;
+    const change =
+      settling === 'deletions' ? `delete from ${job}` : `update ${job} set state = 'completed', due_at = ${NOW}`;
+    return `settled as (
+  ${change} where id = any (array(select jsonb_object_keys(${GIVEN}))) and ${IN_QUEUE} and state = 'running' and claim_id = ${GIVEN} ->> id
+  returning id, key, key_limit, 'completed'::text collate "C" as state, due_at
+)`;
+  }
+
+  #settleMixed(): string {
+    return `settled as (
+  update ${this.#tables.queueJob} job set (state, due_at, attempt, result, error, progress, options) = (
+    select next.state,
+      case when next.state < 'waiting' then ${NOW} when kind = 'release' and delay = 0 then job.added_at else ${after('delay')} end,
+      job.attempt - (kind = 'release')::int, given.result::json, coalesce(given.error::json, job.error),
+      coalesce(given.progress::json, job.progress), coalesce(given.options::json, job.options)
+    from jsonb_to_record(${GIVEN} -> job.id) as given (kind text, wanted float8, seen int, yields boolean, result text, error text, progress text, options text),
+      lateral (select case when seen is null then wanted when job.progress::text::int > seen then 0 else wanted end as delay) unless_posted,
+      lateral (select case when kind = 'complete' then 'completed' when job.cancelling or kind = 'abandon' then 'cancelled' when kind = 'fail' then 'dead'
+        when (kind = 'retry' or (yields and delay > 0)) and job.key_limit > 1 then 'waiting-key' when delay > 0 then 'waiting-time' else 'waiting' end as state) next)
+  where ${FENCED} ${CHANGED}
+)`;
+  }
+
+  /**
+   * Locks the next job of each ordered key whose only slot a finished job has held. Passing that slot on leaves the
+   * number of used slots unchanged, so it needs no turn. The snapshot still shows the finished job as running.
+   */
+  #heirs(): string {
+    const job = this.#tables.queueJob;
+    const ofKey = `${job} where key = freed.key and ${IN_QUEUE}`;
+    return `heirs as materialized (
+  select heir.* from (select key from settled where key is not null and key_limit = 1 and state < 'running') freed,
+    lateral (select ctid as tid, key_limit from ${ofKey} and state = 'waiting-key' order by ${TURN}, seq limit 1) head,
+    lateral (select ${candidate('-priority', NOW)}, key, due_at <= ${NOW} and crashes < ${SUSPECT_CRASHES} as is_ready from ${job}
+      where ctid = head.tid and head.key_limit = 1 and (select count(*) from ${ofKey} and ${HAS_SLOT}) = 1 for update skip locked) heir
+)`;
+  }
+
+  /** Gives the slots to the heirs that were not claimed. Only a key whose slot has not passed on needs a hint. */
+  #inherit(): string {
+    return `inherited as (
+  update ${this.#tables.queueJob} set state = ${stateAt('due_at')}, due_at = greatest(due_at, ${NOW})
+  where ${rowIn('heirs where tid not in (select tid from picked)')} returning key, due_at
+), unpassed as (
+  select * from settled where key not in (select key from heirs)
+    or key not in (select key from claimed where key is not null union all select key from inherited)
+)`;
+  }
+
+  /**
+   * The subqueries are materialised, because the planner could otherwise repeat them and exceed the limit. The visible
+   * `CLAIM_MAX` keeps the estimated cost below the threshold of JIT.
+   */
+  #claim({ runningMax, passesSlots, floors }: ExchangeShape): string {
+    const { queue, queueJob: job } = this.#tables;
+    const isOpen = `not exists (select from ${queue} where name = $1 and paused)`;
+    const locked = (rank: string, count: string): string => `select * from (
+  select ${candidate(RANK, 'due_at')} from ${job} where queue = $1 and state = 'waiting' and ${RANK} ${rank}
+    ${since(floors?.waiting)} and ${isOpen}
+  order by ${RANK}, due_at, seq ${limit(count)} for update skip locked) locked`;
+    const next = (ranks: readonly string[], count: string): string =>
+      `select * from (${ranks.map((rank) => locked(rank, count)).join(' union all ')} ${limit(count)}) next limit ${CLAIM_MAX}`;
+    // A scan can start at a floor only within one rank, so the default priority gets its own.
+    const ranks = floors === undefined ? [`< ${SUSPECT_RANK}`] : ['< 0', '= 0', `between 1 and ${SUSPECT_RANK - 1}`];
+    const wanted = (count: string): string =>
+      runningMax === undefined ? `${count}::bigint` : `least(${count}::bigint, (table room))`;
+    const heirs = `union all select tid, id, size, rank, due_at, seq from heirs where is_ready and ${isOpen}`;
+    return `${runningMax === undefined ? '' : `${this.#room(runningMax)},`} suspect as materialized (
+  ${next([`= ${SUSPECT_RANK}`], wanted('$6'))}
+), ordinary as materialized (
+  ${next(ranks, `(${wanted('$5')} - (select count(*) from suspect))`)}
+), picked as materialized (
+  select tid, id, n from (
+    select tid, id, row_number() over line as n, sum(size) over line as total
+    from (table suspect union all table ordinary ${passesSlots ? heirs : ''}) found
+    window line as (order by rank <> ${SUSPECT_RANK}, rank, due_at, seq rows unbounded preceding)
+  ) sized where n <= ${wanted('$5')} and (n = 1 or total <= ${CLAIM_MAX_BYTES})
+), claimed as (
+  update ${job} set state = 'running', claim_id = $3, due_at = (select ${after('$4')}), started_at = ${NOW}, attempt = attempt + 1, dedupe_key = null
+  where ${rowIn('picked')} returning key, ${CLAIMED}
+)`;
+  }
+
+  /** How many more jobs may run. The count is exact, because only a statement that has the turn may claim. */
+  #room(runningMax: number): string {
+    return `${turn(this.#tables, '(select count(*) from settled) >= 0')}, room as materialized (
+  select case when exists (select from turn) then greatest(0, ${runningMax} + (select count(*) from settled)
+    - (select count(*) from ${this.#tables.queueJob} where ${inState('running')})) else 0 end
+)`;
+  }
+
+  /** Renews and returns the jobs of the claim `$2`, with the TTL `$3`. */
+  reclaim(): string {
+    return `with claimed as (
+  update ${this.#tables.queueJob} set due_at = ${after('$3')} where ${inState('running')} and claim_id = $2 returning ${CLAIMED}, priority, seq
+) select string_agg(fields, '${SEPARATOR}' order by priority desc, seq) as jobs from claimed`;
+  }
+}
