@@ -53,7 +53,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
                for workflows: throughput, alone, signal, children, sleeping;
                for actors: calls, peers, pauses, memory;
                for kv: bank, hot, ycsb, latency, and on request load, disk;
-               for engines: locks, limits, outbox, jobs)
+               for engines: overhead, locks, limits, outbox, jobs)
   --keys N     number of keys (store; default: 1,000,000)`;
 
 interface Options {

@@ -53,7 +53,7 @@ const onPostgres = (name: string, prepares: boolean): LimitContender => ({
   name,
   async join() {
     const pool = new pg.Pool({ max: CONNECTIONS });
-    const shared = postgres(pool, prepares ? { prepares } : {});
+    const shared = postgres(pool, prepares ? {} : { prepares });
     await shared.prepare();
     const limit = shared.limit('bench', { perSecond: PER_SECOND });
     return { acquire: () => limit.acquire(), close: () => pool.end() };
@@ -75,6 +75,6 @@ export const POSTGRES_LIMITS: readonly LimitContender[] = [
       return { acquire: () => limiter.consume('bench'), close: () => storeClient.end() };
     },
   },
-  onPostgres('Quorate', false),
-  onPostgres('Quorate, prepared statements', true),
+  onPostgres('Quorate', true),
+  onPostgres('Quorate without prepared statements', false),
 ];

@@ -36,13 +36,13 @@ const onRedis = (name: string, port: number, subscribes: boolean): LockContender
   },
 });
 
-const onPostgres = (name: string, { prepares = false, subscribes = false, syncs = true } = {}): LockContender => ({
+const onPostgres = (name: string, { prepares = true, subscribes = false, syncs = true } = {}): LockContender => ({
   name,
   async join() {
     const pool = new pg.Pool({ max: CONNECTIONS, ...(!syncs && { options: '-c synchronous_commit=off' }) });
     const subscriber = subscribes ? new pg.Client() : undefined;
     await subscriber?.connect();
-    const shared = postgres(pool, { ...(prepares && { prepares }), ...(subscriber && { subscriber }) });
+    const shared = postgres(pool, { ...(!prepares && { prepares }), ...(subscriber && { subscriber }) });
     await shared.prepare();
     return {
       acquire: (lock) => acquireFrom(shared, lock),
@@ -96,13 +96,8 @@ export const POSTGRES_LOCKS: readonly LockContender[] = [
     },
   },
   onPostgres('Quorate'),
-  onPostgres('Quorate, prepared statements', { prepares: true }),
+  onPostgres('Quorate without prepared statements', { prepares: false }),
   onPostgres('Quorate with a subscriber', { subscribes: true }),
-  onPostgres('Quorate with a subscriber, prepared statements', { prepares: true, subscribes: true }),
   // The closest match for advisory locks, which do not survive a server crash.
-  onPostgres('Quorate with a subscriber, prepared statements, synchronous_commit off', {
-    prepares: true,
-    subscribes: true,
-    syncs: false,
-  }),
+  onPostgres('Quorate with a subscriber, synchronous_commit off', { subscribes: true, syncs: false }),
 ];

@@ -13,6 +13,7 @@ import { lockMeasures, measureLocks } from './locks.ts';
 import { measureAlternating } from './measure.ts';
 import { measureOutbox, type OutboxSize, outboxMeasures } from './outbox.ts';
 import { CONTENDERS } from './outbox-contenders.ts';
+import { overheadOnPostgres, overheadOnRedis } from './overhead.ts';
 import { type Server, startPostgres, startRedis } from './servers.ts';
 
 export interface EnginesBenchOptions extends OutboxSize {
@@ -60,6 +61,7 @@ async function onRedis({ runs, forMs, only }: EnginesBenchOptions, print: Print)
   await client.quit();
   print(`Redis ${version}, appendfsync everysec`);
   const figures = await measureGroups(only, {
+    overhead: () => overheadOnRedis(port, { runs, forMs }),
     locks: () =>
       measureAlternating(runs, lockMeasures('Redis'), redisLocks(port), (side) => measureLocks(side, forMs), print),
     limits: () =>
@@ -91,6 +93,7 @@ async function onPostgres(options: EnginesBenchOptions, print: Print): Promise<r
   const { version, fsync, commit } = rows[0] as Record<string, string>;
   print(`PostgreSQL ${version}, fsync ${fsync}, synchronous_commit ${commit}`);
   const figures = await measureGroups(only, {
+    overhead: () => overheadOnPostgres({ runs, forMs }),
     locks: () =>
       measureAlternating(runs, lockMeasures('PostgreSQL'), POSTGRES_LOCKS, (side) => measureLocks(side, forMs), print),
     limits: () =>
