@@ -46,7 +46,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
   --short      run a smaller, quicker version
   --runs N     measurements per implementation (default: 5, or 9 for patterns and ready)
   --only a,b   run only these groups (patterns and ready; for store: writes, reads, restart, growth;
-               for queue: redis, postgres, sqlite, drain, add, latency, keys, and on request backlog, long-transaction;
+               for queue: redis, postgres, sqlite, cluster, drain, add, latency, keys, and on request backlog, long-transaction;
                for streams: append, replay, scale, latency, redis;
                for core: writes;
                for services: proxy, fetch, dns, health;

@@ -4,11 +4,13 @@ import { type LogFunctionFactory, Logger, makeWorkerUtils, run } from 'graphile-
 import { Redis } from 'ioredis';
 import pg from 'pg';
 import PgBoss10 from 'pg-boss';
+import { connect } from 'quorate';
 import type { Coordinator } from 'quorate/engines';
 import { postgres } from 'quorate/engines/postgres';
+import { quorate } from 'quorate/engines/quorate';
 import { redis } from 'quorate/engines/redis';
 
-export type ServerKind = 'Redis' | 'PostgreSQL';
+export type ServerKind = 'Redis' | 'PostgreSQL' | 'cluster';
 
 /** A server on loopback. `database` is used only on PostgreSQL. */
 export interface Address {
@@ -206,6 +208,14 @@ export const CONTENDERS: readonly Contender[] = [
       const shared = postgres(pool);
       await shared.prepare();
       return quorateClient(shared, () => pool.end());
+    },
+  },
+  {
+    name: 'Quorate',
+    server: 'cluster',
+    async open({ port }) {
+      const client = await connect({ endpoints: `127.0.0.1:${port}` });
+      return quorateClient(quorate(client), () => client.close());
     },
   },
 ];

@@ -2,6 +2,7 @@
 import { againstBestPeer, type Figure, table } from '../core/report.ts';
 import { type Measure, measureAlternating } from '../engines/measure.ts';
 import { measureOneCaller } from './bare-driver.ts';
+import { benchCluster } from './cluster.ts';
 import { CONTENDERS, type Contender, type ServerKind } from './contenders.ts';
 import { Site } from './site.ts';
 import { benchSqlite } from './sqlite/main.ts';
@@ -124,7 +125,7 @@ async function measureRow(
 }
 
 export async function benchQueue(options: QueueBenchOptions, print: (text: string) => void): Promise<number> {
-  const known = [...ROWS, ...Object.keys(SERVERS), 'sqlite'];
+  const known = [...ROWS, ...Object.keys(SERVERS), 'sqlite', 'cluster'];
   const unknown = options.only.find((name) => !known.includes(name));
   if (unknown !== undefined) {
     print(`bench: --only accepts ${known.join(', ')}, got ${unknown}`);
@@ -136,7 +137,7 @@ export async function benchQueue(options: QueueBenchOptions, print: (text: strin
   const workers = new Workers(WORKERS);
   const figures: Figure[] = [];
   let hasServer = false;
-  const isAll = kinds.length === 0 && !options.only.includes('sqlite');
+  const isAll = kinds.length === 0 && !options.only.includes('sqlite') && !options.only.includes('cluster');
   for (const kind of isAll ? Object.values(SERVERS) : kinds) {
     const site = await Site.start(kind);
     if (site === undefined) {
@@ -147,6 +148,19 @@ export async function benchQueue(options: QueueBenchOptions, print: (text: strin
     for (const row of rows.length > 0 ? rows : USUAL_ROWS)
       figures.push(...(await measureRow({ site, workers, print }, row, options)));
     await site.stop();
+  }
+  if (isAll || options.only.includes('cluster')) {
+    const sizes = options.short ? SHORT : FULL;
+    const onCluster = await benchCluster({
+      ...options,
+      ...sizes,
+      rows: rows.length > 0 ? rows : ['drain'],
+      workers,
+      print,
+    });
+    if (onCluster === undefined) print('Skipping the cluster: Redis, which its peer needs, is not installed');
+    hasServer ||= onCluster !== undefined;
+    figures.push(...(onCluster ?? []));
   }
   await workers.stop();
   if (isAll || options.only.includes('sqlite')) {

@@ -7,7 +7,7 @@ import type { Site } from './site.ts';
 import type { Workers } from './workers.ts';
 
 export interface Rig {
-  readonly site: Site;
+  readonly site: Pick<Site, 'kind' | 'address' | 'withEmptyQueue' | 'analyze'>;
   readonly workers: Workers;
   readonly print: (text: string) => void;
 }
