@@ -22,12 +22,11 @@ export async function withCompactRevision<T>(
 }
 
 /** The earliest revision that these operations read, or 0 if they only read the latest. */
-export function earliestRead(operations: readonly TxnOperation[]): number {
-  let earliest = 0;
+export function earliestRead(operations: readonly TxnOperation[], soFar: number = 0): number {
+  let earliest = soFar;
   for (const operation of operations) {
-    let revision = 0;
-    if (operation.kind === 'range') revision = operation.revision ?? 0;
-    else if (operation.kind === 'txn') revision = earliestRead([...operation.success, ...operation.failure]);
+    if (operation.kind === 'txn') earliest = earliestRead(operation.failure, earliestRead(operation.success, earliest));
+    const revision = operation.kind === 'range' ? (operation.revision ?? 0) : 0;
     if (revision > 0 && (earliest === 0 || revision < earliest)) earliest = revision;
   }
   return earliest;

@@ -157,7 +157,33 @@ interface Footprint {
 
 function checkBranch(operations: readonly TxnOperation[]): CoreError | undefined {
   if (operations.length < 2 && operations[0]?.kind !== 'txn') return undefined;
+  if (writesDistinctKeys(operations, new Set())) return undefined;
   return footprint(operations) === undefined ? coreError('duplicate-key') : undefined;
+}
+
+/**
+ * A quick test that most transactions pass: they write single keys whose hashes all differ, so they have no conflict.
+ * It costs a fraction of `footprint`, which decides about the others.
+ */
+function writesDistinctKeys(operations: readonly TxnOperation[], hashes: Set<number>): boolean {
+  for (const operation of operations) {
+    if (operation.kind === 'range') continue;
+    if (operation.kind === 'txn') {
+      if (writesDistinctKeys(operation.success, hashes) && writesDistinctKeys(operation.failure, hashes)) continue;
+      return false;
+    }
+    if (operation.kind === 'delete-range' && (operation.rangeEnd?.length ?? 0) > 0) return false;
+    const { size } = hashes;
+    if (hashes.add(hashOf(operation.key)).size === size) return false;
+  }
+  return true;
+}
+
+/** FNV-1a, cut to the 30 bits that V8 stores without allocating. */
+function hashOf(key: Uint8Array): number {
+  let hash = 0x811c9dc5 | 0;
+  for (let at = 0; at < key.length; at++) hash = Math.imul(hash ^ key[at]!, 0x01000193);
+  return hash >>> 2;
 }
 
 /**

@@ -13,6 +13,8 @@ import { Cost, type Sliced, type WorkMeter } from './work-meter.ts';
 const VERSION_OVERHEAD_BYTES = 160;
 /** Scanning this many log changes costs about as much as scanning one key. */
 const CHANGES_PER_KEY = 4;
+/** After this many absent keys in a row, a scan considers jumping over the rest. */
+const ABSENT_RUN = 64;
 const NO_VALUE: ByteSpan = spanOf(new Uint8Array(0));
 
 export class KeySpace {
@@ -94,12 +96,17 @@ export class KeySpace {
   /**
    * Visits the range's versions at `revision` in key order, until `visit` returns false. If the space can be compacted
    * between slices, pin the revision first.
+   *
+   * Deleted keys stay in the tree until they are compacted. A range that is used as a queue begins with very many of
+   * them, so the scan jumps over long runs.
    */
   *scan(range: KeyRange, revision: number, meter: WorkMeter, visit: (version: StoredVersion) => boolean): Sliced<void> {
     const high = range.single ? `${range.low}\0` : range.high;
     let from: string | undefined = range.low;
     /** How far the last slice got in the history of the key `from`. */
     let reached: StoredVersion | undefined;
+    /** The number of keys in a row that did not exist at `revision`. */
+    let absent = 0;
     const visitCell = (cell: KeyCell): boolean => {
       let version = reached?.cell === cell ? reached : cell.newest;
       for (; version !== undefined; version = version.previous) {
@@ -109,17 +116,41 @@ export class KeySpace {
           return false;
         }
         meter.spend(Cost.visit);
-        if (version.revision <= revision) return version.deleted || visit(version);
+        if (version.revision <= revision) break;
       }
-      return true;
+      if (version !== undefined && !version.deleted) {
+        absent = 0;
+        return visit(version);
+      }
+      if (++absent % ABSENT_RUN !== 0) return true;
+      const { log } = this.#store;
+      const since = log.seek(revision + 1);
+      // A jump reads the later changes, so it must not cost more than the run has, nor more than a slice.
+      if (log.end - since > Math.min(CHANGES_PER_KEY * absent, meter.sliceUnits)) return true;
+      meter.spend(Cost.visit * (log.end - since));
+      absent = 0;
+      const next = this.#nextCandidate(cell.key, since);
+      if (next !== undefined && covers(range, next)) from = next;
+      return false;
     };
     for (;;) {
       const low: string = from;
       from = undefined;
       this.#cells.scan(low, high, visitCell);
       if (from === undefined) return;
-      yield meter.nextSlice();
+      if (meter.isSpent) yield meter.nextSlice();
     }
+  }
+
+  /** Returns the first key after `key` that exists now, or that was deleted at or after the log's index `since`. */
+  #nextCandidate(key: string, since: number): string | undefined {
+    const { log } = this.#store;
+    let next = this.#cells.firstLive(`${key}\0`);
+    for (let place = since; place < log.end; place++) {
+      const { deleted, cell } = log.at(place);
+      if (deleted && cell.key > key && (next === undefined || cell.key < next)) next = cell.key;
+    }
+    return next;
   }
 
   /** Counts the keys in a range, including the open transaction's changes, in O(log n). */

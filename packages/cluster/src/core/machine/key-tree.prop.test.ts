@@ -77,6 +77,7 @@ test('matches a sorted list after any sequence of inserts and removals', () => {
           const expected = model.inOrder(low, high);
           expect(tree.get(low)).toBe(values.get(low));
           expect(tree.count(low, high)).toBe(expected.filter(([each]) => counted.has(each)).length);
+          expect(tree.firstLive(low)).toBe([...counted].filter((each) => each >= low).sort()[0]);
           const found: object[] = [];
           tree.scan(low, high, (value) => found.push(value) < 50);
           expect(found.length).toBe(Math.min(50, expected.length));

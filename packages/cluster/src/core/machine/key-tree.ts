@@ -82,6 +82,19 @@ export class KeyTree<T> implements OrderedMap<string, T> {
     return (high === undefined ? sum(this.#root.counts) : this.#countBefore(high)) - this.#countBefore(low);
   }
 
+  /** Returns the first live key that is not less than `low`, in O(log n). */
+  firstLive(low: string): string | undefined {
+    let skipped = this.#countBefore(low);
+    for (let node = this.#root; ; ) {
+      const { counts, children } = node;
+      let at = 0;
+      while (at < counts.length && skipped >= counts[at]!) skipped -= counts[at++]!;
+      if (at === counts.length) return undefined;
+      if (children.length === 0) return node.keys[at];
+      node = children[at]!;
+    }
+  }
+
   scan(low: string, high: string | undefined, visit: (value: T) => boolean): void {
     scan(this.#root, low, high, visit);
   }

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { RangeRequest } from '../../protocol/requests.ts';
+import type { RangeRequest, RangeResponse } from '../../protocol/requests.ts';
 import { KeySpace } from './key-space.ts';
 import { readRange } from './range.ts';
 import { ReplicatedLeases } from './replicated-leases.ts';
@@ -51,4 +51,37 @@ test('a scan ends when a slice ends exactly at the oldest version of a key that 
   const request = { kind: 'range', key: new TextEncoder().encode('new'), revision: 1 } as const;
   const reading = readRange(space, request, space.revision, new WorkMeter(4));
   expect([reading.next(), reading.next()].find(({ done }) => done)?.value).toMatchObject({ count: 0 });
+});
+
+test('a page jumps over deleted keys, but not over those that existed at its revision', () => {
+  const space = new KeySpace(new ReplicatedLeases());
+  const keyOf = (i: number): string => `key/${String(i).padStart(4, '0')}`;
+  const commit = (numbers: readonly number[], what: 'put' | 'delete'): number => {
+    for (const i of numbers) {
+      if (what === 'put') space.put(keyOf(i), spanOf(new Uint8Array(1)), 0);
+      else space.delete(space.at(keyOf(i))!);
+    }
+    space.commit();
+    return space.revision;
+  };
+  const all = Array.from({ length: 5000 }, (_, i) => i);
+  commit([...all, 9000], 'put');
+  const first = commit(
+    all.filter((i) => i % 1000 !== 999),
+    'delete',
+  );
+  const second = commit([999, 2999], 'delete');
+  const third = commit([500, 999], 'put');
+  // A transaction that is being applied in slices has not been committed yet.
+  space.delete(space.at(keyOf(1999))!);
+  /** Reads with a slice that is far too short for a scan of all keys. */
+  const readInOneSlice = (revision: number): unknown => {
+    const [key, rangeEnd] = [keyOf(0), keyOf(9000)].map((text) => new TextEncoder().encode(text));
+    const request = { kind: 'range', key: key!, rangeEnd, revision } as const;
+    const { value } = readRange(space, request, space.revision, new WorkMeter(1000)).next();
+    return (value as RangeResponse | undefined)?.kvs.map((kv) => Number(new TextDecoder().decode(kv.key).slice(4)));
+  };
+  expect(readInOneSlice(first)).toEqual([999, 1999, 2999, 3999, 4999]);
+  expect(readInOneSlice(second)).toEqual([1999, 3999, 4999]);
+  expect(readInOneSlice(third)).toEqual([500, 999, 1999, 3999, 4999]);
 });

@@ -9,6 +9,7 @@ import { compareLeaseIds } from '../../protocol/lease-id.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type {
   Compare,
+  PutRequest,
   RangeRequest,
   TxnOperation,
   TxnOperationResponse,
@@ -23,7 +24,7 @@ import type { ReplicatedLeases } from './replicated-leases.ts';
 import type { StoredVersion } from './stored-version.ts';
 import { TXN_EXTRA_KEYS_MAX, TxnReadBudget } from './txn-read-budget.ts';
 import { Cost, type Sliced, unitsOfBytes, type WorkMeter } from './work-meter.ts';
-import { applyDeleteRange, applyPut, validatePutInTxn } from './writes.ts';
+import { applyDelete, applyDeleteRange, applyPut, validatePutInTxn } from './writes.ts';
 
 /** The branch that runs at each nesting level. */
 interface Plan {
@@ -149,10 +150,16 @@ function validatePuts(space: KeySpace, leases: ReplicatedLeases, plan: Plan): Co
   for (const operation of plan.operations) {
     let rejection: CoreError | undefined;
     if (operation.kind === 'txn') rejection = validatePuts(space, leases, plan.nested[nested++]!);
-    else if (operation.kind === 'put') rejection = validatePutInTxn(space, leases, KeyedPut.of(operation));
+    else if (operation.kind === 'put' && dependsOnState(operation))
+      rejection = validatePutInTxn(space, leases, KeyedPut.of(operation));
     if (rejection !== undefined) return rejection;
   }
   return undefined;
+}
+
+/** Any other put is valid in every state, and converting its key only to learn that would be a waste. */
+function dependsOnState({ lease = 0, ignoreValue, ignoreLease }: PutRequest): boolean {
+  return lease !== 0 || ignoreValue === true || ignoreLease === true;
 }
 
 function validateRanges(space: KeySpace, plan: Plan): CoreError | undefined {
@@ -186,7 +193,11 @@ function* run(space: KeySpace, plan: Plan, reads: TxnReadBudget, meter: WorkMete
         responses.push(yield* reads.read(operation, meter));
         break;
       case 'delete-range':
-        responses.push(yield* applyDeleteRange(space, operation, meter));
+        responses.push(
+          isRange(operation.rangeEnd)
+            ? yield* applyDeleteRange(space, operation, meter)
+            : applyDelete(space, operation),
+        );
         break;
       case 'txn':
         responses.push(yield* run(space, plan.nested[nested++]!, reads, meter));

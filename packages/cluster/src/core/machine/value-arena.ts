@@ -78,8 +78,8 @@ export class ValueArena {
    */
   store(value: ByteSpan): Slab {
     const { bytes, start, length } = value;
-    const { buffer } = bytes;
     if (length < ADOPTED_VALUE_BYTES_MIN) return this.#copy(bytes, start, length);
+    const { buffer } = bytes;
     if (buffer !== this.#adopted.bytes.buffer) {
       if (buffer.byteLength < ADOPTED_BUFFER_BYTES_MIN) return this.#copy(bytes, start, length);
       this.#adopt(buffer);
@@ -105,7 +105,7 @@ export class ValueArena {
   #copy(bytes: Uint8Array, start: number, length: number): Slab {
     const slab = length === 0 ? EMPTY : this.#slabFor(length);
     this.#placedAt = slab.used;
-    slab.bytes.set(bytes.subarray(start, start + length), slab.used);
+    if (length > 0) slab.bytes.set(length === bytes.length ? bytes : bytes.subarray(start, start + length), slab.used);
     slab.used += length;
     slab.live += length;
     return slab;

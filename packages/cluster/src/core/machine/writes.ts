@@ -1,5 +1,6 @@
 /** Puts and deletes, on their own or inside a transaction. The caller commits. */
 
+import { binaryFromBytes } from '@quorate/patterns/base';
 import type { KeyedPut } from '../../protocol/codec/key-requests.ts';
 import type { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
@@ -46,6 +47,14 @@ export function applyPut(space: KeySpace, put: KeyedPut, meter: WorkMeter): PutR
 }
 
 const NONE: readonly StoredVersion[] = [];
+
+/** A faster `applyDeleteRange` for a single key. */
+export function applyDelete(space: KeySpace, request: DeleteRangeRequest): DeleteRangeResponse {
+  const version = space.at(binaryFromBytes(request.key));
+  if (version !== undefined) space.delete(version);
+  const prevKvs = version !== undefined && request.prevKv === true ? [version] : NONE;
+  return { kind: 'delete-range', revision: space.readRevision, deleted: version === undefined ? 0 : 1, prevKvs };
+}
 
 export function* applyDeleteRange(
   space: KeySpace,
