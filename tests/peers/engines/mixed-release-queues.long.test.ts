@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { ProcessCluster } from '../../chaos/process-cluster.ts';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
 
@@ -114,5 +115,11 @@ describe.skipIf(release === undefined)('the last release and this build share a 
     onTestFinished(() => server.stop());
     await expectEveryJobOnce(`import { Redis } from 'ioredis'; import { redis } from '@quorate/engines/redis';
       const shared = redis(new Redis(${server.port}, '${server.host}'), { onWarning() {} });`);
+  });
+
+  test('on a Quorate node', async () => {
+    await using cluster = await ProcessCluster.start(1);
+    await expectEveryJobOnce(`import { connect } from 'quorate'; import { quorate } from '@quorate/engines/quorate';
+      const shared = quorate(await connect({ endpoints: '127.0.0.1:${cluster.nodes[0]!.port}' }), { onWarning() {} });`);
   });
 });

@@ -1,15 +1,41 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { Client } from '@quorate/cluster/client';
+import { type Client, toText } from '@quorate/cluster/client';
+import type { Coordinator } from '@quorate/engines';
 import { type QuorateOptions, quorate } from '@quorate/engines/quorate';
 import { redis } from '@quorate/engines/redis';
 import { createNodeEnv } from '@quorate/env/node';
 import { WallTime } from '@quorate/patterns/base';
 import { Redis } from 'ioredis';
-import { startNode } from 'quorate';
+import { startNode, txn } from 'quorate';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { expectSampleRuns, expectWakeUps, HOUR_MS, KEEP, testQueueStore, WAIT } from './queue-store.fixture.ts';
+import { expectSampleRuns, expectWakeUps, HOUR_MS, idOf, KEEP, testQueueStore, WAIT } from './queue-store.fixture.ts';
+
+const numbers = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, index) => from + index);
+
+/** Calls `before` with the name of each method that is about to be called, and delays the call by its promise. */
+const intercepted =
+  (before: (name: 'txn' | 'range') => unknown) =>
+  (client: Client): Client =>
+    new Proxy(client, {
+      get(_, name) {
+        const member = Reflect.get(client, name);
+        if (name !== 'txn' && name !== 'range') return typeof member === 'function' ? member.bind(client) : member;
+        return async (...args: unknown[]) => {
+          await before(name);
+          return member.apply(client, args);
+        };
+      },
+    });
+
+let lastClaim = 0;
+
+/** Claims jobs whose payloads are numbers, and returns those. */
+async function claimNumbers(shared: Coordinator, queue: string, limit: number): Promise<number[]> {
+  const claim = { claimId: idOf(++lastClaim), isRepeat: false, limit, ttlMs: HOUR_MS, acceptsSuspect: true };
+  return (await shared.backend.queues!.exchange(queue, [], claim)).jobs.map(({ data }) => Number(data));
+}
 
 export function testQueues(connect: () => Promise<Client>): void {
   async function open(options: QuorateOptions = {}, wrap = (client: Client): Client => client) {
@@ -22,12 +48,35 @@ export function testQueues(connect: () => Promise<Client>): void {
     return shared;
   }
 
-  /** Opens a coordinator whose clock is an hour ahead. */
-  async function openLater() {
+  /** Opens a coordinator with another wall clock. */
+  async function openAt(wallMs: () => number, wrap?: (client: Client) => Client) {
     const env = createNodeEnv({ log: { level: 'silent' } });
     onTestFinished(() => env[Symbol.dispose]());
-    const clock = { monotonic: () => env.clock.monotonic(), wall: () => WallTime.of(env.clock.wall() + HOUR_MS) };
-    return open({ env: { ...env, clock } });
+    const clock = { monotonic: () => env.clock.monotonic(), wall: () => WallTime.of(wallMs()) };
+    return open({ env: { ...env, clock } }, wrap);
+  }
+
+  const openLater = () => openAt(() => Date.now() + HOUR_MS);
+
+  /** Adds 200 jobs, and starts a claim of the first 50 that stalls between its reservation and its write. */
+  async function stallClaim(name: string, nowMs: number) {
+    await (await open()).queue<number>(name).addMany(numbers(0, 200).map((data) => ({ data })));
+    let [writes, onStall, resume] = [0, (): void => {}, (): void => {}];
+    const stalled = new Promise<void>((resolve) => {
+      onStall = resolve;
+    });
+    const stall = (): Promise<void> =>
+      new Promise((resolve) => {
+        resume = resolve;
+        onStall();
+      });
+    const wrap = intercepted((method) => method === 'txn' && ++writes === 2 && stall());
+    const claimed = claimNumbers(await openAt(() => nowMs, wrap), name, 50);
+    await stalled;
+    return (): Promise<number[]> => {
+      resume();
+      return claimed;
+    };
   }
 
   describe('job queues', () => {
@@ -56,6 +105,100 @@ export function testQueues(connect: () => Promise<Client>): void {
       await put(`data/${c}`, '3');
       await put(`open/delayed/00100000000000${third}${c}`, '');
       await expectSampleRuns(open);
+    });
+
+    test('a sample with copies and a reservation is claimed', async () => {
+      await using client = await connect();
+      const added = 1_577_836_800_000;
+      const put = (key: string, value: string) => txn.put(`queues/queue/1/copied/${key}`, value);
+      const then = [1, 2].flatMap((data) => {
+        const [id, seq] = [idOf(data), `00000000000001000${data}`];
+        const fields = `"stage":"ready","added":${added},"due":${added},"size":1,"priority":0,"attempt":0,"crashes":0`;
+        return [
+          put(`job/${id}`, `{"id":"${id}","seq":"${seq}","place":"${seq}",${fields},"options":"{}","limit":1}`),
+          put(`data/${id}`, `${data}`),
+          put(`open/ready/3e8${seq}${id}`, `[${added},0,"${data}","{}"]`),
+        ];
+      });
+      const spans = '[["3e8000000000000010001","3e8000000000000010002"]]';
+      await client.txn({ then: [...then, put(`reserved/${idOf(0)}`, `{"until":${added + 500},"spans":${spans}}`)] });
+      const shared = await openAt(() => added);
+      expect(await claimNumbers(shared, 'copied', 10)).toEqual([2]);
+      expect(await claimNumbers(shared, 'copied', 10)).toEqual([1]);
+      const [job] = await shared.backend.queues!.get('copied', [idOf(1)]);
+      expect(job).toMatchObject({ state: 'running', addedAtMs: added, options: '{}', attempt: 1 });
+    });
+
+    test('the requests for claiming and settling small jobs do not grow with their number', async () => {
+      const requests = { txn: 0, range: 0 };
+      const store = (
+        await open(
+          {},
+          intercepted((name) => requests[name]++),
+        )
+      ).backend.queues!;
+      await (await open()).queue<number>('counted').addMany(numbers(0, 400).map((data) => ({ data })));
+      const claim = { claimId: idOf(1), isRepeat: false, limit: 400, ttlMs: HOUR_MS, acceptsSuspect: true };
+      const { jobs } = await store.exchange('counted', [], claim);
+      const completions = jobs.map(
+        ({ id }) => ({ id, claimId: idOf(1), kind: 'complete', result: undefined }) as const,
+      );
+      const { rejected } = await store.exchange('counted', completions);
+      expect({ jobs: jobs.length, rejected, writes: requests.txn }).toEqual({ jobs: 400, rejected: [], writes: 3 });
+      expect(requests.range).toBeLessThan(20);
+    });
+
+    test('a job that was changed in place is claimed in its turn, as it is now', async () => {
+      const shared = await open();
+      const store = shared.backend.queues!;
+      const ids = await shared.queue<number>('changed').addMany(numbers(0, 3).map((data) => ({ data })));
+      await store.post!('changed', [{ id: ids[1]!, record: '"signal"', isUrgent: false }]);
+      expect(await claimNumbers(shared, 'changed', 10)).toEqual([0, 1, 2]);
+      await using client = await connect();
+      const stored = await client.get(`queues/queue/1/changed/job/${ids[1]}`);
+      expect(JSON.parse(toText(stored!.value))).toMatchObject({ stage: 'running', inbox: 1 });
+    });
+
+    test('a settlement respects what another process has done to the job since the claim', async () => {
+      const [shared, other] = [await open(), await open()];
+      const id = await shared.queue<number>('remembered').add(1);
+      await claimNumbers(shared, 'remembered', 1);
+      await other.backend.queues!.cancel('remembered', [id]);
+      await shared.backend.queues!.exchange('remembered', [
+        { id, claimId: idOf(lastClaim), kind: 'release', delayMs: 0 },
+      ]);
+      expect(await other.queue('remembered').get(id)).toMatchObject({ state: 'cancelled' });
+    });
+
+    test('concurrent claims get different jobs, and one with a higher priority goes first', async () => {
+      const now = Date.now();
+      const resume = await stallClaim('reserved', now);
+      const other = await openAt(() => now);
+      await other.queue<number>('reserved').add(-1, { priority: 1 });
+      expect(await claimNumbers(other, 'reserved', 51)).toEqual([-1, ...numbers(50, 100)]);
+      expect(await resume()).toEqual(numbers(0, 50));
+      await using client = await connect();
+      const { kvs } = await client.range({ prefix: 'queues/queue/1/reserved/reserved/' });
+      expect(kvs.map(({ key }) => toText(key))).toEqual(['queues/queue/1/reserved/reserved/']);
+    });
+
+    test.each([
+      ['has expired', 1000],
+      ['comes from a clock that is far ahead', -HOUR_MS],
+    ])('a reservation is ignored if it %s', async (name, laterMs) => {
+      const now = Date.now();
+      const resume = await stallClaim(name, now);
+      expect(await claimNumbers(await openAt(() => now + laterMs), name, 50)).toEqual(numbers(0, 50));
+      expect(await resume()).toEqual(numbers(50, 100));
+    });
+
+    test('a worker that finds only reserved jobs claims them, and each job is claimed once', async () => {
+      const now = Date.now();
+      const resume = await stallClaim('stolen', now);
+      const other = await openAt(() => now);
+      expect(await claimNumbers(other, 'stolen', 1000)).toEqual(numbers(50, 200));
+      expect(await claimNumbers(other, 'stolen', 10)).toEqual(numbers(0, 10));
+      expect(await resume()).toEqual(numbers(10, 50));
     });
 
     test('they run on an embedded node, whose Redis gateway redis() refuses', async () => {

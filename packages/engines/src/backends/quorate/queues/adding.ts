@@ -11,6 +11,7 @@ import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import type { Job } from '../../support/queue-model/job.ts';
 import { created, debounced } from '../../support/queue-model/transitions.ts';
 import { type Reply, text } from '../client.ts';
+import { copyOf } from './copies.ts';
 import { type Change, change, inRequests } from './directory.ts';
 import { CONFLICTS_MAX, contended, type JobTable } from './job-table.ts';
 import { BACKLOG, dedupeKey, positionOf } from './layout.ts';
@@ -88,7 +89,7 @@ export async function addJobs(
 /** Stores a job unless it exists. For a duplicate, it reads the id of the twin instead. */
 function insertion(table: JobTable, { job, data }: Addition): Change {
   const { directory } = table;
-  const writes = [...table.writes(undefined, job, job.seq), directory.put(`data/${job.id}`, data)];
+  const writes = [...table.writes(undefined, job, job.seq, copyOf(job, data)), directory.put(`data/${job.id}`, data)];
   const isNew = [directory.isAt(`job/${job.id}`, 0)];
   if (job.dedupe === undefined) return change(isNew, writes);
   const key = dedupeKey(job.dedupe);
@@ -112,11 +113,11 @@ async function insert(
   for (let conflicts = 0; left.length > 0; conflicts++) {
     if (conflicts === CONFLICTS_MAX) throw contended();
     const request = (conflicts === 0 && changes) || left.map((addition) => insertion(table, addition));
-    const replies = await directory.commit(guard, request, [table.wakeUp]);
-    if (replies === undefined) return false;
+    const committed = await directory.commit(guard, request, [table.wakeUp]);
+    if (committed === undefined) return false;
     const replacing = new Map<string, Addition>();
     for (const [index, addition] of left.entries()) {
-      const twin = twinIn(replies[index]);
+      const twin = twinIn(committed.replies[index]);
       if (twin === undefined) continue;
       twins.set(addition.job.id, text(twin));
       if (addition.replaces) replacing.set(text(twin), addition);

@@ -44,10 +44,14 @@ export const change = (
   failure: readonly Operation[] = [],
 ): Change => ({ kind: 'txn', compare, success, failure });
 
-function sizeOf(part: Operation | Compare): number {
-  if ('compare' in part)
-    return [...part.compare, ...part.success, ...part.failure].reduce((sum, each) => sum + sizeOf(each), 0);
-  return OVERHEAD_BYTES + part.key.length + ('value' in part ? part.value.length : 0);
+function sizeOf(operation: Operation): number {
+  if (operation.kind !== 'txn')
+    return OVERHEAD_BYTES + operation.key.length + (operation.kind === 'put' ? operation.value.length : 0);
+  let sizeBytes = 0;
+  for (const { key } of operation.compare) sizeBytes += OVERHEAD_BYTES + key.length;
+  for (const each of operation.success) sizeBytes += sizeOf(each);
+  for (const each of operation.failure) sizeBytes += sizeOf(each);
+  return sizeBytes;
 }
 
 function inParts<T>(items: readonly T[], countMax: number, size: (item: T) => number = () => 0): T[][] {
@@ -68,7 +72,15 @@ function inParts<T>(items: readonly T[], countMax: number, size: (item: T) => nu
 /** Splits changes into the requests that can carry them. */
 export const inRequests = (changes: readonly Change[]): Change[][] => inParts(changes, CHANGES_MAX, sizeOf);
 
-const NO_END = new Uint8Array(0);
+/** The outcome of a request whose guard held. */
+export interface Committed {
+  /** The revision of its writes. */
+  readonly revision: number;
+  /** The reply to each change. */
+  readonly replies: readonly Reply[];
+}
+
+const EMPTY = new Uint8Array(0);
 
 export class Directory {
   readonly #client: QuorateClient;
@@ -103,7 +115,7 @@ export class Directory {
   }
 
   /**
-   * Sends one atomic request. Returns the reply to each change, or undefined if the guard did not hold.
+   * Sends one atomic request. Returns undefined if the guard did not hold.
    *
    * @param changes One element of {@link inRequests}.
    * @param also Further operations, which depend only on the guard.
@@ -112,11 +124,11 @@ export class Directory {
     guard: readonly Compare[],
     changes: readonly Change[],
     also: readonly Operation[] = [],
-  ): Promise<readonly Reply[] | undefined> {
+  ): Promise<Committed | undefined> {
     const groups = inParts(changes, GROUP_MAX).map((group) => change([], group));
     const parts = { if: guard, then: [...groups, ...also], else: [] };
-    const { succeeded, responses } = await asked(() => this.#client.txn(parts));
-    return succeeded ? responses.flatMap((group: Reply) => group.responses ?? []) : undefined;
+    const { succeeded, responses, revision } = await asked(() => this.#client.txn(parts));
+    return succeeded ? { revision, replies: responses.flatMap((group: Reply) => group.responses ?? []) } : undefined;
   }
 
   /** Yields for each change of a key after `revision`, until the watch ends. */
@@ -135,15 +147,21 @@ export class Directory {
   }
 
   put(key: string, value: string): Operation {
-    return { kind: 'put', key: this.#bytes(key), value: bytes(value), lease: 0, ignoreLease: false };
+    return {
+      kind: 'put',
+      key: this.#bytes(key),
+      value: value === '' ? EMPTY : bytes(value),
+      lease: 0,
+      ignoreLease: false,
+    };
   }
 
   read(key: string): Operation {
-    return { kind: 'range', key: this.#bytes(key), rangeEnd: NO_END, sortOrder: 'none', sortTarget: 'key' };
+    return { kind: 'range', key: this.#bytes(key), rangeEnd: EMPTY, sortOrder: 'none', sortTarget: 'key' };
   }
 
   delete(key: string): Operation {
-    return { kind: 'delete-range', key: this.#bytes(key), rangeEnd: NO_END };
+    return { kind: 'delete-range', key: this.#bytes(key), rangeEnd: EMPTY };
   }
 
   deleteAll(prefix: string): Operation {

@@ -4,10 +4,13 @@
  *
  * - `job/<id>`, `data/<id>`, `result/<id>`: a {@link Job} as JSON, its payload and its result.
  * - `list/<id>/`: the records of its journal and its inbox.
- * - The index keys of {@link indexOf}. They change in the same transaction as their job.
+ * - The index keys of {@link indexOf}. They change in the same transaction as their job. That of a new ready job may
+ *   hold a copy of it, which `copies.ts` describes.
  * - `hint/<position><id>`: asks for the slots of the key in its value to be reassigned.
  * - `epoch`: written with each assignment of slots, so that only one succeeds at a time.
  * - `claims`: written with each claim that has a `runningMax`, for the same reason.
+ * - `reserved/<claim id>`: the ready jobs that a worker is about to claim. `reserved/` is written with each of them.
+ *   They are advice, which earlier releases ignore. See `reservations.ts`.
  * - `ended`: written when jobs may have finished. Callers that wait for a result watch it.
  * - `wake`: written when jobs may have become claimable. Idle workers watch it.
  * - `paused`: exists while the queue is paused.
@@ -19,6 +22,7 @@ import type { JobStage } from '../../support/queue-stages.ts';
 export const FORMAT = 1;
 
 const ID_LENGTH = 24;
+const POSITION_LENGTH = 18;
 
 /**
  * Orders events without a counter, on which all writers would conflict. `revision` comes from a read that precedes the
@@ -31,6 +35,9 @@ export const timeIn = (key: string): number =>
   Number.parseInt(key.slice(key.lastIndexOf('/') + 1).slice(0, TIME_DIGITS), 16);
 
 export const idIn = (key: string): string => key.slice(-ID_LENGTH);
+
+/** Returns the position in an index key. */
+export const placeIn = (key: string): string => key.slice(-ID_LENGTH - POSITION_LENGTH, -ID_LENGTH);
 
 /** The stages that count towards the limit of the backlog are under this prefix. */
 export const BACKLOG = 'open/';
@@ -54,10 +61,16 @@ function orderOf({ stage, priority, place, seq, due }: Job): string {
   return stage === 'blocked' ? seq : timeKey(due) + seq;
 }
 
+/** Returns the key of a job in the index of its stage. */
+export const stageKey = (job: Job): string => stagePrefix(job.stage) + orderOf(job) + job.id;
+
+/** Whether {@link stageKey} is the job's only index key. */
+export const hasOneIndexKey = ({ turn, dedupe }: Job): boolean => turn === undefined && dedupe === undefined;
+
 /** Returns the index keys of a job, with their values. */
 export function indexOf(job: Job): Map<string, string> {
   const { id, key, turn, dedupe } = job;
-  const index = new Map([[stagePrefix(job.stage) + orderOf(job) + id, job.claim ?? '']]);
+  const index = new Map<string, string>().set(stageKey(job), job.claim ?? '');
   if (turn === 'line') index.set(linePrefix(key!) + job.seq + id, String(job.limit));
   if (turn === 'line' && job.limit > 1) index.set(rankPrefix(key!) + rankKey(job.priority) + job.seq + id, '');
   if (turn === 'slot') index.set(slotPrefix(key!) + id, '');

@@ -23,30 +23,19 @@ import type {
 } from '../../../ports/queue-store.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
-import { CLAIM_MAX } from '../../support/queue-limits.ts';
 import type { Job } from '../../support/queue-model/job.ts';
-import { fitting } from '../../support/queue-model/reading.ts';
-import {
-  cancelled,
-  claimed,
-  redriven,
-  renewed,
-  settled,
-  updated,
-  withDedupeKey,
-} from '../../support/queue-model/transitions.ts';
+import { cancelled, redriven, renewed, updated } from '../../support/queue-model/transitions.ts';
 import { FINISHED_STATES } from '../../support/queue-stages.ts';
-import type { Operation, QuorateClient } from '../client.ts';
+import type { QuorateClient } from '../client.ts';
 import { addJobs } from './adding.ts';
+import { claimNext, reclaim, settle, withPayloads } from './claims.ts';
 import { Directory } from './directory.ts';
-import { CONFLICTS_MAX, contended, JobTable, type UpdateOptions } from './job-table.ts';
+import { JobTable } from './job-table.ts';
 import * as journals from './journals.ts';
-import { dedupeKey, FORMAT, idIn, stagePrefix } from './layout.ts';
+import { FORMAT } from './layout.ts';
 import { dueInMs, maintain } from './maintenance.ts';
 import { countJobs, getJobs, listJobs, waitingMs } from './reading.ts';
-
-/** The running jobs that are read at a time to find those of a repeated claim. */
-const RUNNING_PAGE = 5000;
+import { RunningJobs } from './running-jobs.ts';
 
 const idsOf = (jobs: readonly { readonly id: string }[]): string[] => jobs.map(({ id }) => id);
 
@@ -62,6 +51,7 @@ export class QuorateQueues implements QueueStore {
   readonly #root: string;
   readonly #backlogMax: number;
   readonly #batcher: AddBatcher;
+  readonly #running = new RunningJobs();
 
   constructor(env: EngineEnv, client: QuorateClient, prefix: string, backlogMax: number) {
     this.#env = env;
@@ -72,7 +62,8 @@ export class QuorateQueues implements QueueStore {
   }
 
   #table(queue: string): JobTable {
-    return new JobTable(this.#env, new Directory(this.#client, `${this.#root}${encodeURIComponent(queue)}/`));
+    const directory = new Directory(this.#client, `${this.#root}${encodeURIComponent(queue)}/`);
+    return new JobTable(this.#env, directory, this.#running);
   }
 
   async add(queue: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
@@ -85,16 +76,11 @@ export class QuorateQueues implements QueueStore {
     claim?: QueueClaimRequest,
   ): Promise<QueueExchange> {
     const table = this.#table(queue);
-    const rejected = await settle(table, settlements, claim === undefined);
-    let jobs = claim?.isRepeat === true ? await reclaim(table, claim) : [];
-    if (claim !== undefined && jobs.length === 0) jobs = await claimNext(table, claim);
-    const withData = jobs.map(async ({ id, options, key, attempt, crashes }) => {
-      const data = (await table.directory.get(`data/${id}`))?.value;
-      // This process has been paused for so long that the job has run elsewhere and been deleted.
-      return data === undefined ? [] : [{ id, data, options, key, attempt, crashes }];
-    });
-    const [due, found] = await Promise.all([dueInMs(table), Promise.all(withData)]);
-    return { jobs: found.flat(), rejected, dueInMs: due };
+    const rejected = without(settlements, await settle(table, settlements, claim === undefined));
+    let claims = claim?.isRepeat === true ? await reclaim(table, claim) : [];
+    if (claim !== undefined && claims.length === 0) claims = await claimNext(table, claim);
+    const [due, jobs] = await Promise.all([dueInMs(table), withPayloads(table, claims)]);
+    return { jobs, rejected, dueInMs: due };
   }
 
   async extend(queue: string, claims: readonly QueueClaim[], ttlMs: number): Promise<QueueExtension> {
@@ -202,71 +188,4 @@ export class QuorateQueues implements QueueStore {
     yield;
     yield* directory.changes(key, revision, signal);
   }
-}
-
-/** Returns the ids of the rejected settlements. */
-async function settle(table: JobTable, settlements: readonly QueueSettlement[], isLast: boolean): Promise<string[]> {
-  const byId = new Map(settlements.map((settlement) => [settlement.id, settlement]));
-  const result = ({ id }: Job): Operation[] => {
-    const settlement = byId.get(id)!;
-    const text = settlement.kind === 'complete' ? settlement.result : undefined;
-    return text === undefined ? [] : [table.directory.put(`result/${id}`, text)];
-  };
-  const done = await table.update(idsOf(settlements), (job, at) => settled(job, byId.get(job.id)!, at), {
-    // A worker that claims nothing will not take the jobs that it has returned or unblocked.
-    wakes: isLast,
-    also: result,
-  });
-  await Promise.all(done.map(({ id }) => restoreDedupeKey(table, byId.get(id)!)));
-  return without(settlements, done);
-}
-
-/** If this loses a conflict, the job has started or another job has the key. */
-async function restoreDedupeKey(table: JobTable, settlement: QueueSettlement): Promise<void> {
-  const key = settlement.kind === 'release' ? settlement.dedupeKey : undefined;
-  if (key === undefined) return;
-  const onlyIf = [table.directory.isAt(dedupeKey(key), 0)];
-  await table.tryUpdate(await table.load([settlement.id]), (job) => withDedupeKey(job, key), { wakes: false, onlyIf });
-}
-
-async function reclaim(table: JobTable, { claimId, ttlMs }: QueueClaimRequest): Promise<Job[]> {
-  const prefix = stagePrefix('running');
-  const ids: string[] = [];
-  for (let from: string | undefined = ''; from !== undefined; ) {
-    const { entries, count } = await table.directory.scan(prefix, { limit: RUNNING_PAGE, from });
-    for (const { key, value } of entries) if (value === claimId) ids.push(idIn(key));
-    from = count > entries.length ? `${entries.at(-1)!.key.slice(prefix.length)}\0` : undefined;
-  }
-  return table.update(ids, (job, at) => renewed(job, { id: job.id, claimId }, ttlMs, at), { wakes: false });
-}
-
-/** The running jobs are counted after the epoch is read, so the count is not too low while the epoch is unchanged. */
-async function roomFor(
-  { directory }: JobTable,
-  { runningMax }: QueueClaimRequest,
-): Promise<Pick<UpdateOptions, 'epoch'> & { readonly room: number }> {
-  if (runningMax === undefined) return { room: CLAIM_MAX };
-  const epoch = { key: 'claims', revision: (await directory.get('claims'))?.revision ?? 0 };
-  return { room: runningMax - (await directory.scan(stagePrefix('running'), { limit: 0 })).count, epoch };
-}
-
-/** Workers compete for the first jobs. One that gets none of them tries the next ones. */
-async function claimNext(table: JobTable, claim: QueueClaimRequest): Promise<Job[]> {
-  for (let conflicts = 0; conflicts < CONFLICTS_MAX; conflicts++) {
-    const { room, epoch } = await roomFor(table, claim);
-    const limit = Math.min(claim.limit, CLAIM_MAX, room);
-    if (limit <= 0) return [];
-    const [paused, suspects, ready] = await Promise.all([
-      table.directory.get('paused'),
-      table.first('suspect', claim.acceptsSuspect ? 1 : 0),
-      table.first('ready', limit),
-    ]);
-    const ids = [...new Set([...suspects, ...ready])].slice(0, limit);
-    if (paused !== undefined || ids.length === 0) return [];
-    const found = (await table.load(ids)).filter(({ job }) => job.stage === 'ready' || job.id === suspects[0]);
-    const jobs = found.slice(0, fitting(found.map(({ job }) => job)).length);
-    const { won } = await table.tryUpdate(jobs, (job, at) => claimed(job, claim, at), { wakes: false, epoch });
-    if (won.length > 0) return won;
-  }
-  throw contended();
 }

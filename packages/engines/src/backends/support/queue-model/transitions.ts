@@ -68,6 +68,11 @@ export function created(spec: NewQueueJob, at: Moment): Job {
     turn: undefined,
     dedupe: spec.dedupeKey,
     claim: undefined,
+    // A spread that adds a property is several times slower than one that replaces it.
+    started: undefined,
+    progress: undefined,
+    error: undefined,
+    resultSize: undefined,
   };
   return scheduled(job, dueAt(spec, at), at);
 }

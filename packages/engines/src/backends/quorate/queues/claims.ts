@@ -1,0 +1,142 @@
+/** Makes and ends claims. */
+import type { ClaimedQueueJob, QueueClaimRequest, QueueSettlement } from '../../../ports/queue-store.ts';
+import { CLAIM_MAX } from '../../support/queue-limits.ts';
+import type { Job } from '../../support/queue-model/job.ts';
+import { fitting } from '../../support/queue-model/reading.ts';
+import { claimed, renewed, settled, withDedupeKey } from '../../support/queue-model/transitions.ts';
+import type { Operation } from '../client.ts';
+import { type CopiedJob, copiedIn } from './copies.ts';
+import { CONFLICTS_MAX, contended, type JobTable, type UpdateOptions } from './job-table.ts';
+import { dedupeKey, idIn, stagePrefix } from './layout.ts';
+import { type Choice, chooseReady } from './reservations.ts';
+
+/** The running jobs that are read at a time to find those of a repeated claim. */
+const RUNNING_PAGE = 5000;
+
+/** A job that has been claimed, with its payload if its index entry had a copy. */
+export interface Claim {
+  readonly job: Job;
+  readonly data?: string | undefined;
+}
+
+/** Returns the jobs whose settlement was applied. */
+export async function settle(
+  table: JobTable,
+  settlements: readonly QueueSettlement[],
+  isLast: boolean,
+): Promise<Job[]> {
+  const byId = new Map(settlements.map((settlement) => [settlement.id, settlement]));
+  const result = ({ id }: Job): Operation[] => {
+    const settlement = byId.get(id)!;
+    const value = settlement.kind === 'complete' ? settlement.result : undefined;
+    return value === undefined ? [] : [table.directory.put(`result/${id}`, value)];
+  };
+  const done = await table.update(
+    [...byId.keys()],
+    (job, at) => settled(job, byId.get(job.id)!, at),
+    // A worker that claims nothing will not take the jobs that it has returned or unblocked.
+    { wakes: isLast, also: result },
+    (id) => table.running.take(byId.get(id)!),
+  );
+  await Promise.all(
+    done.flatMap(({ id }) => {
+      const settlement = byId.get(id)!;
+      const key = settlement.kind === 'release' ? settlement.dedupeKey : undefined;
+      return key === undefined ? [] : restoreDedupeKey(table, id, key);
+    }),
+  );
+  return done;
+}
+
+/** If this loses a conflict, the job has started or another job has the key. */
+async function restoreDedupeKey(table: JobTable, id: string, key: string): Promise<void> {
+  const onlyIf = [table.directory.isAt(dedupeKey(key), 0)];
+  await table.tryUpdate(await table.load([id]), (job) => withDedupeKey(job, key), { wakes: false, onlyIf });
+}
+
+/** Renews and returns the jobs that an earlier attempt of this request has claimed. */
+export async function reclaim(table: JobTable, { claimId, ttlMs }: QueueClaimRequest): Promise<Claim[]> {
+  const prefix = stagePrefix('running');
+  const ids: string[] = [];
+  for (let from: string | undefined = ''; from !== undefined; ) {
+    const { entries, count } = await table.directory.scan(prefix, { limit: RUNNING_PAGE, from });
+    for (const { key, value } of entries) if (value === claimId) ids.push(idIn(key));
+    from = count > entries.length ? `${entries.at(-1)!.key.slice(prefix.length)}\0` : undefined;
+  }
+  const held = await table.update(ids, (job, at) => renewed(job, { id: job.id, claimId }, ttlMs, at), { wakes: false });
+  return held.map((job) => ({ job }));
+}
+
+/** The running jobs are counted after the epoch is read, so the count is not too low while the epoch is unchanged. */
+async function roomFor(
+  { directory }: JobTable,
+  { runningMax }: QueueClaimRequest,
+): Promise<Pick<UpdateOptions, 'epoch'> & { readonly room: number }> {
+  if (runningMax === undefined) return { room: CLAIM_MAX };
+  const epoch = { key: 'claims', revision: (await directory.get('claims'))?.revision ?? 0 };
+  return { room: runningMax - (await directory.scan(stagePrefix('running'), { limit: 0 })).count, epoch };
+}
+
+/** A worker that gets none of the jobs that it has chosen tries the next ones. */
+export async function claimNext(table: JobTable, claim: QueueClaimRequest): Promise<Claim[]> {
+  for (let conflicts = 0; conflicts < CONFLICTS_MAX; conflicts++) {
+    const { room, epoch } = await roomFor(table, claim);
+    const limit = Math.min(claim.limit, CLAIM_MAX, room);
+    if (limit <= 0) return [];
+    const [[suspect], ready] = await Promise.all([
+      table.first('suspect', claim.acceptsSuspect ? 1 : 0),
+      // Under an epoch, only one of concurrent claims succeeds anyway, and it should have the first jobs.
+      chooseReady(table, limit, epoch === undefined ? claim.claimId : undefined),
+    ]);
+    if (ready === undefined) return [];
+    const ids = [
+      ...new Set([...(suspect === undefined ? [] : [suspect]), ...ready.entries.map(({ key }) => idIn(key))]),
+    ];
+    if (ids.length === 0) return [];
+    const copies = new Map<string, CopiedJob>();
+    // An outdated copy takes a second write, and an epoch admits only one.
+    for (const copy of epoch === undefined ? ready.entries.map(copiedIn) : []) if (copy) copies.set(copy.job.id, copy);
+    const chosen = { ...ready, ids: ids.slice(0, limit), suspect, copies, epoch };
+    const claims = await claimChosen(table, claim, chosen);
+    if (claims.length > 0) return claims;
+  }
+  throw contended();
+}
+
+interface Chosen extends Pick<Choice, 'revision' | 'release'>, Pick<UpdateOptions, 'epoch'> {
+  /** In the order in which the jobs should start. */
+  readonly ids: readonly string[];
+  /** The only one of them that may be a suspect. */
+  readonly suspect: string | undefined;
+  readonly copies: ReadonlyMap<string, CopiedJob>;
+}
+
+/** Claims those of the jobs that still can be claimed. */
+async function claimChosen(table: JobTable, claim: QueueClaimRequest, chosen: Chosen): Promise<Claim[]> {
+  const { ids, suspect, copies, revision, epoch, release } = chosen;
+  const loaded = await table.load(ids, (id) => copies.get(id), revision);
+  const found = loaded.filter(({ job }) => job.stage === 'ready' || job.id === suspect);
+  const jobs = found.slice(0, fitting(found.map(({ job }) => job)).length);
+  const options = { wakes: false, epoch, last: release };
+  const { won, lost } = await table.tryUpdate(jobs, (job, at) => claimed(job, claim, at), options);
+  for (const stored of won) table.running.add(stored);
+  const claims = won.map(({ job }): Claim => ({ job, data: copies.get(job.id)?.data }));
+  // A job whose copy is outdated may still be ready, and every later claim would lose it again.
+  const again = lost.filter((id) => copies.has(id));
+  if (again.length === 0) return claims;
+  claims.push(...(await claimChosen(table, claim, { ...chosen, ids: again, copies: new Map(), release: [] })));
+  const byId = new Map(claims.map((each) => [each.job.id, each]));
+  return ids.flatMap((id) => byId.get(id) ?? []);
+}
+
+/** Reads the payloads that are still missing. */
+export async function withPayloads({ directory }: JobTable, claims: readonly Claim[]): Promise<ClaimedQueueJob[]> {
+  const payloads = await Promise.all(
+    claims.map(({ job, data }) => data ?? directory.get(`data/${job.id}`).then((entry) => entry?.value)),
+  );
+  return claims.flatMap(({ job: { id, options, key, attempt, crashes } }, index) => {
+    const data = payloads[index];
+    // This process has been paused for so long that the job has run elsewhere and been deleted.
+    return data === undefined ? [] : { id, data, options, key, attempt, crashes };
+  });
+}

@@ -1,0 +1,52 @@
+/**
+ * The `ready` index entry of a small new job repeats what the job was created from. A worker can then claim it after
+ * one scan, without looking up its record and its payload.
+ *
+ * The entry is written together with the record, so the copy is current as long as the record has the entry's revision.
+ * The claim's compare-and-set checks exactly that. No other write has to maintain the copy, and earlier releases do not.
+ */
+import type { Job } from '../../support/queue-model/job.ts';
+import { created } from '../../support/queue-model/transitions.ts';
+import type { Entry } from './directory.ts';
+import { idIn, placeIn } from './layout.ts';
+import type { StoredJob } from './running-jobs.ts';
+
+/** The most characters of payload and options that are kept twice while the job waits. */
+const COPIED_LENGTH_MAX = 256;
+
+type Copy = readonly [added: number, priority: number, data: string, options?: string];
+
+export interface CopiedJob extends StoredJob {
+  readonly data: string;
+}
+
+/** Returns the value for the index entry of a job that has just been created, or undefined if it gets no copy. */
+export function copyOf(job: Job, data: string): string | undefined {
+  const { added, priority, options } = job;
+  const isPlain = job.stage === 'ready' && job.due === added && job.limit === 1 && job.dedupe === undefined;
+  if (!isPlain || data.length + (options?.length ?? 0) > COPIED_LENGTH_MAX) return undefined;
+  const copy: Copy = options === undefined ? [added, priority, data] : [added, priority, data, options];
+  return JSON.stringify(copy);
+}
+
+/** Returns the job as it was when its entry was written, or undefined if the entry has no copy. */
+export function copiedIn({ key, value, revision }: Entry): CopiedJob | undefined {
+  if (value === '') return undefined;
+  const [added, priority, data, options] = JSON.parse(value) as Copy;
+  const job = created(
+    {
+      id: idIn(key),
+      data,
+      options,
+      priority,
+      delayMs: 0,
+      runAtMs: undefined,
+      key: undefined,
+      keyConcurrentMax: 1,
+      dedupeKey: undefined,
+      replaces: false,
+    },
+    { now: added, position: placeIn(key) },
+  );
+  return { job, revision, data };
+}

@@ -1,0 +1,36 @@
+/** The records of the jobs that this process has claimed, so that settling them needs no read. */
+import type { QueueClaim } from '../../../ports/queue-store.ts';
+import type { Job } from '../../support/queue-model/job.ts';
+
+/** A record, and the revision at which it was written. */
+export interface StoredJob {
+  readonly job: Job;
+  readonly revision: number;
+}
+
+/** Claims that are never settled leave their records here, until newer ones push them out. */
+const JOBS_MAX = 10_000;
+
+export class RunningJobs {
+  readonly #jobs = new Map<string, StoredJob>();
+
+  add(stored: StoredJob): void {
+    if (this.#jobs.size >= JOBS_MAX) this.#jobs.delete(this.#jobs.keys().next().value!);
+    this.#jobs.set(stored.job.id, stored);
+  }
+
+  /** Follows a change by this process, such as a renewal. A change by another process makes the settlement lose once. */
+  refresh(stored: StoredJob): void {
+    const { id, claim } = stored.job;
+    if (claim === undefined) this.#jobs.delete(id);
+    else if (this.#jobs.has(id)) this.#jobs.set(id, stored);
+  }
+
+  /** Returns the record of a job under this claim, and forgets it. */
+  take({ id, claimId }: QueueClaim): StoredJob | undefined {
+    const stored = this.#jobs.get(id);
+    if (stored?.job.claim !== claimId) return undefined;
+    this.#jobs.delete(id);
+    return stored;
+  }
+}
