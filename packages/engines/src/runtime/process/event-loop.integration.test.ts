@@ -2,6 +2,7 @@ import { Instant } from '@quorate/patterns/base';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { MemoryBackend } from '../../backends/memory/memory-engine.ts';
 import { Coordinator } from '../../coordinator.ts';
+import { eventLoop } from './event-loop.ts';
 import { processEnv } from './process-env.ts';
 
 const KEYS = [...'abcdefgh'];
@@ -175,4 +176,13 @@ test('a CPU-bound holder that is asked to stop can still re-enter with its token
     return lock.run(({ signal }) => signal.aborted, { token });
   });
   expect(await cleared).toBe(true);
+});
+
+test('time spent waiting for events does not delay the next callback, but time spent computing does', async () => {
+  const startsImmediately = (): boolean => eventLoop.run(() => true, []) === true;
+  compute();
+  expect(startsImmediately()).toBe(false);
+  await eventLoop.run(() => {}, []);
+  await new Promise((resolve) => setTimeout(resolve, 100));
+  expect(startsImmediately()).toBe(true);
 });
