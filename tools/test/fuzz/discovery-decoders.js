@@ -7,6 +7,7 @@ const { loadCodec } = await built('gateways/dist/dns/codec.js');
 const { decodeQuery } = await built('gateways/dist/dns/query.js');
 const { EncodedReply } = await built('gateways/dist/dns/encoded-reply.js');
 const { parseService } = await built('gateways/dist/consul/input/service.js');
+const { parseSession } = await built('gateways/dist/consul/input/session.js');
 const { parseReadOptions } = await built('gateways/dist/consul/input/read-options.js');
 const { decodeKvValue, encodeKvValue } = await built('gateways/dist/consul/api/kv-value.js');
 
@@ -48,6 +49,14 @@ export const DISCOVERY = {
     errors: ['ApiError'],
     samples: [JSON.stringify({ ...service, TaggedAddresses: { lan: { Address: 'a', Port: 1 } } })],
     decode: parseService,
+  },
+  'Consul sessions': {
+    errors: ['ApiError'],
+    samples: [
+      JSON.stringify({ Name: 'a', Node: 'n1', TTL: '15s', Behavior: 'delete', LockDelay: '5s' }),
+      JSON.stringify({ LockDelay: 5, NodeChecks: ['serfHealth'], ServiceChecks: [{ ID: 'web' }] }),
+    ],
+    decode: parseSession,
   },
   'Consul query parameters': {
     errors: ['ApiError'],

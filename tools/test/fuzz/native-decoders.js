@@ -11,6 +11,7 @@ const failures = await built('cluster/dist/protocol/failures.js');
 const { coreError } = await built('cluster/dist/protocol/messages.js');
 const commands = await built('cluster/dist/commands/encoding.js');
 const answers = await built('cluster/dist/commands/responses.js');
+const admin = await built('cluster/dist/protocol/codec/admin-requests.js');
 const keys = await built('cluster/dist/protocol/codec/key-requests.js');
 const txns = await built('cluster/dist/protocol/codec/txn-requests.js');
 const watches = await built('cluster/dist/protocol/codec/watches.js');
@@ -293,6 +294,7 @@ export const NATIVE = {
     keys: [text('k')],
   }),
   members: body(statuses.readMemberStatus, statuses.writeMemberStatus, member),
+  removals: body(admin.readRemoval, admin.writeRemoval, { id: 3, force: false }, { id: 3, force: true }),
   'member lists': {
     errors: ['BytesError'],
     samples: [

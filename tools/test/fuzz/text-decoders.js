@@ -11,8 +11,9 @@ const { formatScenario, readScenario } = await built('scenarios/dist/core/index.
 const { formatQuorumSetting, parseQuorumSetting } = await built('scenarios/dist/store/measure/setting.js');
 const { DEFAULT_LINK, formatLink, readLink } = await built('lab/dist/link/lab-link.js');
 const { DEFAULT_LINK: DEFAULT_DATA_LINK, formatDataLink, readDataLink } = await built('lab/dist/data/link.js');
-const { formatRoute, parseRoute } = await built('lab/dist/live/route.js');
-const { parseTypedKey } = await built('lab/dist/live/calls/key.js');
+const { formatRoute, parseRoute } = await built('dashboard/dist/page/cluster/route.js');
+const sections = await built('dashboard/dist/page/views/route.js');
+const { parseTypedKey } = await built('dashboard/dist/page/cluster/calls/key.js');
 const discovery = await built('patterns/dist/discovery/index.js');
 const actorFrames = await built('actors/dist/calls/frames.js');
 const addresses = await built('cluster/dist/protocol/addresses.js');
@@ -123,6 +124,12 @@ export const TEXTS = {
     samples: [formatRoute({ view: 'keys', under: 'a/', from: 'a/b', open: 'a/c%', revision: 3 })],
     decode: (input) => parseRoute(input.toString()),
     encode: formatRoute,
+  },
+  'links to dashboard sections': {
+    errors: [],
+    samples: [sections.formatRoute({ section: 'queues', params: { queue: 'a&b', state: 'dead' } })],
+    decode: (input) => sections.parseRoute(input.toString()),
+    encode: sections.formatRoute,
   },
   'typed keys': {
     errors: [],

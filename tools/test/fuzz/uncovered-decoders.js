@@ -13,10 +13,10 @@ const TRUSTED_INPUT = [
   /^cluster\/src\/(?:storage|leaderless\/disk)\//,
   /^cluster\/src\/node\/(?:survivor|origin)\.ts/,
   /^cluster\/src\/core\/machine\/range\.ts/,
+  /^dashboard\/src\/page\/cluster\/keys\//,
   /^gateways\/src\/http\/live\//,
   /^gateways\/src\/redis\/consistent\/core-keys\.ts/,
   /^gateways\/src\/etcd\/(?:audit\/changes|http1\/probes)\.ts/,
-  /^lab\/src\/live\/keys\//,
   /^scenarios\/src\/core\/oracle\/answers\.ts/,
 ];
 const DECODER = /^export (?:async )?function\*? ((?:decode|parse|read)[A-Z]\w*)/gm;
@@ -29,7 +29,7 @@ const called = await functionsCalled(async () => {
     for (const sample of samples) await decode(Buffer.from(sample));
   }
 });
-const uncovered = ['cluster', 'gateways', 'lab', 'scenarios', 'sim']
+const uncovered = ['cluster', 'dashboard', 'gateways', 'lab', 'scenarios', 'sim']
   .flatMap((name) => decodersOf(name))
   .filter(({ file, name }) => {
     const place = pathToFileURL(join(PACKAGES, file.replace('/src/', '/dist/').replace(/\.tsx?$/, '.js'))).href;
