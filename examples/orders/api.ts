@@ -34,6 +34,8 @@ export function createApi<Tx>(shared: Coordinator<Tx>, { actors, orders }: Shop)
     return Response.json({ error: status < 500 ? error.message : 'the request failed' }, { status });
   });
 
+  api.get('/', (c) => c.json({ routes: ['GET, POST /cart', 'POST /orders', 'GET /orders/:id', 'GET /sales'] }));
+
   api.get('/cart', async (c) => c.json({ items: await actors.cart(customerOf(c)).items() }));
 
   api.post('/cart', async (c) => {

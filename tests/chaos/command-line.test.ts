@@ -334,6 +334,7 @@ describe('quorate dev', () => {
     process.kill(before.pid, 'SIGKILL');
     expect(await on('put', 'meanwhile', 'yes')).toMatchObject({ status: 0 });
     await dev.until(/n1 was killed by SIGKILL; restarting in \d+ ms/);
+    await dev.until(/n1 is running again as process \d+/);
     for (;;) {
       const now = (
         JSON.parse((await quorate('status', '--endpoints', http(), '--json')).out) as {

@@ -179,7 +179,7 @@ export const GROUPS: readonly Group[] = [
 /** Builds the root command. Loads only the group that contains `name`, or all groups if the name is unknown. */
 async function program(name: string | undefined): Promise<Command> {
   const root = new Command('quorate')
-    .description('Run, inspect and administer Quorate clusters.')
+    .description('Inspect and manage queues, workflows and other features, and run Quorate clusters.')
     .version(version)
     .addHelpText('after', '\nTo diagnose a problem, start with quorate status and quorate health.')
     .showHelpAfterError('(run quorate --help for usage)')

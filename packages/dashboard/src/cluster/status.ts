@@ -30,7 +30,7 @@ export const isUnreachable = ({ said, problem }: Member): boolean => said === nu
 export function healthProblem(member: Member, cluster: ClusterStatus): string | undefined {
   if (member.said === null || isUnreachable(member)) return `${nameOf(member)} is unreachable`;
   if (member.said.damaged) return `${nameOf(member)} is repairing its log`;
-  if (member.said.term !== cluster.term) return `${nameOf(member)} is not in the current term yet`;
+  if (member.said.term !== cluster.term) return `${nameOf(member)} has not joined the current leader yet`;
   if (member.lag !== null && member.lag > LAG_MAX) return `${nameOf(member)} is ${member.lag} log entries behind`;
   return undefined;
 }

@@ -32,6 +32,7 @@ export async function runDev(options: DevOptions): Promise<number> {
         script,
         line: (node, text) => output.log(node, text),
         exited: (node, text, lastLines) => output.report(node, text, lastLines),
+        restarted: (node, pid) => output.report(node, `is running again as process ${pid}`, []),
         ready: () => {
           if (!stopping) ready();
         },

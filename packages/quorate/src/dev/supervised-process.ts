@@ -24,6 +24,8 @@ export interface ProcessOptions {
   readonly line: (node: string, text: string) => void;
   /** Reports that a node has exited unexpectedly. `lastLines` is the end of its output, if that may explain why. */
   readonly exited: (node: string, text: string, lastLines: readonly string[]) => void;
+  /** Reports the new process ID of a node that is ready again. */
+  readonly restarted: (node: string, pid: number) => void;
   /** Reports that a node exited before it was ever ready, with a status that a restart cannot fix. */
   readonly failedToStart: (node: string, lastLines: readonly string[]) => void;
 }
@@ -136,6 +138,7 @@ export class SupervisedProcess {
       const { kind, example } = Object(message) as Partial<ServeMessage>;
       if (kind === 'removed') wasRemoved = true;
       if (kind !== 'ready') return;
+      if (this.wasReady) this.#options.restarted(name, child.pid!);
       this.wasReady = true;
       if (typeof example === 'string') this.example = example;
       this.#ready();
