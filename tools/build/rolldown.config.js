@@ -27,8 +27,11 @@ const CHUNK_PER_FOLDER = ['patterns', 'env', 'sim', 'cluster'];
  */
 const CHUNK_PER_ENTRY = ['engines', 'services', 'actors', 'adapters', 'gateways', 'lab', 'dashboard', 'quorate'];
 
-/** Node.js compiles a chunk of this size in less time than it needs to find and open the file. */
-const SMALL_CHUNK_BYTES = 12_000;
+/**
+ * Node.js compiles a chunk of this size, measured before minification, in about the time that it needs to find and open
+ * the file. The chunk with the assertions and timers must fit, or no small chunk that imports it can be merged.
+ */
+const SMALL_CHUNK_BYTES = 24_000;
 
 /** Whether an import names a third-party package or a built-in module. @param {string} id */
 const isForeign = (id) => !isAbsolute(id) && !/^(\.|@quorate\/)/.test(id);
