@@ -6,7 +6,8 @@ import { describe, expect, test } from 'vitest';
 
 const examples = fileURLToPath(new URL('../../examples/', import.meta.url));
 /**
- * The example programs. `embedded` prints in no fixed order, and `cells-postgres` is a server, so they have separate tests.
+ * The example programs. `embedded` prints in no fixed order, and `cells-postgres` is a server, so they have separate
+ * tests.
  */
 const programs = readdirSync(examples, { recursive: true, encoding: 'utf8' })
   .filter((path) => path.endsWith('.mjs') && !/^(?:embedded|cells-postgres)/.test(path))

@@ -38,7 +38,9 @@ describe.skipIf(path === undefined)('locks and elections interoperate with etcdc
     rmSync(directory, { recursive: true });
   });
 
-  /** Starts etcdctl. `firstOutput` resolves with its first output, which means that it holds the lock or is the leader. */
+  /**
+   * Starts etcdctl. `firstOutput` resolves with its first output, which means that it holds the lock or is the leader.
+   */
   function ctl(...args: string[]): { readonly firstOutput: Promise<string>; end(): Promise<void> } {
     const flags = ['--endpoints', `127.0.0.1:${gateway.address.port}`];
     const child = spawn(path!, [...flags, ...args], { env: { ...process.env, ETCDCTL_API: '3' } });

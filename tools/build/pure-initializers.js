@@ -74,7 +74,11 @@ function boundNames(pattern) {
   return children.filter(Boolean).flatMap(boundNames);
 }
 
-/** Whether every bundler sees without help that evaluating the node has no effect. @param {Node | null} node @returns {boolean} */
+/**
+ * Whether every bundler sees without help that evaluating the node has no effect.
+ * @param {Node | null} node
+ * @returns {boolean}
+ */
 function isObviouslyPure(node) {
   if (node === null) return true;
   switch (node.type) {

@@ -2,7 +2,11 @@ import { rolldown } from 'rolldown';
 
 /** @import { InputOptions, OutputChunk, OutputOptions } from 'rolldown' */
 
-/** Splits a bundle without writing it, and returns its chunks. @param {InputOptions} input @param {OutputOptions} output */
+/**
+ * Splits a bundle without writing it, and returns its chunks.
+ * @param {InputOptions} input
+ * @param {OutputOptions} output
+ */
 export async function chunksOf(input, output) {
   const build = await rolldown({ ...input, checks: { pluginTimings: false } });
   const files = (await build.generate(output)).output;

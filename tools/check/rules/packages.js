@@ -68,7 +68,11 @@ function missingSubpaths(repo) {
 /** Patterns that `files` must contain in each workspace package. */
 const NOT_PACKED = ['!**/*.test.ts', '!**/*.fixture.ts', '!**/testdata'];
 
-/** A package that is published separately has a license and a README, and no tests. @param {Repo} repo @returns {Problem[]} */
+/**
+ * A package that is published separately has a license and a README, and no tests.
+ * @param {Repo} repo
+ * @returns {Problem[]}
+ */
 function wrongTarballs(repo) {
   if (!repo.has('LICENSE')) return [];
   const folders = repo.paths.flatMap((path) => /^packages\/[^/]+\/(?=package\.json$)/.exec(path) ?? []);

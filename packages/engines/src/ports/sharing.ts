@@ -1,6 +1,6 @@
 /**
- * What processes of an application share, whatever it is on: `startNode({ core: false })` gives the same calls with nothing else running. Both forms pass the same suite
- * (`quorate/engines/conformance`).
+ * What processes of an application share, whatever it is on: `startNode({ core: false })` gives the same calls with
+ * nothing else running. Both forms pass the same suite (`quorate/engines/conformance`).
  */
 import type { Json } from '@quorate/patterns/crdt';
 

@@ -127,7 +127,8 @@ export class NodeTimers implements Timers {
   remove(timer: Timer): void {
     if (timer.slot >= 0) this.#removeAt(timer.slot);
     if (this.#heap.length > 0 || this.#handle === undefined) return;
-    // A client sets and cancels one timeout per request. An idle platform timer is much cheaper than a new one each time.
+    // A client sets and cancels one timeout per request. An idle platform timer is much cheaper than a new one each
+    // time.
     if (this.#armedBy === native.setTimeout && this.#handle.unref !== undefined) this.#handle.unref();
     else this.#arm();
   }

@@ -4,7 +4,9 @@
  */
 
 export const INITIAL_ROWS = 100;
-/** Instances that are short of rows all insert the same ones and wait for each other, so one insert serves this many. */
+/**
+ * Instances that are short of rows all insert the same ones and wait for each other, so one insert serves this many.
+ */
 const CALLS_AHEAD = 500;
 
 /** A range of slot numbers. The end is exclusive. */

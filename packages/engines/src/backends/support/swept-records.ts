@@ -13,7 +13,9 @@ import type { EngineEnv } from '../../runtime/async/time.ts';
 import { clampDuration } from '../../runtime/validation/arguments.ts';
 
 const INDEX_PREFIX = '~expiry/';
-/** The sweep checks four index records per expiry that is set, so a steady load leaves about a quarter of them overdue. */
+/**
+ * The sweep checks four index records per expiry that is set, so a steady load leaves about a quarter of them overdue.
+ */
 const WRITES_PER_BATCH = 8;
 const BATCH_SIZE = 32;
 /** Bounds the work that a burst leaves behind. */

@@ -95,7 +95,8 @@ export class Cache<V> {
     const { closing } = this.#scope.context.shutdown;
     const isAfterClose = closing.aborted;
     let isWaiting = true;
-    // A caller that aborts leaves its fetch running for the next one, but does not replace one that `close` has aborted.
+    // A caller that aborts leaves its fetch running for the next one, but does not replace one that `close` has
+    // aborted.
     const fetch = (): Promise<Copy<V>> =>
       signal?.aborted === true && closing.aborted ? Promise.reject(CANCELLED) : this.#fetch(given, () => isWaiting);
     const join = () => this.#join(text, fetch);

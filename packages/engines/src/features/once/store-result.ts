@@ -20,7 +20,9 @@ export interface Destination {
   isOverdue(): boolean;
 }
 
-/** Creates the record. `close()` does not stop the retries until they are overdue, because the work cannot be undone. */
+/**
+ * Creates the record. `close()` does not stop the retries until they are overdue, because the work cannot be undone.
+ */
 export function storeResult<Tx>(context: Context<Tx>, destination: Destination, record: Uint8Array): Promise<void> {
   const { name, retention, under, isOverdue } = destination;
   const { records, leases } = context.backend;

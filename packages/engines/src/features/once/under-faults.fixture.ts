@@ -9,7 +9,10 @@ const KEYS = 30;
 /** No pause of a process lasts until this key. */
 const FIRST_CALM_KEY = 25;
 
-/** Checks that all callers get the same result for a key, and that without faults its work runs once. Returns how often work was repeated after a crash or a lost lease. */
+/**
+ * Checks that all callers get the same result for a key, and that without faults its work runs once. Returns how often
+ * work was repeated after a crash or a lost lease.
+ */
 export async function onceInTrouble(seed: bigint): Promise<number> {
   const results = Array.from({ length: KEYS }, () => new Set<number>());
   const runs = results.map(() => 0);

@@ -39,7 +39,10 @@ const ERROR_MAX_LENGTH = 2000;
 const READ_SIGNAL = Symbol('signal');
 type LazySignal = { readonly [READ_SIGNAL]: () => AbortSignal };
 
-/** All jobs share this getter. With one of its own, V8 would store each job as a hash table, which costs more than a trivial handler. */
+/**
+ * All jobs share this getter. With one of its own, V8 would store each job as a hash table, which costs more than a
+ * trivial handler.
+ */
 const SIGNAL: PropertyDescriptor = {
   enumerable: true,
   configurable: true,

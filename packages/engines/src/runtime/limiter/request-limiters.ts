@@ -1,4 +1,6 @@
-/** The limiters of one coordinator. Each kind of traffic has its own, so that a burst of one cannot block the others. */
+/**
+ * The limiters of one coordinator. Each kind of traffic has its own, so that a burst of one cannot block the others.
+ */
 import { onAbort } from '@quorate/patterns/base';
 import type { Backend } from '../../ports/backend.ts';
 import type { EngineEnv } from '../async/time.ts';

@@ -63,7 +63,9 @@ function describeUnfinished(result: object, isSagaStep: boolean): string | undef
   return undefined;
 }
 
-/** Whether `result` is a fetch `Response` that is not `ok`. Checks the shape, since `fetch` has many implementations. */
+/**
+ * Whether `result` is a fetch `Response` that is not `ok`. Checks the shape, since `fetch` has many implementations.
+ */
 export function isFailedResponse(result: unknown): result is { readonly status: number; readonly body?: unknown } {
   return propertyOf(Object(result), 'ok') === false && typeof propertyOf(Object(result), 'json') === 'function';
 }

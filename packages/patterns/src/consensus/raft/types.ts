@@ -139,8 +139,8 @@ export type RaftInput =
   | { readonly kind: 'snapshot-received'; readonly from: NodeId; readonly term: number; readonly mark: SnapshotMark }
   | { readonly kind: 'transfer'; readonly to: NodeId }
   /**
-   * On the leader: send the commit index now rather than within `commitNoticeMs`, because a client is waiting for it on a
-   * follower.
+   * On the leader: send the commit index now rather than within `commitNoticeMs`, because a client is waiting for it on
+   * a follower.
    */
   | { readonly kind: 'tell-commit' }
   /**

@@ -2,8 +2,9 @@
  * The SQL of job queues. Each operation is one statement without session state, so it works through a pooler. `$1` is
  * always the name of the queue. Lists are passed and returned as JSON text, which all drivers treat alike.
  *
- * Only `maintain` gives a job a free slot of its key. Any statement that adds a job to a key or frees a slot also inserts
- * a hint. `maintain` sees a hint exactly when it sees the change, so no key is forgotten, and adding a job locks nothing.
+ * Only `maintain` gives a job a free slot of its key. Any statement that adds a job to a key or frees a slot also
+ * inserts a hint. `maintain` sees a hint exactly when it sees the change, so no key is forgotten, and adding a job
+ * locks nothing.
  * The statements that make and end claims are in `exchange.ts`.
  */
 import type { FinishedJobState, QueueRetention } from '../../../ports/queue-store.ts';

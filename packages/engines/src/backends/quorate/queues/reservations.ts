@@ -5,8 +5,8 @@
  * Before a worker makes a large claim, it reserves the part of the index that it has chosen, with one small write.
  * Other workers read around that part, and the claim deletes the reservation.
  *
- * A reservation is only advice, because each job is still claimed by compare-and-set. It expires soon, and a worker that
- * finds nothing else ignores it. So a worker that is paused or has crashed blocks no job.
+ * A reservation is only advice, because each job is still claimed by compare-and-set. It expires soon, and a worker
+ * that finds nothing else ignores it. So a worker that is paused or has crashed blocks no job.
  */
 import type { Operation } from '../client.ts';
 import type { Entry } from './directory.ts';

@@ -19,7 +19,9 @@ export class RunningJobs {
     this.#jobs.set(stored.job.id, stored);
   }
 
-  /** Follows a change by this process, such as a renewal. A change by another process makes the settlement lose once. */
+  /**
+   * Follows a change by this process, such as a renewal. A change by another process makes the settlement lose once.
+   */
   refresh(stored: StoredJob): void {
     const { id, claim } = stored.job;
     if (claim === undefined) this.#jobs.delete(id);

@@ -77,9 +77,9 @@ end
 `;
 
 /**
- * Input: the `ids` of the settled jobs, their `settlements`, and optionally a `claim`. A settlement that is false equals
- * the one before it. Returns `rejected`, `dueInMs`, and `jobs` with three entries each: the id, the payload, and the
- * other fields, or false if those have their defaults.
+ * Input: the `ids` of the settled jobs, their `settlements`, and optionally a `claim`. A settlement that is false
+ * equals the one before it. Returns `rejected`, `dueInMs`, and `jobs` with three entries each: the id, the payload, and
+ * the other fields, or false if those have their defaults.
  */
 export const EXCHANGE: Script = queueScript(`${CLAIMS}
 local function settle(job, outcome)

@@ -2,8 +2,8 @@
  * The stored format of a stream, and its scripts. A stream has five keys under one hash tag:
  *
  * - `tail`: a hash of `head`, `time`, and `offsets` as JSON.
- * - `events`: a hash. `<partition> <offset>` maps to `<position> <time> <id> <key>`, the headers and the body, separated
- *   by NUL. Keys and JSON text never contain that character.
+ * - `events`: a hash. `<partition> <offset>` maps to `<position> <time> <id> <key>`, the headers and the body,
+ *   separated by NUL. Keys and JSON text never contain that character.
  * - `order`: a hash. A position maps to the event's field, followed by the id of the append that it is the first of.
  * - `appends`: a set of those ids.
  * - `records`: a hash. `<slot> <set>` maps to `<version> <value>`.

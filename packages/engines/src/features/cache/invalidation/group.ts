@@ -1,4 +1,6 @@
-/** Several modules may declare a cache of the same name. Each has its own local copies, and they share invalidations. */
+/**
+ * Several modules may declare a cache of the same name. Each has its own local copies, and they share invalidations.
+ */
 import { Coalescer } from '../../../runtime/async/coalescer.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { InvalidationLog } from './log.ts';

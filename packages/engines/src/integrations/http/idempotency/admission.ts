@@ -36,7 +36,9 @@ export interface IncomingRequest {
   readonly body: unknown;
   /** Replaces `body` if the handler reads it as a stream. */
   readonly upload?: Upload | undefined;
-  /** The response headers that earlier middleware has set. They are not stored, because it sets them for a retry too. */
+  /**
+   * The response headers that earlier middleware has set. They are not stored, because it sets them for a retry too.
+   */
   readonly preset?: HeaderList | undefined;
 }
 

@@ -1,8 +1,8 @@
 import { stateOf } from '../../../../runtime/process/shared-state.ts';
 
 /**
- * Returns a clone that lives as long as the original. Some releases of Node.js 22 and 24 cancel the original's body when
- * its clone is garbage collected (undici issue 4414).
+ * Returns a clone that lives as long as the original. Some releases of Node.js 22 and 24 cancel the original's body
+ * when its clone is garbage collected (undici issue 4414).
  */
 export function lastingClone<T extends Request | Response>(original: T): T {
   const clone = original.clone() as T;

@@ -47,7 +47,9 @@ export class NodeRecorder {
   #sizeBytes = 0;
   #head: Omit<HttpResponse, 'body'> | undefined;
   #isHeadWritten: boolean;
-  /** The status at the first write. If the client has left, that write sends no head, so the status can still change. */
+  /**
+   * The status at the first write. If the client has left, that write sends no head, so the status can still change.
+   */
   #firstStatus: number | undefined;
   /** How far the response had got when the connection closed. */
   #atClose: { readonly chunks: number; readonly isHeadWritten: boolean } | undefined;
@@ -91,7 +93,9 @@ export class NodeRecorder {
     return isDisconnected(this.#response) || this.#atClose !== undefined;
   }
 
-  /** Over HTTP/2, a write after the client has left destroys the response, and Fastify writes large values in pieces. */
+  /**
+   * Over HTTP/2, a write after the client has left destroys the response, and Fastify writes large values in pieces.
+   */
   get #swallowsWrites(): boolean {
     return (
       this.#request.httpVersionMajor > 1 &&

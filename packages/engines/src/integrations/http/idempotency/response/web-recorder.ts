@@ -28,7 +28,9 @@ export class WebRecorder {
     this.recorded = this.#record(client, orphanMs).catch(() => INTERRUPTED);
   }
 
-  /** Recognises the headers of `streamSSE` and `streamText`. Other streams look like bodies that are already complete. */
+  /**
+   * Recognises the headers of `streamSSE` and `streamText`. Other streams look like bodies that are already complete.
+   */
   get isStreamed(): boolean {
     if (BODYLESS_STATUSES.includes(this.#response.status)) return false;
     const { headers, body } = this.#response;
