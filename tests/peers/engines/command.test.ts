@@ -112,10 +112,19 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
   test.each(['pg', 'postgres', 'postgres-3'])('leave no session waiting for a table lock, with %s', async (name) => {
     await postgres(pool, { schema: 'locked' }).prepare();
     const [cwd, client] = [await applicationWith(name), await pool.connect()];
-    await client.query('begin; lock locked.quorate_record');
+    const { rows } = await client.query("select tablename from pg_tables where schemaname = 'locked'");
+    const tables = rows.map(({ tablename }) => tablename).filter((table) => table !== 'quorate_migration');
+    await client.query(`begin; lock ${tables.map((table) => `locked.${table}`).join(', ')}`);
     try {
-      const ended = await quorate(['sagas', 'x', '--prefix', 'locked', '--timeout', '2', '--engine', url], { cwd });
-      expect(ended).toMatchObject({ status: 1, err: expect.stringMatching(/longer --timeout\n$/) });
+      const flags = ['--prefix', 'locked', '--timeout', '2', '--engine', url];
+      const timesOut = async (command: string) => {
+        const ended = await quorate([...command.split(' '), ...flags], { cwd });
+        // Listing actors takes many requests, so the timeout applies to each of them.
+        const message = command.startsWith('actors') ? /no response within 2100 ms/ : /longer --timeout\n$/;
+        expect(ended, command).toMatchObject({ status: 1, err: expect.stringMatching(message) });
+      };
+      await Promise.all(['sagas x', 'locks', 'jobs', 'outbox'].map(timesOut));
+      await Promise.all(['queues', 'queues x', 'streams list', 'actors list x'].map(timesOut));
       const waiting = () => pool.query('select from pg_locks where not granted');
       await expect.poll(waiting, { timeout: 10_000 }).toMatchObject({ rowCount: 0 });
     } finally {

@@ -46,13 +46,16 @@ async function openSqlite(access: Access): Promise<Opened> {
 }
 
 async function openPostgres(access: Access): Promise<Opened> {
-  const { url, prefix, options } = access;
+  const { url, prefix, command, options } = access;
   refuseTls(access, 'sslmode=verify-full&sslrootcert=FILE');
   const { postgres } = await import('../backends/postgres/index.ts');
   const [name, library] = installed(['pg', 'postgres']);
   if (name === 'pg') expectOneHost(url, 'with the pg package');
   const { client, close } = (name === 'pg' ? withPg : withPostgresJs)(library, access);
-  return { shared: postgres(client, { ...options, ...(prefix !== undefined && { schema: prefix }) }), close };
+  // Prepared statements bypass `pool.query()`, where a command limits how long the server waits for a table lock.
+  const prepares = command && { prepares: false };
+  const schema = prefix !== undefined && { schema: prefix };
+  return { shared: postgres(client, { ...options, ...prepares, ...schema }), close };
 }
 
 async function openRedis({ url, prefix, timeoutMs, tls, command, options }: Access): Promise<Opened> {

@@ -13,7 +13,8 @@ type Ask = (text: string, params?: unknown[]) => PromiseLike<unknown>;
 const CONNECTIONS = 2;
 /** The SQLSTATEs of a missing table and a missing schema. */
 const NOT_FOUND = ['42P01', '3F000'];
-const LISTED = ['lease', 'record', 'log', 'outbox'];
+/** Matches the tables that the listing commands read. */
+const LISTED = /\bquorate_(?:lease|record|log|outbox|queue(?:_job)?|stream(?:_event|_record)?|actor(?:_shard)?)\b/g;
 
 /**
  * Wraps a query function so that it first waits for each table's lock with a server-side timeout. A session that is
@@ -26,10 +27,11 @@ function afterLocks(ask: Ask, { prefix, timeoutMs }: Access): Ask {
   const schema = prefix === undefined ? '' : `"${prefix.replaceAll('"', '""')}".`;
   const limitMs = Math.min(Math.ceil(timeoutMs) + 500, 2 ** 31 - 1);
   const limit = `select set_config('lock_timeout', '${limitMs}', true) where current_setting('lock_timeout') = '0'`;
-  const tables = LISTED.map((name) => `${schema}quorate_${name}`);
   const waits = new Map<string, PromiseLike<unknown>>();
   return async (text, params) => {
-    for (const table of tables.filter((each) => text.includes(each))) {
+    for (const name of new Set(text.match(LISTED))) {
+      const table = schema + name;
+      if (!text.includes(table)) continue;
       if (!waits.has(table)) waits.set(table, ask(`${limit}; select 1 from ${table} limit 0`));
       try {
         await waits.get(table);
