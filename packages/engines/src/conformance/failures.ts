@@ -1,21 +1,20 @@
 /** Cases for failures: lost responses, unresponsive backends, restarts and cancellation. */
-import { sleep } from '../runtime/async/time.ts';
+import { retry } from '../runtime/async/retry.ts';
+import { type EngineEnv, sleep } from '../runtime/async/time.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
 import { type EngineCase, withClients } from './subject.ts';
 
 /**
  * Repeats a request that was refused as unavailable and not applied. A driver may report the error of a connection
- * attempt made during a restart on that connection's next use, once for each connection of its pool.
+ * attempt made during a restart on that connection's next use, once for each connection of its pool. postgres.js also
+ * repeats that error until its own backoff has passed, so the pauses grow, to ten seconds in total.
  */
-async function despiteStaleConnections<T>(request: () => Promise<T>): Promise<T> {
-  for (let retriesLeft = 10; ; retriesLeft--) {
-    try {
-      return await request();
-    } catch (error) {
-      const { code, outcome } = Object(error) as { code?: string; outcome?: string };
-      if (retriesLeft === 0 || code !== 'unavailable' || outcome !== 'not-applied') throw error;
-    }
-  }
+function despiteStaleConnections<T>(env: EngineEnv, request: () => Promise<T>): Promise<T> {
+  const retryIf = (error: unknown, failures: number): boolean => {
+    const { code, outcome } = Object(error) as { code?: string; outcome?: string };
+    return failures <= 10 && code === 'unavailable' && outcome === 'not-applied';
+  };
+  return retry(env, request, { delayMs: (failures) => 5 * 2 ** failures, retryIf });
 }
 
 export const failureCases: readonly EngineCase[] = [
@@ -283,8 +282,8 @@ export const failureCases: readonly EngineCase[] = [
         // The first request may still use a connection from before the restart.
         await records.get('restart').catch(() => {});
         if (subject.restart.leases === 'kept') {
-          await despiteStaleConnections(put);
-          const rival = await despiteStaleConnections(() => second!.shared.lock('restart').tryAcquire());
+          await despiteStaleConnections(subject.env, put);
+          const rival = await despiteStaleConnections(subject.env, () => second!.shared.lock('restart').tryAcquire());
           expectEqual(rival, undefined, 'tryAcquire() by another client');
         } else {
           await expectCode(put, 'lease-lost', 'write by the former holder');
