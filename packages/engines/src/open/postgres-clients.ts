@@ -14,7 +14,8 @@ const CONNECTIONS = 2;
 /** The SQLSTATEs of a missing table and a missing schema. */
 const NOT_FOUND = ['42P01', '3F000'];
 /** Matches the tables that the listing commands read. */
-const LISTED = /\bquorate_(?:lease|record|log|outbox|queue(?:_job)?|stream(?:_event|_record)?|actor(?:_shard)?)\b/g;
+const LISTED_TABLES =
+  /\bquorate_(?:lease|record|log|outbox|queue(?:_job)?|stream(?:_event|_record)?|actor(?:_shard)?)\b/g;
 
 /**
  * Wraps a query function so that it first waits for each table's lock with a server-side timeout. A session that is
@@ -29,8 +30,9 @@ function afterLocks(ask: Ask, { prefix, timeoutMs }: Access): Ask {
   const limit = `select set_config('lock_timeout', '${limitMs}', true) where current_setting('lock_timeout') = '0'`;
   const waits = new Map<string, PromiseLike<unknown>>();
   return async (text, params) => {
-    for (const name of new Set(text.match(LISTED))) {
+    for (const name of new Set(text.match(LISTED_TABLES))) {
       const table = schema + name;
+      // The name may belong to a table in another schema.
       if (!text.includes(table)) continue;
       if (!waits.has(table)) waits.set(table, ask(`${limit}; select 1 from ${table} limit 0`));
       try {

@@ -1,6 +1,6 @@
 /**
- * What processes of an application share, whatever it is on: `startNode({ core: false })` gives the same calls with
- * nothing else running. Both forms pass the same suite (`quorate/engines/conformance`).
+ * The port for data that the processes of an application share, on any backend. `startNode({ core: false })` offers the
+ * same calls without a server. Both pass the conformance suite in `quorate/engines/conformance`.
  */
 import type { Json } from '@quorate/patterns/crdt';
 

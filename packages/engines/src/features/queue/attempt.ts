@@ -111,7 +111,7 @@ export class Attempt<Tx> implements HandlerRun {
   isLost = false;
   /** Held from the claim of a suspect until its attempt has ended. */
   suspectTurn: SuspectTurn | undefined;
-  /** For an {@link OutcomeHandler}, which must also hear of a lost claim after a shutdown. */
+  /** For an {@link OutcomeHandler}, which must also be notified of a lost claim after a shutdown. */
   onInterrupt: ((kind: Interruption, reason: unknown) => void) | undefined;
   readonly history: JobHistory;
   /** The error with which the attempt has failed. */

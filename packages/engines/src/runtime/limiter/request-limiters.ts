@@ -58,7 +58,7 @@ export class RequestLimiters {
     return new ConcurrencyLimiter(this.#env, { limit: CONCURRENT_REQUESTS, shedAfter: 1, parent });
   }
 
-  /** For calls of the application that nobody retries. One round of timeouts may only be a pause of this process. */
+  /** For application calls that are not retried. One round of timeouts may only be a pause of this process. */
   calls(traffic: CallTraffic): ConcurrencyLimiter {
     let limiter = this.#calls.get(traffic);
     if (limiter === undefined) {

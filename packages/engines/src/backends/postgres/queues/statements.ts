@@ -106,7 +106,7 @@ select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key
     return `(select set_config('lock_timeout', '${ms}', true) <> '')`;
   }
 
-  /** `$2` has the dedupe key for each id. Fails if another session adds a job with one of them meanwhile. */
+  /** `$2` has the dedupe key for each id. Fails if another session concurrently adds a job with one of them. */
   restoreDedupeKeys(lockTimeoutMs: number): string {
     const job = this.#tables.queueJob;
     return `update ${job} set dedupe_key = ${GIVEN} ->> id where id = any (array(

@@ -175,7 +175,7 @@ async function senderOf<Tx>(
   const sender: unknown = await options.sender(request);
   if (typeof sender === 'bigint') return String(sender);
   const text: string | undefined = JSON.stringify(sender);
-  // These would be the same for all callers, who would then receive each other's responses.
+  // These would be the same for all callers, so one caller could receive another's response.
   if (text === undefined || ['null', '{}', '[]'].includes(text))
     throw invalid(
       `sender must return a string, such as a user id, not ${shown(sender)}: add the idempotency middleware after authentication, and return '' for anonymous requests`,
