@@ -9,7 +9,7 @@ import { benchGroups } from './groups/main.ts';
 import { benchKv } from './kv/main.ts';
 import { benchMembers } from './members/main.ts';
 import { benchPartitioning } from './partitioning/main.ts';
-import { READY_GROUPS } from './patterns/groups.ts';
+import { IN_PROCESS_GROUPS } from './patterns/groups.ts';
 import { benchPatterns } from './patterns/main.ts';
 import { benchQueue } from './queue/main.ts';
 import { benchServices } from './services/main.ts';
@@ -35,7 +35,7 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
   partitioning       balance, key movement and lookup cost of the key placement methods
   patterns           each pattern compared with its npm peers
   queue              the job queue compared with BullMQ, graphile-worker, pg-boss, plainjob and liteque; needs a database
-  ready              each function of quorate/ready compared with its npm peers and with the pattern it wraps
+  in-process         each in-process function compared with its npm peers and with the pattern it wraps
   services           the proxy, mesh.fetch, DNS and health queries compared with their peers
   shuffle-sharding   shard overlap and blast radius
   store              the Redis protocol compared with a replicated and a standalone Redis
@@ -44,8 +44,8 @@ const HELP = `npm run bench -- [NAME] [--short] [--runs N] [--only a,b] [--keys 
   workflows          durable workflows compared with DBOS and OpenWorkflow; needs PostgreSQL
 
   --short      run a smaller, quicker version
-  --runs N     measurements per implementation (default: 5, or 9 for patterns and ready)
-  --only a,b   run only these groups (patterns and ready; for store: writes, reads, restart, growth;
+  --runs N     measurements per implementation (default: 5, or 9 for patterns and in-process)
+  --only a,b   run only these groups (patterns and in-process; for store: writes, reads, restart, growth;
                for queue: redis, postgres, sqlite, cluster, drain, add, latency, keys, and on request backlog, long-transaction;
                for streams: append, replay, scale, latency, redis;
                for core: writes;
@@ -143,11 +143,11 @@ async function bench({ name, short, runs: asked, only, keys }: Options): Promise
         print,
       );
     case 'patterns':
-    case 'ready': {
+    case 'in-process': {
       const effort = short
         ? { warmUpMs: 200, rounds: asked ?? 3, roundMs: 15 }
         : { warmUpMs: 500, rounds: asked ?? 9, roundMs: 60 };
-      return benchPatterns({ effort, only, ...(name === 'ready' ? { groups: READY_GROUPS } : {}) }, print);
+      return benchPatterns({ effort, only, ...(name === 'in-process' ? { groups: IN_PROCESS_GROUPS } : {}) }, print);
     }
     case 'services':
       return benchServices({ runs, short }, only, print);

@@ -4,7 +4,7 @@
  *
  * Started by `spawn.ts` as `node --expose-gc child.js '{"group":…}'`. The last line of output is the result as JSON.
  */
-import { GROUPS, READY_GROUPS } from './groups.ts';
+import { GROUPS, IN_PROCESS_GROUPS } from './groups.ts';
 import { measure } from './measure.ts';
 import { memoryOf } from './memory.ts';
 import { type Result, type Row, type RowResult, type Rows, TARGET } from './row.ts';
@@ -12,7 +12,7 @@ import { runChild } from './spawn.ts';
 import type { Task } from './task.ts';
 
 const task = JSON.parse(process.argv[2]!) as Task;
-const rows = await [...GROUPS, ...READY_GROUPS].find(({ name }) => name === task.group)!.load();
+const rows = await [...GROUPS, ...IN_PROCESS_GROUPS].find(({ name }) => name === task.group)!.load();
 const answer = task.memory === undefined ? await all(rows) : await oneSide(rows, task.memory);
 process.stdout.write(`${JSON.stringify(answer)}\n`, () => process.exit());
 

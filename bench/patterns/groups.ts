@@ -7,13 +7,17 @@ export interface Group {
   load(): Promise<Rows>;
 }
 
-/** The groups of `npm run bench -- ready`. */
-export const READY_GROUPS: readonly Group[] = [
-  { name: 'calls', title: 'quorate/ready: call wrappers', load: async () => (await import('../ready/calls.ts')).rows },
+/** The groups of `npm run bench -- in-process`. */
+export const IN_PROCESS_GROUPS: readonly Group[] = [
+  {
+    name: 'calls',
+    title: 'quorate/in-process: call wrappers',
+    load: async () => (await import('../in-process/calls.ts')).rows,
+  },
   {
     name: 'values',
-    title: 'quorate/ready: identifiers, hashing and filters',
-    load: async () => (await import('../ready/values.ts')).rows,
+    title: 'quorate/in-process: identifiers, hashing and filters',
+    load: async () => (await import('../in-process/values.ts')).rows,
   },
 ];
 

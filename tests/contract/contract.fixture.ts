@@ -1,5 +1,5 @@
 /**
- * The contract suite: every rule of docs/database/runtime.md, applied to every feature that runs the application's
+ * The contract suite: every rule of docs/features/runtime.md, applied to every feature that runs the application's
  * code.
  *
  * A new feature adds an entry to features.fixture.ts. A new backend calls `describeContract`.

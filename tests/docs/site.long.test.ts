@@ -40,9 +40,9 @@ describe.skipIf(executablePath === undefined)('the documentation site', () => {
   }
 
   test.each([
-    ['leader election', 'database/leader-election'],
+    ['leader election', 'features/leader-election'],
     ['graceful shutdown', 'production/graceful-shutdown'],
-    ['service discovery', 'database/service-discovery'],
+    ['service discovery', 'features/service-discovery'],
   ])('a search for "%s" finds its page first', async (words, path) => {
     const page = await open('');
     await page.getByRole('button', { name: 'Search' }).click();

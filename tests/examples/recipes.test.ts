@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url';
-import * as ready from '@quorate/ready';
+import * as ready from '@quorate/in-process';
 import { expect, test } from 'vitest';
 import { openRepo } from '../../tools/check/repo.js';
 import { examplesIn } from '../../tools/docs/readme-examples.js';

@@ -11,7 +11,7 @@ const repo = openRepo(fileURLToPath(new URL('../..', import.meta.url)));
 
 /** The entry points that must run without Node.js. */
 const SUBPATHS = repo.paths.flatMap((path) => {
-  const found = /^packages\/(patterns|env|ready|sim|cluster|scenarios)\/src\/(?:(.+)\/)?index\.ts$/.exec(path);
+  const found = /^packages\/(patterns|env|in-process|sim|cluster|scenarios)\/src\/(?:(.+)\/)?index\.ts$/.exec(path);
   if (found === null || path === 'packages/env/src/node/index.ts') return [];
   return [found[2] === undefined ? `@quorate/${found[1]}` : `@quorate/${found[1]}/${found[2]}`];
 });
@@ -23,10 +23,10 @@ const OPTIONAL: Record<string, readonly string[]> = {
   // Every browser has these.
   AbortSignal: ['@quorate/cluster/kv/testing'],
   ReadableStream: ['@quorate/cluster', '@quorate/scenarios'],
-  clearTimeout: ['@quorate/ready'],
-  crypto: ['@quorate/ready'],
-  performance: ['@quorate/ready'],
-  setTimeout: ['@quorate/ready'],
+  clearTimeout: ['@quorate/in-process'],
+  crypto: ['@quorate/in-process'],
+  performance: ['@quorate/in-process'],
+  setTimeout: ['@quorate/in-process'],
   // The simulator replaces the global clocks and random number generators with stubs while it runs.
   globalThis: ['@quorate/sim/world', '@quorate/scenarios'],
 };
@@ -48,7 +48,7 @@ describe('in a realm without Node.js APIs', () => {
   });
 
   const examples = examplesOf(repo).filter(({ path }) =>
-    /^packages\/(patterns|env|ready|sim|cluster|scenarios)\//.test(path),
+    /^packages\/(patterns|env|in-process|sim|cluster|scenarios)\//.test(path),
   );
   test.each(examples.map((example) => [`${example.path}:${example.line}`, example] as const))(
     'the example of %s runs',

@@ -93,7 +93,7 @@ describe('on Node.js', () => {
       console.log(
         CoreError === require('quorate/cluster/client').CoreError,
         ResilienceError === require('quorate/patterns/resilience').ResilienceError,
-        retry === require('quorate/ready/calls').retry,
+        retry === require('quorate/in-process/resilience').retry,
       );`;
     expect(await project.node('same.cjs', program, ...flags)).toBe('true true true');
   });

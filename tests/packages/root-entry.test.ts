@@ -39,7 +39,7 @@ describe("import { retry } from 'quorate'", () => {
       'quorate/dist/index.js',
     ]);
     for (const name of ['gateways', 'sim', 'env']) expect(of(name, loaded), name).toEqual([]);
-    expect(of('ready', loaded)).toContain('ready/dist/calls/retry.js');
+    expect(of('in-process', loaded)).toContain('in-process/dist/resilience/retry.js');
   });
 
   test('loads the client when connect is called', () => {
@@ -50,7 +50,7 @@ describe("import { retry } from 'quorate'", () => {
 
   test('adds only its own code to a browser bundle', async () => {
     const whole = await bundle("export { retry } from 'quorate';", { minify: true });
-    const alone = await bundle("export { retry } from '@quorate/ready/calls';", { minify: true });
+    const alone = await bundle("export { retry } from '@quorate/in-process/resilience';", { minify: true });
     expect(whole.code.length).toBeLessThan(alone.code.length + 100);
     expect(alone.code.length).toBeLessThan(20_000);
   });

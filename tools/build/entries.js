@@ -18,7 +18,6 @@ export function subpaths() {
     .sort();
   return {
     sim: 'sim/index',
-    nestjs: 'nestjs/index',
     testing: 'testing/index',
     ...Object.fromEntries(names.map((name) => [name, `by-name/${name}`])),
   };

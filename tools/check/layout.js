@@ -9,13 +9,13 @@
 export const MAY_IMPORT = {
   patterns: { code: [], tests: [] },
   env: { code: ['patterns'], tests: [] },
-  ready: { code: ['patterns', 'env'], tests: ['sim'] },
+  'in-process': { code: ['patterns', 'env'], tests: ['sim'] },
   sim: { code: ['patterns', 'env'], tests: [] },
   cluster: { code: ['patterns', 'env'], tests: ['sim'] },
   gateways: { code: ['patterns', 'env', 'cluster'], tests: ['sim'] },
-  engines: { code: ['patterns', 'env', 'ready', 'cluster', 'gateways'], tests: ['sim'] },
-  services: { code: ['patterns', 'env', 'ready', 'engines'], tests: ['sim'] },
-  actors: { code: ['patterns', 'env', 'ready', 'engines', 'cluster'], tests: ['sim'] },
+  engines: { code: ['patterns', 'env', 'in-process', 'cluster', 'gateways'], tests: ['sim'] },
+  services: { code: ['patterns', 'env', 'in-process', 'engines'], tests: ['sim'] },
+  actors: { code: ['patterns', 'env', 'in-process', 'engines', 'cluster'], tests: ['sim'] },
   adapters: { code: ['patterns'], tests: [] },
   scenarios: { code: ['patterns', 'env', 'sim', 'cluster'], tests: [] },
   lab: { code: ['patterns', 'env', 'sim', 'cluster', 'scenarios'], tests: [] },
@@ -24,7 +24,7 @@ export const MAY_IMPORT = {
     code: [
       'patterns',
       'env',
-      'ready',
+      'in-process',
       'sim',
       'cluster',
       'gateways',
@@ -125,15 +125,15 @@ export const PRODUCTION_FOLDERS = {
 };
 
 /** Packages that have no third-party dependencies. */
-export const WITHOUT_DEPENDENCIES = ['patterns', 'env', 'ready', 'sim'];
+export const WITHOUT_DEPENDENCIES = ['patterns', 'env', 'in-process', 'sim'];
 
 /** Packages that run on any JavaScript runtime. They import nothing from `node:` and do all I/O through `Env`. */
-const PURE = ['patterns', 'env', 'ready', 'sim', 'cluster', 'scenarios'];
+const PURE = ['patterns', 'env', 'in-process', 'sim', 'cluster', 'scenarios'];
 
 /** Files in pure packages that may do I/O, with the reason. A path that ends in `/` covers the whole folder. */
 const MAY_DO_IO = {
   'packages/env/src/node/': 'implements Env on Node.js',
-  'packages/ready/src/platform/globals.ts': 'binds clock, timers and randomness to the globals of any runtime',
+  'packages/in-process/src/platform/globals.ts': 'binds clock, timers and randomness to the globals of any runtime',
 };
 
 /** Code that is bundled with its imports, which may therefore be development dependencies. The value says where. */

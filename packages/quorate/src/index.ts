@@ -129,7 +129,7 @@ export {
   timeout,
   ulid,
   uuidv7,
-} from '@quorate/ready';
+} from '@quorate/in-process';
 export type { ClientTls, ConnectOptions } from './client/connect-options.ts';
 export { txn } from './client/txn.ts';
 export type { NodeSettings } from './config/settings.ts';

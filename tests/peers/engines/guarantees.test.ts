@@ -14,7 +14,7 @@ import { createPool } from 'mysql2/promise';
 import pg from 'pg';
 import { expect, test } from 'vitest';
 
-const MANUAL = '../../../docs/integrations/backends.md';
+const MANUAL = '../../../docs/backends/backends.md';
 
 const FEATURES: Readonly<Record<Capability, string>> = {
   expiry: '`keepMs` (record expiry)',

@@ -55,7 +55,7 @@ describe.skipIf(programs === undefined)('clients that mix up transactions', () =
   test.each(['answered', 'on its way'])(
     "with the manual's listener, no lock ends up in a transaction whose begin was %s",
     async (state) => {
-      const manual = await readFile(new URL('../../../docs/integrations/postgresql.md', import.meta.url), 'utf8');
+      const manual = await readFile(new URL('../../../docs/backends/postgresql.md', import.meta.url), 'utf8');
       const pool = new pg.Pool({ ...settings(), max: 1 });
       onTestFinished(() => pool.end());
       new Function('pool', /pool\.on\('release'[^`]+/.exec(manual)![0])(pool);

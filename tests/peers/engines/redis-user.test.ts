@@ -11,7 +11,7 @@ if (program === undefined)
 test.skipIf(program === undefined)(
   'a Redis user with the permissions listed in the manual can use every feature',
   async () => {
-    const manual = readFileSync(new URL('../../../docs/integrations/redis.md', import.meta.url), 'utf8');
+    const manual = readFileSync(new URL('../../../docs/backends/redis.md', import.meta.url), 'utf8');
     const [, commands, keys] = /A user needs `(.*?)`.*?`(.*?)`/.exec(manual)!;
     const server = await RedisServer.start(program!);
     onTestFinished(() => server.stop());

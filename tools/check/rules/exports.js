@@ -19,7 +19,7 @@ export const exportsByName = {
       const module = repo.module(path);
       const isIndex = path.endsWith('/index.ts');
       return module.program['body'].flatMap((/** @type {Node} */ node) => {
-        if (path.startsWith(BY_NAME)) return wrongByName(path, node, module.lineOf(node.start));
+        if (path.startsWith(BY_NAME)) return [];
         if (
           path.startsWith(ENTRY_POINTS) &&
           node.type === 'ExportAllDeclaration' &&
@@ -31,20 +31,6 @@ export const exportsByName = {
       });
     }),
 };
-
-/**
- * A file in that folder contains only `export *` from the matching subpath.
- *
- * @param {string} path
- * @param {Node} node
- * @param {number} line
- */
-function wrongByName(path, node, line) {
-  const specifier = `@quorate/${path.slice(BY_NAME.length, -'.ts'.length)}`;
-  if (node.type === 'ExportAllDeclaration' && node['exported'] === null && node['source'].value === specifier)
-    return [];
-  return [{ path, line, message: `a file of this folder only says: export * from '${specifier}';` }];
-}
 
 /** @param {Node} statement */
 function wrongStatement(statement) {

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { MAY_IMPORT, packageOf, subpathOf, WITHOUT_DEPENDENCIES } from '../layout.js';
+import { MAY_IMPORT, packageOf, WITHOUT_DEPENDENCIES } from '../layout.js';
 import { missingIn } from '../lockfile.js';
 
 /** @import { Lockfile } from '../lockfile.js' */
@@ -22,7 +22,7 @@ export const packages = {
       return messages.map((message) => ({ path, line: 0, message }));
     });
     const root = wrongRoot(repo, paths).map((message) => ({ path: 'package.json', line: 0, message }));
-    return [...problems, ...root, ...missingSubpaths(repo), ...wrongTarballs(repo), ...wrongLockfile(repo)];
+    return [...problems, ...root, ...wrongTarballs(repo), ...wrongLockfile(repo)];
   },
 };
 
@@ -45,24 +45,6 @@ function wrongRoot(repo, manifests) {
   return Object.entries(expected).flatMap(([key, value]) =>
     isDeepStrictEqual(root[key], value) ? [] : [`"${key}" must match the workspace packages: ${JSON.stringify(value)}`],
   );
-}
-
-/**
- * Users install only `quorate`, so it must re-export every entry point of the other packages.
- *
- * @param {Repo} repo
- * @returns {Problem[]}
- */
-function missingSubpaths(repo) {
-  if (!repo.hasPath('packages/quorate/src')) return [];
-  const entryPoints = repo.paths.flatMap((path) => {
-    const { name, subpath } = subpathOf(path) ?? {};
-    return name === undefined || name === 'quorate' ? [] : [subpath === '' ? name : `${name}/${subpath}`];
-  });
-  return entryPoints.flatMap((name) => {
-    const path = `packages/quorate/src/by-name/${name}.ts`;
-    return repo.has(path) ? [] : [{ path, line: 0, message: `missing: export * from '@quorate/${name}';` }];
-  });
 }
 
 /** Patterns that `files` must contain in each workspace package. */

@@ -124,7 +124,7 @@ describe('families', () => {
     [readme]: "# Tops\n```ts run\nimport { spin } from 'quorate/patterns/toys/top';\n```\n",
     'docs/catalogue.md': '# All\n\n| to see something turn | a top: `turn()`, `spin` | [toys/top] |\n',
     'docs/api/patterns/toys/top.md': '```ts\nfunction spin(): void;\n```\n',
-    'docs/api/quorate/index.md': "```ts\nexport { turn } from '@quorate/ready';\n```\n",
+    'docs/api/quorate/index.md': "```ts\nexport { turn } from '@quorate/in-process';\n```\n",
     'examples/toys/main.ts': '',
     'examples/README.md': '| [toys](toys) |\n',
   };
@@ -256,7 +256,7 @@ describe('packages', () => {
     [
       'a dependency of a package that must have none',
       { 'packages/env/package.json': json({ lodash: '4' }) },
-      'depends on lodash; patterns, env, ready, sim have no',
+      'depends on lodash; patterns, env, in-process, sim have no',
     ],
     [
       'a workspace dependency not permitted by the import table',

@@ -1,5 +1,5 @@
 /**
- * `npm run sizes` measures the browser bundle size of each export of `@quorate/patterns` and `@quorate/ready`, and
+ * `npm run sizes` measures the browser bundle size of each export of `@quorate/patterns` and `@quorate/in-process`, and
  * writes bench/tables/sizes.md. With `--check` it writes nothing, and exits with status 1 if the table is out of date.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ const root = fileURLToPath(new URL('../../..', import.meta.url));
 const file = new URL('../../../bench/tables/sizes.md', import.meta.url);
 
 const specifiers = openRepo(root).paths.flatMap((path) => {
-  const found = /^packages\/(patterns|ready)\/src\/(.+)\/index\.ts$/.exec(path);
+  const found = /^packages\/(patterns|in-process)\/src\/(.+)\/index\.ts$/.exec(path);
   return found === null ? [] : [`@quorate/${found[1]}/${found[2]}`];
 });
 const measured = [];

@@ -7,7 +7,7 @@ const allowed = (/** @type {number} */ recorded) => Math.floor(Math.max(recorded
 
 const HEAD = `# Bundle sizes
 
-These tables show how many bytes one import from \`@quorate/patterns\` or \`@quorate/ready\` adds to a browser bundle, minified and compressed. Exports share code, so a whole subpath is smaller than the sum of its rows. Exports under ${(LISTED_BYTES_MIN / 1000).toFixed(0)} kB are not listed.
+These tables show how many bytes one import from \`@quorate/patterns\` or \`@quorate/in-process\` adds to a browser bundle, minified and compressed. Exports share code, so a whole subpath is smaller than the sum of its rows. Exports under ${(LISTED_BYTES_MIN / 1000).toFixed(0)} kB are not listed.
 
 \`npm run sizes\` generates this page. \`npm run sizes -- --check\` fails if an export has grown by more than 10% (and more than 150 bytes), is missing from the table, or no longer exists.
 `;

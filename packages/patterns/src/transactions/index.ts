@@ -1,4 +1,17 @@
 export {
+  describeWorkflowCall,
+  type WorkflowCall,
+  type WorkflowCallEntry,
+  type WorkflowCallEvent,
+  type WorkflowCallId,
+  type WorkflowCallType,
+  type WorkflowEntry,
+  type WorkflowMessage,
+  type WorkflowOutcome,
+  workflowCallKey,
+} from '../workflow/journal.ts';
+export { type WorkflowEffect, type WorkflowProgress, WorkflowReplay } from '../workflow/replay.ts';
+export {
   CommitCoordinator,
   type CommitCoordinatorEffect,
   type CommitCoordinatorInput,
@@ -66,16 +79,3 @@ export {
 export type { SagaDirection, SagaOutcome, SagaRecord } from './saga-state.ts';
 export { type FrozenStore, type PinnedStore, VersionedStore } from './versioned-store.ts';
 export { Cell, type Version, versionAt, versionBefore } from './versioned-value.ts';
-export {
-  describeWorkflowCall,
-  type WorkflowCall,
-  type WorkflowCallEntry,
-  type WorkflowCallEvent,
-  type WorkflowCallId,
-  type WorkflowCallType,
-  type WorkflowEntry,
-  type WorkflowMessage,
-  type WorkflowOutcome,
-  workflowCallKey,
-} from './workflow-journal.ts';
-export { type WorkflowEffect, type WorkflowProgress, WorkflowReplay } from './workflow-replay.ts';

@@ -1,4 +1,4 @@
-/** The life cycle of a data node. docs/architecture.md has the diagram. */
+/** The life cycle of a data node. docs/internals/architecture.md has the diagram. */
 import { assert } from '@quorate/patterns/base';
 
 export type NodeState =

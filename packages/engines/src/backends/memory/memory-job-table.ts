@@ -1,4 +1,4 @@
-import type { Job } from '../support/queue-model/job.ts';
+import type { Job } from '../queue-model/job.ts';
 import {
   indexKeys,
   JOB_INDEXES,
@@ -6,7 +6,7 @@ import {
   type JobRange,
   type JobTable,
   type JobValues,
-} from '../support/queue-model/job-table.ts';
+} from '../queue-model/job-table.ts';
 import { SortedIndex } from './sorted-index.ts';
 
 interface Row {

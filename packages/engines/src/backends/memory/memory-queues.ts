@@ -1,6 +1,6 @@
 import type { Clock } from '@quorate/env';
-import { ModelQueues } from '../support/queue-model/model-queues.ts';
-import { QueueModel } from '../support/queue-model/queue-model.ts';
+import { ModelQueues } from '../queue-model/model-queues.ts';
+import { QueueModel } from '../queue-model/queue-model.ts';
 import { MemoryJobTable } from './memory-job-table.ts';
 
 /** Job queues within one process. Delays and claims follow the monotonic clock. */

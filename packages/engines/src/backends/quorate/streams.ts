@@ -24,7 +24,7 @@ import {
 import { backoff, retry } from '../../runtime/async/retry.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { hex } from '../support/queue-model/job.ts';
+import { hex } from '../queue-model/job.ts';
 import { emptyTail, fitting, numbered, type Tail } from '../support/stream-log.ts';
 import type { Operation, QuorateClient } from './client.ts';
 import { type Change, change, Directory, inRequests } from './queues/directory.ts';

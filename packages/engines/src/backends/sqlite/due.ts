@@ -1,6 +1,6 @@
 /** Answers what is due, for all idle features, from one snapshot. */
 import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
-import { inStage } from '../support/queue-model/reading.ts';
+import { inStage } from '../queue-model/reading.ts';
 import { FINISHED_STATES } from '../support/queue-stages.ts';
 import type { Sql } from './driver/connection.ts';
 import { leaseLeftMs } from './leases.ts';

@@ -1,5 +1,5 @@
 /**
- * The state of a partition in the cluster, which decides what the planner may do. docs/architecture.md has the diagram.
+ * The state of a partition in the cluster, which decides what the planner may do. docs/internals/architecture.md has the diagram.
  */
 import { type Owners, sameNames } from './placement.ts';
 

@@ -8,8 +8,8 @@
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
 import { asUnknown, EngineError } from '../../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
-import type { Job } from '../../support/queue-model/job.ts';
-import { created, debounced } from '../../support/queue-model/transitions.ts';
+import type { Job } from '../../queue-model/job.ts';
+import { created, debounced } from '../../queue-model/transitions.ts';
 import { type Reply, text } from '../client.ts';
 import { copyOf } from './copies.ts';
 import { type Change, change, inRequests } from './directory.ts';

@@ -1,9 +1,9 @@
 /** Makes and ends claims. */
 import type { ClaimedQueueJob, QueueClaimRequest, QueueSettlement } from '../../../ports/queue-store.ts';
+import type { Job } from '../../queue-model/job.ts';
+import { fitting } from '../../queue-model/reading.ts';
+import { claimed, renewed, settled, withDedupeKey } from '../../queue-model/transitions.ts';
 import { CLAIM_MAX } from '../../support/queue-limits.ts';
-import type { Job } from '../../support/queue-model/job.ts';
-import { fitting } from '../../support/queue-model/reading.ts';
-import { claimed, renewed, settled, withDedupeKey } from '../../support/queue-model/transitions.ts';
 import type { Operation } from '../client.ts';
 import { type CopiedJob, copiedIn } from './copies.ts';
 import { CONFLICTS_MAX, contended, type JobTable, type UpdateOptions } from './job-table.ts';

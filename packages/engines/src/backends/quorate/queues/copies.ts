@@ -6,8 +6,8 @@
  * The claim's compare-and-set checks exactly that. No other write has to maintain the copy, and earlier releases do
  * not.
  */
-import type { Job } from '../../support/queue-model/job.ts';
-import { created } from '../../support/queue-model/transitions.ts';
+import type { Job } from '../../queue-model/job.ts';
+import { created } from '../../queue-model/transitions.ts';
 import type { Entry } from './directory.ts';
 import { idIn, placeIn } from './layout.ts';
 import type { StoredJob } from './running-jobs.ts';

@@ -1,8 +1,8 @@
 /** The jobs of one queue. A job is changed by compare-and-set, together with its index keys. */
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
-import { type Job, timeKey } from '../../support/queue-model/job.ts';
-import type { Moment } from '../../support/queue-model/transitions.ts';
+import { type Job, timeKey } from '../../queue-model/job.ts';
+import type { Moment } from '../../queue-model/transitions.ts';
 import { isFinished, type JobStage } from '../../support/queue-stages.ts';
 import type { Compare, Operation } from '../client.ts';
 import { type Change, change, type Directory, inRequests } from './directory.ts';

@@ -1,8 +1,8 @@
 /** Journals and inboxes. Each record is the key `list/<id>/<list>/<position>`, written together with its job. */
 import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
+import { hex, type Job } from '../../queue-model/job.ts';
+import { appended, posted } from '../../queue-model/journals.ts';
 import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX } from '../../support/journal-pages.ts';
-import { hex, type Job } from '../../support/queue-model/job.ts';
-import { appended, posted } from '../../support/queue-model/journals.ts';
 import type { Operation } from '../client.ts';
 import type { JobTable } from './job-table.ts';
 import { listsPrefix } from './layout.ts';

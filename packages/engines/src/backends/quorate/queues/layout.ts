@@ -16,7 +16,7 @@
  * - `paused`: exists while the queue is paused.
  * - `batch/<id>`, `chunk/<id>/<position>`: an `add` that needs several requests.
  */
-import { hex, type Job, rankKey, TIME_DIGITS, timeKey } from '../../support/queue-model/job.ts';
+import { hex, type Job, rankKey, TIME_DIGITS, timeKey } from '../../queue-model/job.ts';
 import type { JobStage } from '../../support/queue-stages.ts';
 
 export const FORMAT = 1;

@@ -3,9 +3,9 @@
  * winner.
  */
 import type { FinishedJobState, QueueRetention } from '../../../ports/queue-store.ts';
+import { lineOrder } from '../../queue-model/job.ts';
+import { advanced, givenSlot } from '../../queue-model/transitions.ts';
 import { MAINTAIN_MAX } from '../../support/queue-limits.ts';
-import { lineOrder } from '../../support/queue-model/job.ts';
-import { advanced, givenSlot } from '../../support/queue-model/transitions.ts';
 import { recoverBatches } from './adding.ts';
 import { change, type Entry, inRequests } from './directory.ts';
 import type { JobTable, LoadedJob } from './job-table.ts';

@@ -22,9 +22,9 @@ import type {
   StoredQueueJob,
 } from '../../../ports/queue-store.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
+import type { Job } from '../../queue-model/job.ts';
+import { cancelled, redriven, renewed, updated } from '../../queue-model/transitions.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
-import type { Job } from '../../support/queue-model/job.ts';
-import { cancelled, redriven, renewed, updated } from '../../support/queue-model/transitions.ts';
 import { FINISHED_STATES } from '../../support/queue-stages.ts';
 import type { QuorateClient } from '../client.ts';
 import { addJobs } from './adding.ts';

@@ -1,8 +1,8 @@
 /** Counts and lists the jobs of a queue. The cluster counts a range of keys in logarithmic time. */
 import type { QueueCounts, QueueJobState, QueueStore, StoredQueueJob } from '../../../ports/queue-store.ts';
+import { exceeds, rankKey, storedOf, timeKey } from '../../queue-model/job.ts';
+import { fitting } from '../../queue-model/reading.ts';
 import { invalidCursor } from '../../support/queue-limits.ts';
-import { exceeds, rankKey, storedOf, timeKey } from '../../support/queue-model/job.ts';
-import { fitting } from '../../support/queue-model/reading.ts';
 import { isFinished, type JobStage, WAITING_STAGES } from '../../support/queue-stages.ts';
 import type { JobTable, LoadedJob } from './job-table.ts';
 import { BACKLOG, idIn, stagePrefix } from './layout.ts';

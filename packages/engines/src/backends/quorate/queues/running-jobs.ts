@@ -1,6 +1,6 @@
 /** The records of the jobs that this process has claimed, so that settling them needs no read. */
 import type { QueueClaim } from '../../../ports/queue-store.ts';
-import type { Job } from '../../support/queue-model/job.ts';
+import type { Job } from '../../queue-model/job.ts';
 
 /** A record, and the revision at which it was written. */
 export interface StoredJob {

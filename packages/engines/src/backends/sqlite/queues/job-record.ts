@@ -4,7 +4,7 @@
  *
  * Add new fields at the end. The compiler rejects `decodeJob` until it has every field of the model.
  */
-import type { Job } from '../../support/queue-model/job.ts';
+import type { Job } from '../../queue-model/job.ts';
 
 type EveryField = { readonly [Name in keyof Required<Job>]: Job[Name] };
 

@@ -2,7 +2,7 @@
  * The jobs of one queue, for one call. A job's row id is the position at which it was added. Payloads have a table of
  * their own, because SQLite rewrites a whole row when any column changes.
  */
-import type { Job } from '../../support/queue-model/job.ts';
+import type { Job } from '../../queue-model/job.ts';
 import {
   indexKeys,
   JOB_INDEXES,
@@ -10,7 +10,7 @@ import {
   type JobRange,
   type JobTable,
   type JobValues,
-} from '../../support/queue-model/job-table.ts';
+} from '../../queue-model/job-table.ts';
 import type { Sql } from '../driver/connection.ts';
 import { decodeJob, encodeJob } from './job-record.ts';
 

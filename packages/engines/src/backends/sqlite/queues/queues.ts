@@ -10,10 +10,10 @@ import type {
   QueueRetention,
   QueueSettlement,
 } from '../../../ports/queue-store.ts';
-import { append } from '../../support/queue-model/journals.ts';
-import { ModelQueues } from '../../support/queue-model/model-queues.ts';
-import { QueueModel } from '../../support/queue-model/queue-model.ts';
-import { inStage } from '../../support/queue-model/reading.ts';
+import { append } from '../../queue-model/journals.ts';
+import { ModelQueues } from '../../queue-model/model-queues.ts';
+import { QueueModel } from '../../queue-model/queue-model.ts';
+import { inStage } from '../../queue-model/reading.ts';
 import { FINISHED_STATES } from '../../support/queue-stages.ts';
 import type { Database } from '../access/database.ts';
 import type { Sql, SqliteDatabase } from '../driver/connection.ts';

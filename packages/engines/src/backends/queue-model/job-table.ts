@@ -1,0 +1,69 @@
+/** The storage that {@link QueueModel} runs on. It knows no rule of the queue. */
+import { isFinished } from '../support/queue-stages.ts';
+import { type Job, lineOrder, rankKey, timeKey } from './job.ts';
+
+export type JobIndex = 'stage' | 'turn' | 'dedupe';
+export const JOB_INDEXES: readonly JobIndex[] = ['stage', 'turn', 'dedupe'];
+
+/** The jobs whose key in an index is at least `from`, and less than `to`. Keys are ASCII, and compare bytewise. */
+export interface JobRange {
+  readonly index: JobIndex;
+  readonly from: string;
+  readonly to: string;
+}
+
+/**
+ * The jobs of one queue. In SQL this is one table with the columns `id`, `record`, `data` and `result`, and an indexed
+ * column for each of {@link indexKeys}. Reads see earlier writes.
+ */
+export interface JobTable {
+  isPaused: boolean;
+  /** Returns a positive integer that is greater than any that it has returned for a job that still exists. */
+  nextPosition(): number;
+  get(id: string): Job | undefined;
+  /** Inserts or replaces a record. The job keeps its payload and result, except those that are in `values`. */
+  put(job: Job, values?: JobValues): void;
+  /** Reads the payload or the result of a job. */
+  value(id: string, name: keyof JobValues): string | undefined;
+  /** Adds the next record to the journal or the inbox of a job. */
+  putRecord(id: string, list: 'journal' | 'inbox', position: number, record: string): void;
+  /** Reads a record that exists. */
+  record(id: string, list: 'journal' | 'inbox', position: number): string;
+  /** Deletes a job with everything that belongs to it. */
+  delete(id: string): void;
+  /** Returns the first jobs of a range in the order of their keys, or its last ones in reverse. `limit` is finite. */
+  scan(range: JobRange, limit: number, isReversed?: boolean): Job[];
+  /** Counts the jobs of a range, and may stop at `limit`. */
+  count(range: JobRange, limit: number): number;
+}
+
+export interface JobValues {
+  readonly data?: string | undefined;
+  readonly result?: string | undefined;
+}
+
+export const turnPrefix = (turn: 'line' | 'slot', key: string): string => `${turn}/${encodeURIComponent(key)}/`;
+export const dedupePrefix = (key: string): string => `${encodeURIComponent(key)}/`;
+
+/** The position of a job within its stage. */
+export function stageOrder({ stage, priority, place, seq, due }: Job): string {
+  if (stage === 'ready' || stage === 'suspect') return rankKey(priority) + place;
+  return stage === 'blocked' ? seq : timeKey(due) + (isFinished(stage) ? place : seq);
+}
+
+/** Returns the key of a job in each index, or undefined where it is not listed. No two jobs of a queue share a key. */
+export function indexKeys(job: Job): Record<JobIndex, string | undefined> {
+  const { stage, turn, key, dedupe } = job;
+  return {
+    stage: `${stage}/${stageOrder(job)}`,
+    turn: turn && turnPrefix(turn, key!) + lineOrder(job),
+    dedupe: dedupe === undefined ? undefined : dedupePrefix(dedupe),
+  };
+}
+
+/** The keys with a prefix whose remainder lies in `[from, to)`. A tilde sorts after every remainder. */
+export const rangeOf = (index: JobIndex, prefix: string, from: string = '', to: string = '~'): JobRange => ({
+  index,
+  from: prefix + from,
+  to: prefix + to,
+});

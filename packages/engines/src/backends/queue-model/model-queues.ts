@@ -1,0 +1,139 @@
+import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../ports/journal-store.ts';
+import type {
+  FinishedJobState,
+  NewQueueJob,
+  QueueClaim,
+  QueueClaimRequest,
+  QueueCounts,
+  QueueExchange,
+  QueueExtension,
+  QueueJobChange,
+  QueueJobState,
+  QueueRetention,
+  QueueSettlement,
+  QueueStore,
+  StoredQueueJob,
+} from '../../ports/queue-store.ts';
+import { Notifier } from '../../runtime/async/notifier.ts';
+import * as journals from './journals.ts';
+import type { QueueModel } from './queue-model.ts';
+
+/** A queue store that runs {@link QueueModel}. A subclass supplies the tables, and makes each call atomic. */
+export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
+  readonly limitsRunning: boolean = true;
+  /** These reach only the listeners of this store. */
+  readonly #queued = new Notifier();
+  readonly #finished = new Notifier();
+
+  /** Calls `work` with a new model of the queue, in `tx` or else in a transaction of its own. */
+  protected abstract transact<T>(
+    queue: string,
+    access: 'read' | 'write',
+    work: (model: QueueModel) => T,
+    tx?: Tx,
+  ): T | Promise<T>;
+
+  abstract names(): Promise<readonly string[]>;
+
+  /** Changes a queue, and then notifies its listeners. */
+  protected async write<T>(queue: string, work: (model: QueueModel) => T, tx?: Tx): Promise<T> {
+    const [result, model] = await this.transact(queue, 'write', (model) => [work(model), model] as const, tx);
+    if (model.hasQueued) this.#queued.notify(queue);
+    if (model.hasFinished) this.#finished.notify(queue);
+    return result;
+  }
+
+  add(queue: string, jobs: readonly NewQueueJob[], tx?: Tx): Promise<readonly string[]> {
+    return this.write(queue, (model) => model.add(jobs), tx);
+  }
+
+  exchange(queue: string, settlements: readonly QueueSettlement[], claim?: QueueClaimRequest): Promise<QueueExchange> {
+    return this.write(queue, (model) => {
+      const exchange = model.exchange(settlements, claim);
+      // A worker that claims takes the jobs that it has unblocked. One that does not may have made room for others.
+      model.hasQueued = claim === undefined && settlements.length > 0;
+      return exchange;
+    });
+  }
+
+  extend(queue: string, claims: readonly QueueClaim[], ttlMs: number): Promise<QueueExtension> {
+    return this.write(queue, (model) => model.extend(claims, ttlMs));
+  }
+
+  maintain(queue: string, retention: QueueRetention): Promise<boolean> {
+    return this.write(queue, (model) => model.maintain(retention));
+  }
+
+  cancel(queue: string, ids: readonly string[]): Promise<number> {
+    return this.write(queue, (model) => model.cancel(ids));
+  }
+
+  redrive(queue: string, which: readonly string[] | number): Promise<number> {
+    return this.write(queue, (model) => model.redrive(which));
+  }
+
+  purge(queue: string, state: FinishedJobState, limit: number): Promise<number> {
+    return this.write(queue, (model) => model.purge(state, limit));
+  }
+
+  update(queue: string, ids: readonly string[], change: QueueJobChange): Promise<number> {
+    return this.write(queue, (model) => model.update(ids, change));
+  }
+
+  delete(queue: string, ids: readonly string[]): Promise<number> {
+    return this.write(queue, (model) => model.delete(ids));
+  }
+
+  setPaused(queue: string, isPaused: boolean): Promise<void> {
+    return this.write(queue, (model) => model.setPaused(isPaused));
+  }
+
+  async get(queue: string, ids: readonly string[], valueMaxBytes?: number): Promise<readonly StoredQueueJob[]> {
+    return this.transact(queue, 'read', (model) => model.get(ids, valueMaxBytes));
+  }
+
+  async list(
+    queue: string,
+    state: QueueJobState,
+    limit: number,
+    cursor?: string,
+    valueMaxBytes?: number,
+  ): ReturnType<QueueStore['list']> {
+    return this.transact(queue, 'read', (model) => model.list(state, limit, cursor, valueMaxBytes));
+  }
+
+  async counts(queue: string, limit: number): Promise<QueueCounts> {
+    return this.transact(queue, 'read', (model) => model.counts(limit));
+  }
+
+  async waitingMs(queue: string): Promise<number> {
+    return this.transact(queue, 'read', (model) => model.waitingMs);
+  }
+
+  append(queue: string, writes: readonly JournalWrite[]): Promise<readonly (number | undefined)[]> {
+    return this.write(queue, (model) =>
+      writes.map((write) => {
+        const job = journals.append(model, write)?.job;
+        return job && (job.inbox ?? 0);
+      }),
+    );
+  }
+
+  post(queue: string, writes: readonly InboxWrite[]): Promise<readonly boolean[]> {
+    return this.write(queue, (model) => writes.map((write) => journals.post(model, write)));
+  }
+
+  async load(queue: string, reads: readonly JournalRead[]): Promise<JournalPage> {
+    return this.transact(queue, 'read', (model) => journals.load(model, reads));
+  }
+
+  wakeups(queue: string, signal: AbortSignal): AsyncIterable<void> {
+    return this.#queued.listen(queue, signal);
+  }
+
+  /** A store that other processes share must override this with a stream that hears them, or that never yields. */
+  async *endings(queue: string, signal: AbortSignal): AsyncGenerator<void, void> {
+    yield;
+    yield* this.#finished.listen(queue, signal);
+  }
+}

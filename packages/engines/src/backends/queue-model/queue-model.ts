@@ -1,0 +1,191 @@
+/**
+ * The rules of a job queue, as synchronous operations on a {@link JobTable}. `transitions.ts` has the rules for one
+ * job, and this file those that involve several: the order of claims, the slots of keys, duplicates and retention.
+ *
+ * It reads no clock and does no I/O of its own. Stores that cannot run it are compared with it on random operations.
+ */
+import type {
+  FinishedJobState,
+  NewQueueJob,
+  QueueClaim,
+  QueueClaimRequest,
+  QueueExchange,
+  QueueExtension,
+  QueueJobChange,
+  QueueRetention,
+  QueueSettlement,
+} from '../../ports/queue-store.ts';
+import { CLAIM_MAX, MAINTAIN_MAX } from '../support/queue-limits.ts';
+import { FINISHED_STATES, isFinished } from '../support/queue-stages.ts';
+import { hex, type Job } from './job.ts';
+import { dedupePrefix, type JobValues, rangeOf, turnPrefix } from './job-table.ts';
+import { dueBy, fitting, inStage, QueueReader } from './reading.ts';
+import * as transitions from './transitions.ts';
+
+const POSITION_DIGITS = 14;
+const UNLIMITED = Number.MAX_SAFE_INTEGER;
+
+const bySeq = (a: Job, b: Job): number => (a.seq < b.seq ? -1 : 1);
+
+/** One atomic call on one queue. The methods are those of `QueueStore`. */
+export class QueueModel extends QueueReader {
+  /** Whether this call has finished a job. */
+  hasFinished = false;
+  /** Whether this call has queued a job, so that idle workers should look. */
+  hasQueued = false;
+  /** The keys whose free slots must be assigned before the call ends. */
+  readonly #touchedKeys = new Set<string>();
+
+  add(specs: readonly NewQueueJob[]): string[] {
+    const ids = specs.map((spec) => {
+      if (this.table.get(spec.id) !== undefined) return spec.id;
+      const at = this.moment();
+      const job = transitions.created(spec, at);
+      const twin = this.#twin(spec.dedupeKey);
+      if (twin === undefined) this.save(undefined, job, { data: spec.data });
+      else if (spec.replaces) this.save(twin, transitions.debounced(twin, job, at), { data: spec.data });
+      return (twin ?? job).id;
+    });
+    this.assignSlots();
+    return ids;
+  }
+
+  exchange(settlements: readonly QueueSettlement[], claim?: QueueClaimRequest): QueueExchange {
+    const rejected = settlements.filter((settlement) => !this.#settle(settlement)).map(({ id }) => id);
+    this.assignSlots();
+    let claimed = claim?.isRepeat === true ? this.#reclaim(claim) : [];
+    if (claim !== undefined && claimed.length === 0) claimed = this.#claim(claim);
+    const jobs = claimed.map(({ id, options, key, attempt, crashes }) => ({
+      ...{ id, options, key, attempt, crashes },
+      data: this.table.value(id, 'data')!,
+    }));
+    return { jobs, rejected, dueInMs: this.dueInMs };
+  }
+
+  extend(claims: readonly QueueClaim[], ttlMs: number): QueueExtension {
+    const [lost, cancelled]: [string[], string[]] = [[], []];
+    for (const claim of claims) {
+      const [job] = this.change(this.load([claim.id]), (held, at) => transitions.renewed(held, claim, ttlMs, at));
+      if (job === undefined) lost.push(claim.id);
+      else if (job.cancelling) cancelled.push(claim.id);
+    }
+    return { lost, cancelled };
+  }
+
+  maintain({ keepMs, keepDeadMs, keepMax, keepDeadMax }: QueueRetention): boolean {
+    const due = (['running', 'delayed'] as const).flatMap((stage) =>
+      this.table.scan(dueBy(stage, this.now), MAINTAIN_MAX),
+    );
+    this.change(due, transitions.advanced);
+    const deleted = FINISHED_STATES.map((state) =>
+      state === 'dead' ? this.#deleteOld(state, keepDeadMs, keepDeadMax) : this.#deleteOld(state, keepMs, keepMax),
+    );
+    return deleted.includes(MAINTAIN_MAX);
+  }
+
+  cancel(ids: readonly string[]): number {
+    return this.change(this.load(ids), transitions.cancelled).length;
+  }
+
+  redrive(which: readonly string[] | number): number {
+    const jobs = typeof which === 'number' ? this.table.scan(inStage('dead'), which) : this.load(which);
+    return this.change(jobs.sort(bySeq), transitions.redriven).length;
+  }
+
+  update(ids: readonly string[], change: QueueJobChange): number {
+    return this.change(this.load(ids), (job, at) => transitions.updated(job, change, at)).length;
+  }
+
+  purge(state: FinishedJobState, limit: number): number {
+    return this.#delete(this.table.scan(inStage(state), limit));
+  }
+
+  delete(ids: readonly string[]): number {
+    return this.#delete(this.load(ids).filter(({ stage }) => isFinished(stage)));
+  }
+
+  setPaused(isPaused: boolean): void {
+    this.table.isPaused = isPaused;
+    this.hasQueued = !isPaused;
+  }
+
+  /**
+   * Applies a transition to each job, and then assigns the slots that became free. Returns the jobs that it changed.
+   */
+  change(jobs: readonly Job[], transition: (job: Job, at: transitions.Moment) => Job | undefined): Job[] {
+    const changed = jobs.flatMap((job) => this.save(job, transition(job, this.moment())) ?? []);
+    this.assignSlots();
+    return changed;
+  }
+
+  /** The time of this call, with a new position. */
+  moment(): transitions.Moment {
+    return { now: this.now, wallMs: this.wallMs, position: hex(this.table.nextPosition(), POSITION_DIGITS) };
+  }
+
+  /** Stores the result of a transition, if it has one. `assignSlots` must follow. */
+  save(before: Job | undefined, after: Job | undefined, values?: JobValues): Job | undefined {
+    if (after === undefined) return undefined;
+    this.table.put(after, values);
+    if (after.turn !== 'slot' && (after.turn ?? before?.turn) !== undefined) this.#touchedKeys.add(after.key!);
+    if (isFinished(after.stage)) this.hasFinished = true;
+    else if (after.stage !== 'running') this.hasQueued = true;
+    return after;
+  }
+
+  /** Gives the free slots of each key that has changed to the next jobs in its line. */
+  assignSlots(): void {
+    for (const key of this.#touchedKeys) {
+      const line = rangeOf('turn', turnPrefix('line', key));
+      for (let used = this.table.count(rangeOf('turn', turnPrefix('slot', key)), UNLIMITED); ; used++) {
+        const [next] = this.table.scan(line, 1);
+        if (next === undefined || used >= next.limit) break;
+        this.save(next, transitions.givenSlot(next, this.moment()));
+      }
+    }
+    this.#touchedKeys.clear();
+  }
+
+  #twin(dedupeKey: string | undefined): Job | undefined {
+    return dedupeKey === undefined ? undefined : this.table.scan(rangeOf('dedupe', dedupePrefix(dedupeKey)), 1)[0];
+  }
+
+  #settle(settlement: QueueSettlement): boolean {
+    const before = this.table.get(settlement.id);
+    const values = settlement.kind === 'complete' ? { result: settlement.result } : undefined;
+    const job = before && this.save(before, transitions.settled(before, settlement, this.moment()), values);
+    if (job === undefined) return false;
+    const dedupeKey = settlement.kind === 'release' ? settlement.dedupeKey : undefined;
+    if (dedupeKey !== undefined && this.#twin(dedupeKey) === undefined)
+      this.save(job, transitions.withDedupeKey(job, dedupeKey));
+    return true;
+  }
+
+  #reclaim({ claimId, ttlMs }: QueueClaimRequest): Job[] {
+    const held = this.table.scan(inStage('running'), UNLIMITED).filter(({ claim }) => claim === claimId);
+    held.sort((a, b) => b.priority - a.priority || bySeq(a, b));
+    return this.change(held, (job, at) => transitions.renewed(job, { id: job.id, claimId }, ttlMs, at));
+  }
+
+  #claim(request: QueueClaimRequest): Job[] {
+    const { acceptsSuspect, runningMax } = request;
+    const room = runningMax === undefined ? CLAIM_MAX : runningMax - this.table.count(inStage('running'), runningMax);
+    const limit = Math.min(request.limit, CLAIM_MAX, room);
+    if (limit <= 0 || this.table.isPaused) return [];
+    const suspects = acceptsSuspect ? this.table.scan(inStage('suspect'), 1) : [];
+    const jobs = [...suspects, ...this.table.scan(inStage('ready'), limit - suspects.length)];
+    return this.change(fitting(jobs), (job, at) => transitions.claimed(job, request, at));
+  }
+
+  #deleteOld(state: FinishedJobState, keepMs: number, keepMax: number | undefined): number {
+    const old = this.table.count(dueBy(state, this.now - keepMs), MAINTAIN_MAX);
+    const excess = keepMax === undefined ? 0 : this.table.count(inStage(state), keepMax + MAINTAIN_MAX) - keepMax;
+    const count = Math.min(Math.max(old, excess), MAINTAIN_MAX);
+    return count === 0 ? 0 : this.purge(state, count);
+  }
+
+  #delete(jobs: readonly Job[]): number {
+    for (const { id } of jobs) this.table.delete(id);
+    return jobs.length;
+  }
+}

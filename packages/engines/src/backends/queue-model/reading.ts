@@ -1,0 +1,128 @@
+/** The queries of the queue model. They change nothing. */
+import type { QueueCounts, QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
+import { CLAIM_MAX_BYTES, invalidCursor } from '../support/queue-limits.ts';
+import { isFinished, type JobStage, WAITING_STAGES } from '../support/queue-stages.ts';
+import { exceeds, type Job, rankKey, storedOf, timeKey, weightOf } from './job.ts';
+import { type JobRange, type JobTable, rangeOf, stageOrder } from './job-table.ts';
+
+const CURSOR = /^([a-z]+)\/([\da-f]+)$/;
+
+export const inStage = (stage: JobStage, from?: string, to?: string): JobRange =>
+  rangeOf('stage', `${stage}/`, from, to);
+
+/** The jobs of a stage that is ordered by time, up to and including `ms`. */
+export const dueBy = (stage: JobStage, ms: number): JobRange => inStage(stage, '', timeKey(ms + 1));
+
+const stagesOf = (state: QueueJobState): readonly JobStage[] => (state === 'waiting' ? WAITING_STAGES : [state]);
+
+export class QueueReader {
+  readonly table: JobTable;
+  readonly now: number;
+  readonly wallMs: number;
+
+  /**
+   * @param now The time of the whole call, in whole milliseconds.
+   * @param wallMs The time since the Unix epoch, if `now` is on another clock.
+   */
+  constructor(table: JobTable, now: number, wallMs: number = now) {
+    this.table = table;
+    this.now = now;
+    this.wallMs = wallMs;
+  }
+
+  /** The time until a job is due or a claim expires. */
+  get dueInMs(): number | undefined {
+    const next = [...this.table.scan(inStage('delayed'), 1), ...this.table.scan(inStage('running'), 1)];
+    return next.length === 0 ? undefined : Math.max(0, Math.min(...next.map(({ due }) => due)) - this.now);
+  }
+
+  /** Looks at the first job of each stage and priority. */
+  get waitingMs(): number {
+    let since = this.now;
+    for (const stage of WAITING_STAGES)
+      for (let [job] = this.table.scan(inStage(stage), 1); job !== undefined; ) {
+        since = Math.min(since, job.due);
+        if (stage === 'delayed' || stage === 'blocked') break;
+        [job] = this.table.scan(inStage(stage, rankKey(job.priority - 1)), 1);
+      }
+    return this.now - since;
+  }
+
+  get(ids: readonly string[], valueMaxBytes?: number): StoredQueueJob[] {
+    return this.load(ids).map((job) => this.#stored(job, valueMaxBytes));
+  }
+
+  list(
+    state: QueueJobState,
+    limit: number,
+    cursor?: string,
+    valueMaxBytes?: number,
+  ): { jobs: StoredQueueJob[]; next: string | undefined } {
+    const stages = stagesOf(state);
+    const [, cursorStage, after] = CURSOR.exec(cursor ?? '') ?? [];
+    const first = cursor === undefined ? 0 : stages.indexOf(cursorStage as JobStage);
+    if (first < 0) throw invalidCursor(cursor);
+    const found: Job[] = [];
+    for (const stage of stages.slice(first)) {
+      if (found.length > limit) break;
+      let range = this.#range(stage, state);
+      if (stage === cursorStage) {
+        const { from, to } = inStage(stage, `${after}!`, after);
+        if (isFinished(state)) range = { ...range, to };
+        else if (from > range.from) range = { ...range, from };
+      }
+      found.push(...this.table.scan(range, limit + 1 - found.length, isFinished(state)));
+    }
+    const page = fitting(found.slice(0, limit), valueMaxBytes);
+    const last = page.at(-1)!;
+    return {
+      jobs: page.map((job) => this.#stored(job, valueMaxBytes)),
+      next: found.length > page.length ? `${last.stage}/${stageOrder(last)}` : undefined,
+    };
+  }
+
+  counts(limit: number): QueueCounts {
+    const count = (state: QueueJobState): number => {
+      const counts = stagesOf(state).map((stage) => this.table.count(this.#range(stage, state), limit));
+      return Math.min(
+        limit,
+        counts.reduce((sum, each) => sum + each),
+      );
+    };
+    return {
+      waiting: count('waiting'),
+      delayed: count('delayed'),
+      running: count('running'),
+      completed: count('completed'),
+      dead: count('dead'),
+      cancelled: count('cancelled'),
+      isPaused: this.table.isPaused,
+    };
+  }
+
+  /** Returns the jobs that exist, each once. */
+  load(ids: readonly string[]): Job[] {
+    return [...new Set(ids)].flatMap((id) => this.table.get(id) ?? []);
+  }
+
+  /** The jobs of a stage that are in a state. */
+  #range(stage: JobStage, state: QueueJobState): JobRange {
+    if (stage !== 'delayed') return inStage(stage);
+    return state === 'delayed' ? inStage(stage, timeKey(this.now + 1)) : dueBy(stage, this.now);
+  }
+
+  #stored(job: Job, valueMaxBytes: number | undefined): StoredQueueJob {
+    const { table, now, wallMs } = this;
+    if (exceeds(job, valueMaxBytes)) return storedOf(job, undefined, now, wallMs);
+    return storedOf(job, { data: table.value(job.id, 'data')!, result: table.value(job.id, 'result') }, now, wallMs);
+  }
+}
+
+/** Returns the first jobs that fit into one response, and at least one. */
+export function fitting(jobs: readonly Job[], valueMaxBytes?: number): Job[] {
+  let sizeBytes = 0;
+  return jobs.filter((job, index) => {
+    sizeBytes += weightOf(job, valueMaxBytes);
+    return index === 0 || sizeBytes <= CLAIM_MAX_BYTES;
+  });
+}

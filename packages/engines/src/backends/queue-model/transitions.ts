@@ -1,0 +1,170 @@
+/** The life cycle of a job, as pure functions from one record to the next. */
+import {
+  type FinishedJobState,
+  type NewQueueJob,
+  type QueueClaim,
+  type QueueClaimRequest,
+  type QueueJobChange,
+  type QueueSettlement,
+  SUSPECT_CRASHES,
+} from '../../ports/queue-store.ts';
+import { isFinished } from '../support/queue-stages.ts';
+import type { Job } from './job.ts';
+
+/** When a change happens: the time, and the position that puts a job behind all others. */
+export interface Moment {
+  /** In milliseconds. Delays and claims are measured on this clock. */
+  readonly now: number;
+  /** The time since the Unix epoch, if `now` is on another clock. */
+  readonly wallMs?: number;
+  readonly position: string;
+}
+
+/** Puts an unfinished job where it has to wait next. */
+export function scheduled(job: Job, due: number, { now, position }: Moment): Job {
+  const isDue = due <= now;
+  const waiting = { ...job, due, place: position, claim: undefined };
+  if (job.key !== undefined && job.turn !== 'slot')
+    return { ...waiting, stage: isDue ? 'blocked' : 'delayed', turn: isDue || job.limit === 1 ? 'line' : undefined };
+  if (!isDue) return { ...waiting, stage: 'delayed' };
+  return { ...waiting, stage: job.crashes >= SUSPECT_CRASHES ? 'suspect' : 'ready' };
+}
+
+const returnedToFront = (job: Job, now: number): Job => scheduled(job, now, { now, position: job.seq });
+
+const dueAt = (
+  { delayMs, runAtMs = 0 }: Pick<NewQueueJob, 'delayMs' | 'runAtMs'>,
+  { now, wallMs = now }: Moment,
+): number => now + Math.ceil(Math.max(delayMs, runAtMs - wallMs));
+
+/** Only an ordered key keeps its slot for a job that is put off. */
+const withoutSharedSlot = (job: Job): Job => (job.limit > 1 ? { ...job, turn: undefined } : job);
+
+const finished = (job: Job, stage: FinishedJobState, { now, position }: Moment): Job => ({
+  ...job,
+  stage,
+  due: now,
+  place: position,
+  claim: undefined,
+  turn: undefined,
+  dedupe: undefined,
+});
+
+export function created(spec: NewQueueJob, at: Moment): Job {
+  const job: Job = {
+    id: spec.id,
+    seq: at.position,
+    place: at.position,
+    stage: 'ready',
+    added: at.wallMs ?? at.now,
+    due: at.now,
+    size: spec.data.length,
+    priority: spec.priority,
+    attempt: 0,
+    crashes: 0,
+    options: spec.options,
+    key: spec.key,
+    limit: spec.keyConcurrentMax,
+    turn: undefined,
+    dedupe: spec.dedupeKey,
+    claim: undefined,
+    // A spread that adds a property is several times slower than one that replaces it.
+    started: undefined,
+    progress: undefined,
+    error: undefined,
+    resultSize: undefined,
+  };
+  return scheduled(job, dueAt(spec, at), at);
+}
+
+export function claimed(
+  job: Job,
+  { claimId, ttlMs }: QueueClaimRequest,
+  { now, wallMs = now }: Moment,
+): Job | undefined {
+  if (job.stage !== 'ready' && job.stage !== 'suspect') return undefined;
+  const due = now + Math.ceil(ttlMs);
+  return {
+    ...job,
+    stage: 'running',
+    claim: claimId,
+    attempt: job.attempt + 1,
+    started: wallMs,
+    due,
+    dedupe: undefined,
+  };
+}
+
+/** Returns undefined unless the job is running under this claim. Only a running job has a `claim`. */
+export function renewed(job: Job, claim: QueueClaim, ttlMs: number, { now }: Moment): Job | undefined {
+  if (job.claim !== claim.claimId) return undefined;
+  const { progress = job.progress, options = job.options } = claim;
+  return { ...job, due: now + Math.ceil(ttlMs), progress, options };
+}
+
+export function settled(before: Job, settlement: QueueSettlement, at: Moment): Job | undefined {
+  if (before.claim !== settlement.claimId) return undefined;
+  const job: Job = {
+    ...before,
+    progress: settlement.progress ?? before.progress,
+    options: settlement.options ?? before.options,
+    attempt: before.attempt - (settlement.kind === 'release' ? 1 : 0),
+    error: 'error' in settlement ? settlement.error : before.error,
+  };
+  if (settlement.kind === 'complete')
+    return finished(
+      { ...job, resultSize: settlement.result?.length ?? 0 },
+      settlement.isAbandoned ? 'cancelled' : 'completed',
+      at,
+    );
+  if (job.cancelling) return finished(job, 'cancelled', at);
+  if (settlement.kind === 'fail') return finished(job, 'dead', at);
+  if (
+    settlement.kind === 'release' &&
+    (settlement.delayMs === 0 || (job.inbox ?? 0) > (settlement.inboxSeen ?? Infinity))
+  )
+    return returnedToFront(job, at.now);
+  const yieldsSlot = settlement.kind === 'retry' || settlement.yieldsSlot === true;
+  return scheduled(yieldsSlot ? withoutSharedSlot(job) : job, at.now + Math.ceil(settlement.delayMs), at);
+}
+
+const isQueued = ({ stage }: Job): boolean => stage !== 'running' && !isFinished(stage);
+
+/** Returns its dedupe key to a job that was released before it started. The caller checks that the key is free. */
+export const withDedupeKey = (job: Job, dedupe: string): Job | undefined =>
+  isQueued(job) && job.attempt === 0 ? { ...job, dedupe } : undefined;
+
+export function updated(before: Job, { priority = before.priority, due }: QueueJobChange, at: Moment): Job | undefined {
+  if (!isQueued(before)) return undefined;
+  const job = { ...before, priority };
+  if (due === undefined) return job;
+  const next = dueAt(due, at);
+  if (next > at.now) return scheduled(withoutSharedSlot(job), next, at);
+  return job.due > at.now ? scheduled(job, next, at) : job;
+}
+
+/** Promotes a delayed job or ends a claim, if its time has come. */
+export function advanced(job: Job, at: Moment): Job | undefined {
+  if (job.due > at.now) return undefined;
+  if (job.stage === 'delayed') return scheduled(job, job.due, at);
+  if (job.stage !== 'running') return undefined;
+  const crashed = { ...job, crashes: job.crashes + 1 };
+  return job.cancelling ? finished(crashed, 'cancelled', at) : returnedToFront(crashed, at.now);
+}
+
+export const givenSlot = (job: Job, at: Moment): Job | undefined =>
+  job.turn === 'line'
+    ? scheduled({ ...job, turn: 'slot' }, job.stage === 'blocked' ? Math.min(job.due, at.now) : job.due, at)
+    : undefined;
+
+export function cancelled(job: Job, at: Moment): Job | undefined {
+  if (isFinished(job.stage)) return undefined;
+  return job.stage === 'running' ? { ...job, cancelling: true } : finished(job, 'cancelled', at);
+}
+
+export const redriven = (job: Job, at: Moment): Job | undefined =>
+  job.stage === 'dead' ? scheduled({ ...job, attempt: 0, crashes: 0 }, at.now, at) : undefined;
+
+/** Gives a job that has not started the delay and size of its duplicate. */
+export const debounced = (twin: Job, duplicate: Job, at: Moment): Job | undefined =>
+  twin.dedupe === duplicate.dedupe ? scheduled({ ...twin, size: duplicate.size }, duplicate.due, at) : undefined;
