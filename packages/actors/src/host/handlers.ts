@@ -3,7 +3,7 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { EngineError, type OperationCall } from '@quorate/engines';
-import { type HandlerRun, type Invoke, Operation } from '@quorate/engines/internal';
+import { checkOutcome, type HandlerRun, type Invoke, Operation } from '@quorate/engines/internal';
 import type { ActorType } from '../api/definition.ts';
 import { idOf } from '../runtime/keys.ts';
 import { failure, type MethodCall, type Outcome, success } from '../runtime/messages.ts';
@@ -155,6 +155,7 @@ function awaitHandler(options: RunOptions, invocation: Invocation, result: Promi
 
 function finish({ scope, kind, call, hasCaller }: RunOptions, invocation: Invocation, result: unknown): Run {
   invocation.end();
+  checkOutcome(scope.env, 'the handler', result);
   const json = hasCaller ? serialise(result, scope.settings.valueBytesMax, () => `the result of ${call.method}()`) : '';
   return { outcome: success(json), effects: kind === 'reads' ? undefined : invocation.effects() };
 }

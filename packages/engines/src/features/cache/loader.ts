@@ -2,6 +2,7 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
+import { awaitOutcome } from '../../runtime/handlers/outcome.ts';
 import { stateOf } from '../../runtime/process/shared-state.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import type { CacheLoader } from './options.ts';
@@ -83,7 +84,8 @@ export class Loader<V> {
     };
     if (!shutdown.closing.aborted) onAbort(shutdown.closing, close);
     try {
-      const load = async (): Promise<V> => this.#load(key, { signal: controller.signal });
+      const load = async (): Promise<V> =>
+        awaitOutcome(env, 'the loader', await this.#load(key, { signal: controller.signal }));
       return await withTimeout(env, loadMs, `loading ${key} for cache ${name}`, load, 'the loader exceeded loadMs');
     } catch (error) {
       controller.abort();

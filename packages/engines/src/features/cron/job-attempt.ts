@@ -5,8 +5,8 @@ import { requestedDelayMs } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { decideRetry } from '../../runtime/errors/retry-decision.ts';
 import type { Invoke } from '../../runtime/handlers/handlers.ts';
+import { awaitOutcome } from '../../runtime/handlers/outcome.ts';
 import { CrashWatch } from '../../runtime/process/crash-watch.ts';
-import { awaitAll, warnIfUnfinished } from '../../runtime/validation/results.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { runWithin } from '../lock/scopes.ts';
 import type { JobDefinition } from './job-definition.ts';
@@ -79,9 +79,9 @@ export async function runAttempt<Tx>(
 
 function callHandler<Tx>({ context, handler }: JobDefinition<Tx>, run: StoredRun, held: LockHandle<Tx>): Promise<void> {
   const argument = { scheduledAt: new Date(run.scheduledAt), attempt: run.attempts, signal: held.signal, held };
-  return runWithin(context, held, async () =>
-    warnIfUnfinished(context.warnings, 'a job', await awaitAll(await handler(argument))),
-  );
+  return runWithin(context, held, async () => {
+    await awaitOutcome(context.env, 'the handler', await handler(argument));
+  });
 }
 
 /** Aborts the handler's signal after `runMaxMs`. If it has not ended after another TTL, stops waiting for it. */

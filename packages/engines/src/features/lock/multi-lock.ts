@@ -2,8 +2,8 @@ import { offAbort, onAbort } from '@quorate/patterns/base';
 import { settleAll } from '../../runtime/async/settled.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { awaitUnderLock } from '../../runtime/handlers/outcome.ts';
 import { checkFunction, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
-import { checkLockResult } from '../../runtime/validation/results.ts';
 import { bindMethods } from './bind-methods.ts';
 import { criticalSection } from './critical-section.ts';
 import { Lock, type LockOptions, refuseDeadlock } from './lock.ts';
@@ -135,7 +135,7 @@ export class MultiLock<Tx = never> {
       () => criticalSection(this.#context, fn, options)(handles),
     );
     try {
-      return checkLockResult(this.#context.warnings, await within());
+      return await awaitUnderLock(await within());
     } finally {
       await handles[Symbol.asyncDispose]();
     }

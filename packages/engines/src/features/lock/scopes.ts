@@ -1,7 +1,7 @@
 /** Tracks the locks that the calling code runs under, so that acquiring one again is refused instead of deadlocking. */
 import type { AsyncLocalStorage } from 'node:async_hooks';
 import type { Context } from '../../runtime/context.ts';
-import { checkLockResult } from '../../runtime/validation/results.ts';
+import { awaitUnderLock } from '../../runtime/handlers/outcome.ts';
 import type { LockHandle } from './lock-handle.ts';
 
 interface Scope {
@@ -52,7 +52,8 @@ export async function runAndRelease<Tx, T>(
   fn: (held: LockHandle<Tx>) => T | Promise<T>,
 ): Promise<T> {
   try {
-    return checkLockResult(context.warnings, await runWithin(context, held, fn));
+    const result = awaitUnderLock(await runWithin(context, held, fn));
+    return result instanceof Promise ? await result : result;
   } finally {
     await held[Symbol.asyncDispose]();
   }

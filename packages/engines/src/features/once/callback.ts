@@ -3,8 +3,8 @@ import { fieldOf, reasonOf } from '@quorate/patterns/base';
 import type { Context } from '../../runtime/context.ts';
 import { isQuorateError } from '../../runtime/errors/classify.ts';
 import { EngineError, messageOf } from '../../runtime/errors/engine-error.ts';
+import { awaitOutcome } from '../../runtime/handlers/outcome.ts';
 import { warnOfLoss } from '../../runtime/validation/json.ts';
-import { awaitAll, warnIfUnfinished } from '../../runtime/validation/results.ts';
 import type { Completion } from './store-result.ts';
 
 /** Stored in place of a result that cannot be stored. It is not valid JSON, so no result can equal it. */
@@ -24,10 +24,10 @@ export class Callback<Tx, T> {
     this.#fn = fn;
   }
 
-  /** Rejects only if the callback does. A result that JSON cannot represent still counts as completed work. */
+  /** Rejects only if the callback fails. A result that JSON cannot represent still counts as completed work. */
   run(tx: Tx): Promise<Completion> {
     const run = async (): Promise<Completion> => ({
-      reply: this.serialise(await awaitAll(await this.#fn(tx))),
+      reply: this.serialise(await awaitOutcome(this.#context.env, 'the callback of once()', await this.#fn(tx))),
       fallback: UNSTORABLE,
     });
     this.completion = run();
@@ -64,7 +64,6 @@ export class Callback<Tx, T> {
   /** Returns the reply to store for a result. */
   serialise(result: unknown): string {
     const { warnings, backend } = this.#context;
-    warnIfUnfinished(warnings, 'the work of once()', result);
     try {
       // JSON.stringify() returns undefined for undefined.
       const text = JSON.stringify(result) ?? '';

@@ -1,6 +1,7 @@
 /** `once()` inside a synchronous transaction. That transaction has the only write lock, so it needs no claim. */
 import type { Context } from '../../runtime/context.ts';
 import { inProgress, invalid } from '../../runtime/errors/engine-error.ts';
+import { checkOutcome } from '../../runtime/handlers/outcome.ts';
 import { checkFunction, checkName } from '../../runtime/validation/arguments.ts';
 import { callSynchronously, syncStoresOf } from '../transactions/sync-stores.ts';
 import { Callback } from './callback.ts';
@@ -26,7 +27,8 @@ export function onceSynchronously<Tx, T>(
   if (before !== undefined) return callback.resultOf(before.reply);
   // A caller that catches the error and commits must not keep half of the work without its key.
   const reply = savepoint(() => {
-    const result = callback.serialise(callSynchronously('the work of once()', fn, tx));
+    const what = 'the callback of once()';
+    const result = callback.serialise(checkOutcome(context.env, what, callSynchronously(what, fn, tx)));
     if (records.put(name, encodeRecord(fingerprint, result), 0n, undefined, retention?.keepMs).stored) return result;
     throw invalid(`${key} was completed from inside its own work: use a different key there`);
   });

@@ -5,10 +5,9 @@ import { orAborted } from '../../runtime/async/or-aborted.ts';
 import { isPermanent, requestedDelayMs } from '../../runtime/errors/classify.ts';
 import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import type { HandlerRun, Invoke } from '../../runtime/handlers/handlers.ts';
+import { awaitOutcome } from '../../runtime/handlers/outcome.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
-import { awaitAll, warnIfUnfinished } from '../../runtime/validation/results.ts';
 import type { Delivery } from './delivery.ts';
-import { rejectFailedResponse } from './failed-response.ts';
 import type { RelayConfig } from './relay-config.ts';
 import type { RelayWarnings } from './relay-warnings.ts';
 
@@ -104,7 +103,7 @@ export class Deliveries<Tx, M> {
     const { context, name, deliver } = this.#config;
     const { id, key, attempt, signal } = delivery;
     const call = (): Promise<unknown> =>
-      invoke(async () => rejectFailedResponse(context.env, await awaitAll(await deliver(delivery))));
+      invoke(async () => awaitOutcome(context.env, 'the delivery', await deliver(delivery)));
     let result: Promise<unknown> | undefined;
     if (DELIVER.isObserved) {
       const traced = (): Promise<unknown> => {
@@ -114,7 +113,7 @@ export class Deliveries<Tx, M> {
       };
       DELIVER.trace({ engine: context.backend.name, name, id, key, attempt }, traced).catch(() => {});
     }
-    warnIfUnfinished(context.warnings, 'the delivery of a message', await (result ?? call()));
+    await (result ?? call());
   }
 }
 

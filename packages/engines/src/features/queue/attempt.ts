@@ -14,12 +14,12 @@ import { EngineError, invalid, truncate } from '../../runtime/errors/engine-erro
 import { errorDetailsOf } from '../../runtime/errors/error-details.ts';
 import { decideRetry } from '../../runtime/errors/retry-decision.ts';
 import type { HandlerRun, Invoke } from '../../runtime/handlers/handlers.ts';
+import { awaitOutcome } from '../../runtime/handlers/outcome.ts';
 import type { SuspectTurn } from '../../runtime/handlers/suspects.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { acquireTransactionSlot } from '../../runtime/limiter/transaction-slots.ts';
 import { Operation, type OperationCall } from '../../runtime/tracing/operation.ts';
 import { checkFrom, checkFunction, checkKnown, clampDuration } from '../../runtime/validation/arguments.ts';
-import { isFailedResponse } from '../../runtime/validation/results.ts';
 import { callSynchronously, syncStoresOf } from '../transactions/sync-stores.ts';
 import { JobHistory } from './history.ts';
 import { COMPLETE_WITHIN, type QueueBatchHandler, type QueueHandler, type QueueJob } from './job.ts';
@@ -84,12 +84,6 @@ export interface WorkerState {
    * known to have a snapshot. If it was a handler's own transaction, the claim is pinned before the handler starts.
    */
   pins: 'if-needed' | 'transactions' | 'handlers';
-}
-
-/** A handler that returns the result of `fetch` has not succeeded if the status is an error. */
-export function checkResponse(result: unknown): unknown {
-  if (isFailedResponse(result)) throw new Error(`the handler returned a Response with status ${result.status}`);
-  return result;
 }
 
 /** Why a handler was asked to stop. */
@@ -306,7 +300,7 @@ export class Attempt<Tx> implements HandlerRun {
       const payload = schema === undefined ? JSON.parse(data) : await validated(schema, data, 'the payload');
       if (this.#interruption !== undefined) throw this.#interruption.reason;
       this.#hasStarted = true;
-      return checkResponse(await handler(this.#view(payload)));
+      return awaitOutcome(this.#config.context.env, 'the handler', await handler(this.#view(payload)));
     };
     // In a batch, `handler` only joins the one call of the application's function.
     const run = this.#config.handler.kind === 'batch' ? callOnce : () => invoke(callOnce);

@@ -1,10 +1,11 @@
 /** One call of a batch handler. Every job remains an attempt of its own, so it ends as soon as its outcome is known. */
 
 import { reasonOf } from '@quorate/patterns/base';
+import type { EngineEnv } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { HandlerRun, Invoke } from '../../runtime/handlers/handlers.ts';
-import { awaitAll } from '../../runtime/validation/results.ts';
-import { checkResponse, type WorkerConfig } from './attempt.ts';
+import { awaitOutcome } from '../../runtime/handlers/outcome.ts';
+import type { WorkerConfig } from './attempt.ts';
 import type { QueueBatchHandler, QueueBatchJob, QueueJob } from './job.ts';
 import type { QueueDelay } from './options.ts';
 
@@ -36,7 +37,7 @@ export class Batch<Tx> {
     void new Promise<void>((resolve) => {
       this.#onFull = resolve;
     })
-      .then(() => context.handlers.run(run, (invoke) => this.#call(handler, invoke)))
+      .then(() => context.handlers.run(run, (invoke) => this.#call(context.env, handler, invoke)))
       .catch((error: unknown) => {
         if (this.#open.size === 0) {
           const message = `a batch handler of queue ${queue} failed after all its jobs had ended: ${reasonOf(error)}`;
@@ -83,7 +84,7 @@ export class Batch<Tx> {
     if (this.#awaited.delete(position) && this.#awaited.size === 0) this.#onFull();
   }
 
-  async #call(handler: QueueBatchHandler<unknown, unknown, Tx>, invoke: Invoke): Promise<void> {
+  async #call(env: EngineEnv, handler: QueueBatchHandler<unknown, unknown, Tx>, invoke: Invoke): Promise<void> {
     const jobs = (): Job<Tx>[] => this.#joined.filter((job): job is Job<Tx> => this.#open.has(job!));
     if (this.#open.size === 0) return;
     const signal = (): AbortSignal => this.#signal();
@@ -92,7 +93,7 @@ export class Batch<Tx> {
         return signal();
       },
     };
-    await invoke(async () => checkResponse(await awaitAll(handler(jobs(), batch))));
+    await invoke(async () => awaitOutcome(env, 'the handler', await handler(jobs(), batch)));
     // Emptied first, because a batch that has succeeded must not be aborted.
     const remaining = [...this.#open];
     this.#open.clear();

@@ -4,7 +4,6 @@ import type { SagaCall, SagaDirection, SagaPlan, SagaScope } from '@quorate/patt
 import { isPermanent, isQuorateError } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { jsonOf, warnOfLoss } from '../../runtime/validation/json.ts';
-import { awaitAll, warnIfUnfinished } from '../../runtime/validation/results.ts';
 import type { Warnings } from '../../runtime/warnings.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import type { StepList } from './journal.ts';
@@ -22,20 +21,15 @@ export function planFor<Tx, I, R>(
 ): SagaPlan<I, R> {
   const { context, reporter } = definition;
   const attempt = <T>(step: Step<Tx, I, R>, direction: SagaDirection, call: SagaCall, work: Work<Tx, T>): Promise<T> =>
-    reporter.observe(id, step.name, direction, call, async () =>
-      storable(
-        context.warnings,
-        step,
-        await outcomeOf(new StepAttempt(context, lease, call.key, findings), definition.name, work),
-      ),
-    );
+    reporter.observe(id, step.name, direction, call, async () => {
+      const result = await outcomeOf(new StepAttempt(context, lease, call.key, findings), definition.name, work);
+      // The result of a compensation is not stored.
+      return direction === 'back' ? (undefined as T) : storable(context.warnings, step, result);
+    });
   return planOf(definition.stepsOf(id, started), {
     run: (step, scope, call) => attempt(step, 'forward', call, (tools) => step.run(copy(scope), { ...call, ...tools })),
     compensate: (step, scope, call) =>
-      attempt(step, 'back', call, async (tools) => {
-        const result = await awaitAll(await step.compensate!(copy(scope), { ...call, ...tools }));
-        warnIfUnfinished(context.warnings, 'a saga step', result, true);
-      }),
+      attempt(step, 'back', call, (tools) => step.compensate!(copy(scope), { ...call, ...tools })) as Promise<void>,
   });
 }
 
@@ -76,7 +70,6 @@ function asErrorOfWholeStep(error: unknown): unknown {
 /** Passes a result through JSON, so that later steps and callers see the same value with and without a crash. */
 function storable<T>(warnings: Warnings, step: { readonly name: string }, result: T): T {
   try {
-    warnIfUnfinished(warnings, 'a saga step', result, true);
     if (result === undefined) return result;
     const what = `the result of step ${step.name}`;
     const text = jsonOf(what, result);

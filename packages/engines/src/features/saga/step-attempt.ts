@@ -1,6 +1,6 @@
 /** One call of a step or compensation, with the `signal` and the `once` that it receives. */
 
-import { offAbort, onAbort } from '@quorate/patterns/base';
+import { fieldOf, offAbort, onAbort } from '@quorate/patterns/base';
 import { retry } from '../../runtime/async/retry.ts';
 import { settle } from '../../runtime/async/settled.ts';
 import type { Context } from '../../runtime/context.ts';
@@ -8,10 +8,10 @@ import { isOutage } from '../../runtime/errors/classify.ts';
 import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import type { HandlerRun, Invoke } from '../../runtime/handlers/handlers.ts';
+import { awaitOutcome, notDone } from '../../runtime/handlers/outcome.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { CrashWatch } from '../../runtime/process/crash-watch.ts';
 import { NAME_MAX_BYTES } from '../../runtime/validation/arguments.ts';
-import { awaitAll } from '../../runtime/validation/results.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { once } from '../once/once.ts';
 import { recordName } from '../once/record.ts';
@@ -86,7 +86,10 @@ export class StepAttempt<Tx> {
       return invoke(async () => {
         // A repeated call is like the attempt of another process, whose `once` finds the stored result.
         this.#onceFunction = undefined;
-        return awaitAll(await work({ signal: this.signal, once: (fn) => this.#once(fn) }));
+        const result = await work({ signal: this.signal, once: (fn) => this.#once(fn) });
+        if (isFailedSaga(result))
+          throw notDone('the step', `a saga that is ${result.kind}: throw a SagaRefusal unless it has completed`);
+        return awaitOutcome(this.#context.env, 'the step', result);
       });
     };
     try {
@@ -176,6 +179,10 @@ export class StepAttempt<Tx> {
     return result.value;
   }
 }
+
+/** Whether a step returned the result of another saga, which has not completed. */
+const isFailedSaga = (result: unknown): result is { readonly kind: string } =>
+  ['compensated', 'stuck'].includes(fieldOf(result, 'kind') as string) && typeof fieldOf(result, 'why') === 'string';
 
 /** An expired result belongs to an earlier saga with the same id, so the work runs again. */
 async function onceIgnoringExpired<Tx, T>(context: Context<Tx>, key: string, fn: (tx: Tx) => Promise<T>): Promise<T> {

@@ -5,10 +5,9 @@ import type { StoredStreamEvent } from '../../../ports/stream-store.ts';
 import { sleepUnlessAborted } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { HandlerRun } from '../../../runtime/handlers/handlers.ts';
+import { awaitOutcome } from '../../../runtime/handlers/outcome.ts';
 import type { SuspectTurn } from '../../../runtime/handlers/suspects.ts';
 import { Operation, type OperationCall } from '../../../runtime/tracing/operation.ts';
-import { awaitAll, warnIfUnfinished } from '../../../runtime/validation/results.ts';
-import { rejectFailedResponse } from '../../outbox/failed-response.ts';
 import { type QueueSchema, validated } from '../../queue/schema.ts';
 import { eventOf, headersOf, type StreamBatchHandler, type StreamEvent, type StreamHandler } from '../events.ts';
 import type { ConsumeSettings } from '../options.ts';
@@ -273,8 +272,7 @@ export class Batch<Tx> implements HandlerRun {
     await context.handlers.run(this, (invoke) => {
       if (!this.#mayCall) return undefined;
       const run = async (): Promise<void> => {
-        const result = rejectFailedResponse(context.env, await awaitAll(await invoke(call)));
-        warnIfUnfinished(context.warnings, 'the handler of a stream', result);
+        await awaitOutcome(context.env, 'the handler', await invoke(call));
         await this.#transaction?.ended();
         this.#offset = events.at(-1)!.offset;
       };

@@ -5,12 +5,15 @@
 import { Instant } from '@quorate/patterns/base';
 import type { StreamWrite } from '../../../ports/stream-store.ts';
 import { EngineError, invalid, ROLL_BACK } from '../../../runtime/errors/engine-error.ts';
+import { awaitOutcome, checkOutcome } from '../../../runtime/handlers/outcome.ts';
 import { acquireTransactionSlot } from '../../../runtime/limiter/transaction-slots.ts';
 import { checkFunction } from '../../../runtime/validation/arguments.ts';
 import { callSynchronously, syncStoresOf } from '../../transactions/sync-stores.ts';
 import type { ConsumeSettings } from '../options.ts';
 import { type Log, noTransactions } from '../storage/log.ts';
 import { type Cursor, type Versioned, writeOf } from '../storage/records.ts';
+
+const CALLBACK = 'the callback of batch.transaction()';
 
 interface Config<Tx> {
   readonly log: Log<Tx>;
@@ -22,6 +25,7 @@ export class BatchTransaction<Tx> {
   mayBeCommitted = false;
   isCommitted = false;
   readonly #config: Config<Tx>;
+  readonly #claimed: Versioned<Cursor>;
   readonly #write: () => StreamWrite;
   readonly #signal: AbortSignal;
   #isOpen = false;
@@ -30,6 +34,7 @@ export class BatchTransaction<Tx> {
 
   constructor(config: Config<Tx>, claimed: Versioned<Cursor>, next: Cursor, signal: AbortSignal) {
     this.#config = config;
+    this.#claimed = claimed;
     this.#write = () => writeOf(config.log.context.env, claimed, next);
     this.#signal = signal;
   }
@@ -49,10 +54,16 @@ export class BatchTransaction<Tx> {
 
   /**
    * Settles like the handler's last transaction, even if the handler has not awaited it or has caught its error.
-   * Acknowledging the batch would lose its writes.
+   * Acknowledging the batch would lose its writes. Only the stored cursor shows whether the handler has committed the
+   * transaction that it passed to `complete`.
    */
-  ended(): Promise<unknown> | undefined {
-    return this.#latest;
+  async ended(): Promise<void> {
+    await this.#latest;
+    if (!this.mayBeCommitted || this.isCommitted) return;
+    const { set, slot, version } = this.#claimed;
+    const snapshot = await this.#config.log.load([set]);
+    if (snapshot.record(set, slot).version !== version) return;
+    throw new Error('the transaction that was passed to batch.complete() was not committed');
   }
 
   #remember<T>(call: Promise<T>): Promise<T> {
@@ -71,7 +82,7 @@ export class BatchTransaction<Tx> {
 
   #runSynchronously<T>(work: (tx: Tx) => T, tx: Tx): T {
     const { context, name } = this.#config.log;
-    const result = callSynchronously('the callback of batch.transaction()', work, tx);
+    const result = checkOutcome(context.env, CALLBACK, callSynchronously(CALLBACK, work, tx));
     const { streams } = syncStoresOf(context, tx);
     if (streams === undefined) throw noTransactions(context);
     this.mayBeCommitted = true;
@@ -90,7 +101,7 @@ export class BatchTransaction<Tx> {
     try {
       this.#signal.throwIfAborted();
       return await backend.transactions.run(async (tx) => {
-        const result = await slot.run(async () => work(tx));
+        const result = await slot.run(async () => awaitOutcome(env, CALLBACK, await work(tx)));
         await this.#moveCursor(tx, settings.ttlMs);
         return result;
       });

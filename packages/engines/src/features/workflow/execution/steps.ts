@@ -8,12 +8,11 @@ import { EngineError, isEngineError } from '../../../runtime/errors/engine-error
 import { type ErrorDetails, errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import { decideRetry } from '../../../runtime/errors/retry-decision.ts';
 import type { HandlerRun, Invoke } from '../../../runtime/handlers/handlers.ts';
+import { awaitOutcome } from '../../../runtime/handlers/outcome.ts';
 import { acquireTransactionSlot } from '../../../runtime/limiter/transaction-slots.ts';
 import { Operation, type OperationCall } from '../../../runtime/tracing/operation.ts';
 import { checkFrom, clampDuration } from '../../../runtime/validation/arguments.ts';
 import { warnOfLoss } from '../../../runtime/validation/json.ts';
-import { awaitAll, warnIfUnfinished } from '../../../runtime/validation/results.ts';
-import { checkResponse } from '../../queue/attempt.ts';
 import { boundedJson } from '../../queue/new-jobs.ts';
 import { callSynchronously } from '../../transactions/sync-stores.ts';
 import { type Entry, keyOf, VALUE_MAX_BYTES } from '../storage/format.ts';
@@ -163,7 +162,11 @@ export class StepAttempt implements HandlerRun {
     if (this.#interruption !== undefined) throw this.#interruption.reason;
     const callback = (this.#isCompensation ? this.#task.compensate : this.#task.work)!;
     if (this.#task.type === 'transaction') return invoke(() => this.#transact(callback));
-    return this.#checked(await invoke(async () => awaitAll(await callback(this.#view()))));
+    return this.#checked(
+      await invoke(async () =>
+        awaitOutcome(this.#run.definition.context.env, 'the step', await callback(this.#view())),
+      ),
+    );
   }
 
   #view(): object {
@@ -182,8 +185,7 @@ export class StepAttempt implements HandlerRun {
   #checked(result: unknown): unknown {
     if (result === undefined) return undefined;
     const { context } = this.#run.definition;
-    warnIfUnfinished(context.warnings, 'a workflow step', checkResponse(result));
-    if (this.#isCompensation || typeof result === 'function') return undefined;
+    if (this.#isCompensation) return undefined;
     const what = `the result of ${this.#description}`;
     const text = boundedJson(what, result, VALUE_MAX_BYTES);
     warnOfLoss(context.warnings, this.#run.definition, what, result, text);
@@ -206,7 +208,11 @@ export class StepAttempt implements HandlerRun {
     if (slot === undefined) throw new EngineError('timed-out', 'no connection became free for the transaction');
     if (this.#interruption !== undefined) throw this.#interruption.reason;
     const attempt = async (tx: unknown): Promise<void> => {
-      const value = this.#checked(await slot.run(async () => awaitAll(await work(tx, this.#view()))));
+      const value = this.#checked(
+        await slot.run(async () =>
+          awaitOutcome(this.#run.definition.context.env, 'the step', await work(tx, this.#view())),
+        ),
+      );
       const write = (await this.#reserve()).writeOf(this.#done(value));
       if (!(await store.port.appendWithin!(tx, store.queue, write, ttlMs))) throw claimLost();
     };
