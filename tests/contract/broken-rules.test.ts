@@ -3,7 +3,7 @@ import type { Coordinator } from '@quorate/engines';
 import { sleep } from '@quorate/env/async';
 import { expect, test } from 'vitest';
 import { verify } from './contract.fixture.ts';
-import { ACTOR_CALLS, type CheckName, cronJobs, FEATURES, type Feature, QUEUES } from './features.fixture.ts';
+import { ACTOR_CALLS, type CheckName, FEATURES, type Feature, QUEUES } from './features.fixture.ts';
 import { MEMORY } from './trial.fixture.ts';
 
 interface Fault {
@@ -42,6 +42,23 @@ function failingWith(change: (error: Error) => Error): Feature {
   };
 }
 
+/** A feature that never learns that its handler's errors are final. */
+function ignoringRetryable(feature: Feature): Feature {
+  return {
+    ...feature,
+    start(application) {
+      const handle: typeof application.handle = async (...parameters) => {
+        try {
+          return await application.handle(...parameters);
+        } catch (error) {
+          throw Object.assign(error as Error, { retryable: true });
+        }
+      };
+      return feature.start({ ...application, handle });
+    },
+  };
+}
+
 const FAULTS: Record<Exclude<CheckName, 'connections'>, Fault> = {
   context: { feature: ACTOR_CALLS, sabotage: bypassHandlers, message: /to deeply equal \[\]/ },
   errors: { feature: failingWith(({ message }) => new Error(message)), message: /to match object/ },
@@ -49,8 +66,7 @@ const FAULTS: Record<Exclude<CheckName, 'connections'>, Fault> = {
     feature: failingWith((error) => Object.assign(error, { trace: error.stack })),
     message: /not to contain/,
   },
-  // `shared.job()` ignores `retryable`.
-  retries: { feature: cronJobs('job'), message: /to have a length of 2 but got 6/ },
+  retries: { feature: ignoringRetryable(named('cron jobs')), message: /to have a length of 2 but got 6/ },
   drains: {
     feature: named('actor alarms'),
     sabotage: joining((participant) => (participant.handOver ? { handOver: participant.handOver } : participant)),

@@ -91,14 +91,14 @@ function oneByOne(submit: Started['submit']): Started['submit'] {
 /** A cron job takes no input, so its instances share the current one by the job's name. */
 const cronInputs = new Map<string, string>();
 
-export function cronJobs(call: 'cron' | 'job'): Feature {
+function cronJobs(): Feature {
   return {
     name: 'cron jobs',
     except: {},
     async start({ shared, name, handle, until }) {
       let wasCalled = (): void => {};
-      const options = { cron: '0 0 29 2 *', ttlMs, attemptsMax: 6, ...(call === 'cron' ? retries : { baseMs: 10 }) };
-      const job = await shared[call](name, options, ({ signal }) => {
+      const options = { cron: '0 0 29 2 *', ttlMs, ...retries };
+      const job = await shared.cron(name, options, ({ signal }) => {
         const input = cronInputs.get(name)!;
         wasCalled();
         return handle(input, signal);
@@ -145,11 +145,11 @@ function startWorkers({ shared, name, handle }: Application) {
         await handle(self.id, self.signal);
         self.state.runs++;
       },
-      schedule: (self) => self.alarm('run', { afterMs: 0 }),
+      schedule: (self) => self.alarm('run', { delayMs: 0 }),
     },
     alarms: { run: async (self) => void (await handle(self.id, self.signal)) },
   });
-  return startActors(shared, { worker }, { group: name, shards: 2, leaseMs: ttlMs, handOverMs: 3000, tls: false });
+  return startActors(shared, { worker }, { group: name, shards: 2, ttlMs, handOverMs: 3000, tls: false });
 }
 
 export const ACTOR_CALLS: Feature = {
@@ -188,7 +188,7 @@ export const FEATURES: readonly Feature[] = [
       submit: (input) => shared.semaphore(name, { size: 2, ttlMs }).run(({ signal }) => handle(input, signal)),
     }),
   },
-  cronJobs('cron'),
+  cronJobs(),
   QUEUES,
   {
     name: 'once',

@@ -21,8 +21,6 @@ test.each(examples.map((example) => [`${PAGE}:${example.line}`, example.code.spl
 test('the page has a recipe for every exported function', () => {
   const shown = examples.flatMap(({ code }) => /^import \{ (\w+)/.exec(code)?.[1] ?? []);
   const helpers = Object.entries(ready).filter(([name]) => !/^[A-Z]/.test(name));
-  // Compared by identity, so that a deprecated alias is covered by the recipe for its new name.
-  const covered = new Set(helpers.filter(([name]) => shown.includes(name)).map(([, helper]) => helper));
-  expect(helpers.filter(([, helper]) => !covered.has(helper)).map(([name]) => name)).toEqual([]);
+  expect(helpers.map(([name]) => name).filter((name) => !shown.includes(name))).toEqual([]);
   expect(new Set(shown).size).toBeGreaterThanOrEqual(30);
 });

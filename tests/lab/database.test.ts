@@ -156,7 +156,7 @@ describe.skipIf(path === undefined)('a mounted dashboard, in a browser', { timeo
     await button(row(page, 'purge-sessions'), 'Pause').waitFor();
     await confirm(page, row(page, 'nightly-report'), 'Run now');
     await reported(page, 'Requested a run');
-    expect((await shared.jobs()).find(({ name }) => name === 'nightly-report')?.runs).toHaveLength(1);
+    expect((await shared.cronJobs()).find(({ name }) => name === 'nightly-report')?.runs).toHaveLength(1);
 
     await open('sagas');
     await button(row(page, 'the carrier has no capacity'), 'Retry').click();
@@ -198,7 +198,7 @@ describe.skipIf(path === undefined)('a mounted dashboard, in a browser', { timeo
     await open('actors');
     await page.getByText('No actors yet').waitFor();
     const cart = defineActor('cart', { state: () => ({ items: 0 }), calls: { add: (self) => ++self.state.items } });
-    const actors = await startActors(shared, { cart }, { shards: 4, leaseMs: 3000 });
+    const actors = await startActors(shared, { cart }, { shards: 4, ttlMs: 3000 });
     onTestFinished(() => actors.close());
     const hot = page.getByRole('region', { name: 'Hot actors' }).getByRole('row', { name: /^cart ann / });
     while ((await hot.count()) === 0) await Promise.all([actors.cart('ann').add(), page.waitForTimeout(100)]);

@@ -134,7 +134,7 @@ describe('on Node.js', () => {
       const { startNode } = require('quorate');
       const { memory } = require('quorate/engines/memory');
       (async () => {
-        const job = await memory().job('report', { cron: '0 3 * * *', timeZone: 'Europe/Berlin' }, () => {});
+        const job = await memory().cron('report', { cron: '0 3 * * *', timeZone: 'Europe/Berlin' }, () => {});
         await job.stop();
         const node = await startNode({
           name: 'a', dataDir: 'data-${format}', port: ${port}, httpPort: ${httpPort}, logLevel: 'error',

@@ -34,7 +34,6 @@ describe("import { retry } from 'quorate'", () => {
     ]);
     expect(of('quorate', loaded).sort()).toEqual([
       'quorate/dist/client/txn.js',
-      'quorate/dist/deprecated.js',
       'quorate/dist/entry/lazy.js',
       'quorate/dist/index.js',
     ]);

@@ -304,7 +304,7 @@ describe('misuse', () => {
     defineActor('a', {
       state,
       // @ts-expect-error: the name of an alarm is checked
-      calls: { x: (self) => self.alarm('other', { afterMs: 1 }) },
+      calls: { x: (self) => self.alarm('other', { delayMs: 1 }) },
       alarms: { ring: (self) => self.state },
     });
     await expect(startActors(memory(), { counter }, { ttlMS: 1 } as never)).rejects.toThrow('ttlMs');

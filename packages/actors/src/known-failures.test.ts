@@ -86,7 +86,7 @@ describe('known failures of actor systems', () => {
       calls: {
         add(self) {
           self.state.items.push('tea');
-          self.alarm('ring', { afterMs: 1 });
+          self.alarm('ring', { delayMs: 1 });
           self.send(counter, 'x').add();
           throw Object.assign(new RangeError('sold out'), { code: 'SOLD_OUT' });
         },
@@ -228,11 +228,11 @@ describe('known failures of actor systems', () => {
     let failures = 2;
     const clock = defineActor('clock', {
       state: () => 0,
-      calls: { start: (self) => self.alarm('tick', { afterMs: 100 }) },
+      calls: { start: (self) => self.alarm('tick', { delayMs: 100 }) },
       reads: { ticks: (self) => self.state },
       alarms: {
         tick(self) {
-          if (++self.state < 3) self.alarm('tick', { afterMs: 100 });
+          if (++self.state < 3) self.alarm('tick', { delayMs: 100 });
           if (failures-- > 0) throw new Error('not now');
         },
       },

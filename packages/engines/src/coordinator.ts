@@ -6,7 +6,6 @@ import { Admin } from './features/admin/admin.ts';
 import { Cache } from './features/cache/cache.ts';
 import type { CacheLoader, CacheOptions } from './features/cache/options.ts';
 import { Job, type JobHandler, type JobOptions } from './features/cron/job.ts';
-import type { CronCall } from './features/cron/options.ts';
 import { Ids, type IdsOptions } from './features/ids/ids.ts';
 import { type JobStatus, listJobs } from './features/inspection/jobs.ts';
 import { type HeldLock, heldLocks } from './features/inspection/locks.ts';
@@ -46,7 +45,6 @@ import type { JsonInput, Jsonified, WorkflowFunction } from './features/workflow
 import { Workflow } from './features/workflow/workflow.ts';
 import type { Backend, Guarantees } from './ports/backend.ts';
 import { type Capability, capabilitiesOf } from './ports/capabilities.ts';
-import { type Engine, withCurrentNames, withFormerNames } from './ports/deprecated.ts';
 import type { OutboxStatus } from './ports/outbox-store.ts';
 import type { EngineEnv } from './runtime/async/time.ts';
 import { Context } from './runtime/context.ts';
@@ -83,15 +81,10 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * @param env The clock, timers and random source, such as the result of `createNodeEnv()`.
    * @param own A resource to dispose of when the coordinator is closed.
    */
-  constructor(backend: Backend<Tx> | Engine<Tx>, env: EngineEnv, own?: Disposable, options?: CoordinatorOptions) {
-    this.backend = withCurrentNames(backend);
+  constructor(backend: Backend<Tx>, env: EngineEnv, own?: Disposable, options?: CoordinatorOptions) {
+    this.backend = backend;
     this.#context = new Context(this.backend, env, options);
     this.#own = own;
-  }
-
-  /** @deprecated Use {@link Coordinator.backend}. This is the same backend with the former method names. */
-  get engine(): Engine<Tx> {
-    return withFormerNames(this.backend);
   }
 
   /** What the backend guarantees about fencing, failover and fairness. */
@@ -210,31 +203,14 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   cron(name: string, options: JobOptions, work: JobHandler<Tx>): Promise<Job<Tx>> {
     // biome-ignore lint/complexity/noArguments: the declared signature must keep rejecting this argument
-    return this.#cron('cron', name, options, work, arguments[3]);
-  }
-
-  /**
-   * @deprecated Use {@link Coordinator.cron}. This method differs only in its retries: it ignores `retryable: false`,
-   * and limits an error's `retryAfterMs` to `capMs`.
-   */
-  job(name: string, options: JobOptions, work: JobHandler<Tx>): Promise<Job<Tx>> {
-    // biome-ignore lint/complexity/noArguments: the declared signature must keep rejecting this argument
-    return this.#cron('job', name, options, work, arguments[3]);
-  }
-
-  #cron(call: CronCall, name: string, options: JobOptions, work: JobHandler<Tx>, extra: unknown): Promise<Job<Tx>> {
-    warnOfIgnored(this.#context.warnings, extra, `${call}() takes its options with the schedule, before the handler`);
-    return begin(this.#context, undefined, options, () => Job.start(this.#context, name, options, work, call));
+    const extra: unknown = arguments[3];
+    warnOfIgnored(this.#context.warnings, extra, 'cron() takes its options with the schedule, before the handler');
+    return begin(this.#context, undefined, options, () => Job.start(this.#context, name, options, work));
   }
 
   /** Lists every cron job that any instance has declared, with its schedule, next run and recent runs. */
   async cronJobs(options?: ListOptions): Promise<readonly JobStatus[]> {
     return listJobs(this.#context.env, this.backend, timeOfList('cronJobs', options));
-  }
-
-  /** @deprecated Use {@link Coordinator.cronJobs}. */
-  jobs(options?: ListOptions): Promise<readonly JobStatus[]> {
-    return this.cronJobs(options);
   }
 
   /**

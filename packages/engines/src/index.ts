@@ -1,22 +1,3 @@
-export type {
-  Ended,
-  EndOptions,
-  Held,
-  JobTurn,
-  JobWork,
-  JointHeld,
-  JointLock,
-  Limit,
-  LimitOptions,
-  ListenedStore,
-  Load,
-  LockTakeOptions,
-  Missed,
-  ParkedMessage,
-  SpendOptions,
-  TakeOptions,
-  Verdict,
-} from './api/deprecated.ts';
 export type { TypedCoordinator } from './api/typed-coordinator.ts';
 export { type CloseOptions, Coordinator } from './coordinator.ts';
 export type { Admin, AdminOptions } from './features/admin/admin.ts';
@@ -200,20 +181,6 @@ export type {
   TransactionalStore,
 } from './ports/backend.ts';
 export type { Capability } from './ports/capabilities.ts';
-export type {
-  Engine,
-  Joined,
-  Leases,
-  Logs,
-  MeterLimit,
-  Meters,
-  PoolUse,
-  Records,
-  Spent,
-  Stored,
-  Taken,
-  TakeRequest,
-} from './ports/deprecated.ts';
 export type { DueAnswer, DueQuery, DueWork } from './ports/due-work.ts';
 export type { InboxWrite, JournalPage, JournalRead, JournalStore, JournalWrite } from './ports/journal-store.ts';
 export type { AsideMessage, NumberedMessage, OutboxMessage, OutboxStatus, OutboxStore } from './ports/outbox-store.ts';

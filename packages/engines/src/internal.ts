@@ -26,7 +26,6 @@ export { processEnv } from './runtime/process/process-env.ts';
 export { randomId } from './runtime/random-id.ts';
 export { type StopOptions, stopOnAbort } from './runtime/stop-signal.ts';
 export { Operation } from './runtime/tracing/operation.ts';
-export { type CurrentOptions, currentOptions } from './runtime/validation/aliases.ts';
 export {
   checkAbove,
   checkFrom,
@@ -34,6 +33,7 @@ export {
   checkKnown,
   checkName,
   clampDuration,
+  knownOptions,
   type Names,
 } from './runtime/validation/arguments.ts';
 export { Warnings, WarningThrottle } from './runtime/warnings.ts';

@@ -1,7 +1,6 @@
 export { type CertificateValidityReason, certificateValidityReason } from './certificate-validity.ts';
 export type { Clock, EventLoop, Tasks, Timers } from './clock.ts';
 export { ConnectionLimiter } from './connection-limiter.ts';
-export { ClientPlaces } from './deprecated.ts';
 export { type Disk, DiskError, type DiskErrorCode, type DiskErrorReason, type File } from './disk.ts';
 export type { Env } from './env.ts';
 export { Histogram } from './histogram.ts';

@@ -36,14 +36,12 @@ export {
   type HybridClockOptions,
   hybridClock,
   type IdGenerator,
-  type IdMaker,
   type SnowflakeOptions,
   snowflake,
   ulid,
   uuidv7,
 } from './ids/index.ts';
 export type { Bytes } from './platform/bytes.ts';
-export { AnswerError, type InSurroundings, type Surroundings } from './platform/deprecated.ts';
 export type { OnEvent } from './platform/events.ts';
 export { ResponseError } from './platform/response-error.ts';
 export type { Runtime, RuntimeOptions } from './platform/runtime.ts';
@@ -52,7 +50,6 @@ export {
   type AdaptiveLimitOptions,
   type AttemptOptions,
   adaptiveLimit,
-  type BatchAnswer,
   type BatchedOptions,
   type BatchResult,
   type Breaker,
@@ -72,18 +69,12 @@ export {
   type FallbackHandler,
   type FallbackOptions,
   fallback,
-  GaveUpError,
   type Guard,
   type HedgeOptions,
   hedge,
-  type InTurn,
-  type InTurnOptions,
-  inTurn,
   type KeyedMutex,
   type KeyedMutexOptions,
   keyedMutex,
-  type OtherAnswer,
-  type Places,
   type RateLimitOptions,
   type ResilientOptions,
   RetriesExhaustedError,
@@ -111,7 +102,6 @@ export {
   type OutboxMessages,
   type OutboxOptions,
   type OutboxRelay,
-  type OutboxSender,
   outbox,
   SagaError,
   type SagaOptions,

@@ -13,7 +13,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 import { RedisServer, redisPrograms } from './redis-server.fixture.ts';
 
-const OPTIONS = { leaseMs: 1000, shards: 16, timeoutMs: 60_000 };
+const OPTIONS = { ttlMs: 1000, shards: 16, timeoutMs: 60_000 };
 const ACTORS = 24;
 const WAIT = { timeout: 60_000, interval: 25 };
 const CLI = fileURLToPath(new URL('../../../packages/quorate/bin/quorate.js', import.meta.url));

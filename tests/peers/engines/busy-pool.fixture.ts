@@ -75,7 +75,7 @@ export function testBusyPool(name: string, subject: BusyPoolSubject): void {
         .relay(({ body }) => delivered.push(body))
         .catch(() => {});
       let finishJob: (() => void) | undefined;
-      await app.shared.job(
+      await app.shared.cron(
         id,
         { everyMs: 1000 },
         () => finishJob !== undefined || new Promise<void>((resolve) => (finishJob = resolve)),
@@ -91,7 +91,7 @@ export function testBusyPool(name: string, subject: BusyPoolSubject): void {
       await eventually(() => expect(delivered).toEqual(['sent']));
       finishJob!();
       await eventually(async () =>
-        expect((await other.shared.jobs()).find((job) => job.name === id)?.runs).toContainEqual(
+        expect((await other.shared.cronJobs()).find((job) => job.name === id)?.runs).toContainEqual(
           expect.objectContaining({ endedAt: expect.any(Date) }),
         ),
       );

@@ -98,7 +98,7 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
     await postgres(pool, { schema: 'locked' }).prepare();
     const all = (seconds: string): Promise<Ended[]> =>
       Promise.all(
-        ['locks', 'jobs', 'outbox', 'sagas'].map((name) => ask(name, '--prefix', 'locked', '--timeout', seconds)),
+        ['locks', 'cron', 'outbox', 'sagas'].map((name) => ask(name, '--prefix', 'locked', '--timeout', seconds)),
       );
     const client = await pool.connect();
     await client.query('begin; lock locked.quorate_lease, locked.quorate_record, locked.quorate_outbox');
@@ -123,7 +123,7 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
         const message = command.startsWith('actors') ? /no response within 2100 ms/ : /longer --timeout\n$/;
         expect(ended, command).toMatchObject({ status: 1, err: expect.stringMatching(message) });
       };
-      await Promise.all(['sagas x', 'locks', 'jobs', 'outbox'].map(timesOut));
+      await Promise.all(['sagas x', 'locks', 'cron', 'outbox'].map(timesOut));
       await Promise.all(['queues', 'queues x', 'streams list', 'actors list x'].map(timesOut));
       const waiting = () => pool.query('select from pg_locks where not granted');
       await expect.poll(waiting, { timeout: 10_000 }).toMatchObject({ rowCount: 0 });
@@ -196,7 +196,7 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
     const { token } = await shared.lock('door').acquire();
     // Stop the job from its error handler, before the next run can start.
     let stop = (): void => {};
-    const job = await shared.job('report', { everyMs: 1000, attemptsMax: 1, onError: () => stop() }, () => {
+    const job = await shared.cron('report', { everyMs: 1000, attemptsMax: 1, onError: () => stop() }, () => {
       throw new Error('no paper');
     });
     stop = () => void job.stop();
@@ -217,8 +217,8 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
     const locks = await ask('locks', 'door');
     expect(locks.out).toMatch(/^NAME +TOKEN +SINCE +SECONDS LEFT +WAITING\ndoor +\d+ +\d{4}-\d\d-\d\dT\S+Z +\d+ +-\n$/);
     expect(objects(await ask('locks', 'door', '--json'))).toMatchObject([{ name: 'door', token: String(token) }]);
-    expect((await ask('jobs')).out).toMatch(/\nreport +\S+ +failed +1 .* Error: no paper\n$/);
-    expect(objects(await ask('jobs', 'report', '--json'))[0]).toMatchObject({ outcome: 'failed' });
+    expect((await ask('cron')).out).toMatch(/\nreport +\S+ +failed +1 .* Error: no paper\n$/);
+    expect(objects(await ask('cron', 'report', '--json'))[0]).toMatchObject({ outcome: 'failed' });
     expect(objects(await ask('outbox', '--json'))).toMatchObject([{ name: 'mail', waiting: 1, parked: 0 }]);
     expect(await ask('outbox', 'mail')).toMatchObject({ status: 0, out: expect.not.stringContaining('private') });
     expect((await ask('sagas')).out).toMatch(/\norders +7 +stuck +send +\S+Z +1 +no stamps\n$/);
@@ -237,7 +237,7 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
     await shared.prepare();
     const act = (...args: string[]): Promise<Ended> => ask(...args, '--prefix', 'acting');
     // A job may have the name of an action.
-    await (await shared.job('run', { cron: '0 3 1 1 *' }, () => {})).stop();
+    await (await shared.cron('run', { cron: '0 3 1 1 *' }, () => {})).stop();
     const [hooks, stop] = [shared.outbox('hooks'), new AbortController()];
     await shared.once('hooks', (tx) => hooks.send(tx, ...['a', 'b', 'c'].map((key) => ({ key, body: 1 }))));
     const relaying = hooks.relay(() => Promise.reject(new Error('gone')), { attemptsMax: 1, signal: stop.signal });
@@ -249,11 +249,11 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
       .run('7', {});
 
     const [listed, dropped, retried, ...refused] = await Promise.all([
-      act('jobs', 'run'),
+      act('cron', 'run'),
       act('outbox', 'drop', 'hooks', 'a', '--json'),
       act('sagas', 'retry', 'orders', '7'),
-      act('jobs', 'pause', 'unknown'),
-      act('outbox', 'retry', 'unknown', 'a'),
+      act('cron', 'pause', 'unknown'),
+      act('outbox', 'redrive', 'unknown', 'a'),
       act('sagas', 'retry', 'orders', '8'),
       act('outbox', 'drop', 'hooks'),
     ]);
@@ -267,13 +267,13 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
       { status: 2, err: expect.stringContaining('usage: quorate outbox drop') },
     ]);
     const [all] = await Promise.all([
-      act('outbox', 'retry', 'hooks', '--all'),
-      act('jobs', 'pause', 'run'),
-      act('jobs', 'run', 'run'),
+      act('outbox', 'redrive', 'hooks', '--all'),
+      act('cron', 'pause', 'run'),
+      act('cron', 'run', 'run'),
     ]);
     expect(all.out).toBe('outbox hooks: requeued 2 dead letters\n');
-    expect(await shared.jobs()).toMatchObject([{ isPaused: true, runs: [{ outcome: 'retrying', attempts: 0 }] }]);
-    expect((await act('jobs')).out).toContain('pending, paused');
+    expect(await shared.cronJobs()).toMatchObject([{ isPaused: true, runs: [{ outcome: 'retrying', attempts: 0 }] }]);
+    expect((await act('cron')).out).toContain('pending, paused');
     await shared.close();
   });
 
@@ -307,13 +307,13 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
 
   test('show a run as abandoned if no process holds its lease', async () => {
     const shared = postgres(pool);
-    const job = await shared.job('endless', { everyMs: 3_600_000, ttlMs: 600_000 }, () => new Promise(() => {}));
+    const job = await shared.cron('endless', { everyMs: 3_600_000, ttlMs: 600_000 }, () => new Promise(() => {}));
     job.runNow().catch(() => {});
     await expect.poll(async () => (await job.history())[0]?.outcome, { timeout: 60_000 }).toBe('running');
-    expect((await ask('jobs', 'endless')).out).toMatch(/\nendless +\S+ +running /);
+    expect((await ask('cron', 'endless')).out).toMatch(/\nendless +\S+ +running /);
     await pool.query("delete from quorate_lease where name = 'job/endless'");
-    expect((await ask('jobs', 'endless')).out).toMatch(/\nendless +\S+ +abandoned /);
-    expect(objects(await ask('jobs', 'endless', '--json'))).toMatchObject([{ outcome: 'running', isAbandoned: true }]);
+    expect((await ask('cron', 'endless')).out).toMatch(/\nendless +\S+ +abandoned /);
+    expect(objects(await ask('cron', 'endless', '--json'))).toMatchObject([{ outcome: 'running', isAbandoned: true }]);
     await shared.close({ timeoutMs: 1 });
   });
 
@@ -325,7 +325,7 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
       expect(err).toMatch(/^quorate: \S/);
       expect(out + err).not.toContain('hush');
     }
-    expect((await quorate(['jobs', '--help'], { environment: { QUORATE_ENGINE: url } })).out).not.toContain('hush');
+    expect((await quorate(['cron', '--help'], { environment: { QUORATE_ENGINE: url } })).out).not.toContain('hush');
   });
 });
 

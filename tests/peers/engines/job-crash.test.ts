@@ -20,7 +20,7 @@ const PROGRAM = `
   const pool = new pg.Pool();
   const shared = postgres(pool);
   const options = { everyMs: ${EVERY_MS}, missed: 'all', attemptsMax: 100, ttlMs: 1500 };
-  await shared.job('report', options, async ({ scheduledAt }) => {
+  await shared.cron('report', options, async ({ scheduledAt }) => {
     const at = scheduledAt.getTime();
     await pool.query('insert into begun (at, pid) values ($1, $2)', [at, process.pid]);
     await setTimeout(100);

@@ -190,7 +190,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
       meanwhile = async () => {
         meanwhile = undefined;
         deadlocks = 1;
-        expect(await outbox.retry('a')).toBe(1);
+        expect(await outbox.redrive('a')).toBe(1);
       };
       await read();
       const again = await read();
@@ -250,7 +250,7 @@ describe.each(programs.map((program) => [program.name, program] as const))('%s',
     };
     const before = await read();
     expect(await shared.backend.records.list('job/')).toEqual([]);
-    expect(await shared.outbox('x').retry('7')).toBe(0);
+    expect(await shared.outbox('x').redrive('7')).toBe(0);
     expect((await read()) - before).toBeLessThan(1000);
     await pool.end();
   });

@@ -153,7 +153,7 @@ describe.each(mysqlPrograms())('$name', (program) => {
     const { store, held } = await opened(shared, 'retried', upTo(2));
     await store.read('retried', 0, 1, held, undefined);
     const late = pausingStore(() =>
-      store.park('retried', 1, true, 'no', held).then(() => shared.outbox('retried').retry('k')),
+      store.park('retried', 1, true, 'no', held).then(() => shared.outbox('retried').redrive('k')),
     );
     await late.read('retried', 1, 2, held, undefined);
     expect(bodiesOf(await store.read('retried', 0, 2, held, undefined))).toEqual(upTo(2));

@@ -385,7 +385,7 @@ describe.skipIf(programs === undefined)('PostgreSQL under adverse conditions', (
       },
       { signal: stop.signal },
     );
-    const job = await shared.job(
+    const job = await shared.cron(
       'report',
       { everyMs: 250, missed: 'all', attemptsMax: 100 },
       async ({ scheduledAt }) => {

@@ -106,7 +106,7 @@ describe.skipIf(programs === undefined)('PostgreSQL', () => {
       await store.park('retried', (await read())[0]!.position, true, 'no', held);
       await withClient(async (client) => {
         await client.query('begin');
-        await postgres(client).outbox('retried').retry('a');
+        await postgres(client).outbox('retried').redrive('a');
         await send(2);
         await read();
         await client.query('commit');

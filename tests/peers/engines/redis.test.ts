@@ -234,9 +234,9 @@ function testServer(program: string): void {
         resolve(shared.close({ jobsMs: 60_000 }));
         await shared.presence('room').join('ann', {});
       };
-      void shared.job('x', { everyMs: 1e10 }, work).then((job) => job.runNow());
+      void shared.cron('x', { everyMs: 1e10 }, work).then((job) => job.runNow());
     });
-    expect(await shared.jobs()).toMatchObject([{ runs: [{ outcome: 'done' }] }]);
+    expect(await shared.cronJobs()).toMatchObject([{ runs: [{ outcome: 'done' }] }]);
     close();
   });
 

@@ -7,7 +7,6 @@
  * @typedef {{
  *   readonly markdown: string,
  *   readonly isInternal: boolean,
- *   readonly isDeprecated: boolean,
  *   readonly hasExample: boolean,
  * }} Doc
  */
@@ -33,7 +32,6 @@ export function docOf({ text, comments }, node) {
   return {
     markdown: sections.map(sectionMarkdown).filter(Boolean).join('\n\n'),
     isInternal: /(^|\s)@internal\b/.test(body),
-    isDeprecated: /(^|\s)@deprecated\b/.test(body),
     hasExample: /^@example\b/m.test(body),
   };
 }

@@ -53,7 +53,7 @@ test.each(COVERED)('every entry point of %s has an example', (specifier) => {
     const docs = nodes.map((node) => docOf(file, node));
     const isFunction = nodes.some(({ type }) => type === 'TSDeclareFunction' || type === 'VariableDeclaration');
     const isEntryPoint = listed.includes(name) || (isFunction && specifier !== 'quorate/cluster/client');
-    return isEntryPoint && !docs.some((doc) => doc.hasExample) && !docs.every((doc) => doc.isDeprecated);
+    return isEntryPoint && !docs.some((doc) => doc.hasExample);
   });
   expect(missing.map(({ name }) => name)).toEqual([]);
 });

@@ -46,8 +46,7 @@ export function referencePages(repo, read) {
 }
 
 const docsOf = (/** @type {Item} */ { file, nodes }) => nodes.map((node) => docOf(file, node));
-const isDeprecated = (/** @type {Item} */ item) => docsOf(item).every((doc) => doc.isDeprecated);
-const isShown = (/** @type {Item} */ item) => !isDeprecated(item) && !docsOf(item).every((doc) => doc.isInternal);
+const isShown = (/** @type {Item} */ item) => !docsOf(item).every((doc) => doc.isInternal);
 const isType = (/** @type {Item} */ { nodes }) => nodes.every(({ type }) => /^TS(Interface|TypeAlias)/.test(type));
 const isClass = (/** @type {Item} */ { nodes }) => nodes.some(({ type }) => type === 'ClassDeclaration');
 
@@ -84,13 +83,11 @@ function groupsOf(shown) {
  * @param {readonly Group[]} groups
  * @param {(item: Item) => string[]} linkTo
  */
-function pageOf({ specifier, exported }, groups, linkTo) {
-  const deprecated = exported.filter(isDeprecated).map((item) => listItem(item.name, docsOf(item)[0]?.markdown ?? ''));
+function pageOf({ specifier }, groups, linkTo) {
   return `${[
     `---\nsearch: ${SEARCHABLE.includes(specifier)}\n---\n# ${specifier}`,
     `Import these names from \`'${specifier}'\`.`,
     ...groups.flatMap(([heading, items]) => [`## ${heading}`, ...items.flatMap((item) => sectionOf(item, linkTo))]),
-    ...(deprecated.length === 0 ? [] : ['## Deprecated names', ...deprecated]),
   ].join('\n\n')}\n`;
 }
 

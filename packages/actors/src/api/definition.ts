@@ -15,17 +15,7 @@ export interface ActorCallOptions {
 }
 
 /** When an alarm fires: after a delay in milliseconds, or at a time on the backend's clock. */
-export type AlarmTime =
-  | { readonly delayMs: number }
-  | { readonly runAt: Date | number }
-  | {
-      /** @deprecated Use `delayMs`. */
-      readonly afterMs: number;
-    }
-  | {
-      /** @deprecated Use `runAt`. */
-      readonly at: Date | number;
-    };
+export type AlarmTime = { readonly delayMs: number } | { readonly runAt: Date | number };
 
 /** The second argument of {@link ActorSelf.alarm}. */
 export type AlarmOptions = AlarmTime & {

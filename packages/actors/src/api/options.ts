@@ -1,9 +1,8 @@
 import {
-  type CurrentOptions,
   checkAbove,
   checkFrom,
-  currentOptions,
   invalid,
+  knownOptions,
   type Names,
   type StopOptions,
   shown,
@@ -32,8 +31,6 @@ export interface ActorsOptions extends StopOptions {
   readonly shards?: number | undefined;
   /** How long the actors of a crashed process stay unavailable, in milliseconds. At least 500. Default 10,000. */
   readonly ttlMs?: number | undefined;
-  /** @deprecated Use `ttlMs`. */
-  readonly leaseMs?: number | undefined;
   /** How long a call or an alarm may take, including retries, in milliseconds. Default 30,000. */
   readonly timeoutMs?: number | undefined;
   /**
@@ -60,7 +57,7 @@ export interface ActorsOptions extends StopOptions {
   readonly clientOnly?: boolean | undefined;
 }
 
-const OPTIONS: Names<CurrentOptions<'startActors', ActorsOptions>> = {
+const OPTIONS: Names<ActorsOptions> = {
   group: true,
   host: true,
   port: true,
@@ -93,7 +90,7 @@ export function checkGroup(group: string): string {
 }
 
 export function settingsOf(given: ActorsOptions): Settings {
-  const options = currentOptions('startActors', given, OPTIONS);
+  const options = knownOptions('startActors', given, OPTIONS);
   const { clientOnly = false, deferAfterFailures = 9 } = options;
   if (typeof clientOnly !== 'boolean') throw invalid(`clientOnly must be true or false, not ${shown(clientOnly)}`);
   return {

@@ -4,7 +4,7 @@
  * rollback, and a timer that outlives the handler cannot change anything.
  */
 import { EngineError } from '@quorate/engines';
-import { checkFrom, checkName, clampDuration, currentOptions, invalid, shown } from '@quorate/engines/internal';
+import { checkFrom, checkName, clampDuration, invalid, knownOptions, shown } from '@quorate/engines/internal';
 import type { CallChain } from '@quorate/patterns/actors';
 import type { Instant } from '@quorate/patterns/base';
 import { type ActorCallOptions, type ActorType, type AlarmOptions, checkType } from '../api/definition.ts';
@@ -228,7 +228,7 @@ function fits(list: readonly { readonly args?: string | undefined }[], args: str
 
 function dueTimeOf(time: AlarmOptions, now: number): number {
   const given = time as { readonly delayMs?: number; readonly runAt?: Date | number; id?: string; argument?: unknown };
-  const { delayMs, runAt } = currentOptions('alarm', given, { delayMs: true, runAt: true, id: true, argument: true });
+  const { delayMs, runAt } = knownOptions('alarm', given, { delayMs: true, runAt: true, id: true, argument: true });
   if ((delayMs === undefined) === (runAt === undefined)) throw invalid('alarm: set either delayMs or runAt');
   if (typeof runAt === 'string') throw invalid(`runAt must be a Date or milliseconds since 1970, not ${shown(runAt)}`);
   const waitMs =

@@ -13,7 +13,7 @@ export const counter = defineActor('counter', {
       self.state.text = text;
       return text;
     },
-    remind: (self, afterMs: number) => self.alarm('ring', { afterMs }),
+    remind: (self, delayMs: number) => self.alarm('ring', { delayMs }),
     remove: (self) => self.remove(),
   },
   reads: { count: (self) => self.state.count, state: (self) => self.state },

@@ -1,4 +1,3 @@
-export type { Heard, Rooms } from './deprecated.ts';
 export {
   type PresenceRoom,
   type PubSubChannel,

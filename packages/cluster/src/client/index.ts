@@ -34,7 +34,6 @@ export type {
 } from '../protocol/users.ts';
 export type { ClusterAdministration } from './administration.ts';
 export { Client, connect } from './client.ts';
-export type { ShownRole, ShownUser, ShownUsers } from './deprecated.ts';
 export type { ReadOptions, ScanOptions } from './key-calls.ts';
 export { type Bytes, type Keys, prefixEnd, toBytes, toText } from './keys.ts';
 export type { Lease } from './lease.ts';

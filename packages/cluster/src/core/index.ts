@@ -85,13 +85,4 @@ export {
   isAuthError,
 } from './audit.ts';
 export type { Core, CoreMeasurements, CoreUsers, WatchHandle, WholeNode } from './core.ts';
-export {
-  isAboutRights,
-  isPlace,
-  NOBODYS_LEASE,
-  type ShownRole,
-  type ShownUser,
-  type ShownUsers,
-  type Who,
-} from './deprecated.ts';
 export type { StateView, StoredUser, StoredUsers, VersionView } from './state-view.ts';

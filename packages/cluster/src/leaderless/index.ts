@@ -11,7 +11,6 @@ export type {
 export type { TextStore } from './api/text-store.ts';
 export type { Channel } from './broadcast/channels.ts';
 export { DataNode, type DataNodeConfig, type StoreTypes } from './data-node.ts';
-export type { Answers, DataFigures, HeldPartition, Keeper, KeptPartition, Present, Question } from './deprecated.ts';
 export type { StoreDiskOptions } from './disk/opening.ts';
 export { StoreDisk } from './disk/store-disk.ts';
 export type { ExpiringOptions, ExpiringStore } from './expiry/expiring-store.ts';

@@ -1,4 +1,3 @@
-export { Gathering, PACE, Suspicions } from './deprecated.ts';
 export { MemberCountBarrier, READY_MS, type ReadyOptions } from './member-count-barrier.ts';
 export { GOSSIP_DEFAULTS, type MemberChange, Members, type MembersOptions, type MemberView } from './members.ts';
 export { checkedPackets, type PacketSeal } from './packet-seal.ts';

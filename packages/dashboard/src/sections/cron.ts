@@ -65,7 +65,7 @@ function jobsTable(jobs: readonly JobStatus[], params: Params): Table {
     }),
     empty: {
       title: 'No cron jobs yet',
-      hint: 'A job appears here once an instance has declared it with shared.job().',
+      hint: 'A job appears here once an instance has declared it with shared.cron().',
     },
     ...footer,
   };

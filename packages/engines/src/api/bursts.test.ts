@@ -36,7 +36,7 @@ test('a thousand jobs that are due together each run once', () =>
   behindOneConnection(2, async (env, shared) => {
     const ran: string[] = [];
     const options = { everyMs: 180_000, ttlMs: 3000 };
-    await Promise.all(KEYS.map((name) => shared.job(name, options, () => ran.push(name))));
+    await Promise.all(KEYS.map((name) => shared.cron(name, options, () => ran.push(name))));
     while (ran.length === 0) await sleep(env, 10_000);
     await sleep(env, 90_000);
     expect(ran.toSorted()).toEqual(KEYS.toSorted());
@@ -93,7 +93,7 @@ test('after close, a cache holds no lease and acquires none, whatever was in fli
     expect([asks.mock.calls, releases.mock.calls]).toEqual([[], []]);
   }));
 
-test('jobs wait while runningMax others run, miss no run, and stop waiting after close', () =>
+test('jobs wait while concurrentMax others run, miss no run, and stop waiting after close', () =>
   behindOneConnection(1, async (env, shared) => {
     let [running, most, ran] = [0, 0, 0];
     const work = async (): Promise<void> => {
@@ -102,8 +102,8 @@ test('jobs wait while runningMax others run, miss no run, and stop waiting after
       running -= 1;
       ran += 1;
     };
-    const options = { everyMs: 600_000, missed: 'none', runningMax: 3 } as const;
-    const jobs = await Promise.all(KEYS.slice(0, 20).map((name) => shared.job(name, options, work)));
+    const options = { everyMs: 600_000, missed: 'none', concurrentMax: 3 } as const;
+    const jobs = await Promise.all(KEYS.slice(0, 20).map((name) => shared.cron(name, options, work)));
     while (ran === 0) await sleep(env, 1000);
     await sleep(env, 300_000);
     expect([most, ran]).toEqual([3, 20]);
@@ -116,9 +116,9 @@ test('jobs wait while runningMax others run, miss no run, and stop waiting after
 test('queued jobs do not count as missed by a later instance, and do not block other jobs', () =>
   behindOneConnection(1, async (env, first, later) => {
     const ran: string[] = [];
-    const start = (shared: Coordinator, names: readonly string[], runningMax: number) => {
-      const options = { everyMs: 3_000_000, missed: 'none', runningMax } as const;
-      return Promise.all(names.map((name) => shared.job(name, options, () => sleep(env, 60_000 + ran.push(name)))));
+    const start = (shared: Coordinator, names: readonly string[], concurrentMax: number) => {
+      const options = { everyMs: 3_000_000, missed: 'none', concurrentMax } as const;
+      return Promise.all(names.map((name) => shared.cron(name, options, () => sleep(env, 60_000 + ran.push(name)))));
     };
     const names = KEYS.slice(0, 10);
     await start(first, names, 2);

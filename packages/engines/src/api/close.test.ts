@@ -33,7 +33,7 @@ test('close ends leaders, candidates and pending starts without unhandled reject
     void shared.election('sleeper').run(({ signal }) => delay(60_000, undefined, { signal }));
     await new Promise((resolve) => setImmediate(resolve));
     await shared.close();
-    void shared.job('nightly', { everyMs: 1000 }, () => {});
+    void shared.cron('nightly', { everyMs: 1000 }, () => {});
   });
   expect(found).toEqual([]);
 });
@@ -86,7 +86,7 @@ test.each<[string, (shared: Coordinator<never>) => unknown]>([
   ['a saga', (shared) => shared.sagas('s', [{ name: 'a', run: (_scope, call) => untilAborted(call) }]).run('x', 1)],
   ['an election', (shared) => shared.election('e').run(untilAborted)],
   ['a registration', (shared) => shared.register('web', {})],
-  ['a job', (shared) => shared.job('j', { everyMs: 500 }, untilAborted)],
+  ['a job', (shared) => shared.cron('j', { everyMs: 500 }, untilAborted)],
   ['a semaphore', (shared) => shared.semaphore('s', { size: 2 }).run(untilAborted)],
 ])('close needs no timer to end %s', async (_what, begin) => {
   vi.useFakeTimers();
@@ -104,7 +104,7 @@ test('registering a job on a silent backend, or waiting for a saga, does not out
     vi.spyOn(engine.records, 'get').mockReturnValue(new Promise(() => {}));
     const codes: string[] = [];
     const sagas = shared.sagas('order', [{ name: 'pay', run: () => {} }]);
-    for (const call of [shared.job('j', { everyMs: 1000 }, () => {}), sagas.run('1', 0)])
+    for (const call of [shared.cron('j', { everyMs: 1000 }, () => {}), sagas.run('1', 0)])
       call.catch(({ code }) => codes.push(code));
     await sleep(env, 100);
     await shared.close();
@@ -154,7 +154,7 @@ test("close waits at most 5 more seconds for a silent backend, whatever a lock's
 
 describe('a closed coordinator', () => {
   test.each([
-    ['job', (shared) => shared.job('x', { everyMs: 1000 }, () => {})],
+    ['job', (shared) => shared.cron('x', { everyMs: 1000 }, () => {})],
     ['register', (shared) => shared.register('web', 1)],
     ['instances', (shared) => shared.instances('web')],
     ['settings', (shared) => shared.settings('shop', { color: 'green' })],

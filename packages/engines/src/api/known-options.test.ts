@@ -36,7 +36,7 @@ const CALLS: Readonly<Record<string, (shared: Shared, options: never) => unknown
   limitFetch: (shared, options) => limitFetch(fetch, shared.limit('x', { perSecond: 1 }), options),
   limitDispatch: (shared, options) => limitDispatch(shared.limit('x', { perSecond: 1 }), options),
   cron: (shared, options) => shared.cron('x', options, () => {}),
-  job: (shared, options) => shared.job('x', options, () => {}),
+  job: (shared, options) => shared.cron('x', options, () => {}),
   once: (shared, options) => shared.once('x', () => 1, options),
   idempotency: (shared, options) => idempotency(shared, options),
   cache: (shared, options) => shared.cache('x', () => 1, options),
@@ -98,7 +98,7 @@ test('inherited or undefined properties do not count as unknown options', async 
 test('options passed to a call that takes none raise a warning that says where they belong', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   await using shared = memory();
-  await Reflect.apply(shared.job, shared, ['j', { everyMs: 60_000 }, () => {}, { attemptsMax: 1 }]);
+  await Reflect.apply(shared.cron, shared, ['j', { everyMs: 60_000 }, () => {}, { attemptsMax: 1 }]);
   Reflect.apply(shared.outbox, shared, ['o', { pollMs: 5 }]);
   expect(warn.mock.calls.map(([said]) => said)).toEqual([
     expect.stringMatching(/^attemptsMax: ignored.* with the schedule/),
@@ -109,8 +109,8 @@ test('options passed to a call that takes none raise a warning that says where t
 test('an invalid duration is refused by name', async () => {
   await using shared = memory();
   await expect(shared.register('web', 1, { ttlMs: Number.NaN })).rejects.toThrow('ttlMs must be a number');
-  await expect(shared.job('j', { everyMs: 60_000, baseMs: 1 / 0 }, () => {})).rejects.toThrow(
-    'baseMs must be a number',
+  await expect(shared.cron('j', { everyMs: 60_000, runMaxMs: 1 / 0 }, () => {})).rejects.toThrow(
+    'runMaxMs must be a number',
   );
 });
 
@@ -155,7 +155,7 @@ test('listeners in an options object are called as its methods', () =>
     await (await shared.settings('s', { a: 1 }, ofSettings)).set({ a: 2 });
     await shared.register('web', 1);
     await shared.instances('web', ofInstances);
-    await shared.job('j', ofJob, () => Promise.reject(new Error('no')));
+    await shared.cron('j', ofJob, () => Promise.reject(new Error('no')));
     const cache = shared.cache('c', vi.fn().mockResolvedValueOnce(1).mockRejectedValue(new Error('no')), ofCache);
     for (let i = 0; i < 2; i++) await cache.get('a').then(() => sleep(env, 2000));
     for (const each of [ofSettings, ofInstances]) expect(each.onChange.mock.contexts[0]).toBe(each);

@@ -62,7 +62,7 @@ test('a full backend does not block a finished once(), and stores the result whe
 
 test('a resumed job stays active when a timed-out pause arrives later', () =>
   simulated(async (shared, env, { records }) => {
-    const job = await shared.job('x', { everyMs: 3_600_000 }, () => {});
+    const job = await shared.cron('x', { everyMs: 3_600_000 }, () => {});
     const put = records.put.bind(records);
     records.put = (key, value, revision) => {
       records.put = put;
@@ -71,7 +71,7 @@ test('a resumed job stays active when a timed-out pause arrives later', () =>
     await expect(job.pause()).rejects.toMatchObject({ code: 'timed-out' });
     await job.resume();
     await sleep(env, 3000);
-    expect((await shared.jobs()).filter(({ isPaused }) => isPaused)).toEqual([]);
+    expect((await shared.cronJobs()).filter(({ isPaused }) => isPaused)).toEqual([]);
     await job.stop();
   }));
 

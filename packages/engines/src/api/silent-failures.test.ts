@@ -33,14 +33,14 @@ async function reported(run: (shared: Coordinator, env: Env) => Promise<void>) {
 test('a hung job is reported once, measured and listed, but not interrupted', async () => {
   const { warnings, events } = await reported(async (shared, env) => {
     let signal: AbortSignal | undefined;
-    await shared.job('sync', { everyMs: MINUTE_MS, ttlMs: 5 * MINUTE_MS }, (run) => {
+    await shared.cron('sync', { everyMs: MINUTE_MS, ttlMs: 5 * MINUTE_MS }, (run) => {
       signal = run.signal;
       return hang();
     });
     await sleep(env, 9 * MINUTE_MS);
-    expect((await shared.jobs())[0]?.isStalled).toBeUndefined();
+    expect((await shared.cronJobs())[0]?.isStalled).toBeUndefined();
     await sleep(env, 30 * MINUTE_MS);
-    expect([(await shared.jobs())[0]?.isStalled, signal?.aborted]).toEqual([true, false]);
+    expect([(await shared.cronJobs())[0]?.isStalled, signal?.aborted]).toEqual([true, false]);
   });
   expect(warnings).toEqual([expect.stringContaining('job sync has been running for 600 s')]);
   expect(events.filter((event) => event.includes('stall'))).toEqual(['job.stall']);
@@ -48,7 +48,7 @@ test('a hung job is reported once, measured and listed, but not interrupted', as
 
 test('warnAfterMs sets when a job counts as stalled, and the stall ends with the run', async () => {
   const { warnings, events } = await reported(async (shared, env) => {
-    const job = await shared.job('sync', { everyMs: 1e10, warnAfterMs: 2000 }, () => sleep(env, 3000));
+    const job = await shared.cron('sync', { everyMs: 1e10, warnAfterMs: 2000 }, () => sleep(env, 3000));
     await job.runNow();
     await sleep(env, 5000);
   });
@@ -78,7 +78,7 @@ test('a hung delivery is reported at its first timeout', async () => {
 });
 
 const DECLARE = {
-  job: (shared: Coordinator, work: () => void) => shared.job('x', { everyMs: 1e10 }, work),
+  job: (shared: Coordinator, work: () => void) => shared.cron('x', { everyMs: 1e10 }, work),
   relay: (shared: Coordinator, work: () => void) => void shared.outbox('x').relay(work),
   saga: (shared: Coordinator, work: () => void) => shared.sagas('x', [{ name: 'pay', run: work }]),
 };
@@ -90,7 +90,7 @@ test.each(['job', 'relay', 'saga'] as const)(
     const declare = (...all: (() => void)[]) =>
       reported(async (shared) => {
         await Promise.all(all.map((work) => DECLARE[kind](shared, work)));
-        if (kind === 'job') expect((await shared.jobs())[0]?.isDuplicate).toBe(all.includes(second) || undefined);
+        if (kind === 'job') expect((await shared.cronJobs())[0]?.isDuplicate).toBe(all.includes(second) || undefined);
       });
     expect((await declare(first, first)).warnings).toEqual([]);
     const { warnings, events } = await declare(first, second);
@@ -104,7 +104,7 @@ test('a job or a relay may be declared again after it was stopped', async () => 
     for (const _ of [1, 2]) {
       const stop = new AbortController();
       void shared.outbox().relay(() => {}, { signal: stop.signal });
-      await (await shared.job('x', { everyMs: 1e10 }, () => {})).stop();
+      await (await shared.cron('x', { everyMs: 1e10 }, () => {})).stop();
       stop.abort();
     }
   });

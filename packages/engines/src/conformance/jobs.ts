@@ -17,14 +17,14 @@ export const jobCases: readonly EngineCase[] = [
           clients.push(await subject.open({ wallAheadMs: hours * 3_600_000 }));
         const options = { everyMs: 500, ttlMs: subject.ttlMs, missed: 'all' } as const;
         const work = ({ scheduledAt }: { readonly scheduledAt: Date }): void => void begun.push(scheduledAt.getTime());
-        const jobs = await Promise.all(clients.map(({ shared }) => shared.job('each time', options, work)));
+        const jobs = await Promise.all(clients.map(({ shared }) => shared.cron('each time', options, work)));
         while (begun.length < 5) await sleep(subject.env, 100);
         await Promise.all(jobs.map((job) => job.stop()));
         const now = (await engine.now?.()) ?? subject.env.clock.wall();
         expectThat(begun.at(-1)! <= now, `the run scheduled for ${begun.at(-1)} started early: the time is ${now}`);
         const expected = begun.map((_, i) => begun[0]! + i * 500);
         expectEqual(begun, expected, 'scheduled times of the runs');
-        const [status] = (await clients[1]!.shared.jobs()).filter(({ name }) => name === 'each time');
+        const [status] = (await clients[1]!.shared.cronJobs()).filter(({ name }) => name === 'each time');
         // A process that is stopped while claiming the next run leaves that run in the history as pending.
         const isLeft = status?.runs[0]?.outcome === 'retrying' && status.runs[0].startedAt === undefined;
         const listed = status?.runs.slice(isLeft ? 1 : 0).map(({ scheduledAt }) => scheduledAt.getTime());
@@ -43,7 +43,7 @@ export const jobCases: readonly EngineCase[] = [
         const options = { everyMs, ttlMs: subject.ttlMs, timeoutMs: 2 * subject.ttlMs, onError: () => {} };
         const { records } = second!.shared.backend;
         const attempts: string[] = [];
-        const job = await second!.shared.job('taken over', options, ({ attempt }) =>
+        const job = await second!.shared.cron('taken over', options, ({ attempt }) =>
           attempts.push(`second ${attempt}`),
         );
         await job.stop();
@@ -53,13 +53,13 @@ export const jobCases: readonly EngineCase[] = [
         const earlier = JSON.stringify({ ...record, doneUntil: record.doneUntil - everyMs });
         await records.put('job/taken over', new TextEncoder().encode(earlier), revision);
         let isOver = false;
-        const former = await first!.shared.job('taken over', options, async ({ attempt, signal }) => {
+        const former = await first!.shared.cron('taken over', options, async ({ attempt, signal }) => {
           attempts.push(`first ${attempt}`);
           first!.link.set('hold');
           while (!signal.aborted || !isOver) await sleep(subject.env, 50);
         });
         while (attempts.length === 0) await sleep(subject.env, 50);
-        const latter = await second!.shared.job('taken over', options, ({ attempt }) => {
+        const latter = await second!.shared.cron('taken over', options, ({ attempt }) => {
           attempts.push(`second ${attempt}`);
         });
         while (attempts.length === 1) await sleep(subject.env, 50);
@@ -78,8 +78,8 @@ export const jobCases: readonly EngineCase[] = [
       withClients(subject, 2, async (worker, operator) => {
         const everyMs = Math.max(3_600_000, Math.floor(subject.env.clock.wall() / 1.5));
         const { admin } = operator!.shared;
-        const status = async () => (await operator!.shared.jobs()).find(({ name }) => name === 'operated');
-        const declare = () => worker!.shared.job('operated', { everyMs, ttlMs: subject.ttlMs }, () => {});
+        const status = async () => (await operator!.shared.cronJobs()).find(({ name }) => name === 'operated');
+        const declare = () => worker!.shared.cron('operated', { everyMs, ttlMs: subject.ttlMs }, () => {});
         await (await declare()).stop();
         expectEqual((await status())?.schedule, { everyMs }, 'schedule');
         expectEqual((await status())!.nextRunAt!.getTime() % everyMs, 0, 'offset of the next run');

@@ -78,7 +78,7 @@ export const outboxCases: readonly EngineCase[] = [
       seen.push(each);
     };
     const controller = new AbortController();
-    const relaying = outbox.relay(deliver, { signal: controller.signal, pollMs: 50, delayMs: () => 20 });
+    const relaying = outbox.relay(deliver, { signal: controller.signal, pollMs: 50, retryDelayMs: () => 20 });
     const of = (key: string): number[] => [...new Set(seen.filter((each) => each.key === key).map(({ body }) => body))];
     await until(subject, 'all messages', () => keys.every((key) => of(key).length === numbers.length));
     controller.abort();
@@ -165,7 +165,7 @@ export const outboxCases: readonly EngineCase[] = [
         if (refused.has(shown(each))) throw refusal(each.key === 'b');
         seen.push(shown(each));
       };
-      const options = { signal: controller.signal, pollMs: 50, attemptsMax: 2, delayMs: () => 1 };
+      const options = { signal: controller.signal, pollMs: 50, attemptsMax: 2, retryDelayMs: () => 1 };
       const relaying = outbox.relay(deliver, options);
       await send(client!, outbox, 'a1', 'a2', 'b1', 'c1');
       await until(subject, 'the first message with key c', () => seen.length === 1);
@@ -183,7 +183,7 @@ export const outboxCases: readonly EngineCase[] = [
       );
       refused.clear();
       expectEqual(
-        [await outbox.retry('a'), await outbox.drop('b'), await outbox.retry('c')],
+        [await outbox.redrive('a'), await outbox.drop('b'), await outbox.redrive('c')],
         [1, 1, 0],
         'results of retry() and drop()',
       );

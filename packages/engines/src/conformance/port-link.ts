@@ -1,5 +1,4 @@
 import type { Backend } from '../ports/backend.ts';
-import { type Engine, withCurrentNames, withFormerNames } from '../ports/deprecated.ts';
 import { Notifier } from '../runtime/async/notifier.ts';
 import { EngineError } from '../runtime/errors/engine-error.ts';
 import { LOCAL_METHODS } from '../runtime/intercept.ts';
@@ -17,15 +16,7 @@ export class PortLink implements Link {
   }
 
   /** Returns a backend whose calls pass through this link. */
-  before<Tx>(backend: Backend<Tx>): Backend<Tx>;
-  /** @deprecated Pass a {@link Backend}. */
-  before<Tx>(engine: Engine<Tx>): Engine<Tx>;
-  before<Tx>(given: Backend<Tx> | Engine<Tx>): Backend<Tx> | Engine<Tx> {
-    const backend = withCurrentNames(given);
-    return backend === given ? this.#wrap(backend) : withFormerNames(this.#wrap(backend));
-  }
-
-  #wrap<Tx>(engine: Backend<Tx>): Backend<Tx> {
+  before<Tx>(engine: Backend<Tx>): Backend<Tx> {
     const { leases, records, logs, meters, outboxes, queues } = engine;
     const through = <Port extends object>(port: Port): Port => this.#through(port);
     return {

@@ -1,4 +1,3 @@
-export type { SaidByMember, SaidOfData } from './deprecated.ts';
 export type { ClusterStatus, MemberHealth, MemberReport, MemberView } from './live/cluster-view.ts';
 export type { DataProcess, DataProcessReport, DataStatus, LiveData } from './live/data-view.ts';
 export type { DashboardVisit, LiveDashboard, LiveOptions, SiteFile } from './live/live-pages.ts';

@@ -1,4 +1,3 @@
-export type { IdMaker } from './deprecated.ts';
 export { type HybridClock, type HybridClockOptions, hybridClock } from './hybrid-clock.ts';
 export type { IdGenerator } from './id-generator.ts';
 export { type SnowflakeOptions, snowflake } from './snowflake.ts';

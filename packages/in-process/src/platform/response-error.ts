@@ -7,8 +7,7 @@ interface ResponseLike {
 
 /** Represents a `Response` that is not `ok`, when a saga step, an outbox publisher or idempotent work returns one. */
 export class ResponseError extends Error {
-  /** The former name of this class, kept for programs that compare it. */
-  override readonly name = 'AnswerError';
+  override readonly name = 'ResponseError';
   /** The HTTP status code. */
   readonly status: number;
   /** `not-applied` for a 4xx status, otherwise `unknown`. 409 is `unknown` too: the same request may be in flight. */

@@ -42,8 +42,6 @@ export interface Cached<K, T> {
   (key: K, options?: CallOptions): Promise<T>;
   /** Removes the entry for `key`, so that the next call loads it again. */
   invalidate(key: K): void;
-  /** @deprecated Use {@link Cached.invalidate}. */
-  forget(key: K): void;
   /** The number of cached entries. */
   readonly size: number;
 }
@@ -110,7 +108,6 @@ export function cached<K = void, T = unknown>(
   const invalidate = (key: K): void => cache.forget(keyOf('cached', key));
   return Object.defineProperties(ask, {
     invalidate: { value: invalidate },
-    forget: { value: invalidate },
     size: { get: () => cache.size },
   }) as Cached<K, T> & WithoutKey<K, T>;
 }

@@ -3,15 +3,6 @@ export { type BatchedOptions, type BatchResult, batched } from './batched.ts';
 export { type BulkheadGuard, type BulkheadOptions, bulkhead } from './bulkhead.ts';
 export { type Cached, type CachedEvent, type CachedOptions, cached } from './cached.ts';
 export { type Breaker, type BreakerOptions, type CircuitBreakerOptions, circuitBreaker } from './circuit-breaker.ts';
-export {
-  type BatchAnswer,
-  GaveUpError,
-  type InTurn,
-  type InTurnOptions,
-  inTurn,
-  type OtherAnswer,
-  type Places,
-} from './deprecated.ts';
 export { type FallbackHandler, type FallbackOptions, fallback } from './fallback.ts';
 export type { Callable, CallOptions, Guard } from './guard.ts';
 export { type HedgeOptions, hedge } from './hedge.ts';

@@ -1,7 +1,6 @@
 /** Thrown by `retry` and `resilient` when every attempt has failed. `cause` is the error of the last attempt. */
 export class RetriesExhaustedError extends Error {
-  /** The former name of this class, kept for programs that compare it. */
-  override readonly name = 'GaveUpError';
+  override readonly name = 'RetriesExhaustedError';
   readonly code = 'gave-up';
   /** The number of attempts that were made. */
   readonly attempts: number;

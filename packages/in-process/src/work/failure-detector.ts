@@ -28,10 +28,6 @@ export interface FailureDetector {
   isAlive(peer: string): boolean;
   /** Stops monitoring `peer`. */
   remove(peer: string): void;
-  /** @deprecated Use {@link FailureDetector.heartbeat}. */
-  heard(peer: string): void;
-  /** @deprecated Use {@link FailureDetector.remove}. */
-  forget(peer: string): void;
 }
 
 const RULES: Rules<FailureDetectorOptions> = {
@@ -61,7 +57,7 @@ export function failureDetector(options: FailureDetectorOptions = {}): FailureDe
   const pauses = new PauseDetector(env, (delayMs, now) => {
     for (const detector of peers.values()) detector.stalled(delayMs, now);
   });
-  const methods: Omit<FailureDetector, 'heard' | 'forget'> = {
+  return {
     heartbeat(peer) {
       let detector = peers.get(peer);
       if (detector === undefined) {
@@ -81,5 +77,4 @@ export function failureDetector(options: FailureDetectorOptions = {}): FailureDe
     isAlive: (peer) => peers.get(peer)?.available(pauses.now()) ?? false,
     remove: (peer) => void peers.delete(peer),
   };
-  return { ...methods, heard: methods.heartbeat, forget: methods.remove };
 }

@@ -11,7 +11,6 @@ export {
   deadlineOnArrival,
 } from './asks.ts';
 export { type Call, type CallChain, cycleOf } from './call-chain.ts';
-export { circleOf } from './deprecated.ts';
 export type {
   ActorDirectoryOptions,
   DirectoryEffect,

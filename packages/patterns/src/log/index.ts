@@ -2,7 +2,6 @@ export type { SegmentIdentity } from './batch-reader.ts';
 export { type BatchBytes, type BatchPosition, BatchWriter } from './batch-writer.ts';
 export { type CompactableRecord, type MergeableSegment, mergeGroups, type Survival, survival } from './compact.ts';
 export { type CompactionOptions, type CompactionPlan, planCompaction } from './compaction-plan.ts';
-export type { ScanOrder, Verdict } from './deprecated.ts';
 export { type KeyedRecord, KeyOffsets } from './key-offsets.ts';
 export { alignSector, LOG_FORMAT_VERSION, SECTOR_BYTES, SEGMENT_HEADER_BYTES } from './layout.ts';
 export { LowWaterMark } from './low-water-mark.ts';

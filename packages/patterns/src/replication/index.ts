@@ -5,7 +5,6 @@ export {
   ReplicatedRecord,
   type Resolved,
 } from './conflict.ts';
-export { HandoffPace, type HandoffPaceOptions } from './deprecated.ts';
 export {
   Failover,
   type FailoverEffect,

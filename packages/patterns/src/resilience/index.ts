@@ -25,7 +25,6 @@ export {
   VegasLimit,
   type VegasLimitOptions,
 } from './concurrency-limit.ts';
-export { isPassingStatus, type WhyLast } from './deprecated.ts';
 export type { EventChannel, PolicyOptions, ResilienceEvent } from './events.ts';
 export { FailedAnswer, type FailureIn } from './failed-answer.ts';
 export { Fallback, type FallbackOptions } from './fallback.ts';

@@ -36,7 +36,6 @@ export type {
   Vote,
 } from './commit-protocol.ts';
 export { type DecisionCommand, DecisionRegister } from './decision-register.ts';
-export type { KeyVerdict, SagaWorld } from './deprecated.ts';
 export {
   type FrozenKeys,
   IdempotencyKeys,

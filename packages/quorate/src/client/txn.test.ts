@@ -3,10 +3,9 @@ import { expect, test } from 'vitest';
 import * as root from '../index.ts';
 
 test.each(['get', 'put', 'remove', 'value', 'version', 'createRevision', 'modRevision', 'present', 'absent'] as const)(
-  'txn.%s and the root export of that name are the builder of the cluster client',
+  'txn.%s is the builder of the cluster client',
   (name) => {
     const builder = { ...requests }[name];
     expect(root.txn[name]).toBe(builder);
-    expect({ ...root }[name]).toBe(builder);
   },
 );

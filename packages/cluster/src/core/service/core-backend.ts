@@ -27,8 +27,6 @@ export interface CoreBackend {
   readonly compactRevision: number;
   /** Reads this node's current state. */
   readNow(request: RangeRequest): RangeResponse | CoreError;
-  /** @deprecated Use {@link readReply}. */
-  readLong(request: RangeRequest, isAwaited: () => boolean, done: (answer: RangeResponse | CoreError) => void): boolean;
   /**
    * Reads this node's current state, in slices if necessary. `done` may be called synchronously, with a reply that is
    * valid until the turn ends. `checkSize` can refuse a large response before it is encoded.

@@ -200,11 +200,6 @@ export class CoreService implements UncheckedCore, CoreBackend {
       );
   }
 
-  /** @deprecated Use {@link leaderLeases}. */
-  get leaseKeeping(): LeaderLeases {
-    return this.leaderLeases;
-  }
-
   #subscribe(): void {
     const { group, machine } = this.#parts;
     this.#subscriptions.push(
@@ -354,17 +349,6 @@ export class CoreService implements UncheckedCore, CoreBackend {
 
   get state(): CoreBackend['state'] {
     return this.#machine;
-  }
-
-  /** @deprecated Use {@link readReply}. */
-  readLong(
-    request: RangeRequest,
-    isAwaited: () => boolean,
-    done: (answer: RangeResponse | CoreError) => void,
-  ): boolean {
-    if (!this.#machine.takesLong(request)) return false;
-    this.slices.run(this.#machine.longRange(request, false), isAwaited, done);
-    return true;
   }
 
   watch(request: WatchRequest, deliver: (message: WatchMessage) => void): WatchHandle {

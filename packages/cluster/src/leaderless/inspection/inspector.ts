@@ -131,7 +131,7 @@ export class Inspector {
       case 'key':
         return this.#key(question);
       case 'ring': {
-        const { keepers, partitions } = this.#of.ring();
+        const { storageNodes: keepers, partitions } = this.#of.ring();
         return { keepers, partitions };
       }
       case 'drain':

@@ -41,7 +41,7 @@ test('all processes agree on the owners, and each has its share', async () => {
     (name) => first!.partitions.filter(({ owners }) => owners.includes(`${name}:7500`)).length,
   );
   expect(Math.max(...kept) - Math.min(...kept)).toBeLessThanOrEqual(1);
-  expect(first!.keepers.map(({ name }) => name).sort()).toEqual(['a:7500', 'b:7500', 'c:7500']);
+  expect(first!.storageNodes.map(({ name }) => name).sort()).toEqual(['a:7500', 'b:7500', 'c:7500']);
 });
 
 test('inconsistent options are refused with an explanation', async () => {

@@ -99,7 +99,7 @@ describe('a store with replicas', () => {
     for (const name of apps.names) apps.begin(name, (node) => node.drain().catch(({ message }) => ends.push(message)));
     await apps.world.run({ forMs: 20_000 });
     expect(ends).toEqual(Array(3).fill(expect.stringMatching(/^it takes 2 remaining processes to hold this/)));
-    expect(apps.node('a').ring.keepers).toHaveLength(3);
+    expect(apps.node('a').ring.storageNodes).toHaveLength(3);
   });
 
   test('accepts a thousand concurrent values for one key, and keeps the last', async () => {

@@ -1,5 +1,4 @@
 export type { KeyspaceOptions } from '../keyspace/keyspace-engine.ts';
-export { EtcdEngine } from './deprecated.ts';
 export { EtcdBackend, type EtcdOptions, etcd } from './etcd.ts';
 export {
   type DataChange,

@@ -1,3 +1,2 @@
-export { MemoryEngine } from './deprecated.ts';
 export { memory } from './memory.ts';
 export { MemoryBackend } from './memory-engine.ts';

@@ -1,5 +1,4 @@
 export type { PgClient, PgPool, PostgresClient, PostgresJsClient, PostgresJsPool } from './client.ts';
-export { PostgresEngine } from './deprecated.ts';
 export type { PgliteClient, PgliteDatabase } from './driver/pglite.ts';
 export type { PgSubscriber, PostgresJsSubscriber, PostgresSubscriber } from './leases/subscriber.ts';
 export { PostgresBackend, type PostgresOptions, postgres } from './postgres.ts';

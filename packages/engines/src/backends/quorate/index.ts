@@ -1,4 +1,3 @@
 export type { KeyspaceOptions } from '../keyspace/keyspace-engine.ts';
 export type { QuorateClient } from './client.ts';
-export { QuorateEngine } from './deprecated.ts';
 export { QuorateBackend, type QuorateOptions, quorate } from './quorate.ts';

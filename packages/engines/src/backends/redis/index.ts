@@ -1,4 +1,3 @@
 export type { IoredisClient, NodeRedisClient, RedisClient } from './client.ts';
-export { RedisEngine } from './deprecated.ts';
 export { RedisBackend, RedisCoordinator, type RedisOptions, redis } from './redis.ts';
 export type { IoredisSubscriber, NodeRedisSubscriber, RedisSubscriber } from './subscriber.ts';

@@ -23,7 +23,7 @@ test('a job that loses its lease on an exhausted pool causes one warning, and on
   simulated(async (shared, env, { leases }) => {
     const warnings = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     Object.assign(leases, { unavailableReason: 'no connection is free' });
-    await shared.job('report', { everyMs: 60_000 }, () => sleep(env, 20_000));
+    await shared.cron('report', { everyMs: 60_000 }, () => sleep(env, 20_000));
     await sleep(env, 180_000);
     expect(warnings).not.toHaveBeenCalled();
     vi.spyOn(leases, 'renew').mockReturnValue(new Promise(() => {}));

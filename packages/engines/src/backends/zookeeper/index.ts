@@ -1,2 +1,1 @@
-export { ZooKeeperEngine } from './deprecated.ts';
 export { ZooKeeperBackend, type ZooKeeperOptions, zookeeper } from './zookeeper.ts';

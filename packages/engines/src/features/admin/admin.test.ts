@@ -9,13 +9,13 @@ const DAY_MS = 86_400_000;
 
 test('lists the schedule and the next run of a job that has never run', async () => {
   const shared = memory();
-  await shared.job('report', { cron: '30 3 * * *', timeZone: 'Asia/Tokyo' }, () => {});
-  const [job] = await shared.jobs();
+  await shared.cron('report', { cron: '30 3 * * *', timeZone: 'Asia/Tokyo' }, () => {});
+  const [job] = await shared.cronJobs();
   expect(job).toMatchObject({ runs: [], schedule: { cron: '30 3 * * *', timeZone: 'Asia/Tokyo' } });
   expect(job?.nextRunAt?.toISOString()).toContain('T18:30:00');
   expect(job!.nextRunAt!.getTime() - Date.now()).toBeLessThanOrEqual(DAY_MS);
   await shared.admin.pauseJob('report');
-  expect((await shared.jobs())[0]?.nextRunAt).toBeUndefined();
+  expect((await shared.cronJobs())[0]?.nextRunAt).toBeUndefined();
   await shared.close();
 });
 
@@ -23,7 +23,7 @@ test.each(['this', 'the previous'])('runs, pauses and resumes a job that %s rele
   simulated(async (shared, env, backend) => {
     const { admin } = new Coordinator(backend, env);
     const work = vi.fn(() => sleep(env, 5000));
-    await shared.job('report', { everyMs: 3_600_000 }, work);
+    await shared.cron('report', { everyMs: 3_600_000 }, work);
     if (release !== 'this') {
       const record = { schedule: 'every 3600000 ms', doneUntil: env.clock.wall(), runs: [] };
       const { revision } = (await backend.records.get('job/report'))!;
@@ -45,11 +45,11 @@ test.each(['this', 'the previous'])('runs, pauses and resumes a job that %s rele
 
 test('removes a job that is no longer declared, and creates nothing for an unknown name', () =>
   simulated(async (shared) => {
-    await (await shared.job('report', { everyMs: DAY_MS }, () => {})).stop();
+    await (await shared.cron('report', { everyMs: DAY_MS }, () => {})).stop();
     await shared.admin.removeJob('report');
     for (const method of ['runJob', 'pauseJob', 'resumeJob', 'removeJob'] as const)
       await expect(shared.admin[method]('report')).rejects.toMatchObject(NOT_FOUND);
-    expect(await shared.jobs()).toEqual([]);
+    expect(await shared.cronJobs()).toEqual([]);
   }));
 
 test('retries a stuck saga once, however many operators ask', () =>
@@ -113,8 +113,8 @@ test('retries and drops dead letters', () =>
     void outbox.relay(deliver, { attemptsMax: 1 });
     await sleep(env, 1000);
     expect(await shared.admin.dropDeadLetters('mail', 'ann')).toBe(1);
-    expect(await shared.admin.retryDeadLetters('mail', 'bob')).toBe(1);
-    expect(await shared.admin.retryDeadLetters('mail', 'eve')).toBe(0);
+    expect(await shared.admin.redriveDeadLetters('mail', 'bob')).toBe(1);
+    expect(await shared.admin.redriveDeadLetters('mail', 'eve')).toBe(0);
     await sleep(env, 1000);
     expect([deliver.mock.calls.slice(2).map(([{ key }]) => key), await shared.outboxes()]).toEqual([['bob'], []]);
     await shared.close();

@@ -88,11 +88,6 @@ export class Admin {
     return unblockKey(this.#context, checkName(outbox), key, 'retry', timeoutOf('redriveDeadLetters', options));
   }
 
-  /** @deprecated Use {@link Admin.redriveDeadLetters}. */
-  retryDeadLetters(outbox: string, key: string, options?: AdminOptions): Promise<number> {
-    return this.redriveDeadLetters(outbox, key, options);
-  }
-
   /** Deletes the dead letters of `key`, like `outbox.drop()`, and returns their number, which may be 0. */
   async dropDeadLetters(outbox: string, key: string, options?: AdminOptions): Promise<number> {
     return unblockKey(this.#context, checkName(outbox), key, 'drop', timeoutOf('dropDeadLetters', options));

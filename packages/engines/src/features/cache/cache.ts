@@ -132,11 +132,6 @@ export class Cache<V> {
     await context.shutdown.track(removed.then(() => group.log.publish(text, settings.usefulMs)));
   }
 
-  /** @deprecated Use {@link Cache.invalidate}. */
-  forget(key: string): Promise<void> {
-    return this.invalidate(key);
-  }
-
   /** After a pause of this process, the fetch in flight may have timed out or gone stale before this caller arrived. */
   async #join(text: string, fetch: () => Promise<Copy<V>>): Promise<Copy<V>> {
     const { freshMs, staleMs, loadMs } = this.#scope.settings;

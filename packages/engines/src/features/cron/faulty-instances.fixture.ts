@@ -66,8 +66,14 @@ export async function simulateJob({ seed, isTroubled, work, ...options }: ShiftO
         () => random.below(20),
       );
       const shared = new Coordinator(link.before(engine!), env);
-      const rules = { everyMs: EVERY_MS, ttlMs: 2000, baseMs: 500, onError, ...options };
-      await shared.job('report', rules, async ({ scheduledAt, attempt }) => {
+      const rules = {
+        everyMs: EVERY_MS,
+        ttlMs: 2000,
+        retryDelayMs: (failures: number) => 250 * 2 ** failures,
+        onError,
+        ...options,
+      };
+      await shared.cron('report', rules, async ({ scheduledAt, attempt }) => {
         const at = scheduledAt.getTime();
         const now = server.env.clock.wall();
         earlyMs = Math.max(earlyMs, at - now);
@@ -90,7 +96,7 @@ export async function simulateJob({ seed, isTroubled, work, ...options }: ShiftO
     });
   }
   await world.run({ forMs: TROUBLE_MS + 10 * EVERY_MS });
-  const [status] = await new Coordinator(engine!, server.env).jobs();
+  const [status] = await new Coordinator(engine!, server.env).cronJobs();
   const [first = 0, last = 0] = [Math.min(...begun.keys()), Math.max(...begun.keys())];
   const times = Array.from({ length: (last - first) / EVERY_MS + 1 }, (_, i) => first + i * EVERY_MS);
   return { begun, done, earlyMs, lateMs, history: status!.runs, complaints, times };

@@ -2,18 +2,14 @@ import { expect, test } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 import { sleep } from '../../runtime/async/time.ts';
 
-test.each([
-  { call: 'cron', attempts: 1 },
-  { call: 'job', attempts: 3 },
-] as const)('$call gives a run that fails with retryable: false $attempts attempts', ({ call, attempts }) =>
+test('a run that fails with retryable: false is not retried', () =>
   simulated(async (shared, env) => {
     const error = Object.assign(new Error('no'), { retryable: false });
-    const job = await shared[call]('j', { everyMs: 1e13, onError() {} }, () => Promise.reject(error));
+    const job = await shared.cron('j', { everyMs: 1e13, onError() {} }, () => Promise.reject(error));
     await job.runNow();
     await sleep(env, 60_000);
-    expect(await job.history()).toMatchObject([{ outcome: 'failed', attempts }]);
-  }),
-);
+    expect(await job.history()).toMatchObject([{ outcome: 'failed', attempts: 1 }]);
+  }));
 
 test('retryDelayMs sets the delay between the attempts of a run', () =>
   simulated(async (shared, env) => {

@@ -21,7 +21,7 @@ export async function runAttempt<Tx>(
   held: LockHandle<Tx>,
   invoke: Invoke,
 ): Promise<AttemptResult | undefined> {
-  const { context, reporter, rules, settings, stopped } = job;
+  const { context, reporter, rules, stopped } = job;
   const { signal } = held;
   held.checkExpiry();
   // A handler that starts with an aborted signal would never receive the abort event.
@@ -57,15 +57,12 @@ export async function runAttempt<Tx>(
     return { kind: 'done' };
   } catch (thrown) {
     if (wasAskedToStop() && !job.isStopping) return undefined;
-    const requestedMs = Math.ceil(requestedDelayMs(thrown, job.call === 'cron' ? undefined : settings.capMs));
-    if (isInterrupted()) return { kind: 'interrupted', retryAfterMs: requestedMs };
+    if (isInterrupted()) return { kind: 'interrupted', retryAfterMs: Math.ceil(requestedDelayMs(thrown)) };
     const error =
       uncaughtError !== undefined && wasAskedToStop()
         ? new Error(`the process shut down after an uncaught error: ${uncaughtError}`, { cause: thrown })
         : thrown;
     const delayMs = (): number => job.retryDelayMs(run.attempts, error);
-    // `shared.job()` retries every error, as it always has.
-    if (job.call !== 'cron') return { kind: 'failed', error, retryAfterMs: Math.max(delayMs(), requestedMs) };
     const decision = decideRetry(error, { hasAttemptsLeft: run.attempts < rules.attemptsMax, delayMs });
     return { kind: 'failed', error, retryAfterMs: decision.kind === 'retry' ? decision.delayMs : undefined };
   } finally {

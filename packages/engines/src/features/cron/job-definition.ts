@@ -8,13 +8,12 @@ import type { Calendar } from './calendar.ts';
 import { JOB_PREFIX, type JobRules } from './job-record.ts';
 import { JobReporter } from './job-reporter.ts';
 import { JobStore } from './job-store.ts';
-import { type CronCall, type JobHandler, type JobOptions, type JobSettings, settingsOf } from './options.ts';
+import { type JobHandler, type JobOptions, type JobSettings, settingsOf } from './options.ts';
 
 /** One job as this instance declared it: its validated options, and the objects that its scheduler works with. */
 export class JobDefinition<Tx> {
   readonly context: Context<Tx>;
   readonly name: string;
-  readonly call: CronCall;
   readonly handler: JobHandler<Tx>;
   readonly settings: JobSettings;
   readonly lock: Lock<Tx>;
@@ -28,25 +27,17 @@ export class JobDefinition<Tx> {
   rules: JobRules;
   readonly #stop = new AbortController();
 
-  constructor(
-    context: Context<Tx>,
-    name: string,
-    calendar: Calendar,
-    options: JobOptions,
-    handler: JobHandler<Tx>,
-    call: CronCall,
-  ) {
-    this.call = call;
+  constructor(context: Context<Tx>, name: string, calendar: Calendar, options: JobOptions, handler: JobHandler<Tx>) {
     this.context = context;
     this.name = name;
     this.handler = handler;
     this.lock = new Lock(context, JOB_PREFIX + name, options);
     this.settings = settingsOf(context.backend, options);
-    const { missed, attemptsMax, historyMax, stallMs, baseMs, capMs, timeoutMs } = this.settings;
+    const { missed, attemptsMax, historyMax, stallMs, timeoutMs } = this.settings;
     this.rules = { calendar, missed, attemptsMax, historyMax, stallMs };
     this.store = new JobStore(context, name, timeoutMs);
     this.reporter = new JobReporter(context, name, boundOption(options, 'onError'));
-    const defaultDelayMs = backoff(context.env, { baseMs, capMs: Math.max(baseMs, capMs), jitter: { kind: 'none' } });
+    const defaultDelayMs = backoff(context.env, { baseMs: 10_000, capMs: 600_000, jitter: { kind: 'none' } });
     this.retryDelayMs = (failures, error) => {
       try {
         return clampDuration(checkFrom('its result', (options.retryDelayMs ?? defaultDelayMs)(failures, error), 0));

@@ -11,9 +11,9 @@ const everyMs = 60_000;
 test('a job does not start if another instance pauses it after its record was prefetched', () =>
   simulated(async (shared, env) => {
     const work = vi.fn();
-    const other = await shared.job('x', { everyMs }, work);
+    const other = await shared.cron('x', { everyMs }, work);
     await other.stop();
-    await shared.job('x', { everyMs }, work);
+    await shared.cron('x', { everyMs }, work);
     await sleep(env, everyMs - (env.clock.wall() % everyMs) - 100);
     await other.pause();
     await sleep(env, 5000);
@@ -22,7 +22,7 @@ test('a job does not start if another instance pauses it after its record was pr
 
 test('the retryAfterMs of an error applies even if the instance was stopping', () =>
   simulated(async (shared, env) => {
-    const first = await shared.job('x', { everyMs: 1e10 }, async () => {
+    const first = await shared.cron('x', { everyMs: 1e10 }, async () => {
       await sleep(env, 1000);
       throw Object.assign(new Error('later'), { retryAfterMs: 30_000 });
     });
@@ -30,7 +30,7 @@ test('the retryAfterMs of an error applies even if the instance was stopping', (
     await sleep(env, 100);
     await first.stop();
     const work = vi.fn();
-    await shared.job('x', { everyMs: 1e10 }, work);
+    await shared.cron('x', { everyMs: 1e10 }, work);
     await sleep(env, 29_000);
     expect(work).not.toHaveBeenCalled();
     await sleep(env, 2000);
@@ -40,7 +40,7 @@ test('the retryAfterMs of an error applies even if the instance was stopping', (
 test('a time that passes during an outage counts as missed', () =>
   simulated(async (shared, env, engine) => {
     const work = vi.fn();
-    const job = await shared.job('x', { everyMs: 10 * everyMs, missed: 'none' }, work);
+    const job = await shared.cron('x', { everyMs: 10 * everyMs, missed: 'none' }, work);
     const silent = vi.spyOn(engine.records, 'get').mockReturnValue(new Promise(() => {}));
     await sleep(env, 14 * everyMs - (env.clock.wall() % (10 * everyMs)));
     silent.mockRestore();
@@ -52,14 +52,14 @@ test('a time that passes during an outage counts as missed', () =>
 test('warns if all scheduled times are in the past', async () => {
   await using shared = memory();
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-  await shared.job('x', { cron: '0 0 3 * * * 1999', timeZone: 'UTC' }, () => {});
+  await shared.cron('x', { cron: '0 0 3 * * * 1999', timeZone: 'UTC' }, () => {});
   expect(warn.mock.calls).toMatchObject([[expect.stringContaining('1999'), { code: 'QUORATE_JOB' }]]);
 });
 
 test("onError receives the handler's own error even if the result cannot be recorded", () =>
   simulated(async (shared, env, engine) => {
     const [onError, error] = [vi.fn(), new Error('mine')];
-    const job = await shared.job('x', { everyMs: 1e10, attemptsMax: 1, onError }, () => {
+    const job = await shared.cron('x', { everyMs: 1e10, attemptsMax: 1, onError }, () => {
       vi.spyOn(engine.records, 'put').mockRejectedValue(new EngineError('unavailable', 'away'));
       throw error;
     });
@@ -73,7 +73,7 @@ test('a run that is handed over at close does not make the next one missed', () 
   simulated(async (shared, env, engine) => {
     let closed: Promise<void> | undefined;
     for (const each of [new Coordinator(engine, env), new Coordinator(engine, env)])
-      await each.job('x', { everyMs: 5000, missed: 'none' }, async ({ signal }) => {
+      await each.cron('x', { everyMs: 5000, missed: 'none' }, async ({ signal }) => {
         await sleep(env, 200);
         closed ??= each.close();
         await sleep(env, 100);
@@ -81,17 +81,17 @@ test('a run that is handed over at close does not make the next one missed', () 
       });
     await sleep(env, 17_000);
     await closed;
-    const [job] = await shared.jobs();
+    const [job] = await shared.cronJobs();
     expect(job!.runs.slice(-3).map(({ outcome }) => outcome)).toEqual(['done', 'done', 'done']);
   }));
 
 test('warns about two concurrent schedules for one job, but not about consecutive ones', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
   await using shared = memory();
-  await (await shared.job('x', { everyMs: 1e9 }, () => {})).stop();
-  await shared.job('x', { everyMs: 2e9 }, () => {});
+  await (await shared.cron('x', { everyMs: 1e9 }, () => {})).stop();
+  await shared.cron('x', { everyMs: 2e9 }, () => {});
   expect(warn).not.toHaveBeenCalled();
-  await shared.job('x', { everyMs: 3e9 }, () => {});
+  await shared.cron('x', { everyMs: 3e9 }, () => {});
   expect(warn.mock.calls[0]?.[0]).toContain('two schedules');
 });
 
@@ -102,7 +102,7 @@ test.each([8000, 8500, 15_000, 22_000, 40_000, 50_000])(
       const link = new PortLink();
       const work = vi.fn(() => sleep(env, 2000));
       for (let i = 0; i < 8; i++)
-        await new Coordinator(link.before(engine), env).job('x', { everyMs: 2 * everyMs }, work);
+        await new Coordinator(link.before(engine), env).cron('x', { everyMs: 2 * everyMs }, work);
       while (work.mock.calls.length === 0) await sleep(env, 500);
       await sleep(env, 500);
       link.set('cut');
@@ -120,11 +120,11 @@ test.each([
   simulated(async (other, env, engine) => {
     const [link, onError] = [new PortLink(), vi.fn()];
     const shared = new Coordinator(link.before(engine), env);
-    const job = await shared.job('x', { everyMs: 1e10, onError }, () => link.set('cut'));
+    const job = await shared.cron('x', { everyMs: 1e10, onError }, () => link.set('cut'));
     await job.runNow();
     await sleep(env, 100);
     await Promise.all([shared.close(), sleep(env, awayMs).then(() => link.set('pass'))]);
-    expect(await other.jobs()).toMatchObject([{ runs: [{ outcome }] }]);
+    expect(await other.cronJobs()).toMatchObject([{ runs: [{ outcome }] }]);
     expect(onError).toHaveBeenCalledTimes(errors);
   }),
 );
@@ -132,7 +132,7 @@ test.each([
 test('a run whose lease is lost before it starts uses no attempt', () =>
   simulated(async (shared, env, engine) => {
     const work = vi.fn();
-    await shared.job('x', { everyMs, attemptsMax: 1, ttlMs: 1000 }, work);
+    await shared.cron('x', { everyMs, attemptsMax: 1, ttlMs: 1000 }, work);
     const put = engine.records.put.bind(engine.records);
     await new Promise((resolve) => {
       vi.spyOn(engine.records, 'put').mockImplementationOnce(async (...given) => {
@@ -151,8 +151,8 @@ test('a time that passes during an outage is caught up, even after an instance w
     const hourMs = 60 * everyMs;
     await sleep(env, hourMs - (env.clock.wall() % hourMs) + 5 * everyMs);
     const work = vi.fn();
-    await shared.job('x', { everyMs: hourMs }, work);
-    await (await shared.job('x', { everyMs: hourMs / 2 }, work)).stop();
+    await shared.cron('x', { everyMs: hourMs }, work);
+    await (await shared.cron('x', { everyMs: hourMs / 2 }, work)).stop();
     await sleep(env, 50 * everyMs);
     const away = vi.spyOn(records, 'get').mockRejectedValue(new EngineError('unavailable', 'away'));
     await sleep(env, 10 * everyMs);
@@ -164,7 +164,7 @@ test('a time that passes during an outage is caught up, even after an instance w
 test('the end time of a run is correct although its claim was slow', () =>
   simulated(async (shared, env, { records }) => {
     const work = vi.fn(() => env.clock.wall());
-    const job = await shared.job('x', { everyMs }, work);
+    const job = await shared.cron('x', { everyMs }, work);
     const put = records.put.bind(records);
     vi.spyOn(records, 'put').mockImplementationOnce((...given) => put(...given).finally(() => sleep(env, 3000)));
     await sleep(env, everyMs + 4000);
@@ -174,7 +174,7 @@ test('the end time of a run is correct although its claim was slow', () =>
 test('a late response with the server time does not shorten the retry delay', () =>
   simulated(async (shared, env, engine) => {
     const begun: number[] = [];
-    await shared.job('x', { everyMs, baseMs: 5000, attemptsMax: 2, onError() {} }, () => {
+    await shared.cron('x', { everyMs, retryDelayMs: () => 5000, attemptsMax: 2, onError() {} }, () => {
       begun.push(env.clock.monotonic());
       throw new Error('no');
     });
@@ -191,7 +191,7 @@ test('a late response with the server time does not shorten the retry delay', ()
 test('concurrent runNow calls cause one write and one run', () =>
   simulated(async (shared, env, { records }) => {
     const work = vi.fn();
-    const job = await shared.job('x', { everyMs: 1e10 }, work);
+    const job = await shared.cron('x', { everyMs: 1e10 }, work);
     const put = vi.spyOn(records, 'put');
     expect(await Promise.all(Array.from({ length: 50 }, () => job.runNow()))).not.toContain(false);
     await sleep(env, 1000);
@@ -203,7 +203,7 @@ test('concurrent runNow calls cause one write and one run', () =>
 test.each(['history', 'pause', 'runNow'] as const)('%s of hundreds of jobs concurrently does not time out', (call) =>
   simulated(async (shared, env, { records }) => {
     const jobs = await Promise.all(
-      Array.from({ length: 400 }, (_, i) => shared.job(`${i}`, { everyMs: 1e10 }, () => {})),
+      Array.from({ length: 400 }, (_, i) => shared.cron(`${i}`, { everyMs: 1e10 }, () => {})),
     );
     await sleep(env, 1000);
     const get = records.get.bind(records);
@@ -225,7 +225,7 @@ test('a job continues when its history exceeds the record size, even if the back
       return Promise.reject(new EngineError('refused', 'too large', { reason: 'too-large' }));
     });
     const work = vi.fn().mockRejectedValue(new Error('x'.repeat(500)));
-    await shared.job('x', { everyMs: 1000, historyMax: 1000, attemptsMax: 1, onError() {} }, work);
+    await shared.cron('x', { everyMs: 1000, historyMax: 1000, attemptsMax: 1, onError() {} }, work);
     await sleep(env, 200_500);
     expect(work.mock.calls.length).toBeGreaterThanOrEqual(200);
   }));
@@ -233,7 +233,7 @@ test('a job continues when its history exceeds the record size, even if the back
 test('runNow() causes one run even if its write is sent again after that run has ended', () =>
   simulated(async (shared, env, { records }) => {
     const work = vi.fn();
-    const job = await shared.job('x', { everyMs: 1e12, timeoutMs: 200_000 }, work);
+    const job = await shared.cron('x', { everyMs: 1e12, timeoutMs: 200_000 }, work);
     const put = records.put.bind(records);
     vi.spyOn(records, 'put').mockImplementationOnce(async (...given) => {
       await put(...given);

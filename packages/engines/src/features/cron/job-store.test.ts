@@ -5,7 +5,7 @@ import { sleep } from '../../runtime/async/time.ts';
 test('warns once if the backend has lost the record', () =>
   simulated(async (shared, env, { records }) => {
     using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
-    await shared.job('night', { everyMs: 10_000 }, () => {});
+    await shared.cron('night', { everyMs: 10_000 }, () => {});
     await sleep(env, 25_000);
     await records.put('job/night', undefined, (await records.get('job/night'))!.revision);
     await sleep(env, 100_000);
@@ -15,6 +15,6 @@ test('warns once if the backend has lost the record', () =>
 test('an empty record is not listed as a job', () =>
   simulated(async (shared, _env, { records }) => {
     await records.put('job/', new Uint8Array(), 0n);
-    await using _job = await shared.job('report', { everyMs: 1e10 }, () => {});
-    expect(await shared.jobs()).toMatchObject([{ name: 'report', runs: [] }]);
+    await using _job = await shared.cron('report', { everyMs: 1e10 }, () => {});
+    expect(await shared.cronJobs()).toMatchObject([{ name: 'report', runs: [] }]);
   }));

@@ -16,11 +16,11 @@ test.each([
       await sleep(env, 30_000, signal);
       await shared.lock('report').run(() => {});
     };
-    await (await shared.job('x', { everyMs: 1e10 }, work)).runNow();
+    await (await shared.cron('x', { everyMs: 1e10 }, work)).runNow();
     await sleep(env, 100);
     const [elsewhere, next] = [vi.fn(), vi.fn()];
-    await other.job('x', { everyMs: 1e10 }, elsewhere);
-    await shared.job('y', { everyMs: 1000 }, next);
+    await other.cron('x', { everyMs: 1e10 }, elsewhere);
+    await shared.cron('y', { everyMs: 1000 }, next);
     const since = env.clock.monotonic();
     await Promise.all([shared.close({ jobsMs }), shared.close()]);
     expect(Math.round((env.clock.monotonic() - since) / 1000)).toBe(seconds);
@@ -34,7 +34,7 @@ test('a run is left to another instance if the response to its claim is lost at 
   simulated(async (other, env, engine) => {
     const shared = new Coordinator<never>(engine, env);
     const [work, options] = [vi.fn(), { everyMs: 60_000, attemptsMax: 1 }];
-    await shared.job('x', options, work);
+    await shared.cron('x', options, work);
     const put = engine.records.put.bind(engine.records);
     await new Promise((resolve) => {
       vi.spyOn(engine.records, 'put').mockImplementationOnce(async (...given) => {
@@ -43,7 +43,7 @@ test('a run is left to another instance if the response to its claim is lost at 
         throw new EngineError('unavailable', 'no answer');
       });
     });
-    const job = await other.job('x', options, work);
+    const job = await other.cron('x', options, work);
     await sleep(env, 20_000);
     expect(await job.history()).toMatchObject([{ outcome: 'done' }]);
     expect(work).toHaveBeenCalledOnce();
@@ -56,11 +56,11 @@ test.each([
   simulated(async (other, env, engine) => {
     const link = new PortLink();
     const shared = new Coordinator(link.before(engine), env);
-    await (await shared.job('x', { everyMs: 1e10 }, () => link.set('cut'))).runNow();
+    await (await shared.cron('x', { everyMs: 1e10 }, () => link.set('cut'))).runNow();
     await sleep(env, 100);
     void sleep(env, awayMs).then(() => link.set('pass'));
     await shared.close(options);
-    expect(await other.jobs()).toMatchObject([{ runs: [{ outcome: 'done' }] }]);
+    expect(await other.cronJobs()).toMatchObject([{ runs: [{ outcome: 'done' }] }]);
   }),
 );
 
@@ -68,7 +68,7 @@ test('an unrecorded result is reported once, before close resolves', () =>
   simulated(async (_other, env, engine) => {
     const [link, onError] = [new PortLink(), vi.fn()];
     const shared = new Coordinator(link.before(engine), env);
-    await (await shared.job('x', { everyMs: 1e10, onError }, () => link.set('cut'))).runNow();
+    await (await shared.cron('x', { everyMs: 1e10, onError }, () => link.set('cut'))).runNow();
     await sleep(env, 100);
     await shared.close({ timeoutMs: 1000 });
     expect(String(onError.mock.calls)).toContain('may run again');
@@ -79,13 +79,13 @@ test('an unrecorded result is reported once, before close resolves', () =>
 test('another instance soon continues an interrupted run, however long the TTL', () =>
   simulated(async (shared, env, engine) => {
     const options = { everyMs: 86_400_000, ttlMs: 1_800_000 };
-    const job = await shared.job('report', options, async ({ signal }) => {
+    const job = await shared.cron('report', options, async ({ signal }) => {
       await new Promise((_resolve, reject) => signal.addEventListener('abort', reject));
     });
     await job.runNow();
     await sleep(env, 1000);
     const [other, work] = [new Coordinator(engine, env), vi.fn()];
-    await other.job('report', options, work);
+    await other.cron('report', options, work);
     await sleep(env, 1000);
     await shared.close();
     await sleep(env, 11_000);
@@ -96,7 +96,7 @@ test('another instance soon continues an interrupted run, however long the TTL',
 test('retried results of many jobs do not keep lengthening a slow request queue', () =>
   simulated(async (shared, env, { records }) => {
     const ended = sleep(env, 5000);
-    const declare = (i: number) => shared.job(`j${i}`, { everyMs: 1e10, onError() {} }, () => ended);
+    const declare = (i: number) => shared.cron(`j${i}`, { everyMs: 1e10, onError() {} }, () => ended);
     const jobs = await Promise.all(Array.from({ length: 500 }, (_, i) => declare(i)));
     await Promise.all(jobs.map((job) => job.runNow()));
     await sleep(env, 4000);

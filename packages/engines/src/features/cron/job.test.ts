@@ -28,7 +28,7 @@ describe('a job', () => {
   test('gives each run a distinct scheduledAt, even if requested exactly at a scheduled time', () =>
     simulated(async (shared, env) => {
       const times: number[] = [];
-      const job = await shared.job('j', { everyMs: MINUTE_MS }, ({ scheduledAt }) => void times.push(+scheduledAt));
+      const job = await shared.cron('j', { everyMs: MINUTE_MS }, ({ scheduledAt }) => void times.push(+scheduledAt));
       await sleep(env, MINUTE_MS - (env.clock.wall() % MINUTE_MS));
       while (times.length < 3) await job.runNow().then(() => sleep(env, 0));
       await sleep(env, 1000);
@@ -44,7 +44,7 @@ describe('a job', () => {
         0n,
       );
       let runs = 0;
-      const job = await shared.job('j', { everyMs: MINUTE_MS, attemptsMax }, () => void runs++);
+      const job = await shared.cron('j', { everyMs: MINUTE_MS, attemptsMax }, () => void runs++);
       expect(await job.runNow()).toBe(true);
       await sleep(env, 5 * MINUTE_MS);
       expect(runs).toBe(1);
@@ -58,7 +58,7 @@ describe('a job', () => {
   ])('whose error has a retryAfterMs of %d is retried after %d seconds', (retryAfterMs, seconds) =>
     simulated(async (shared, env) => {
       const times: number[] = [];
-      const job = await shared.job('x', { everyMs: 1e10, attemptsMax: 2, onError() {} }, () => {
+      const job = await shared.cron('x', { everyMs: 1e10, attemptsMax: 2, onError() {} }, () => {
         times.push(env.clock.monotonic());
         throw Object.assign(new Error('later'), { retryAfterMs });
       });
@@ -72,7 +72,7 @@ describe('a job', () => {
     simulated(async (shared, env) => {
       const errors: unknown[] = [];
       await shared.lock('k').run(async () => {
-        await shared.job('x', { everyMs: 1000, onError: (error) => errors.push(error) }, () =>
+        await shared.cron('x', { everyMs: 1000, onError: (error) => errors.push(error) }, () =>
           shared.lock('k').run(() => {}),
         );
         await sleep(env, 3000);
@@ -84,7 +84,7 @@ describe('a job', () => {
     simulated(async (shared, env) => {
       const [attempts, told]: [number[], unknown[]] = [[], []];
       const start = (Math.floor(env.clock.wall() / MINUTE_MS) + 1) * MINUTE_MS;
-      const job = await shared.job(
+      const job = await shared.cron(
         'x',
         { everyMs: MINUTE_MS, attemptsMax: 3, onError: (error, run) => told.push([String(error), run?.outcome]) },
         ({ attempt, scheduledAt }) => {
@@ -105,20 +105,6 @@ describe('a job', () => {
       expect(failed).toMatchObject({ outcome: 'failed', attempts: 3, error: 'Error: no paper 3' });
     }));
 
-  test('is retried within capMs, even if baseMs is not set', () =>
-    simulated(async (shared, env) => {
-      const startedAt: number[] = [];
-      await shared.job('x', { everyMs: 60 * MINUTE_MS, capMs: 2000, onError: () => {} }, () => {
-        startedAt.push(env.clock.monotonic());
-        throw new Error('no paper');
-      });
-      await sleep(env, 61 * MINUTE_MS);
-      expect(startedAt.map((at) => Math.round((at - startedAt[0]!) / 1000))).toEqual([0, 2, 4]);
-      await expect(shared.job('y', { everyMs: 1000, baseMs: -1 }, () => {})).rejects.toMatchObject({
-        message: 'baseMs must be a number >= 0, not -1',
-      });
-    }));
-
   test.each([
     ['last', [0, 5, 6], 'done'],
     ['all', [0, 1, 2, 3, 4, 5, 6], 'done'],
@@ -127,7 +113,7 @@ describe('a job', () => {
     simulated(async (shared, env) => {
       const ran: number[] = [];
       let first: number | undefined;
-      const job = await shared.job('x', { everyMs: 5 * MINUTE_MS, missed }, async ({ scheduledAt }) => {
+      const job = await shared.cron('x', { everyMs: 5 * MINUTE_MS, missed }, async ({ scheduledAt }) => {
         first ??= scheduledAt.getTime();
         ran.push((scheduledAt.getTime() - first) / (5 * MINUTE_MS));
         if (ran.length === 1) await sleep(env, 27 * MINUTE_MS);
@@ -143,7 +129,7 @@ describe('a job', () => {
   test('with missed: none skips a time that passed during a slightly long run', () =>
     simulated(async (shared, env) => {
       const ran: number[] = [];
-      await shared.job('x', { everyMs: 10_000, missed: 'none' }, async () => {
+      await shared.cron('x', { everyMs: 10_000, missed: 'none' }, async () => {
         ran.push(env.clock.wall() % 100_000);
         await sleep(env, 25_000);
       });
@@ -157,7 +143,7 @@ describe('a job', () => {
       const others = { a: shared, b: new Coordinator(engine, env) };
       const jobs = new Map<string, Job>();
       for (const [name, each] of Object.entries(others)) {
-        const job = await each.job('x', { everyMs: 300 }, async () => {
+        const job = await each.cron('x', { everyMs: 300 }, async () => {
           ran.push(name);
           await sleep(env, 50);
         });
@@ -177,7 +163,7 @@ describe('a job', () => {
       const options = { everyMs: MINUTE_MS, runMaxMs: 20_000, ttlMs: 5000, onError };
       let stoppedAfterMs = 0;
       for (const [name, each] of Object.entries({ a: shared, b: new Coordinator(engine, env) }))
-        await each.job('x', options, async ({ attempt, signal }) => {
+        await each.cron('x', options, async ({ attempt, signal }) => {
           const since = env.clock.monotonic();
           ran.push(`${name}${attempt}`);
           if (ran.length > 1) return;
@@ -198,7 +184,7 @@ describe('a job', () => {
     simulated(async (shared, env) => {
       const told: unknown[] = [];
       const options = { everyMs: MINUTE_MS, runMaxMs: 1000, attemptsMax: 1, onError: (e: unknown) => told.push(e) };
-      const job = await shared.job('x', options, async ({ signal }) => {
+      const job = await shared.cron('x', options, async ({ signal }) => {
         while (!signal.aborted) await sleep(env, 10);
         throw Object.assign(new Error('cut off'), { retryAfterMs: 7 });
       });
@@ -216,7 +202,7 @@ describe('a job', () => {
       const onError = async (): Promise<void> => {
         throw new Error('no chat');
       };
-      const job = await shared.job('x', { everyMs: 1000, attemptsMax: 1, onError }, () => {
+      const job = await shared.cron('x', { everyMs: 1000, attemptsMax: 1, onError }, () => {
         if (thrown.length > 0) throw thrown.shift();
       });
       await sleep(env, 4500);
@@ -234,7 +220,7 @@ describe('a job', () => {
   test('can be stopped by its own handler, which then finishes', () =>
     simulated(async (shared, env) => {
       const seen: string[] = [];
-      const job: Job = await shared.job('x', { everyMs: MINUTE_MS }, async ({ signal }) => {
+      const job: Job = await shared.cron('x', { everyMs: MINUTE_MS }, async ({ signal }) => {
         seen.push('begun');
         await job.stop();
         await job.stop();
@@ -263,9 +249,9 @@ describe('a job', () => {
           while (name === 'first' && !signal.aborted) await sleep(env, 100);
           signal.throwIfAborted();
         };
-      await shared.job('x', options, work('first'));
+      await shared.cron('x', options, work('first'));
       await sleep(env, 61 * MINUTE_MS);
-      const job = await other.job('x', options, work('second'));
+      const job = await other.cron('x', options, work('second'));
       await shared.close();
       await sleep(env, MINUTE_MS);
       const at = (seen[0] as unknown[])[2];
@@ -288,9 +274,9 @@ describe('a job', () => {
         while (!signal.aborted) await sleep(env, 100);
         signal.throwIfAborted();
       };
-      await shared.job('x', options, work);
+      await shared.cron('x', options, work);
       await sleep(env, 61 * MINUTE_MS);
-      const job = await other.job('x', options, work);
+      const job = await other.cron('x', options, work);
       await shared.close();
       await sleep(env, 10 * MINUTE_MS);
       expect(begun).toHaveLength(1);
@@ -306,7 +292,7 @@ describe('a job', () => {
       const other = new Coordinator(engine, env);
       const begun: string[] = [];
       const options = { everyMs: 60 * MINUTE_MS, attemptsMax: 1 };
-      const first = await shared.job('x', options, () => begun.push('first'));
+      const first = await shared.cron('x', options, () => begun.push('first'));
       const put = engine.records.put.bind(engine.records);
       engine.records.put = (key, value, revision, under) => {
         if (under !== undefined) void first.stop();
@@ -314,7 +300,7 @@ describe('a job', () => {
       };
       await sleep(env, 61 * MINUTE_MS);
       engine.records.put = put;
-      const job = await other.job('x', options, () => begun.push('second'));
+      const job = await other.cron('x', options, () => begun.push('second'));
       await sleep(env, MINUTE_MS);
       expect(begun).toEqual(['second']);
       expect(await job.history()).toMatchObject([{ outcome: 'done', attempts: 1 }]);
@@ -328,7 +314,7 @@ describe('a job', () => {
     simulated(async (shared, env, engine) => {
       const begun: number[] = [];
       const options = { everyMs: 60 * MINUTE_MS, attemptsMax: 1, onError: () => {} };
-      const job = await shared.job('x', options, ({ scheduledAt }) => begun.push(scheduledAt.getTime()));
+      const job = await shared.cron('x', options, ({ scheduledAt }) => begun.push(scheduledAt.getTime()));
       const kept = await engine.records.get('job/x');
       const record = JSON.parse(new TextDecoder().decode(kept!.value));
       const at = record.doneUntil;
@@ -349,7 +335,7 @@ describe('a job', () => {
         attemptsMax: 1,
         onError: (error) => told.push(String(error)),
       };
-      const job = await shared.job('x', options, () => {});
+      const job = await shared.cron('x', options, () => {});
       const kept = await engine.records.get('job/x');
       const record = JSON.parse(new TextDecoder().decode(kept!.value));
       const run = {
@@ -376,9 +362,9 @@ describe('a job', () => {
       const told: unknown[] = [];
       const now = engine.now.bind(engine);
       engine.now = async () => (await now()) + 1000 * 24 * 60 * MINUTE_MS;
-      await (await shared.job('x', { everyMs: MINUTE_MS }, () => {})).stop();
+      await (await shared.cron('x', { everyMs: MINUTE_MS }, () => {})).stop();
       engine.now = now;
-      await shared.job('x', { everyMs: MINUTE_MS, onError: (error) => told.push(String(error)) }, () => {});
+      await shared.cron('x', { everyMs: MINUTE_MS, onError: (error) => told.push(String(error)) }, () => {});
       await sleep(env, 5 * MINUTE_MS);
       expect(told).toEqual([
         expect.stringContaining('a clock was wrong. It resumes at that time, or when you delete the record job/x'),
@@ -387,9 +373,9 @@ describe('a job', () => {
 
   test('keeps historyMax runs, and lists them', () =>
     simulated(async (shared, env) => {
-      await shared.job('x', { everyMs: 1000, historyMax: 3 }, () => {});
+      await shared.cron('x', { everyMs: 1000, historyMax: 3 }, () => {});
       await sleep(env, 10_000);
-      const jobs = await shared.jobs();
+      const jobs = await shared.cronJobs();
       expect(jobs.map(({ name, runs }) => [name, runs.length])).toEqual([['x', 3]]);
       const times = jobs[0]!.runs.map(({ scheduledAt }) => scheduledAt.getTime());
       expect(times).toEqual([times[0]!, times[0]! - 1000, times[0]! - 2000]);
@@ -398,7 +384,7 @@ describe('a job', () => {
   test('runs on runNow(), which also starts a pending retry immediately', () =>
     simulated(async (shared, env) => {
       const attempts: number[] = [];
-      const job = await shared.job('x', { everyMs: 60 * MINUTE_MS, onError: () => {} }, async ({ attempt }) => {
+      const job = await shared.cron('x', { everyMs: 60 * MINUTE_MS, onError: () => {} }, async ({ attempt }) => {
         attempts.push(attempt);
         expect(await job.runNow()).toBe(false);
         if (attempts.length === 2) throw new Error('no paper');
@@ -421,13 +407,13 @@ describe('a job', () => {
         ran.push(Math.floor(env.clock.wall() / MINUTE_MS));
         if (ran.length === 1) throw new Error('no paper');
       };
-      const job = await shared.job('x', options, work);
+      const job = await shared.cron('x', options, work);
       const other = new Coordinator(engine, env);
-      await other.job('x', options, work);
+      await other.cron('x', options, work);
       await job.runNow();
       await sleep(env, 1000);
       await job.pause();
-      expect(await shared.jobs()).toMatchObject([{ name: 'x', isPaused: true }]);
+      expect(await shared.cronJobs()).toMatchObject([{ name: 'x', isPaused: true }]);
       await sleep(env, 35 * MINUTE_MS);
       expect(ran).toHaveLength(1);
       await job.runNow();
@@ -439,18 +425,18 @@ describe('a job', () => {
       await sleep(env, 2 * MINUTE_MS);
       expect(ran).toHaveLength(3);
       expect((await job.history())[0]).toHaveProperty('missedSince');
-      expect((await shared.jobs())[0]).not.toHaveProperty('isPaused');
+      expect((await shared.cronJobs())[0]).not.toHaveProperty('isPaused');
       await other.close();
     }));
 
   test('does not catch up on earlier times after a schedule change', () =>
     simulated(async (shared, env) => {
-      const old = await shared.job('x', { everyMs: 60 * MINUTE_MS }, () => {});
+      const old = await shared.cron('x', { everyMs: 60 * MINUTE_MS }, () => {});
       await sleep(env, 90 * MINUTE_MS);
       await old.stop();
       await sleep(env, 5 * MINUTE_MS);
       let ran = 0;
-      await shared.job('x', { everyMs: 7 * MINUTE_MS }, () => ran++);
+      await shared.cron('x', { everyMs: 7 * MINUTE_MS }, () => ran++);
       await sleep(env, 1000);
       expect(ran).toBe(0);
       await sleep(env, 7 * MINUTE_MS);
@@ -464,7 +450,7 @@ describe('a job', () => {
     [{ historyMax: 1.5 }, 'historyMax must be an integer from 1 to 1000, not 1.5'],
   ])('rejects %o with the reason', (options, message) =>
     simulated(async (shared) => {
-      await expect(shared.job('x', { everyMs: 1, ...options }, () => {})).rejects.toThrow(message);
+      await expect(shared.cron('x', { everyMs: 1, ...options }, () => {})).rejects.toThrow(message);
     }),
   );
 });
@@ -472,7 +458,7 @@ describe('a job', () => {
 test('a slow pause() is not overtaken by a later resume()', () =>
   simulated(async (shared, env, { records }) => {
     let runs = 0;
-    const job = await shared.job('x', { everyMs: MINUTE_MS }, () => void runs++);
+    const job = await shared.cron('x', { everyMs: MINUTE_MS }, () => void runs++);
     const [put, delays] = [records.put.bind(records), [100]];
     records.put = (...all) => sleep(env, delays.pop() ?? 0).then(() => put(...all));
     await Promise.all([job.pause(), sleep(env, 10).then(() => job.resume())]);

@@ -12,7 +12,7 @@ import { JobDefinition } from './job-definition.ts';
 import { register } from './job-record.ts';
 import { JobScheduler } from './job-scheduler.ts';
 import { registerJob } from './job-writes.ts';
-import { type CronCall, checkJobOptions, type JobHandler, type JobOptions } from './options.ts';
+import { checkJobOptions, type JobHandler, type JobOptions } from './options.ts';
 import { awaitRun } from './run-waits.ts';
 
 export type { JobContext, JobHandler, JobOptions } from './options.ts';
@@ -43,13 +43,12 @@ export class Job<Tx = never> implements AsyncDisposable {
     name: string,
     given: JobOptions,
     work: JobHandler<Tx>,
-    call: CronCall,
   ): Promise<Job<Tx>> {
-    const options = checkJobOptions(call, given);
+    const options = checkJobOptions(given);
     checkFunction('work', work);
     checkName(name);
     const calendar = await calendarOf(options, context.warnings);
-    const job = new JobDefinition(context, name, calendar, options, work, call);
+    const job = new JobDefinition(context, name, calendar, options, work);
     const declarations = context.state(Declarations);
     const declaration = declarations.add('job', name, [work, calendar.text]);
     onAbort(job.stopped, { handleEvent: () => declaration[Symbol.dispose]() });

@@ -2,8 +2,13 @@ import type { Backend } from '../../ports/backend.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import type { StopOptions } from '../../runtime/stop-signal.ts';
-import { type CurrentOptions, currentOptions } from '../../runtime/validation/aliases.ts';
-import { checkAbove, checkFunction, clampDuration, type Names } from '../../runtime/validation/arguments.ts';
+import {
+  checkAbove,
+  checkFunction,
+  clampDuration,
+  knownOptions,
+  type Names,
+} from '../../runtime/validation/arguments.ts';
 import type { LockOptions } from '../lock/lock.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import { ttlOn } from '../lock/ttl.ts';
@@ -45,15 +50,9 @@ export interface JobOptions extends ScheduleOptions, LockOptions, StopOptions {
   readonly historyMax?: number;
   /** Receives each failed run and each permanent backend error. By default, a warning is emitted. */
   readonly onError?: (error: unknown, run?: JobRun) => void;
-  /** @deprecated Use `concurrentMax`. */
-  readonly runningMax?: number;
-  /** @deprecated Use `retryDelayMs`. This is the first of its default delays. */
-  readonly baseMs?: number | undefined;
-  /** @deprecated Use `retryDelayMs`. This is the longest of its default delays. */
-  readonly capMs?: number | undefined;
 }
 
-const OPTIONS: Names<CurrentOptions<'cron', JobOptions>> = {
+const OPTIONS: Names<JobOptions> = {
   cron: true,
   timeZone: true,
   everyMs: true,
@@ -70,11 +69,11 @@ const OPTIONS: Names<CurrentOptions<'cron', JobOptions>> = {
   signal: true,
 };
 
-/** Rejects unknown options, and returns the others under their current names. */
-export function checkJobOptions(call: CronCall, options: JobOptions): JobOptions {
-  const current = currentOptions(call, options, OPTIONS);
-  if (current.retryDelayMs !== undefined) checkFunction('retryDelayMs', current.retryDelayMs);
-  return current;
+/** Rejects unknown options, and returns a copy of the others. */
+export function checkJobOptions(options: JobOptions): JobOptions {
+  const known = knownOptions('cron', options, OPTIONS);
+  if (known.retryDelayMs !== undefined) checkFunction('retryDelayMs', known.retryDelayMs);
+  return known;
 }
 
 /** The argument of a job's handler. */
@@ -95,16 +94,11 @@ export interface JobContext<Tx> {
 /** The work of a job. The run succeeds if it resolves, and fails if it throws or rejects. */
 export type JobHandler<Tx> = (turn: JobContext<Tx>) => unknown;
 
-/** The method that declared a job. `job()` keeps the retry rules that it had before `cron()` existed. */
-export type CronCall = 'cron' | 'job';
-
 /** The options of a job, validated and with their defaults. */
 export interface JobSettings {
   readonly missed: MissedRunPolicy;
   readonly attemptsMax: number;
   readonly historyMax: number;
-  readonly baseMs: number;
-  readonly capMs: number;
   readonly concurrentMax: number;
   readonly ttlMs: number;
   readonly timeoutMs: number;
@@ -121,16 +115,13 @@ const STALL_MIN_MS = 600_000;
 const STALL_MAX_MS = 3_600_000;
 
 export function settingsOf(backend: Backend<unknown>, options: JobOptions): JobSettings {
-  const { missed = 'last', attemptsMax = 3, historyMax = 50, capMs = 600_000, runMaxMs, warnAfterMs } = options;
-  const { baseMs = Math.min(10_000, capMs), concurrentMax = Number.POSITIVE_INFINITY } = options;
+  const { missed = 'last', attemptsMax = 3, historyMax = 50, runMaxMs, warnAfterMs } = options;
+  const { concurrentMax = Number.POSITIVE_INFINITY } = options;
   if (!['last', 'all', 'none'].includes(missed))
     throw invalid(`missed must be 'last', 'all' or 'none', not ${shown(missed)}`);
   for (const [what, value] of Object.entries({ attemptsMax, historyMax }))
     if (!Number.isInteger(value) || value < 1 || value > COUNT_MAX)
       throw invalid(`${what} must be an integer from 1 to ${COUNT_MAX}, not ${shown(value)}`);
-  for (const [what, value] of Object.entries({ baseMs, capMs }))
-    if (!(value >= 0) || (what === 'baseMs' && value === Number.POSITIVE_INFINITY))
-      throw invalid(`${what} must be a number >= 0, not ${shown(value)}`);
   if (Math.floor(concurrentMax) !== concurrentMax || concurrentMax < 1)
     throw invalid(`concurrentMax must be an integer >= 1, not ${shown(concurrentMax)}`);
   for (const [what, value] of Object.entries({ runMaxMs, warnAfterMs }))
@@ -138,7 +129,7 @@ export function settingsOf(backend: Backend<unknown>, options: JobOptions): JobS
   const [ttlMs, timeoutMs] = [ttlOn(backend, options.ttlMs), options.timeoutMs ?? REQUEST_TIMEOUT_MS];
   // An attempt with a timeout is abandoned one TTL after it, and is reported as failed instead.
   const stallMs = warnAfterMs ?? (runMaxMs === undefined ? undefined : clampDuration(runMaxMs + 2 * ttlMs));
-  return { missed, attemptsMax, historyMax, baseMs, capMs, concurrentMax, ttlMs, timeoutMs, runMaxMs, stallMs };
+  return { missed, attemptsMax, historyMax, concurrentMax, ttlMs, timeoutMs, runMaxMs, stallMs };
 }
 
 /** The default of `warnAfterMs` for the run that was scheduled at `scheduledAt`. */

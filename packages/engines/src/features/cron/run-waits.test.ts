@@ -19,7 +19,7 @@ test.each<[string, number[][], number[]]>([
     const jobs: Job[] = [];
     const ended: number[] = [];
     for (const [i, others] of stops.entries())
-      jobs[i] = await shared.job(`job ${i}`, { everyMs: 60_000 }, async () => {
+      jobs[i] = await shared.cron(`job ${i}`, { everyMs: 60_000 }, async () => {
         await sleep(env, 1000 * (i + 1));
         await Promise.all(others.map((other) => jobs[other]!.stop()));
         ended.push(i);

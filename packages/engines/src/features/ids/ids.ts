@@ -187,11 +187,6 @@ export class Ids implements AsyncDisposable {
     await Promise.all(this.#releases);
   }
 
-  /** @deprecated Use {@link Ids.close}. */
-  end(): Promise<void> {
-    return this.close();
-  }
-
   /** Calls `close()`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();

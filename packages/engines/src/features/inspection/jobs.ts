@@ -8,7 +8,7 @@ import { decodeRecord, dueAt, JOB_PREFIX, type JobRecord, type JobRules } from '
 import { defaultStallMs } from '../cron/options.ts';
 import { StoredRules } from '../cron/stored-rules.ts';
 
-/** A job as listed by `shared.jobs()`. */
+/** A job as listed by `shared.cronJobs()`. */
 export interface JobStatus {
   /** The name of the job. */
   readonly name: string;

@@ -37,7 +37,7 @@ test.each([6000, 250])('a waiter whose requests fail after %i ms without a respo
 test('a job continues if a refused write takes longer than its timeout', () =>
   simulated(async (shared, env, { records }) => {
     const work = vi.fn();
-    const job = await shared.job('x', { everyMs: 60_000 }, work);
+    const job = await shared.cron('x', { everyMs: 60_000 }, work);
     const put = records.put.bind(records);
     let isFirst = true;
     records.put = async (...given) => {

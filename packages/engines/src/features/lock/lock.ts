@@ -88,11 +88,6 @@ export class Lock<Tx = never> {
     return (await withWaitLimit(this.#context, options, { name: this.name, locks: [this.name], isOurs }, acquire))!;
   }
 
-  /** @deprecated Use {@link Lock.acquire}. */
-  take(options?: LockAcquireOptions & TokenOption): Promise<LockHandle<Tx>> {
-    return this.acquire(options);
-  }
-
   /**
    * Acquires the lock without waiting. Returns undefined if it is held, or awaited by another caller in this process.
    */
@@ -104,11 +99,6 @@ export class Lock<Tx = never> {
     if (shutdown.closing.aborted) return shutdown.refuse();
     await shutdown.throttleRefusal();
     return undefined;
-  }
-
-  /** @deprecated Use {@link Lock.tryAcquire}. */
-  tryTake(options?: AcquireOptions & TokenOption): Promise<LockHandle<Tx> | undefined> {
-    return this.tryAcquire(options);
   }
 
   /**

@@ -100,11 +100,6 @@ export class MultiLock<Tx = never> {
     );
   }
 
-  /** @deprecated Use {@link MultiLock.acquire}. */
-  take(options?: LockAcquireOptions): Promise<MultiLockHandle<Tx>> {
-    return this.acquire(options);
-  }
-
   async #acquire(signal: AbortSignal | undefined): Promise<MultiLockHandle<Tx>> {
     for (let losses = 0; ; losses++) {
       checkLosses(this.names.join(', '), losses);

@@ -32,8 +32,6 @@ export interface ReadWriteLockOptions extends LockOptions {
 export interface Access<Tx = never> {
   /** Waits for the lock. Release the returned handle when you are done. */
   acquire(options?: LockAcquireOptions): Promise<LockHandle<Tx>>;
-  /** @deprecated Use {@link Access.acquire}. */
-  take(options?: LockAcquireOptions): Promise<LockHandle<Tx>>;
   /** Acquires the lock, runs `fn`, releases the lock, and returns the result of `fn`. */
   run<T>(fn: (held: LockHandle<Tx>) => T | Promise<T>, options?: LockAcquireOptions): Promise<T>;
 }
@@ -74,7 +72,6 @@ export class ReadWriteLock<Tx = never> {
       }),
     );
     this.read = {
-      take: (acquiring) => this.read.acquire(acquiring),
       acquire: async (acquiring) => {
         this.#refuseWithin([this.#gate.name]);
         return context.state(ReaderSlots).share(this.#readAround(acquiring) ?? (await acquireRead(acquiring)));
@@ -85,7 +82,6 @@ export class ReadWriteLock<Tx = never> {
       },
     };
     this.write = {
-      take: (acquiring) => this.write.acquire(acquiring),
       acquire: async (acquiring) => {
         this.#refuseWithin([this.#gate.name, ...this.#readers.names]);
         return acquireWrite(acquiring);

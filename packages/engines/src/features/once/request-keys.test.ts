@@ -12,7 +12,7 @@ test.each([
     const claim = (await shared.claim('k', '')) as Claim;
     await Promise.allSettled([shared.claim('before', ''), shared.claim('k', '')]);
     const work = vi.fn();
-    await shared.job('x', { everyMs: 1000 }, work);
+    await shared.cron('x', { everyMs: 1000 }, work);
     const closed = Promise.all([shared.close({ requestsMs }), shared.close()]);
     await sleep(env, 1000);
     const booking = shared.lock('account').run(() => 'booked');

@@ -30,7 +30,7 @@ async function delivered(seed: bigint): Promise<Map<string, number[]>> {
         await sleep(env, random.below(50));
         if (random.below(6) === 0) throw new Error('the response was lost');
       };
-      const options = { ttlMs: TTL_MS, sendMs: 500, attemptsMax: 1000, delayMs: () => 100 };
+      const options = { ttlMs: TTL_MS, runMaxMs: 500, attemptsMax: 1000, retryDelayMs: () => 100 };
       const relaying = outbox.relay(deliver, options);
       const key = KEYS['abc'.indexOf(name)]!;
       for (let next = sent.get(key) ?? 0; next < MESSAGES; ) {

@@ -8,7 +8,7 @@ test('a Response that is not ok is retried, no sooner than its Retry-After, and 
     const refusal = new Response('busy', { status: 500, headers: { 'retry-after': '30' } });
     const deliver = vi.fn(({ attempt }: { attempt: number }) => (attempt === 1 ? refusal : new Response()));
     await outbox.send(undefined, { key: 'order', body: 1 });
-    void outbox.relay(deliver, { delayMs: () => 100 });
+    void outbox.relay(deliver, { retryDelayMs: () => 100 });
     await sleep(env, 29_000);
     expect(deliver).toHaveBeenCalledTimes(1);
     expect(refusal.bodyUsed).toBe(true);
@@ -25,7 +25,7 @@ test.each([302, 404, 500])('a message that always gets status %i is dead-lettere
     const outbox = shared.outbox();
     const deliver = vi.fn(async () => new Response(null, { status }));
     await outbox.send(undefined, { key: 'order', body: 1 });
-    void outbox.relay(deliver, { attemptsMax: 3, delayMs: () => 100 });
+    void outbox.relay(deliver, { attemptsMax: 3, retryDelayMs: () => 100 });
     await sleep(env, 5000);
     expect(deliver).toHaveBeenCalledTimes(3);
     expect(await outbox.deadLetters()).toMatchObject([{ body: 1, why: expect.stringContaining(`status ${status}`) }]);

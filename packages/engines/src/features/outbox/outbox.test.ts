@@ -135,7 +135,7 @@ describe('an outbox', () => {
     ['a negative delay', () => -5, 3],
     ['no number', () => Number.NaN, 2],
     ['an error', () => JSON.parse('soon'), 2],
-  ])('retries a message although delayMs returns %s', async (_what, delayMs, attempts) => {
+  ])('retries a message although retryDelayMs returns %s', async (_what, retryDelayMs, attempts) => {
     const world = new World({ seed: 1n });
     const node = world.node('a');
     node.start(() => {});
@@ -147,7 +147,7 @@ describe('an outbox', () => {
         count += 1;
         throw new Error('no route');
       };
-      void outbox.relay(fail, { attemptsMax: 3, delayMs });
+      void outbox.relay(fail, { attemptsMax: 3, retryDelayMs });
       // The default delays are 1 and 2 seconds.
       await sleep(env, 2000);
       return count;

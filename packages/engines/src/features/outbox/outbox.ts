@@ -7,7 +7,6 @@ import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.t
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { randomId } from '../../runtime/random-id.ts';
-import { type CurrentOptions, currentOptions } from '../../runtime/validation/aliases.ts';
 import {
   checkAbove,
   checkFrom,
@@ -15,6 +14,7 @@ import {
   checkJson,
   checkKnown,
   checkName,
+  knownOptions,
   type Names,
   warnOfIgnored,
 } from '../../runtime/validation/arguments.ts';
@@ -29,7 +29,7 @@ import type { Deliver, Message } from './delivery.ts';
 import { Relay } from './relay.ts';
 import { NewMessages } from './relay-config.ts';
 
-const RELAY_OPTIONS: Names<CurrentOptions<'outbox.relay', RelayOptions>> = {
+const RELAY_OPTIONS: Names<RelayOptions> = {
   runMaxMs: true,
   concurrentMax: true,
   attemptsMax: true,
@@ -70,12 +70,6 @@ export interface RelayOptions {
   readonly pollMs?: number;
   /** How long other instances wait before taking over from a crashed relay, in milliseconds. Default 10,000. */
   readonly ttlMs?: number;
-  /** @deprecated Use `runMaxMs`. */
-  readonly sendMs?: number;
-  /** @deprecated Use `concurrentMax`. */
-  readonly sendingMax?: number;
-  /** @deprecated Use `retryDelayMs`. */
-  readonly delayMs?: (attempt: number) => number;
 }
 
 /** Options of {@link Outbox.deadLetters}. */
@@ -151,7 +145,7 @@ export class Outbox<Tx = never, M = unknown> {
    */
   async relay(deliver: Deliver<M>, options: RelayOptions = {}): Promise<void> {
     checkFunction('deliver', deliver);
-    const current = currentOptions('outbox.relay', options, RELAY_OPTIONS);
+    const current = knownOptions('outbox.relay', options, RELAY_OPTIONS);
     const { signal, ttlMs, pollMs = 500, runMaxMs, concurrentMax, retryDelayMs, ...others } = current;
     checkAbove('pollMs', pollMs, 0);
     const sendMs = checkAbove('runMaxMs', runMaxMs ?? 30_000, 0);
@@ -249,21 +243,11 @@ export class Outbox<Tx = never, M = unknown> {
     return letters.map((each) => ({ ...each, body: parsedOrText(each.body) as M }));
   }
 
-  /** @deprecated Use {@link Outbox.deadLetters}. */
-  parked(options?: DeadLetterOptions): Promise<readonly DeadLetter<M>[]> {
-    return this.deadLetters(options);
-  }
-
   /**
    * Requeues the dead letters of `key`, followed by the messages that they block. Returns the number of dead letters.
    */
   redrive(key: string): Promise<number> {
     return unblockKey(this.#context, this.name, key, 'retry');
-  }
-
-  /** @deprecated Use {@link Outbox.redrive}. */
-  retry(key: string): Promise<number> {
-    return this.redrive(key);
   }
 
   /** Deletes the dead letters of `key` and unblocks the messages behind them. Returns the number of dead letters. */

@@ -28,7 +28,7 @@ test.each([
     const [times, outbox, positions] = [behindLink(env, engine, ms, rate), shared.outbox('x'), [] as number[]];
     await outbox.send(undefined, ...bodies.map((body) => ({ key: 'k', body })));
     const deliver = vi.fn(async ({ position }) => positions.push(position)).mockRejectedValueOnce(new Error('away'));
-    void outbox.relay(deliver, { delayMs: () => 60_000, pollMs: 60_000 });
+    void outbox.relay(deliver, { retryDelayMs: () => 60_000, pollMs: 60_000 });
     await sleep(env, 120_000);
     expect(positions).toEqual(bodies.map((_, at) => at + 1));
     expect(Math.max(...times)).toBeLessThan(2500);

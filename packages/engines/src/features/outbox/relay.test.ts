@@ -92,7 +92,7 @@ test('a relay buffers only a few large messages', () =>
     const shared = new Coordinator(engine, env);
     const body = 'x'.repeat(999_998);
     for (let key = 0; key < 50; key++) await shared.outbox().send(undefined, { key: `${key}`, body });
-    void shared.outbox().relay(() => sleep(env, 5000), { sendingMax: 1 });
+    void shared.outbox().relay(() => sleep(env, 5000), { concurrentMax: 1 });
     await sleep(env, 2000);
     expect(count).toBe(32);
     await shared.close();
@@ -139,17 +139,17 @@ test.each([0, 200, 700, 5000])(
         if (isAway) throw new Error('away');
         bodies.push(body);
       };
-      void outbox.relay(deliver, { attemptsMax: 1, delayMs: () => 3000 });
+      void outbox.relay(deliver, { attemptsMax: 1, retryDelayMs: () => 3000 });
       while ((await outbox.deadLetters()).length === 0) await sleep(env, 10);
       await sleep(env, retryMs);
-      await outbox.retry('k');
+      await outbox.redrive('k');
       await sleep(env, 10_000);
       expect(await outbox.deadLetters()).toMatchObject([{ body: 1 }]);
       isAway = false;
       await send(4);
       await sleep(env, 10_000);
       expect(bodies).toEqual([]);
-      await outbox.retry('k');
+      await outbox.redrive('k');
       await sleep(env, 10_000);
       expect(bodies).toEqual([1, 2, 3, 4]);
       await shared.close();
@@ -248,7 +248,7 @@ test('many pending dead letters delay no other key, are written once each, and s
     await sendBad('a');
     void outbox.relay(({ body }) => (body === 0 ? Promise.reject(new Error('away')) : delivered()), {
       attemptsMax: 1,
-      sendMs: 1000,
+      runMaxMs: 1000,
     });
     await sleep(env, 500);
     await outbox.send(undefined, { key: 'good', body: 1 });
@@ -281,7 +281,7 @@ test('deliveries run in the async context of relay(), whichever context fires it
   }));
 
 test.each([
-  ['takes longer than sendMs', () => 600, 10_000],
+  ['takes longer than runMaxMs', () => 600, 10_000],
   ['is slow for reads of any size', () => 5500, 60_000],
   ['is behind a slow link', (count: number) => 12 * count, 40_000],
   ['has large messages behind a slow link', (count: number) => 750 * count, 2_000_000],
@@ -297,7 +297,7 @@ test.each([
     });
     const [outbox, deliver] = [shared.outbox('x'), vi.fn()];
     await outbox.send(undefined, ...Array.from({ length: 1500 }, (_, i) => ({ key: `${i}`, body: 0 })));
-    void outbox.relay(deliver, { sendMs: 500 });
+    void outbox.relay(deliver, { runMaxMs: 500 });
     await sleep(env, withinMs);
     expect(deliver).toHaveBeenCalledTimes(1500);
     await shared.close();

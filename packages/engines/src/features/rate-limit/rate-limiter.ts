@@ -86,25 +86,12 @@ export class RateLimiter {
     });
   }
 
-  /** @deprecated Use {@link RateLimiter.tryAcquire}, which also reports the remaining amount. */
-  tryTake(options: ConsumeOptions = {}): Promise<Pick<RateLimitResult, 'taken' | 'retryAfterMs'>> {
-    return this.#traced(options, false, async () => {
-      const { waitMs } = await this.#try(options, false);
-      return { taken: waitMs === 0, retryAfterMs: Math.ceil(waitMs) };
-    });
-  }
-
   /**
    * Waits until the amount is available, and consumes it. Waiters in one process are served by priority, then in
    * arrival order. With `perSecond`, small amounts cannot starve a large one.
    */
   acquire(options: WaitOptions = {}): Promise<void> {
     return this.#traced(options, true, () => this.#acquire(options));
-  }
-
-  /** @deprecated Use {@link RateLimiter.acquire}. */
-  take(options?: WaitOptions): Promise<void> {
-    return this.acquire(options);
   }
 
   /** Waits as `acquire` does, then runs `fn` and returns its result. */
@@ -118,11 +105,6 @@ export class RateLimiter {
   async remaining(options: RateLimitKeyOptions = {}): Promise<number> {
     checkKnown('limit.remaining', options, KEY_OPTIONS);
     return wholeAmount(await this.#counterOf(options.key).remaining(this.#timeoutMs));
-  }
-
-  /** @deprecated Use {@link RateLimiter.remaining}. */
-  left(): Promise<number> {
-    return this.remaining();
   }
 
   /**

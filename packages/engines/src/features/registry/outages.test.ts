@@ -40,11 +40,11 @@ test('an unanswered request times out, and polling of settings and instances res
     isSilent = true;
     const sagas = cut.sagas('orders', [{ name: 'pay', run: () => 1 }]);
     const calls = [
-      cut.jobs(),
+      cut.cronJobs(),
       cut.openSagas(),
       sagas.stuck(),
       cut.outbox().deadLetters(),
-      cut.outbox().retry('a'),
+      cut.outbox().redrive('a'),
       here.set({ discount: 1 }),
       cut.settings('other', {}),
       cut.instances('other'),

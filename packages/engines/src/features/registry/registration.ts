@@ -170,11 +170,6 @@ export class Registration<V> implements AsyncDisposable {
     await this.#running;
   }
 
-  /** @deprecated Use {@link Registration.deregister}. */
-  end(): Promise<void> {
-    return this.deregister();
-  }
-
   /** Calls `deregister()`. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.deregister();

@@ -68,11 +68,6 @@ export class Semaphore<Tx = never> {
     return held;
   }
 
-  /** @deprecated Use {@link Semaphore.tryAcquire}. */
-  tryTake(options?: AcquireOptions): Promise<LockHandle<Tx> | undefined> {
-    return this.tryAcquire(options);
-  }
-
   /** Waits for a permit. Release the returned handle when you are done. */
   async acquire(options: LockAcquireOptions = {}): Promise<LockHandle<Tx>> {
     checkKnown('semaphore.acquire', options, ACQUIRE_OPTIONS);
@@ -81,11 +76,6 @@ export class Semaphore<Tx = never> {
     this.#refuseWithinAll();
     const wanted = { name: `a permit of ${this.name}`, locks: this.names, isOurs };
     return (await withWaitLimit(this.#context, options, wanted, (signal) => this.#acquire(true, signal)))!;
-  }
-
-  /** @deprecated Use {@link Semaphore.acquire}. */
-  take(options?: LockAcquireOptions): Promise<LockHandle<Tx>> {
-    return this.acquire(options);
   }
 
   /** Acquires a permit, runs `fn`, releases the permit, and returns the result of `fn`. */

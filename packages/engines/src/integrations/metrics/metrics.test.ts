@@ -117,7 +117,7 @@ test('a job or step that is interrupted through its signal has not failed', asyn
   const shared = memory();
   let begun = 0;
   const work = ({ signal }: { readonly signal: AbortSignal }): Promise<number> => sleep(60_000, ++begun, { signal });
-  await (await shared.job('report', { cron: '0 0 1 1 *' }, work)).runNow();
+  await (await shared.cron('report', { cron: '0 0 1 1 *' }, work)).runNow();
   const order = shared.sagas('orders', [{ name: 'pay', run: (_order, tools) => work(tools) }]).run('7', {});
   await expect.poll(() => begun, { timeout: 10_000 }).toBe(2);
   await Promise.allSettled([order, shared.close({ timeoutMs: 1000 })]);
@@ -132,7 +132,7 @@ test('a job that ends on a rate limit has failed', async () => {
   await using shared = memory();
   const limit = shared.limit('calls', { max: 1, windowMs: 1e9 });
   await limit.acquire();
-  await (await shared.job('report', { cron: '0 0 1 1 *' }, () => limit.acquire({ waitMaxMs: 1 }))).runNow();
+  await (await shared.cron('report', { cron: '0 0 1 1 *' }, () => limit.acquire({ waitMaxMs: 1 }))).runNow();
   const failed = '_count{engine="memory",operation="job.run",name="report",outcome="failed"} 1';
   await expect.poll(() => registry.metrics(), { timeout: 10_000 }).toContain(failed);
 });

@@ -58,7 +58,7 @@ test('a request that is refused before its handler runs leaves its key free', ()
 
 test('a job is not rerun because a privilege was missing when it ended', () =>
   simulated(async (shared, env, { records }) => {
-    const job = await shared.job('x', { everyMs: 1e10 }, () => denyWrites(env, records, 3000));
+    const job = await shared.cron('x', { everyMs: 1e10 }, () => denyWrites(env, records, 3000));
     await job.runNow();
     await sleep(env, 200_000);
     expect(await job.history()).toMatchObject([{ outcome: 'done', attempts: 1 }]);
@@ -149,7 +149,7 @@ test('the reason of an error decides, not its message', () => {
 });
 
 test('a requested delay is also found in the error of an exhausted retry()', () => {
-  expect(requestedDelayMs({ name: 'GaveUpError', cause: { retryAfterMs: 15_000 } }, 60_000)).toBe(15_000);
+  expect(requestedDelayMs({ name: 'RetriesExhaustedError', cause: { retryAfterMs: 15_000 } }, 60_000)).toBe(15_000);
 });
 
 test('every error class with an outcome, in any package, is recognised as a Quorate error', () => {
@@ -169,7 +169,7 @@ test('every error class with an outcome, in any package, is recognised as a Quor
 });
 
 test.each([
-  ['GaveUpError', 'gave-up', false],
+  ['RetriesExhaustedError', 'gave-up', false],
   ['CoreError', 'lease-lost', false],
   ['EngineError', 'closed', false],
   ['EngineError', 'invalid-argument', true],

@@ -56,7 +56,7 @@ export const DENIED_MS = 5000;
 
 /** Quorate's error classes that have an `outcome`. Matched by name, because a bundle may contain several copies. */
 const QUORATE_ERRORS =
-  /^(?:Actor|Answer|Core|Engine|GaveUp|Group|Kv|QueueClosed|QueueFull|Register|Resilience|Saga|Transport)Error$/;
+  /^(?:Actor|Core|Engine|Group|Kv|QueueClosed|QueueFull|Register|Resilience|Response|RetriesExhausted|Saga|Transport)Error$/;
 
 /** Codes that are final for one call only. Another attempt of the work acquires a new lease or runs elsewhere. */
 const FINAL_FOR_ONE_CALL: readonly unknown[] = [
@@ -82,7 +82,7 @@ const REQUESTED_DELAY_MAX_MS = 3_600_000;
 
 /** The `retryAfterMs` of a thrown value, or of the last failure of a `retry()`, up to `maxMs`. 0 if it has none. */
 export function requestedDelayMs(error: unknown, maxMs: number = REQUESTED_DELAY_MAX_MS): number {
-  const failure = fieldOf(error, 'name') === 'GaveUpError' ? fieldOf(error, 'cause') : error;
+  const failure = fieldOf(error, 'name') === 'RetriesExhaustedError' ? fieldOf(error, 'cause') : error;
   const retryAfterMs = fieldOf(failure, 'retryAfterMs');
   return typeof retryAfterMs === 'number' && retryAfterMs > 0 ? Math.min(retryAfterMs, maxMs) : 0;
 }

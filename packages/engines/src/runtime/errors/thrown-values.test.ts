@@ -65,7 +65,7 @@ describe.each(THROWN)('an application error %s', (_what, thrown, why) => {
     simulated(async (shared, env) => {
       const onError = vi.fn();
       const work = (): Promise<never> => sleep(env, 20).then(fail);
-      const job = await shared.job('report', { everyMs: 1e12, attemptsMax: 1, onError, ...options }, work);
+      const job = await shared.cron('report', { everyMs: 1e12, attemptsMax: 1, onError, ...options }, work);
       await job.runNow();
       await sleep(env, 1000);
       expect(await job.history()).toMatchObject([

@@ -45,7 +45,7 @@ test.each(['is full, and renews leases', 'does not tell the time'])('a job cause
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
     await shared.lock('held').acquire();
-    await shared.job('often', { everyMs: 1000 }, () => {});
+    await shared.cron('often', { everyMs: 1000 }, () => {});
     const fail = () => Promise.reject(new EngineError('unavailable', why));
     if (why === 'does not tell the time') Object.assign(engine, { now: fail });
     else engine.leases.acquire = fail;
@@ -59,7 +59,7 @@ test('working rate limits do not hide failing jobs', () =>
   simulated(async (_shared, env, engine) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
-    await shared.job('often', { everyMs: 1000 }, () => {});
+    await shared.cron('often', { everyMs: 1000 }, () => {});
     Object.assign(engine, { now: () => Promise.reject(new EngineError('unavailable', 'its master is unreachable')) });
     for (let i = 0; i < 60; i++)
       await Promise.all([shared.limit('calls', { perSecond: 9 }).acquire(), sleep(env, 500)]);
@@ -167,7 +167,7 @@ test.each([
   simulated(async (_shared, env, engine) => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const shared = new Coordinator(Object.assign(engine, { name: 'some server' }), env);
-    await shared.job('often', { everyMs: 1000 }, () => {});
+    await shared.cron('often', { everyMs: 1000 }, () => {});
     await shared.settings('read', {});
     engine.records[method] = async () => {
       await sleep(env, how === 'ends' ? 3000 : 600_000);

@@ -61,7 +61,7 @@ test('a burst of dead-letter retries that outlasts one timeout succeeds', () =>
       return line;
     });
     const outbox = shared.outbox('mail');
-    const counts = await Promise.all(Array.from({ length: 1000 }, (_, key) => outbox.retry(`${key}`)));
+    const counts = await Promise.all(Array.from({ length: 1000 }, (_, key) => outbox.redrive(`${key}`)));
     expect(new Set(counts)).toEqual(new Set([1]));
   }));
 

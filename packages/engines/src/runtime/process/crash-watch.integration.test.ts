@@ -39,11 +39,11 @@ async function restarts(
 }
 
 const job = async (shared: Coordinator, work: Work, isFirst: boolean): Promise<void> => {
-  const declared = await shared.job('export', { everyMs: 1e11, attemptsMax: 2, baseMs: 0 }, work);
+  const declared = await shared.cron('export', { everyMs: 1e11, attemptsMax: 2, retryDelayMs: () => 0 }, work);
   if (isFirst) await declared.runNow();
 };
 const jobFailed = async (shared: Coordinator): Promise<boolean> => {
-  const run = (await shared.jobs())[0]?.runs[0];
+  const run = (await shared.cronJobs())[0]?.runs[0];
   return run?.outcome === 'failed' && run.error!.includes('no error listener');
 };
 

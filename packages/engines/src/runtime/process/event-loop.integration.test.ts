@@ -18,7 +18,7 @@ const steps: Begin = (shared, run) => {
   return Promise.all(KEYS.map((id) => sagas.run(id, 0)));
 };
 const jobs: Begin = (shared, work) =>
-  Promise.all(KEYS.map(async (name) => (await shared.job(name, { everyMs: 1e10 }, work)).runNow()));
+  Promise.all(KEYS.map(async (name) => (await shared.cron(name, { everyMs: 1e10 }, work)).runNow()));
 
 const locks: Begin = (shared, work) => Promise.all(KEYS.map((name) => shared.lock(name).run(work)));
 const permits: Begin = (shared, work) => Promise.all(KEYS.map((name) => shared.semaphore(name, { size: 1 }).run(work)));
@@ -71,11 +71,11 @@ test.each(Object.entries({ deliveries, steps, jobs, locks, onces }))(
   },
 );
 
-test('sendMs does not include the wait behind other deliveries', async () => {
+test('runMaxMs does not include the wait behind other deliveries', async () => {
   await using shared = onServer();
   await shared.outbox().send(undefined, ...KEYS.map((key) => ({ key, body: 0 })));
   const deliver = vi.fn(compute);
-  void shared.outbox().relay(deliver, { sendMs: 100, attemptsMax: 1 });
+  void shared.outbox().relay(deliver, { runMaxMs: 100, attemptsMax: 1 });
   await expect.poll(() => shared.outboxes(), { timeout: 30_000 }).toEqual([]);
   expect(deliver).toHaveBeenCalledTimes(KEYS.length);
 });

@@ -59,7 +59,7 @@ export function everything(within: (what: string) => void = () => {}): Promise<v
     await Promise.all([returns.start('r-1', 0), returns.start('r-2', null as never)]);
     await Promise.allSettled([returns.result('r-1'), returns.result('r-2')]);
     await runner.stop();
-    const job = await shared.job('report', { everyMs: 60_000, onError: () => {} }, () => {
+    const job = await shared.cron('report', { everyMs: 60_000, onError: () => {} }, () => {
       within('job');
       throw new Error('no paper');
     });

@@ -14,7 +14,7 @@ test.each([
   await using shared = memory();
   const outbox = shared.outbox('o');
   await outbox.send(undefined, { key: 'k', body: 1 });
-  void outbox.relay(deliver, { sendMs: 20 });
+  void outbox.relay(deliver, { runMaxMs: 20 });
   await expect.poll(() => outcomes[0], { timeout: 20_000 }).toBe('failed');
 });
 
@@ -33,7 +33,7 @@ test.each([
       wrapped: (signal: AbortSignal) => works.plain(signal).catch(() => Promise.reject(new Error('it has stopped'))),
     };
     for (const [name, work] of Object.entries(works))
-      await shared.job(name, { everyMs: 100, attemptsMax, onError() {} }, ({ signal }) => {
+      await shared.cron(name, { everyMs: 100, attemptsMax, onError() {} }, ({ signal }) => {
         begun.push(name);
         return work(signal);
       });

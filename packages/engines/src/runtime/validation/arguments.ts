@@ -57,24 +57,15 @@ export function checkSignal(signal: unknown): AbortSignal | undefined {
 /** The names of all options in `O`. The compiler reports a missing one. */
 export type Names<O> = { readonly [Name in keyof Required<O>]: true };
 
-/**
- * Rejects an unknown option and suggests the closest known name, so that a typo is not silently ignored.
- *
- * @param former Names that are accepted, but never suggested.
- */
-export function checkKnown(
-  call: string,
-  options: object | undefined,
-  known: Readonly<Record<string, true>>,
-  former?: object,
-): void {
+/** Rejects an unknown option and suggests the closest known name, so that a typo is not silently ignored. */
+export function checkKnown(call: string, options: object | undefined, known: Readonly<Record<string, true>>): void {
   if (options !== undefined && (typeof options !== 'object' || options === null))
     throw invalid(`${call}: options must be an object, not ${shown(options)}`);
   if (known['signal'] === true) checkSignal((options as { readonly signal?: unknown } | undefined)?.signal);
   for (const name in options) {
     // Inherited properties are ignored, so that an `AbortController` can be passed as the options.
     if (Object.hasOwn(known, name) || !Object.hasOwn(options, name)) continue;
-    if (options[name as never] === undefined || (former !== undefined && Object.hasOwn(former, name))) continue;
+    if (options[name as never] === undefined) continue;
     throw invalid(`${call}: ${objectionToNames([name], Object.keys(known))}`);
   }
 }
@@ -89,6 +80,12 @@ export function boundOption<O extends object, Name extends keyof O>(options: O, 
 export function copyOf<O extends object>(options: O, known: Names<O>): O {
   const all = Object.keys(known).map((name) => [name, boundOption(options, name as keyof O)]);
   return Object.fromEntries(all.filter(([, value]) => value !== undefined));
+}
+
+/** Rejects unknown options, and returns a copy of the defined ones. */
+export function knownOptions<O extends object>(call: string, options: O, known: Names<O>): O {
+  checkKnown(call, options, known);
+  return copyOf(options ?? ({} as O), known);
 }
 
 /**

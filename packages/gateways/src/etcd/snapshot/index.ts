@@ -1,4 +1,3 @@
 export { BoltError } from '../bolt/errors.ts';
 export { type BoltSource, isBolt } from '../bolt/meta.ts';
 export { DatabaseReader } from './database-reader.ts';
-export { LeaseIds } from './lease-ids.ts';

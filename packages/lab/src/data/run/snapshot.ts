@@ -1,5 +1,5 @@
 /** Builds a frame by inspecting all processes at the same instant. */
-import type { DataNode, KeptPartition, Question, SeenMember } from '@quorate/cluster/store';
+import type { DataNode, InspectionRequest, PartitionAssignment, SeenMember } from '@quorate/cluster/store';
 import type { SimNode } from '@quorate/sim/world';
 import type { PartitionOwners } from '../../parts/partitions.tsx';
 import { type Frame, KEY, type SeenProcess } from './frame.ts';
@@ -31,7 +31,7 @@ export function frameOf(
 
 const hostOf = (address: string): string => address.slice(0, address.indexOf(':'));
 
-function valueOf(node: DataNode, question: Question & { readonly ask: 'key' }): readonly string[] | undefined {
+function valueOf(node: DataNode, question: InspectionRequest & { readonly ask: 'key' }): readonly string[] | undefined {
   try {
     return node.ask(question).value as readonly string[];
   } catch (error) {
@@ -43,7 +43,7 @@ function valueOf(node: DataNode, question: Question & { readonly ask: 'key' }): 
 
 /** Returns the owners of each partition, according to the highest epoch that any process knows. */
 function partsOf(nodes: readonly DataNode[]): readonly PartitionOwners[] {
-  const latest: KeptPartition[] = [];
+  const latest: PartitionAssignment[] = [];
   for (const node of nodes)
     for (const part of node.ring.partitions)
       if (part.epoch > (latest[part.partition]?.epoch ?? 0)) latest[part.partition] = part;

@@ -65,7 +65,6 @@ export type {
   RegisterProposerRecord,
 } from './caspaxos/register-types.ts';
 export { Registers, type RegistersOptions } from './caspaxos/registers.ts';
-export type { AcceptorAnswer, CollectorAnswer, ConfigureAnswer, RegisterAnswer } from './deprecated.ts';
 export type { Entry, MultiPaxosMessage, SlotEntry } from './multi-paxos/messages.ts';
 export { MultiPaxos, NEW_REPLICA, restartedReplica } from './multi-paxos/multi-paxos.ts';
 export { MultiPaxosRules } from './multi-paxos/multi-paxos-rules.ts';

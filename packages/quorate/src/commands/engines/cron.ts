@@ -42,7 +42,6 @@ function action(
 
 export const cron: Listing = {
   name: 'cron',
-  formerName: 'jobs',
   description: 'list cron jobs with their last and next run, or run, pause, resume or remove one',
   argument: ['name', 'show the history of this job, newest run first'],
   examples: [

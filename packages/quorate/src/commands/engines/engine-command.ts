@@ -48,8 +48,6 @@ export function listed<T extends object>(
 /** Invoked as `quorate COMMAND ACTION ARGUMENTS`. A change throws if it has changed nothing. */
 export interface Action {
   readonly name: string;
-  /** A name that still works, but is not shown. */
-  readonly formerName?: string | undefined;
   readonly arguments: readonly string[];
   readonly description: string;
   /** Whether it makes any number of requests. `--timeout` then limits each of them, and not the total. */
@@ -77,8 +75,6 @@ interface Work {
 
 export interface Listing {
   readonly name: string;
-  /** A name that still works. */
-  readonly formerName?: string;
   readonly description: string;
   readonly argument: readonly [name: string, description: string];
   readonly examples: readonly string[];
@@ -171,9 +167,7 @@ function workOf(listing: Listing, args: readonly string[], flags: EngineFlags): 
       },
     };
   const actions = listing.actions ?? [];
-  const action = actions.find(
-    ({ name, formerName }) => first === name || (formerName !== undefined && first === formerName),
-  );
+  const action = actions.find(({ name }) => first === name);
   if (action === undefined) {
     const usages = [`[${listing.argument[0]}]`, ...actions.map(usageOf)];
     throw new SettingsError(`usage: ${usages.map((usage) => `quorate ${listing.name} ${usage}`).join(', or ')}`);
@@ -196,7 +190,6 @@ export function engineCommand(listing: Listing): Command {
   const { name, description, argument, examples, actions = [], allFlag } = listing;
   const command = new Command(name).description(description).argument(`[${argument[0]}]`, argument[1]);
   withEngineOptions(command).option('--json', 'print one JSON object per line', false).addOption(timeoutOption());
-  if (listing.formerName !== undefined) command.alias(listing.formerName);
   for (const option of listing.options?.() ?? []) command.addOption(option);
   if (allFlag !== undefined) command.option('--all', allFlag);
   if (listing.lost !== undefined) command.option('--lost', listing.lost.description);

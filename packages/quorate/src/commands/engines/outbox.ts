@@ -14,7 +14,6 @@ function action(name: 'redrive' | 'drop', description: string, result: string): 
   const method = name === 'redrive' ? 'redriveDeadLetters' : 'dropDeadLetters';
   return {
     name,
-    formerName: name === 'redrive' ? 'retry' : undefined,
     arguments: ['<name>', '<key | --all>'],
     description,
     async run(shared, args, time) {

@@ -144,7 +144,6 @@ const actions: readonly Action[] = [
   },
   {
     name: 'redrive',
-    formerName: 'retry',
     arguments: ['<name>', '<id | --all>'],
     description: 'run a dead letter again, with a fresh count of attempts',
     isLong: true,

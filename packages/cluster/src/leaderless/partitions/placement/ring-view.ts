@@ -34,11 +34,6 @@ export class RingView {
     return this.#ring.storageNodes;
   }
 
-  /** @deprecated Use {@link storageNodes}. */
-  get keepers(): readonly StorageNode[] {
-    return this.storageNodes;
-  }
-
   /** The current assignment of each partition. */
   get partitions(): readonly PartitionAssignment[] {
     return this.#ring.replicas.flatMap((replicas) =>
