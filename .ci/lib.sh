@@ -99,7 +99,7 @@ dependencies() {
   node --version
   npm ci --no-audit --no-fund
   npm run build
-  [ -s packages/quorate/dist/main.js ] || fail 'the build did not produce packages/quorate/dist/main.js'
+  [ -s packages/cli/dist/main.js ] || fail 'the build did not produce packages/cli/dist/main.js'
 }
 
 # Packs once, for every step that installs the package.

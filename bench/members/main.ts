@@ -2,7 +2,7 @@
  * `npm run bench -- members`: measures failure detection time and false positives in simulated time. Detection times
  * are compared with memberlist's published formulas.
  */
-import { type MembersFigures, MembersRun, type MembersRunOptions } from 'quorate/scenarios/store';
+import { type MembersFigures, MembersRun, type MembersRunOptions } from '@quorate/scenarios/store';
 import { median } from '../core/report.ts';
 
 export interface MembersBenchOptions {

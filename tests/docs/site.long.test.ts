@@ -54,7 +54,7 @@ describe.skipIf(executablePath === undefined)('the documentation site', () => {
   });
 
   test('has the generated API and CLI references', async () => {
-    expect(await (await open('api/engines/')).locator('main').textContent()).toMatch(
+    expect(await (await open('api/engines.html')).locator('main').textContent()).toMatch(
       /ttlMs\?: number\s*Lease duration/,
     );
     expect(await (await open('reference/cli.html')).locator('main').textContent()).toContain('quorate snapshot save');

@@ -169,7 +169,7 @@ describe('on Node.js', () => {
   test('the lab’s pages are included, but not the modules they were made from', async () => {
     const program = `
       import { readdirSync } from 'node:fs';
-      import { SITE } from 'quorate/lab';
+      import { SITE } from './node_modules/quorate/dist/lab.js';
       console.log(JSON.stringify([readdirSync(SITE), readdirSync(new URL('..', SITE))]));`;
     const [site, parent] = JSON.parse(await project.node('lab.mjs', program));
     const expected = ['index.html', 'index.js', 'live.html', 'live.js', 'style.css', 'worker.js', 'licenses.txt'];
@@ -270,7 +270,7 @@ describe('the type declarations', () => {
     expect(output.split('\n').filter((line) => /^(node_modules\/quorate|oldest|error)/.test(line))).toEqual([]);
   });
 
-  test.each(['patterns/resilience', 'patterns/sketches', 'ready', 'env'])(
+  test.each(['patterns/resilience', 'patterns/sketches'])(
     'of quorate/%s need only the language’s own library',
     async (name) => {
       project.write('alone.mts', `export type {} from 'quorate/${name}';`);

@@ -49,12 +49,12 @@ describe('a workspace package', () => {
     ['patterns', 'consensus/raft', './dist/consensus/raft/index.d.ts'],
     ['env', '', './dist/index.d.ts'],
     ['env', 'node', './dist/node/index.d.ts'],
-    ['ready', '', './dist/index.d.ts'],
-    ['ready', 'calls', './dist/calls/index.d.ts'],
+    ['in-process', '', './dist/index.d.ts'],
+    ['in-process', 'resilience', './dist/resilience/index.d.ts'],
     ['cluster', 'client/requests', './dist/client/requests/index.d.ts'],
     ['gateways', 'http', './dist/http/index.d.ts'],
     ['quorate', '', './dist/index.d.ts'],
-    ['quorate', 'ready', './dist/by-name/ready.d.ts'],
+    ['quorate', 'sim', './dist/by-name/sim.d.ts'],
   ])('has types for node10 resolution: %s/%s', (name, subpath, path) => {
     expect(typesOf(join(REPOSITORY, 'packages', name), subpath)).toBe(path);
   });

@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { formatScenario, runSeed } from '@quorate/scenarios/core';
 import { reignsCutShort } from '@quorate/scenarios/mutants';
-import { runSeed as runSeedOfQuorate } from 'quorate/sim';
 import { afterAll, describe, expect, test } from 'vitest';
 
 const program = fileURLToPath(new URL('../../packages/quorate/bin/quorate.js', import.meta.url));
@@ -64,8 +63,7 @@ test('a seed has the same digest under either name of the simulation', async () 
     'kill,partition',
   );
   const options = { seed: '7', nodes: 3, seconds: 1, families: ['kill', 'partition'] } as const;
-  const digests = [(await runSeed(options)).digest, (await runSeedOfQuorate(options)).digest];
-  expect(digests).toEqual(Array(2).fill(runs[0]?.digest));
+  expect((await runSeed(options)).digest).toBe(runs[0]?.digest);
 });
 
 describe('a scenario file', () => {

@@ -16,11 +16,7 @@ export function subpaths() {
     .filter((path) => path.endsWith('.ts'))
     .map((path) => path.slice(0, -'.ts'.length).replaceAll('\\', '/'))
     .sort();
-  return {
-    sim: 'sim/index',
-    testing: 'testing/index',
-    ...Object.fromEntries(names.map((name) => [name, `by-name/${name}`])),
-  };
+  return Object.fromEntries(names.map((name) => [name, `by-name/${name}`]));
 }
 
 /**

@@ -24,7 +24,7 @@ const { values: options } = parseArgs({ options: { package: { type: 'boolean' } 
 const fingerprint = fingerprintOfSources();
 
 const typescript = dirname(createRequire(import.meta.url).resolve('typescript/package.json'));
-runScript(join(typescript, 'bin/tsc'), '--build', options.package ? 'packages/quorate' : 'tsconfig.build.json');
+runScript(join(typescript, 'bin/tsc'), '--build', options.package ? 'packages/cli' : 'tsconfig.build.json');
 
 await step('lab', 'packages/lab/dist/site', async () => runScript('tools/lab/main.js'));
 await step('dashboard', 'packages/dashboard/dist/site', async () => runScript('tools/lab/dashboard.js'));

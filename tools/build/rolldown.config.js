@@ -53,7 +53,7 @@ const entryPoints = (extension) => ({
 export async function command() {
   /** @type {InputOptions} */
   const input = {
-    input: join(COMPILED, 'main.js'),
+    input: join(ROOT, 'packages/cli/dist/main.js'),
     platform: 'node',
     // The certificate library is inlined. As a dependency it would add some twenty packages to every installation.
     external: (id) => /^(bcryptjs|commander|croner)$/.test(id),
@@ -114,6 +114,7 @@ export async function library() {
       index: join(COMPILED, 'entry/node.js'),
       bundler: join(COMPILED, 'entry/bundler.js'),
       browser: join(COMPILED, 'entry/browser.js'),
+      lab: join(COMPILED, 'entry/lab.js'),
     },
     platform: 'node',
     external: isForeign,

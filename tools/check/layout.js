@@ -32,9 +32,25 @@ export const MAY_IMPORT = {
       'services',
       'actors',
       'adapters',
+      'lab',
+      'dashboard',
+    ],
+    tests: ['cli'],
+  },
+  cli: {
+    code: [
+      'patterns',
+      'env',
+      'sim',
+      'cluster',
+      'gateways',
+      'engines',
+      'services',
+      'actors',
       'scenarios',
       'lab',
       'dashboard',
+      'quorate',
     ],
     tests: [],
   },
@@ -120,7 +136,8 @@ export const PRODUCTION_FOLDERS = {
   'packages/actors/src/': 'actors',
   'packages/adapters/src/': 'adapters',
   'packages/dashboard/src/': 'dashboard',
-  'packages/quorate/src/': 'command line',
+  'packages/quorate/src/': 'node',
+  'packages/cli/src/': 'command line',
   'packages/scenarios/src/store/measure/': 'measurements',
 };
 
@@ -142,7 +159,7 @@ export const IN_ONE_FILE = {
   'packages/lab/src/no-cluster/': 'bundled into live.js by tools/lab/main.js',
   'packages/lab/src/data/': 'bundled into data.js and data-worker.js by tools/lab/main.js',
   'packages/lab/src/histories/': 'bundled into histories.js and histories-worker.js by tools/lab/main.js',
-  'packages/quorate/src/certificates/make.ts':
+  'packages/cli/src/certificates/make.ts':
     'is bundled with its library into the command, by tools/build/rolldown.config.js',
   'packages/lab/src/page/': 'bundled into index.js by tools/lab/main.js',
   'packages/lab/src/learn/': 'bundled into learn.js and transfer-worker.js by tools/lab/main.js',

@@ -12,7 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { chromium } from 'playwright-core';
-import { startLabServer } from '../../packages/quorate/dist/commands/sim/lab-server.js';
+import { startLabServer } from '../../packages/cli/dist/commands/sim/lab-server.js';
 import { mutants } from '../../packages/scenarios/dist/mutants/index.js';
 import { ROOT } from '../build/entries.js';
 import { bundleWorker } from './bundle-worker.js';

@@ -1,12 +1,12 @@
 /** The data of an imaginary shop, for the browser tests of the dashboard. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { parseSeed, SeededStream } from '@quorate/sim/random';
 import { memory } from 'quorate/engines/memory';
 import { createNodeEnv } from 'quorate/env/node';
 import { Instant, WallTime } from 'quorate/patterns/base';
-import { parseSeed, SeededStream } from 'quorate/sim/random';
 
 /** @import { Coordinator } from 'quorate/engines' */
-/** @import { Timers } from 'quorate/env' */
+/** @import { Timers } from '@quorate/env' */
 
 const HISTORY_SECONDS = 900;
 const CUSTOMERS = ['ann', 'bob', 'chen', 'dara', 'emil', 'fay', 'gus'];

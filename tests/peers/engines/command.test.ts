@@ -52,9 +52,7 @@ describe.skipIf(programs === undefined)('the database commands on PostgreSQL', (
   });
 
   test('restore a key-value backup where no application has created the tables', async () => {
-    const backup = fileURLToPath(
-      new URL('../../../packages/quorate/src/commands/transactional-kv/testdata/v1.backup', import.meta.url),
-    );
+    const backup = fileURLToPath(new URL('../../../packages/cli/src/commands/kv/testdata/v1.backup', import.meta.url));
     await pool.query('create schema restored');
     expect(await ask('kv', 'restore', backup, '--schema', 'restored')).toMatchObject({ status: 0, err: '' });
     expect((await ask('kv', 'get', 'accounts/ann', '--schema', 'restored')).out).toContain('100');

@@ -2,10 +2,8 @@ import { isPackageCode } from '../layout.js';
 
 /** @import { Node, Rule } from '../types.ts' */
 
-/** The folder through which `quorate` re-exports each subpath of the other packages. */
-const BY_NAME = 'packages/quorate/src/by-name/';
-/** The variants of the root entry point, which re-export the index and replace a few of its functions. */
-const ENTRY_POINTS = 'packages/quorate/src/entry/';
+/** The folders of the package's entry points, which may re-export a whole index. */
+const ENTRY_POINTS = ['packages/quorate/src/by-name/', 'packages/quorate/src/entry/'];
 
 /**
  * Exports must be listed by name, and may use only TypeScript syntax that can be erased.
@@ -19,13 +17,7 @@ export const exportsByName = {
       const module = repo.module(path);
       const isIndex = path.endsWith('/index.ts');
       return module.program['body'].flatMap((/** @type {Node} */ node) => {
-        if (path.startsWith(BY_NAME)) return [];
-        if (
-          path.startsWith(ENTRY_POINTS) &&
-          node.type === 'ExportAllDeclaration' &&
-          node['source'].value === '../index.ts'
-        )
-          return [];
+        if (node.type === 'ExportAllDeclaration' && ENTRY_POINTS.some((folder) => path.startsWith(folder))) return [];
         const message = wrongStatement(node) ?? (isIndex ? wrongInIndex(node) : undefined);
         return message === undefined ? [] : [{ path, line: module.lineOf(node.start), message }];
       });

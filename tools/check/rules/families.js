@@ -6,8 +6,8 @@ import { examplesIn } from '../../docs/readme-examples.js';
 
 /** `base` holds shared types and no patterns, so it is exempt. */
 const BASE = 'base';
-/** The API snapshot of the root entry point, which exports the ready-to-use functions. */
-const ENTRY = 'docs/api/quorate/index.md';
+/** The root entry point, which exports the in-process functions. */
+const ENTRY = 'packages/quorate/src/index.ts';
 
 /**
  * Each pattern family needs a README with a runnable example, an examples folder and rows in the catalogue.
@@ -28,14 +28,10 @@ export const families = {
 
 /** Checks that every name in a catalogue row is exported. @param {Repo} repo @param {Row} row @returns {Problem[]} */
 function wrongRow(repo, { line, family, exports, ready }) {
-  const missing = (/** @type {string} */ page, /** @type {readonly string[]} */ names) => {
-    const declared = textOf(repo, page);
-    return names.filter(
-      (name) => !new RegExp(`^(?:class|const|function|interface|type|export \\{) ${name}\\b`, 'm').test(declared),
-    );
-  };
+  const missing = (/** @type {string} */ index, /** @type {readonly string[]} */ names) =>
+    names.filter((name) => !new RegExp(`\\b${name}(,| \\})`).test(textOf(repo, index)));
   return [
-    ...missing(`docs/api/patterns/${family}.md`, exports).map(
+    ...missing(`packages/patterns/src/${family}/index.ts`, exports).map(
       (name) => `quorate/patterns/${family} exports no ${name}`,
     ),
     ...missing(ENTRY, ready).map((name) => `quorate exports no ${name}`),

@@ -120,11 +120,10 @@ describe('families', () => {
   const readme = `${src}/toys/top/README.md`;
   const good = {
     [`${src}/base/index.ts`]: '',
-    [`${src}/toys/top/index.ts`]: '',
+    [`${src}/toys/top/index.ts`]: "export { spin } from './top.ts';",
     [readme]: "# Tops\n```ts run\nimport { spin } from 'quorate/patterns/toys/top';\n```\n",
     'docs/catalogue.md': '# All\n\n| to see something turn | a top: `turn()`, `spin` | [toys/top] |\n',
-    'docs/api/patterns/toys/top.md': '```ts\nfunction spin(): void;\n```\n',
-    'docs/api/quorate/index.md': "```ts\nexport { turn } from '@quorate/in-process';\n```\n",
+    'packages/quorate/src/index.ts': "export { turn } from '@quorate/in-process';",
     'examples/toys/main.ts': '',
     'examples/README.md': '| [toys](toys) |\n',
   };
@@ -143,7 +142,7 @@ describe('families', () => {
     ['examples/README.md', 'examples/README.md:0 does not name examples/toys'],
   ])('reports a missing %s', (path, problem) => expect(without(path)).toContain(problem));
   test('reports catalogue names that are not exported', () => {
-    const { 'docs/api/patterns/toys/top.md': _gone, ...rest } = good;
+    const rest = { ...good, [`${src}/toys/top/index.ts`]: '' };
     expect(problems(families, rest)).toEqual(['docs/catalogue.md:3 quorate/patterns/toys/top exports no spin']);
     const misspelt = good['docs/catalogue.md'].replace('turn()', 'trun()');
     expect(problems(families, { ...good, 'docs/catalogue.md': misspelt })).toEqual([

@@ -1,13 +1,12 @@
 /** Locates the declaration behind each export in the build output, following re-exports across packages. */
-import { MAY_IMPORT } from '../../check/layout.js';
+import { subpathOf } from '../../check/layout.js';
 import { isPrivate, namesUsed } from './declarations.js';
 import { docOf } from './doc-comments.js';
-import { entriesOf } from './pages.js';
-import { declarationFiles, keyOf, originOf, resolve } from './surface.js';
+import { declarationFiles, keyOf, originOf, resolve } from './origins.js';
 
 /** @import { Node, Repo } from '../../check/types.ts' */
 /** @import { Declarations } from './declarations.js' */
-/** @import { Location } from './surface.js' */
+/** @import { Location } from './origins.js' */
 
 /**
  * A named declaration. It has several nodes if it is overloaded, or is both a type and a value. `key` identifies the
@@ -36,8 +35,7 @@ import { declarationFiles, keyOf, originOf, resolve } from './surface.js';
  */
 export function publicApi(repo, read) {
   const file = declarationFiles(read);
-  const entries = Object.keys(MAY_IMPORT).flatMap((name) => entriesOf(repo, name));
-  const typesOf = new Map(entries.map(({ specifier, types }) => [specifier, types]));
+  const typesOf = workspaceIndexes(repo);
 
   /** @param {ReturnType<typeof originOf>} origin @returns {Location | undefined} Undefined outside the repository. */
   const locate = (origin) => {
@@ -45,13 +43,15 @@ export function publicApi(repo, read) {
     const types = typesOf.get(origin.specifier);
     return types === undefined ? undefined : locate(resolve(file, types, origin.name));
   };
-  const subpaths = entries.map(({ specifier, types, page }) => {
+  const subpaths = entryPoints(repo).map(({ specifier, source, page }) => {
+    const [, whole] = /^export \* from '(.+)';$/m.exec(repo.text(source)) ?? [];
+    const types = typesOf.get(whole ?? '') ?? declarationFile(source);
     const places = [...file(types).exported.keys()].map((name) => {
       const place = locate(resolve(file, types, name));
       if (place === undefined) throw new Error(`${types} re-exports ${name} from a module outside the repository`);
       return { name, place };
     });
-    return { specifier: specifier.replace(/^@/, ''), page, places };
+    return { specifier, page, places };
   });
   const exportedKeys = new Set(subpaths.flatMap(({ places }) => places.map(({ place }) => keyOf(place))));
 
@@ -78,6 +78,31 @@ export function publicApi(repo, read) {
     page,
     exported: places.map(({ name, place }) => item(name, place)),
   }));
+}
+
+/** @param {string} source */
+const declarationFile = (source) => source.replace('/src/', '/dist/').replace(/\.ts$/, '.d.ts');
+
+/** Returns the entry points of the published package, each with its page on the site. @param {Repo} repo */
+function entryPoints(repo) {
+  return repo.paths.flatMap((source) => {
+    const found = /^packages\/quorate\/src\/(?:index|by-name\/(.+))\.ts$/.exec(source);
+    if (found === null) return [];
+    const subpath = found[1];
+    const specifier = subpath === undefined ? 'quorate' : `quorate/${subpath}`;
+    return { specifier, source, page: `docs/api/${subpath ?? 'quorate'}.md` };
+  });
+}
+
+/** Maps a specifier such as `@quorate/patterns/time` to its declaration file. @param {Repo} repo */
+function workspaceIndexes(repo) {
+  /** @type {Map<string, string>} */
+  const indexes = new Map();
+  for (const source of repo.paths) {
+    const { name, subpath } = subpathOf(source) ?? {};
+    if (name !== undefined) indexes.set(['@quorate', name, subpath].filter(Boolean).join('/'), declarationFile(source));
+  }
+  return indexes;
 }
 
 /**

@@ -1,7 +1,4 @@
-/**
- * Generates the site's API reference. It has the same pages as the snapshots in docs/api, but includes doc comments
- * and follows re-exports into the other packages.
- */
+/** Generates the site's API reference: one page for each entry point, with the doc comments. */
 import { posix } from 'node:path';
 import { slugOf } from '../../check/markdown.js';
 import { walk } from '../../check/walk.js';

@@ -21,18 +21,24 @@ export declare class Lock {
     constructor(wiring: Wiring);
 }`,
 };
-const paths = ['packages/engines/src/index.ts', 'packages/engines/src/backends/memory/index.ts'];
-const pages = referencePages({ paths } as unknown as Repo, (path) => DECLARATIONS[path]!);
+const SOURCES: Record<string, string> = {
+  'packages/engines/src/index.ts': '',
+  'packages/engines/src/backends/memory/index.ts': '',
+  'packages/quorate/src/by-name/engines.ts': "export * from '@quorate/engines';",
+  'packages/quorate/src/by-name/engines/memory.ts': "export * from '@quorate/engines/memory';",
+};
+const repo = { paths: Object.keys(SOURCES), text: (path: string) => SOURCES[path] } as unknown as Repo;
+const pages = referencePages(repo, (path) => DECLARATIONS[path]!);
 const sectionsOf = (page: string) => pages.get(page)!.match(/(?<=^### ).+/gm);
 
 test('omits types that only an internal member or the constructor of an unexported class mentions', () => {
-  expect(sectionsOf('docs/api/engines/index.md')).toEqual(['Lock', 'Queue']);
-  expect(pages.get('docs/api/engines/index.md')).not.toContain('constructor');
+  expect(sectionsOf('docs/api/engines.md')).toEqual(['Lock', 'Queue']);
+  expect(pages.get('docs/api/engines.md')).not.toContain('constructor');
 });
 
 test('links to a type that another subpath exports instead of repeating it', () => {
   expect(sectionsOf('docs/api/engines/memory.md')).toEqual(['memory']);
-  expect(pages.get('docs/api/engines/memory.md')).toContain('See [`Lock`](index.md#lock).');
+  expect(pages.get('docs/api/engines/memory.md')).toContain('See [`Lock`](../engines.md#lock).');
 });
 
 test('shows the doc comment of a parameter', () => {

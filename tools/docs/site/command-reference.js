@@ -10,8 +10,8 @@ import { pathToFileURL } from 'node:url';
  * @param {string} root A built checkout.
  */
 export async function commandReference(root) {
-  /** @type {typeof import('../../../packages/quorate/src/main.ts')} */
-  const { GROUPS } = await import(pathToFileURL(join(root, 'packages/quorate/dist/main.js')).href);
+  /** @type {typeof import('../../../packages/cli/src/main.ts')} */
+  const { GROUPS } = await import(pathToFileURL(join(root, 'packages/cli/dist/main.js')).href);
   /** @type {string[]} */
   const parts = [];
   for (const [index, { heading, load }] of GROUPS.entries()) {

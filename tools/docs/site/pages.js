@@ -7,6 +7,7 @@ import { commandReference } from './command-reference.js';
 
 /** @import { Repo } from '../../check/types.ts' */
 
+const API_PAGE = 'docs/reference/api.md';
 const CLI_PAGE = 'docs/reference/cli.md';
 
 /**
@@ -17,6 +18,10 @@ const CLI_PAGE = 'docs/reference/cli.md';
  */
 export async function siteFiles(repo) {
   const generated = referencePages(repo, (path) => readFileSync(join(repo.root, path), 'utf8'));
+  const links = [...generated].map(
+    ([page, text]) => `- [${/^# (.+)/m.exec(text)?.[1]}](../${page.slice('docs/'.length)})`,
+  );
+  generated.set(API_PAGE, `${repo.text(API_PAGE)}\n## Pages\n\n${links.sort().join('\n')}\n`);
   generated.set(CLI_PAGE, `${repo.text(CLI_PAGE)}\n${await commandReference(repo.root)}`);
   return linkedFiles(repo, generated, (path) => readFileSync(join(repo.root, path)));
 }
@@ -26,7 +31,7 @@ export async function siteFiles(repo) {
  * linked source file is served as plain text, so every link that works in a checkout also works on the site.
  *
  * @param {Repo} repo
- * @param {ReadonlyMap<string, string>} generated Replaces the repository's text of these pages.
+ * @param {ReadonlyMap<string, string>} generated Pages that are added, or that replace the repository's text.
  * @param {(path: string) => Uint8Array} readBytes
  * @returns {Map<string, string | Uint8Array>}
  */
@@ -41,8 +46,10 @@ export function linkedFiles(repo, generated, readBytes) {
     if (/^([a-z][a-z0-9+.-]*:|#)/i.test(link)) return link;
     const [file = '', anchor] = link.split('#');
     const named = posix.join(posix.dirname(page), decodeURIComponent(file)).replace(/\/$/, '');
-    if (!repo.hasPath(named === '.' ? '' : named)) throw new Error(`${page} links to ${link}, which does not exist`);
-    const target = repo.has(named) ? named : posix.join(named, 'README.md');
+    const isFile = repo.has(named) || generated.has(named);
+    if (!isFile && !repo.hasPath(named === '.' ? '' : named))
+      throw new Error(`${page} links to ${link}, which does not exist`);
+    const target = isFile ? named : posix.join(named, 'README.md');
     if (target.endsWith('.md')) {
       pages.add(target);
       return `/${pagePath(target)}${anchor === undefined ? '' : `#${anchor}`}`;

@@ -1,4 +1,4 @@
-/** Cases for `shared.kv()`. The store behind it has a suite of its own in `quorate/cluster/kv/testing`. */
+/** Cases for `shared.kv()`. The store behind it has a suite of its own in `@quorate/cluster/kv/testing`. */
 import { fieldOf } from '@quorate/patterns/base';
 import { randomId } from '../runtime/random-id.ts';
 import { expectEqual } from './expect.ts';

@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { serveCommand } from '@quorate/cli/commands/server/serve-command';
 import { ETCD_VERSION } from '@quorate/gateways/etcd';
 import { afterAll, describe, expect, test } from 'vitest';
-import { serveCommand } from '../commands/server/serve-command.ts';
 import { historyLimits } from './auto-compaction.ts';
 import {
   flagName,

@@ -99,8 +99,7 @@ export interface NodeSettings extends TlsSettings {
   /** Other origins and host names whose web pages may call the HTTP ports. `*` allows all. Default: none. */
   readonly allowedSites: readonly string[];
   /**
-   * The etcd version reported to clients, some of which enable features by version. Default: `ETCD_VERSION` from
-   * `quorate/gateways/etcd`.
+   * The etcd version reported to clients, some of which enable features by version. Default: 3.5.33.
    */
   readonly etcdVersion: string | undefined;
   /** Minimum time without a heartbeat before a follower starts an election, in milliseconds. Default: 300. */

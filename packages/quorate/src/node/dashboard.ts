@@ -1,6 +1,6 @@
 import type { NodeEnv } from '@quorate/env/node';
 import type { LiveDashboard, LiveOptions, SiteFile } from '@quorate/gateways/http';
-import { CLUSTER_BACKUP, withFooter } from '../commands/backup/snapshot-file.ts';
+import { CLUSTER_BACKUP, withFooter } from './snapshot-file.ts';
 
 interface Site {
   readonly NodeDashboard: new () => LiveDashboard;

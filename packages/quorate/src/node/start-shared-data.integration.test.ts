@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { certify } from '@quorate/cli/certificates/directory';
 import { afterAll, expect, test, vi } from 'vitest';
-import { certify } from '../certificates/directory.ts';
 import { type StartNodeSettings, startNode } from './start-node.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-sharing-'));

@@ -1,6 +1,6 @@
 import { KvError } from '../store.ts';
 
-/** What a workload records of every call. It has the shape that the checkers of `quorate/sim/check` expect. */
+/** What a workload records of every call. It has the shape that the checkers of `quorate/sim` expect. */
 export interface RecordedCall {
   /** The caller's name. */
   readonly client: number | string;

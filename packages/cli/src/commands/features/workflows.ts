@@ -1,0 +1,190 @@
+import type { Coordinator, ListOptions, WorkflowRunInfo, WorkflowRunSummary, WorkflowRuns } from '@quorate/engines';
+import { formatErrorDetails } from '@quorate/engines/internal';
+import { Option } from 'commander';
+import { SettingsError } from 'quorate/internal/config/settings-error';
+import { wholeNumber } from '../support/arguments.ts';
+import { columns } from '../support/columns.ts';
+import { pluralize } from '../support/pluralize.ts';
+import { type Action, type Listing, type ListingFlags, listed, tableOf } from './engine-command.ts';
+
+const STATES = ['stuck', 'running', 'queued', 'waiting', 'failed', 'cancelled', 'terminated', 'completed'] as const;
+const COUNTS = ['queued', 'running', 'waiting', 'stuck', 'completed', 'unsuccessful'] as const;
+const LIMIT_DEFAULT = 20;
+const PAGE_MAX = 1000;
+const EXCERPT_MAX_LENGTH = 100;
+
+const excerpt = (text: string | undefined): string | undefined =>
+  text !== undefined && text.length > EXCERPT_MAX_LENGTH ? `${text.slice(0, EXCERPT_MAX_LENGTH)}…` : text;
+
+async function listWorkflows(shared: Coordinator<never>, time: ListOptions): ReturnType<Listing['ask']> {
+  const head = ['NAME', ...COUNTS.map((state) => state.toUpperCase())];
+  return listed(head, await shared.workflows(time), (each) => [each.name, ...COUNTS.map((state) => each[state])]);
+}
+
+async function listRuns(workflow: WorkflowRuns, flags: ListingFlags): ReturnType<Listing['ask']> {
+  const { limit = LIMIT_DEFAULT } = flags;
+  const runs: Omit<WorkflowRunSummary, 'input' | 'result'>[] = [];
+  for (const state of STATES.filter((each) => each === (flags.state ?? each))) {
+    let left = limit;
+    let cursor: string | undefined;
+    do {
+      const page = await workflow.list(state, { limit: Math.min(left, PAGE_MAX), cursor });
+      // Leave out the application's values, which may be confidential.
+      for (const { input: _input, result: _result, ...run } of page.runs) runs.push(run);
+      left -= page.runs.length;
+      cursor = page.next;
+    } while (cursor !== undefined && left > 0);
+    if (cursor !== undefined)
+      process.stderr.write(`quorate: there may be more than ${limit} ${state} runs: raise --limit\n`);
+  }
+  if (runs.length === 0 && flags.state === undefined)
+    process.stderr.write(`quorate: workflow ${workflow.name} has no runs; quorate workflows lists the workflows\n`);
+  return listed(['ID', 'STATE', 'VERSION', 'STARTED', 'FINISHED', 'ERROR'], runs, (run) => [
+    ...[run.id, run.state, run.version],
+    ...[run.startedAt, run.finishedAt, excerpt(run.error)],
+  ]);
+}
+
+async function findRun(workflow: WorkflowRuns, id: string): Promise<WorkflowRunInfo> {
+  const run = await workflow.get(id);
+  if (run !== undefined) return run;
+  throw new Error(`workflow ${workflow.name} has no run ${id}; quorate workflows ${workflow.name} lists its runs`);
+}
+
+function describe(run: WorkflowRunInfo): string {
+  const facts = Object.entries({
+    id: run.id,
+    state: run.state,
+    version: String(run.version),
+    key: run.key,
+    parent: run.parent && `${run.parent.workflow} ${run.parent.id}`,
+    started: run.startedAt.toISOString(),
+    'cancellation requested': run.cancelledAt?.toISOString(),
+    finished: run.finishedAt?.toISOString(),
+    input: JSON.stringify(run.input),
+    result: JSON.stringify(run.result),
+    error: run.error,
+    note: run.isTruncated ? 'the journal is too large to be shown in full' : undefined,
+  }).flatMap(([name, text]) => (text === undefined ? [] : [[name, text]]));
+  const steps = listed(
+    ['STARTED', 'TYPE', 'NAME', 'STATE', 'FAILURES', 'ENDED OR DUE', 'DETAIL'],
+    run.steps,
+    (step) => {
+      const { child, state, failures, result } = step;
+      const outcome = state === 'done' ? JSON.stringify(result) : failures.at(-1)?.error.message;
+      const detail = [child && `${child.workflow} ${child.id}`, excerpt(outcome)].filter((part) => part !== undefined);
+      return [
+        step.startedAt,
+        step.type,
+        step.name,
+        state,
+        failures.length,
+        step.finishedAt ?? step.dueAt,
+        detail.join(': ') || undefined,
+      ];
+    },
+  );
+  const signals = listed(['SENT', 'SIGNAL NOT YET RECEIVED', 'VALUE'], run.signals, (signal) => [
+    signal.sentAt,
+    signal.name,
+    excerpt(JSON.stringify(signal.value)),
+  ]);
+  const stack = run.errorDetails?.stack === undefined ? [] : formatErrorDetails(run.errorDetails).split('\n');
+  const tables = [steps, signals].filter(({ objects }) => objects.length > 0).map(tableOf);
+  return [columns(facts), ...tables, columns(stack.map((line) => [line]))].join('\n').trimEnd();
+}
+
+function parsed(json: string): unknown {
+  try {
+    return JSON.parse(json);
+  } catch {
+    throw new SettingsError(`the value must be JSON, such as '{"amount":20}', '"text"' or null, not ${json}`);
+  }
+}
+
+/** An action whose first argument is the name of a workflow. */
+const onWorkflow =
+  (run: (workflow: WorkflowRuns, args: readonly string[]) => ReturnType<Action['run']>): Action['run'] =>
+  async (shared, [name, ...args], time) => {
+    const { message, object } = await run(shared.admin.workflow(name!, time), args);
+    return { message, object: { name, ...object } };
+  };
+
+const stopping = (how: 'cancel' | 'terminate', outcome: string): Action['run'] =>
+  onWorkflow(async (workflow, [id]) => {
+    const isChanged = await workflow[how](id!);
+    const { state } = await findRun(workflow, id!);
+    if (!isChanged) throw new Error(`run ${id} has already finished: it is ${state}`);
+    const note = state === 'stuck' ? '; it is stuck, so redrive or terminate it' : '';
+    return { message: `run ${id} of workflow ${workflow.name}: ${outcome}${note}`, object: { id, state } };
+  });
+
+const actions: readonly Action[] = [
+  {
+    name: 'show',
+    arguments: ['<name>', '<id>'],
+    description: 'print one run with the timeline of its steps, waits and children',
+    run: onWorkflow(async (workflow, [id]) => {
+      const run = await findRun(workflow, id!);
+      return { message: describe(run), object: run };
+    }),
+  },
+  {
+    name: 'signal',
+    arguments: ['<name>', '<id>', '<signal>', '<json>'],
+    description: 'send a value to a run',
+    run: onWorkflow(async (workflow, [id, signal, json]) => {
+      await workflow.signal(id!, signal!, parsed(json!));
+      return { message: `run ${id} of workflow ${workflow.name}: sent ${signal}`, object: { id, signal } };
+    }),
+  },
+  {
+    name: 'cancel',
+    arguments: ['<name>', '<id>'],
+    description: 'stop a run and its children, and run their compensations',
+    run: stopping('cancel', 'cancellation requested'),
+  },
+  {
+    name: 'terminate',
+    arguments: ['<name>', '<id>'],
+    description: 'stop a run and its children without compensation',
+    isLong: true,
+    run: stopping('terminate', 'terminated'),
+  },
+  {
+    name: 'redrive',
+    arguments: ['<name>', '<id | --all>'],
+    description: 'let a stuck run continue',
+    isLong: true,
+    run: onWorkflow(async (workflow, [id]) => {
+      const count = id === undefined ? await workflow.redriveAll() : +(await workflow.redrive(id));
+      if (count > 0)
+        return { message: `workflow ${workflow.name}: resumed ${pluralize(count, 'run')}`, object: { id, count } };
+      if (id === undefined) throw new Error(`workflow ${workflow.name} has no stuck runs`);
+      throw new Error(`run ${id} is ${(await findRun(workflow, id)).state}, and only a stuck run can be redriven`);
+    }),
+  },
+];
+
+export const workflows: Listing = {
+  name: 'workflows',
+  description: 'list workflows and their runs, or show, signal, cancel, terminate or redrive a run',
+  argument: ['name', 'list the runs of this workflow, without their inputs'],
+  examples: [
+    'quorate workflows --engine postgres://app@db.example/shop',
+    'quorate workflows orders --state stuck',
+    'quorate workflows show orders order-7',
+    `quorate workflows signal orders order-7 payment '{"amount":20}'`,
+    'quorate workflows redrive orders --all',
+  ],
+  options: () => [
+    new Option('--state <state>', 'list only the runs in this state').choices(STATES),
+    new Option('--limit <count>', `the most runs to list per state (default: ${LIMIT_DEFAULT})`).argParser(
+      wholeNumber(1),
+    ),
+  ],
+  allFlag: 'redrive every stuck run of the workflow',
+  actions,
+  ask: (shared, name, time, flags) =>
+    name === undefined ? listWorkflows(shared, time) : listRuns(shared.admin.workflow(name, time), flags),
+};

@@ -1,1 +1,0 @@
-export * from '@quorate/cluster/core/machine';

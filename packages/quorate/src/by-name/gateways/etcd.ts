@@ -1,1 +1,0 @@
-export * from '@quorate/gateways/etcd';

@@ -1,1 +1,0 @@
-export { type Sandbox, type SandboxOptions, sandbox } from '@quorate/engines/testing';
