@@ -82,7 +82,6 @@ describe.skipIf(LACKS_SQLITE)('SQLite transactions', () => {
     const tables = db.prepare('select name from sqlite_master') as unknown as { iterate(): Iterator<unknown> };
     const rows = tables.iterate();
     rows.next();
-    await shared.queue('a').add('makes the snapshot of the iterator outdated');
     const refusal = await shared.transaction(() => 'done').catch((error: unknown) => error);
     const waiting = shared.transaction(() => 'done');
     rows.return!();

@@ -47,8 +47,8 @@ export interface SqliteOptions extends BackendOptions {
    */
   readonly synchronous?: 'full' | 'normal' | undefined;
   /**
-   * How long a request waits for another connection's write lock before it fails with `unavailable`, in milliseconds.
-   * The event loop keeps running meanwhile. Default 4,000.
+   * How long a request waits for another connection's write lock, or for a transaction on your own connection, before
+   * it fails with `unavailable`, in milliseconds. The event loop keeps running meanwhile. Default 4,000.
    */
   readonly busyTimeoutMs?: number | undefined;
   /**
@@ -73,14 +73,13 @@ function checkedOptions(source: string | SqliteDatabase, options: SqliteOptions)
   const isPath = typeof source === 'string';
   const given = isPath ? undefined : driverOf(source, 'the argument of sqlite(), unless it is a path,');
   const file = isPath ? source : fileOf(new Connection(source, 'your connection', env.clock));
-  if (file === '' || file === ':memory:')
-    throw invalid('sqlite() needs a file, because it opens a connection of its own: for data in memory, use memory()');
+  if (file === '' || file === ':memory:') throw invalid('sqlite() needs a file: for data in memory, use memory()');
   if (/^(file|sqlite):/.test(file))
     throw invalid(
       `sqlite() takes a path, not the URL ${shown(file)}: pass the path, or use openBackend('sqlite:PATH')`,
     );
   const [path, driver] = [resolve(file), given ?? findDriver()];
-  if (!skipChecks.includes('version')) checkVersion(driver);
+  if (!skipChecks.includes('version')) checkVersion(isPath ? driver : source);
   if (!skipChecks.includes('filesystem')) checkFilesystem(path);
   const application = isPath ? undefined : new Connection(source, path, env.clock);
   return { env, warnings: new Warnings(options), driver, path, synchronous, busyTimeoutMs, application };
@@ -157,7 +156,7 @@ export class SqliteBackend implements Backend<SqliteDatabase> {
  * file and its tables.
  *
  * Pass a path for a file that only Quorate opens. If your application opens the file too, pass its connection: Quorate
- * then opens its own with the same driver, and can take part in your transactions through `shared.within(db)`.
+ * then works on it between your transactions, and takes part in them through `shared.within(db)`.
  *
  * @example
  * const shared = sqlite('app.db');

@@ -5,10 +5,8 @@ import type { TransactionalStore } from '../../ports/backend.ts';
 import { expectSynchronous, type SyncStores, type SyncTransactions } from '../../ports/sync-transactions.ts';
 import { EngineError, invalid, ROLL_BACK } from '../../runtime/errors/engine-error.ts';
 import type { Database } from './access/database.ts';
-import { Writer, type WriteTarget } from './access/writer.ts';
 import { Connection, type Sql, type SqliteDatabase } from './driver/connection.ts';
 import { driverOf } from './driver/drivers.ts';
-import { BusyError, OpenReadError } from './driver/errors.ts';
 import { checkFence, isHeld } from './leases.ts';
 import { appendToLog, readLog, removeLog, sqliteLogs } from './logs.ts';
 import { appendMessages } from './outboxes.ts';
@@ -16,59 +14,17 @@ import { addJobs, appendRecord, completeJob } from './queues/queues.ts';
 import { getRecord, putRecord, type Runner, removeIfOver, SqliteRecords } from './records.ts';
 import { appendEvents, swapRecord } from './streams.ts';
 
-const SYNCHRONOUS_LEVELS = { normal: 1, full: 2 } as const;
-
 /** Returns the file of a connection, or an empty string if its database is in memory. */
 export const fileOf = (connection: Sql): string =>
   connection.get<{ file: string }>("select file from pragma_database_list where name = 'main'")!.file;
 
-/** Begins transactions on the application's connection, so that its prepared statements take part in them. */
-function applicationTarget(database: Database, connection: Connection): WriteTarget {
-  const setting = (name: string): number => Object.values(connection.get<object>(`pragma ${name}`)!)[0];
-  let restore = '';
-  return {
-    begin() {
-      database.connect();
-      if (connection.isInTransaction) throw new BusyError('the connection has an open transaction');
-      const [timeoutMs, level] = [setting('busy_timeout'), setting('synchronous')];
-      // better-sqlite3 defaults to NORMAL, but Quorate acknowledges this commit.
-      const needed = SYNCHRONOUS_LEVELS[database.options.synchronous];
-      restore = level < needed ? `pragma synchronous = ${level}` : '';
-      try {
-        connection.exec(`pragma busy_timeout = 0; ${restore && `pragma synchronous = ${needed}`}`);
-        connection.control('begin immediate');
-      } catch (error) {
-        if (restore !== '') connection.exec(restore);
-        throw error;
-      } finally {
-        connection.exec(`pragma busy_timeout = ${timeoutMs}`);
-      }
-      return connection;
-    },
-    check: () => database.check(),
-    ended() {
-      try {
-        connection.rollBack();
-        if (restore !== '') connection.exec(restore);
-      } catch {
-        // The callback has closed the connection, which the next `begin` reports.
-      }
-      database.poke();
-    },
-    blocked: (last) => (last instanceof OpenReadError ? last : database.blocked()),
-  };
-}
-
 export class SqliteTransactions implements SyncTransactions<SqliteDatabase> {
   readonly #database: Database;
-  readonly #applicationWriter: Writer | undefined;
   /** The connections that have been passed as `tx`, with their prepared statements. */
   readonly #connections = new WeakMap<SqliteDatabase, Connection>();
 
   constructor(database: Database) {
-    const { application, env, busyTimeoutMs } = database.options;
     this.#database = database;
-    this.#applicationWriter = application && new Writer(env, applicationTarget(database, application), busyTimeoutMs);
   }
 
   run<T>(work: (tx: SqliteDatabase) => T, signal?: AbortSignal): Promise<T> {
@@ -79,8 +35,7 @@ export class SqliteTransactions implements SyncTransactions<SqliteDatabase> {
       const message = 'the callback ended its transaction: remove commit and rollback, and throw to roll back';
       throw new EngineError('invalid-argument', message, { reason: 'nested-transaction', outcome: 'unknown' });
     };
-    const options = { isAlone: true, signal };
-    return this.#applicationWriter?.add(call, options) ?? this.#database.write(call, options);
+    return this.#database.write(call, { isAlone: true, signal });
   }
 
   within(tx: SqliteDatabase): SyncStores {

@@ -1,12 +1,13 @@
 /**
- * Wake-ups without a server. One timer polls `pragma data_version`, which changes when another connection commits, and
- * only while something is listening. After a change, a small query per topic decides whom to wake. Nothing is written.
+ * Wake-ups without a server. One timer polls for commits, and only while something is listening. After a commit, a
+ * small query per topic decides whom to wake. Nothing is written.
  */
 import { EarliestTimer } from '@quorate/env/async';
 import { Instant } from '@quorate/patterns/base';
 import { Notifier } from '../../../runtime/async/notifier.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import type { Sql } from '../driver/connection.ts';
+import { BusyError } from '../driver/errors.ts';
 
 const POLL_MIN_MS = 1;
 const POLL_MAX_MS = 8;
@@ -23,6 +24,14 @@ const RETRY_MS = 100;
  */
 export type Probe = (sql: Sql) => boolean | number | string | null;
 
+type Read = (work: (sql: Sql) => void) => void;
+
+/** `data_version` changes when another connection commits, and `total_changes()` when this one writes. */
+function versionOf(sql: Sql): string {
+  const { data_version } = sql.get<{ data_version: number }>('pragma data_version')!;
+  return `${data_version} ${sql.get<{ changes: number }>('select total_changes() as changes')!.changes}`;
+}
+
 interface Topic {
   readonly probe: Probe;
   listeners: number;
@@ -31,18 +40,18 @@ interface Topic {
 
 export class Watcher {
   readonly #env: EngineEnv;
-  readonly #connect: () => Sql;
+  readonly #read: Read;
   readonly #notifier = new Notifier();
   readonly #topics = new Map<string, Topic>();
   readonly #timer: EarliestTimer;
   /** Undefined if the topics must be probed whatever the next version is. */
-  #version: number | undefined;
+  #version: string | undefined;
   #changedAt = 0;
   #restUntil = 0;
 
-  constructor(env: EngineEnv, connect: () => Sql) {
+  constructor(env: EngineEnv, read: Read) {
     this.#env = env;
-    this.#connect = connect;
+    this.#read = read;
     this.#timer = new EarliestTimer(env, () => this.#poll());
   }
 
@@ -63,7 +72,7 @@ export class Watcher {
     }
   }
 
-  /** Probes the topics soon. A connection's own commits do not change its `data_version`. */
+  /** Probes the topics soon. */
   poke(): void {
     if (this.#topics.size === 0) return;
     this.#version = undefined;
@@ -75,15 +84,18 @@ export class Watcher {
     const startedAt = clock.monotonic();
     let restMs = RETRY_MS;
     try {
-      const sql = this.#connect();
-      const version = sql.get<{ data_version: number }>('pragma data_version')!.data_version;
-      if (version !== this.#version) {
+      this.#read((sql) => {
+        const version = versionOf(sql);
+        if (version === this.#version) return;
         this.#probeAll(sql);
-        [this.#version, this.#changedAt] = [version, startedAt];
-      }
+        this.#version = version;
+        this.#changedAt = startedAt;
+      });
       restMs = Math.min(POLL_MAX_MS, Math.max(POLL_MIN_MS, (startedAt - this.#changedAt) / BACKOFF_MS));
-    } catch {
+    } catch (error) {
       this.#version = undefined;
+      // The application's transaction may add work, and the gap before its next one may be short.
+      if (error instanceof BusyError) restMs = POLL_MIN_MS;
     }
     const now = clock.monotonic();
     this.#restUntil = now + Math.min(RETRY_MS, REST_FACTOR * (now - startedAt));

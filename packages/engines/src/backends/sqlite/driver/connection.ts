@@ -129,10 +129,14 @@ export class Connection implements Sql {
     if (this.isInTransaction) this.control('rollback');
   }
 
-  close(): void {
-    // Bun keeps the file open for as long as a statement exists.
+  /** Bun keeps the file open for as long as a statement exists. */
+  forgetStatements(): void {
     for (const statement of this.#statements.values()) statement.finalize?.();
     this.#statements.clear();
+  }
+
+  close(): void {
+    this.forgetStatements();
     this.db.close();
   }
 

@@ -1,12 +1,14 @@
 /** Chooses the driver, and checks that its version of SQLite is safe for several writers. */
 import { join } from 'node:path';
 import { EngineError, invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import { processEnv } from '../../../runtime/process/process-env.ts';
 import { findInstalled, requireFrom } from '../../support/installed.ts';
-import type { SqliteDatabase } from './connection.ts';
+import { Connection, type SqliteDatabase } from './connection.ts';
 
 /** The connection class of a driver. */
 export type Driver = new (path: string) => SqliteDatabase;
 
+const VERSION = 'select sqlite_version() as version';
 const UPGRADE = 'use Node.js 22.22.3, 24.15 or later, or run npm install better-sqlite3@12 (12.8 or later)';
 
 /** Whether a version has the fix for the WAL-reset bug, which loses commits when several connections write. */
@@ -17,17 +19,21 @@ export function hasWalResetFix(version: string): boolean {
   return firstFixedPatch === undefined ? minor > 51 : patch >= firstFixedPatch;
 }
 
+const versionOn = (db: SqliteDatabase): string =>
+  new Connection(db, 'your connection', processEnv().clock).get<{ version: string }>(VERSION)!.version;
+
 function versionOf(driver: Driver): string {
   const db = new driver(':memory:');
   try {
-    return (db.prepare('select sqlite_version() as version').get() as { version: string }).version;
+    return versionOn(db);
   } finally {
     db.close();
   }
 }
 
-export function checkVersion(driver: Driver): void {
-  const version = versionOf(driver);
+/** Pass the application's connection if there is one. Its driver may be unable to open another without options. */
+export function checkVersion(source: Driver | SqliteDatabase): void {
+  const version = typeof source === 'function' ? versionOf(source) : versionOn(source);
   if (hasWalResetFix(version)) return;
   const message = `SQLite ${version} can lose commits when several connections write to one file (fixed in 3.51.3, 3.50.7 and 3.44.6): ${UPGRADE}. If your build has the fix, set skipChecks: ['version']`;
   throw new EngineError('unsupported', message);

@@ -25,7 +25,20 @@ export class BusyError extends EngineError {
 }
 
 /** The connection cannot write until it has ended a read of its own: an iterator, or a deferred transaction. */
-export class OpenReadError extends BusyError {}
+export class OpenReadError extends BusyError {
+  constructor(path: string, cause: unknown) {
+    const advice = 'use all() instead of iterate(), and begin transactions with BEGIN IMMEDIATE';
+    super(`SQLite: your connection to ${path} is still reading: ${advice}`, cause);
+  }
+}
+
+/** The application has begun a transaction on the connection that Quorate uses too. */
+export class OpenTransactionError extends BusyError {
+  constructor(path: string) {
+    const advice = 'keep transactions short, and do not await calls inside one unless you pass them its tx';
+    super(`SQLite: this process's own connection has an open transaction on ${path}: ${advice}`);
+  }
+}
 
 const BUSY_SNAPSHOT = 517;
 
@@ -48,11 +61,7 @@ export function translateError(cause: unknown, path: string, isCommit = false): 
   const text = `SQLite: ${messageOf(cause)} (${path})`;
   const refused = (advice: string, reason?: EngineError['reason']): EngineError =>
     new EngineError('refused', `${text}: ${advice}`, { reason, cause });
-  if (hasOpenRead(cause)) {
-    const advice =
-      'this connection is still reading: use all() instead of iterate(), and begin transactions with BEGIN IMMEDIATE';
-    return new OpenReadError(`${text}: ${advice}`, cause);
-  }
+  if (hasOpenRead(cause)) return new OpenReadError(path, cause);
   switch (codeOf(cause)) {
     case 'BUSY':
     case 'LOCKED':
