@@ -35,9 +35,9 @@ beforeAll(async () => {
 describe('the installation', () => {
   test('runs the README’s example', () => project.expectReadmeExample());
 
-  test('consists of the package and four libraries', () => {
+  test('consists of the package and its libraries', () => {
     const names = readdirSync(project.path('node_modules')).filter((name) => !name.startsWith('.'));
-    expect(names).toEqual(['@leichtgewicht', 'bcryptjs', 'commander', 'croner', 'dns-packet', 'quorate']);
+    expect(names).toEqual(['@leichtgewicht', 'bcryptjs', 'commander', 'croner', 'devalue', 'dns-packet', 'quorate']);
     expect(installed('package.json')).not.toContain('@quorate/');
   });
 

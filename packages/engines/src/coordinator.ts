@@ -41,7 +41,7 @@ import { Stream } from './features/stream/stream.ts';
 import { runTransaction } from './features/transactions/transaction.ts';
 import { Within } from './features/transactions/within.ts';
 import type { WorkflowOptions } from './features/workflow/options.ts';
-import type { JsonInput, Jsonified, WorkflowFunction } from './features/workflow/scope.ts';
+import type { WorkflowFunction } from './features/workflow/scope.ts';
 import { Workflow } from './features/workflow/workflow.ts';
 import type { Backend, Guarantees } from './ports/backend.ts';
 import { type Capability, capabilitiesOf } from './ports/capabilities.ts';
@@ -51,6 +51,7 @@ import { Context } from './runtime/context.ts';
 import { EngineError } from './runtime/errors/engine-error.ts';
 import type { CoordinatorOptions } from './runtime/options.ts';
 import { checkFrom, checkKnown, checkName, type Names, warnOfIgnored } from './runtime/validation/arguments.ts';
+import type { StoredInput, StoredValue } from './runtime/values/stored.ts';
 
 export type { CloseOptions };
 
@@ -427,9 +428,9 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    */
   workflow<I = void, R = unknown>(
     name: string,
-    run: WorkflowFunction<I, R, Tx> & NoInfer<JsonInput<I>>,
+    run: WorkflowFunction<I, R, Tx> & NoInfer<StoredInput<I>>,
     options?: WorkflowOptions<Tx>,
-  ): Workflow<I, Jsonified<R>, Tx> {
+  ): Workflow<I, StoredValue<R>, Tx> {
     return new Workflow(this.#context, name, run, options);
   }
 

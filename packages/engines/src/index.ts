@@ -126,7 +126,6 @@ export type {
 } from './features/workflow/run-info.ts';
 export type { WorkflowRuns } from './features/workflow/runs.ts';
 export type {
-  Jsonified,
   WorkflowAttempt,
   WorkflowAttemptOptions,
   WorkflowChildOptions,
@@ -246,4 +245,6 @@ export type { ErrorDetails } from './runtime/errors/error-details.ts';
 export type { BackendOptions, CoordinatorOptions } from './runtime/options.ts';
 export type { StopOptions } from './runtime/stop-signal.ts';
 export type { OperationCall, OperationDetails, OperationKind } from './runtime/tracing/operation.ts';
+export { type Codec, EncodedValue } from './runtime/values/codec.ts';
+export type { StoredValue } from './runtime/values/stored.ts';
 export type { Logger, Warning, WarningCode, WarningOptions } from './runtime/warnings.ts';

@@ -7,8 +7,9 @@ import type { Step } from '../features/saga/steps.ts';
 import type { StreamOptions } from '../features/stream/options.ts';
 import type { Stream } from '../features/stream/stream.ts';
 import type { WorkflowOptions } from '../features/workflow/options.ts';
-import type { JsonInput, Jsonified, WorkflowFunction } from '../features/workflow/scope.ts';
+import type { WorkflowFunction } from '../features/workflow/scope.ts';
 import type { Workflow } from '../features/workflow/workflow.ts';
+import type { StoredInput, StoredValue } from '../runtime/values/stored.ts';
 
 /**
  * A coordinator whose callbacks receive the driver's own transaction type, `Own`, so that they can pass it to your
@@ -26,9 +27,9 @@ export interface TypedCoordinator<Tx, Own extends Tx> extends Coordinator<Tx> {
   /** See {@link Coordinator.workflow}. */
   workflow<I = void, R = unknown>(
     name: string,
-    run: WorkflowFunction<I, R, Own> & NoInfer<JsonInput<I>>,
+    run: WorkflowFunction<I, R, Own> & NoInfer<StoredInput<I>>,
     options?: WorkflowOptions<Own>,
-  ): Workflow<I, Jsonified<R>, Tx>;
+  ): Workflow<I, StoredValue<R>, Tx>;
   /** See {@link Coordinator.sagas}. */
   sagas<I = unknown, R = unknown>(
     name: string,

@@ -16,6 +16,7 @@ import { isProcessEnv } from './process/real-env.ts';
 import { sigint, sigterm } from './process/signals.ts';
 import { ServerClock } from './server-clock.ts';
 import { Shutdown } from './shutdown.ts';
+import { Values } from './values/values.ts';
 import { Warnings } from './warnings.ts';
 
 /** Owns all the state of one coordinator. Every feature receives it, and reaches the backend only through it. */
@@ -24,6 +25,8 @@ export class Context<Tx> {
   readonly backend: Backend<Tx>;
   readonly env: EngineEnv;
   readonly warnings: Warnings;
+  /** Every value of the application is stored and read through it. */
+  readonly values: Values;
   readonly health: HealthMonitor;
   readonly limiters: RequestLimiters;
   readonly serverClock: ServerClock;
@@ -44,6 +47,7 @@ export class Context<Tx> {
     const hasRemoteLeases = isRealTime && backend.isInProcess !== true;
     this.env = env;
     this.warnings = new Warnings(options);
+    this.values = new Values(options.codec);
     this.health = new HealthMonitor(env, backend, this.warnings);
     this.backend = monitored(backend, this.health, env);
     const handlesSignals = hasRemoteLeases && options.handleSignals !== false;

@@ -1,6 +1,7 @@
 import type { EngineEnv } from './async/time.ts';
 import { invalid, shown } from './errors/engine-error.ts';
 import { checkFunction, type Names } from './validation/arguments.ts';
+import type { Codec } from './values/codec.ts';
 import type { WarningOptions } from './warnings.ts';
 
 /** Options that every coordinator accepts, whatever its backend. */
@@ -11,6 +12,8 @@ export interface CoordinatorOptions extends WarningOptions {
    * Default true.
    */
   readonly handleSignals?: boolean | undefined;
+  /** Encodes every stored value of the application, for example to encrypt it. Earlier values can still be read. */
+  readonly codec?: Codec | undefined;
 }
 
 /** The options that all backend functions have in common. */
@@ -19,10 +22,19 @@ export interface BackendOptions extends CoordinatorOptions {
   readonly env?: EngineEnv;
 }
 
-export const COORDINATOR_OPTIONS: Names<CoordinatorOptions> = { logger: true, onWarning: true, handleSignals: true };
+export const COORDINATOR_OPTIONS: Names<CoordinatorOptions> = {
+  logger: true,
+  onWarning: true,
+  handleSignals: true,
+  codec: true,
+};
 export const BACKEND_OPTIONS: Names<BackendOptions> = { env: true, ...COORDINATOR_OPTIONS };
 
-export function checkCoordinatorOptions({ logger, onWarning, handleSignals }: CoordinatorOptions): void {
+export function checkCoordinatorOptions({ logger, onWarning, handleSignals, codec }: CoordinatorOptions): void {
+  if (codec !== undefined) {
+    checkFunction('codec.encode', codec?.encode);
+    checkFunction('codec.decode', codec.decode);
+  }
   if (logger !== undefined) checkFunction('logger.warn', logger?.warn);
   if (onWarning !== undefined) checkFunction('onWarning', onWarning);
   if (handleSignals !== undefined && typeof handleSignals !== 'boolean')

@@ -23,7 +23,7 @@ import { checkFrom, checkFunction, checkKnown, clampDuration } from '../../runti
 import { callSynchronously, syncStoresOf } from '../transactions/sync-stores.ts';
 import { JobHistory } from './history.ts';
 import { COMPLETE_WITHIN, type QueueBatchHandler, type QueueHandler, type QueueJob } from './job.ts';
-import { boundedJson, dueOf, optionsIn, type StoredOptions, VALUE_MAX_BYTES } from './new-jobs.ts';
+import { dueOf, historyIn, type StoredOptions, VALUE_MAX_BYTES } from './new-jobs.ts';
 import type { QueueDelay, WorkSettings } from './options.ts';
 import type { RateLimits } from './rate-limits.ts';
 import { type QueueSchema, validated } from './schema.ts';
@@ -136,8 +136,8 @@ export class Attempt<Tx> implements HandlerRun {
     this.claimId = claimId;
     this.renewedAt = claimedAt;
     this.since = config.context.env.clock.monotonic();
-    this.#options = optionsIn(job.options);
-    this.history = new JobHistory(this.#options);
+    this.#options = historyIn(config.context.values, job.options);
+    this.history = new JobHistory(config.context.values, this.#options);
   }
 
   /** The id by which the application knows the job. */
@@ -267,7 +267,7 @@ export class Attempt<Tx> implements HandlerRun {
     if (decision.kind === 'give-up') return this.#deadLetter(text, error);
     const message = `job ${this.id} of queue ${name} failed and will be retried: ${text}`;
     context.warnings.once('QUORATE_QUEUE', message, { key: `retry ${name} ${text}`, error });
-    return { kind: 'retry', error: text, delayMs: decision.delayMs };
+    return { kind: 'retry', error: context.values.encodeText(text), delayMs: decision.delayMs };
   }
 
   #record(error: unknown): void {
@@ -278,7 +278,7 @@ export class Attempt<Tx> implements HandlerRun {
   #deadLetter(error: string, thrown?: unknown): QueueOutcome {
     const { context, name } = this.#config;
     context.warnings.emit('QUORATE_QUEUE', `job ${this.id} of queue ${name} is being dead-lettered: ${error}`, thrown);
-    return { kind: 'fail', error };
+    return { kind: 'fail', error: context.values.encodeText(error) };
   }
 
   #retryDelayMs(failures: number, error: unknown): number {
@@ -297,7 +297,8 @@ export class Attempt<Tx> implements HandlerRun {
     const { key, attempt, data } = this.job;
     const { id } = this;
     const callOnce = async (): Promise<unknown> => {
-      const payload = schema === undefined ? JSON.parse(data) : await validated(schema, data, 'the payload');
+      const decoded = context.values.decode(data);
+      const payload = schema === undefined ? decoded : await validated(schema, decoded, 'the payload');
       if (this.#interruption !== undefined) throw this.#interruption.reason;
       this.#hasStarted = true;
       return awaitOutcome(this.#config.context.env, 'the handler', await handler(this.#view(payload)));
@@ -327,7 +328,7 @@ export class Attempt<Tx> implements HandlerRun {
       attempt,
       data,
       progress: (value) => {
-        this.progress = boundedJson('progress', value, PROGRESS_MAX_BYTES);
+        this.progress = this.#config.context.values.encode('progress', value, PROGRESS_MAX_BYTES);
       },
       log: (message) => {
         const text = typeof message === 'string' ? message : reasonOf(message);
@@ -381,14 +382,7 @@ export class Attempt<Tx> implements HandlerRun {
 
   /** The work has been done, so a result that cannot be stored must not make it run again. */
   #resultText(result: unknown): string | undefined {
-    try {
-      return result === undefined ? undefined : boundedJson('the result', result, VALUE_MAX_BYTES);
-    } catch (error) {
-      const { context, name } = this.#config;
-      const message = `a job of queue ${name} was completed without its result: ${reasonOf(error)}`;
-      context.warnings.once('QUORATE_JSON', message, { key: `queue result ${name}` });
-      return undefined;
-    }
+    return this.#config.context.values.encodeResult('the result', result, VALUE_MAX_BYTES);
   }
 
   async #transaction(work: (tx: Tx) => unknown): Promise<unknown> {

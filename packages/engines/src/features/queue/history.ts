@@ -1,9 +1,12 @@
 /** The log and the errors of a job. They are stored in its options, which earlier releases keep and ignore. */
 import { truncate } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
-import { byteLength, type StoredError, type StoredLogLine, type StoredOptions } from './new-jobs.ts';
+import { byteLength } from '../../runtime/values/size.ts';
+import type { Values } from '../../runtime/values/values.ts';
+import { HISTORY_FIELDS, type StoredError, type StoredLogLine, type StoredOptions } from './new-jobs.ts';
 
-/** With the job's other options, these stay below the 48 KiB that every store accepts. */
+/** Every store accepts this. Without a codec, the following limits leave room for the job's other options. */
+const OPTIONS_MAX_BYTES = 49_152;
 const LOG_MAX_BYTES = 16_384;
 const ERRORS_MAX_BYTES = 20_480;
 const LINE_MAX_LENGTH = 2000;
@@ -36,11 +39,13 @@ function fitted(errors: StoredError[]): readonly StoredError[] {
 const LINES_MAX = 1000;
 
 export class JobHistory {
+  readonly #values: Values;
   #options: StoredOptions;
   #lines: StoredLogLine[] = [];
   #unsaved: string | undefined;
 
-  constructor(options: StoredOptions) {
+  constructor(values: Values, options: StoredOptions) {
+    this.#values = values;
     this.#options = options;
   }
 
@@ -66,6 +71,23 @@ export class JobHistory {
 
   #change(fields: StoredOptions): void {
     this.#options = { ...this.#options, ...fields };
-    this.#unsaved = JSON.stringify(this.#options);
+    this.#unsaved = this.#serialise();
+  }
+
+  /** A codec makes the history larger, so that fewer entries may fit. */
+  #serialise(): string {
+    const half = <T>(entries: readonly T[] | undefined): readonly T[] | undefined =>
+      entries !== undefined && entries.length > 1 ? entries.slice(entries.length >> 1) : undefined;
+    for (let options = this.#options; ; ) {
+      const { log, errors } = options;
+      try {
+        const text = JSON.stringify(this.#values.pack(options, HISTORY_FIELDS));
+        if (byteLength(text) <= OPTIONS_MAX_BYTES || (log ?? errors) === undefined) return text;
+      } catch {
+        // The codec has failed. The job must be settled nevertheless, without its history.
+      }
+      const isLogLarger = log !== undefined && sizeOf(log) >= sizeOf(errors ?? []);
+      options = isLogLarger ? { ...options, log: half(log) } : { ...options, errors: half(errors) };
+    }
   }
 }

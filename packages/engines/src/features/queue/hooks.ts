@@ -6,7 +6,6 @@ import { PendingSet } from '../../runtime/async/pending-set.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import type { Attempt, WorkerConfig } from './attempt.ts';
-import { parsed } from './job.ts';
 
 // Undefined where the module is missing, as in a browser. A static import would make the whole package fail to load.
 const asyncHooks = globalThis.process?.getBuiltinModule?.('node:async_hooks');
@@ -53,12 +52,12 @@ export class Hooks<Tx> {
     const ending = await this.#endingOf(attempt, outcome, isApplied);
     const job = {
       id: attempt.id,
-      data: JSON.parse(attempt.job.data),
+      data: context.values.inspect(attempt.job.data),
       key: attempt.job.key,
       attempt: attempt.job.attempt,
     };
     const hook = (): unknown => {
-      if (ending?.state === 'completed') return settings.onCompleted?.(job, parsed(ending.result));
+      if (ending?.state === 'completed') return settings.onCompleted?.(job, context.values.inspect(ending.result));
       return ending?.state === 'dead' ? settings.onDeadLetter?.(job, attempt.error) : undefined;
     };
     await context.handlers.run({ feature: 'queue', name, asyncContext, isAtLeastOnce: false }, (invoke) =>

@@ -1,7 +1,8 @@
 /** The views of a job that the application gets. */
 import type { QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
-import { optionsIn } from './new-jobs.ts';
+import type { Values } from '../../runtime/values/values.ts';
+import { historyIn } from './new-jobs.ts';
 import type { QueueDelay } from './options.ts';
 
 /** The key of the method behind `shared.within(tx).complete(job)`. @internal */
@@ -11,7 +12,7 @@ export const COMPLETE_WITHIN: unique symbol = Symbol('complete');
 export interface QueueJob<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx> {
   /** The id that `add()` returned. It stays the same across attempts, so it can serve as an idempotency key. */
   readonly id: string;
-  /** The payload, after a JSON round trip. If the queue has a schema, this is the schema's output. */
+  /** A copy of the payload. If the queue has a schema, this is the schema's output. */
   readonly data: D;
   /** The key that the job was added with. */
   readonly key: string | undefined;
@@ -19,7 +20,7 @@ export interface QueueJob<D = unknown, R = unknown, Tx = never, Own extends Tx =
   readonly attempt: number;
   /** Aborts on shutdown, on cancellation, after `runMaxMs`, and when the worker has lost its claim on the job. */
   readonly signal: AbortSignal;
-  /** Reports progress: any JSON value of up to 16 KiB. It is stored in the background, and `get()` returns it. */
+  /** Reports progress: any value of up to 16 KiB. It is stored in the background, and `get()` returns it. */
   progress(value: unknown): void;
   /**
    * Adds a line of up to 2,000 characters to the job's log, which `get()` returns. The latest 16 KiB are kept. Once the
@@ -133,14 +134,13 @@ export interface QueueJobInfo<D = unknown, R = unknown> {
 }
 
 const dateOf = (ms: number | undefined): Date | undefined => (ms === undefined ? undefined : new Date(ms));
-export const parsed = (text: string | undefined): unknown => (text === undefined ? undefined : JSON.parse(text));
 
-export function infoOf<D, R>(job: StoredQueueJob): QueueJobInfo<D, R> {
-  const { id = job.id, errors = [], log = [] } = optionsIn(job.options);
+export function infoOf<D, R>(values: Values, job: StoredQueueJob): QueueJobInfo<D, R> {
+  const { id = job.id, errors = [], log = [] } = historyIn(values, job.options);
   return {
     id,
     state: job.state,
-    data: parsed(job.data) as D,
+    data: values.inspect(job.data) as D,
     key: job.key,
     priority: job.priority,
     attempts: job.attempt,
@@ -149,9 +149,9 @@ export function infoOf<D, R>(job: StoredQueueJob): QueueJobInfo<D, R> {
     runAt: dateOf(job.runAtMs),
     startedAt: dateOf(job.startedAtMs),
     finishedAt: dateOf(job.finishedAtMs),
-    progress: parsed(job.progress),
-    result: parsed(job.result) as R | undefined,
-    error: job.error,
+    progress: values.inspect(job.progress),
+    result: values.inspect(job.result) as R | undefined,
+    error: values.inspectText(job.error),
     errorDetails: errors.at(-1)?.error,
     errors: errors.map(({ attempt, at, error }) => ({ attempt, at: new Date(at), ...error })),
     log: log.map(({ attempt, at, message }) => ({ attempt, at: new Date(at), message })),

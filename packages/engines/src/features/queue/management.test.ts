@@ -57,9 +57,9 @@ test('a script learns that the backend refuses its worker', () =>
     await expect(queue.work(() => {}).stopWhenEmpty()).rejects.toMatchObject({ code: 'not-prepared' });
   }));
 
-test('a result that the server refuses as too large is dropped, and the worker goes on', () =>
+test('a result that the server refuses as too large makes result() reject, and the worker goes on', () =>
   simulated(async (open) => {
-    const { queue, backend, warnings } = open();
+    const { queue, backend } = open();
     const store = backend.queues!;
     const exchange = store.exchange.bind(store);
     vi.spyOn(store, 'exchange').mockImplementation(async (name, settlements, claim) => {
@@ -69,8 +69,8 @@ test('a result that the server refuses as too large is dropped, and the worker g
     });
     const ids = await queue.addMany([{ data: 2 }, { data: 9000 }]);
     await queue.work(({ data }) => 'x'.repeat(Number(data))).stopWhenEmpty();
-    expect(await Promise.all(ids.map((id) => queue.result(id)))).toEqual(['xx', undefined]);
-    expect(warnings).toContain('QUORATE_JSON');
+    expect(await queue.result(ids[0]!)).toBe('xx');
+    await expect(queue.result(ids[1]!)).rejects.toMatchObject({ reason: 'too-large', outcome: 'applied' });
   }));
 
 test('result() is woken by another instance instead of polling', () =>

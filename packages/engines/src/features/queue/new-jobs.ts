@@ -1,10 +1,11 @@
 /** Validates the jobs that the application adds, and converts them to their stored form. */
 import { type NewQueueJob, PRIORITY_MAX } from '../../ports/queue-store.ts';
 import type { EngineEnv } from '../../runtime/async/time.ts';
-import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { randomId } from '../../runtime/random-id.ts';
-import { checkAbove, checkFrom, checkJson, checkName, clampDuration } from '../../runtime/validation/arguments.ts';
+import { checkAbove, checkFrom, checkName, clampDuration } from '../../runtime/validation/arguments.ts';
+import type { Values } from '../../runtime/values/values.ts';
 import { storedIdOf } from './job-ids.ts';
 import { checkInteger, type QueueJobOptions } from './options.ts';
 
@@ -12,7 +13,6 @@ import { checkInteger, type QueueJobOptions } from './options.ts';
 export const VALUE_MAX_BYTES: number = 2 ** 20;
 /** The limits of one `addMany`, which is a single atomic request. */
 export const BATCH_MAX = 10_000;
-const BATCH_MAX_BYTES = 16 * 2 ** 20;
 /** A larger trace context is dropped, because it is stored with every job. */
 const TRACE_MAX_LENGTH = 2048;
 /** The end of the year 9999, which every database can store. */
@@ -43,38 +43,32 @@ export interface StoredError extends Omit<StoredLogLine, 'message'> {
   readonly error: ErrorDetails;
 }
 
+/** The fields of {@link StoredOptions} that contain data of the application. */
+export const HISTORY_FIELDS: readonly string[] = ['log', 'errors'];
+
+/** With a codec, the log and the errors are missing. `historyIn` returns them. */
 export const optionsIn = (text: string | undefined): StoredOptions =>
   (text === undefined ? undefined : JSON.parse(text)) ?? {};
+
+/** Like `optionsIn`, with the log and the errors. Those that cannot be decoded stay as they are stored. */
+export function historyIn(values: Values, text: string | undefined): StoredOptions {
+  let options = optionsIn(text);
+  for (const field of HISTORY_FIELDS) {
+    const unpacked = values.unpack(options, [field], 'inspect');
+    if (Array.isArray(Reflect.get(unpacked, field))) options = unpacked;
+  }
+  return options;
+}
 
 /** Returns the id by which the application knows a job that it has just added. `storedId` may be that of a twin. */
 export const addedId = ({ isNamed, options }: NewQueueJob, storedId: string): string =>
   isNamed ? optionsIn(options).id! : storedId;
 
-const encoder = new TextEncoder();
-export const byteLength = (text: string): number => encoder.encode(text).length;
-
-const tooLarge = (message: string): EngineError =>
-  new EngineError('invalid-argument', message, { reason: 'too-large' });
-
-/** Returns `value` as JSON text of at most `maxBytes`. */
-export function boundedJson(what: string, value: unknown, maxBytes: number): string {
-  const text = checkJson(what, value);
-  const sizeBytes = text.length * 3 <= maxBytes ? 0 : byteLength(text);
-  if (sizeBytes <= maxBytes) return text;
-  throw tooLarge(`${what} must be at most ${maxBytes} bytes of JSON, not ${sizeBytes}: store it elsewhere`);
-}
-
 /**
- * @param what The name of the payload in error messages.
+ * @param data The payload as it is stored.
  * @param queue Needed only with the option `id`.
  */
-export function newJob(
-  env: EngineEnv,
-  what: string,
-  data: unknown,
-  options: QueueJobOptions,
-  queue: string = '',
-): NewQueueJob {
+export function newJob(env: EngineEnv, data: string, options: QueueJobOptions, queue: string = ''): NewQueueJob {
   const { id, key, keyConcurrentMax, dedupeKey, debounce = false, attemptsMax, runMaxMs } = options;
   if (keyConcurrentMax !== undefined && key === undefined) throw invalid('keyConcurrentMax needs a key');
   if (typeof debounce !== 'boolean') throw invalid(`debounce must be true or false, not ${shown(debounce)}`);
@@ -92,7 +86,7 @@ export function newJob(
   return {
     id: id === undefined ? randomId(env) : storedIdOf(queue, id),
     ...(id !== undefined && { isNamed: true }),
-    data: boundedJson(what, data, VALUE_MAX_BYTES),
+    data,
     options: (attemptsMax ?? runMaxMs ?? id ?? dedupeKey) === undefined ? undefined : JSON.stringify(stored),
     priority: checkPriority(options.priority ?? 0),
     ...dueOf(options),
@@ -133,9 +127,6 @@ function timeOf(runAt: Date): number {
  * `distinct` for each of `jobs`.
  */
 export function toBatch(jobs: readonly NewQueueJob[]): { distinct: NewQueueJob[]; positions: number[] } {
-  const total = (sizeOf: (text: string) => number): number => jobs.reduce((sum, { data }) => sum + sizeOf(data), 0);
-  if (total((text) => text.length * 3) > BATCH_MAX_BYTES && total(byteLength) > BATCH_MAX_BYTES)
-    throw tooLarge('the payloads of one addMany() must total at most 16 MiB: split it');
   const distinct: NewQueueJob[] = [];
   const byIdentity = new Map<string, number>();
   const positions = jobs.map((job) => {

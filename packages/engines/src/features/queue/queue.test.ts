@@ -18,7 +18,7 @@ test('bad input is refused, and nothing is half-added', () =>
       () => queue.add(1, { runAt: new Date(Number.NaN) }),
       () => queue.add(1, { debounce: true }),
       () => queue.add(1, { keyConcurrentMax: 2 }),
-      () => queue.addMany([{ data: 1 }, { data: new Map([[1, 2]]) }]),
+      () => queue.addMany([{ data: 1 }, { data: new WeakMap() }]),
       () => queue.addMany([{ data: 1 }, undefined as never]),
       () => queue.addMany(entries(10_001)),
       () => queue.addMany(Array(22).fill({ data: '€'.repeat(2 ** 18) })),
@@ -58,7 +58,7 @@ test('a permanent error and a timeout end the attempt, and an unserialisable res
     let signal: AbortSignal | undefined;
     queue.work((job) => {
       if (job.data === 'permanent') throw Object.assign(new Error('bad address'), { retryable: false });
-      if (job.data === 'bigint') return 1n;
+      if (job.data === 'symbol') return Symbol();
       signal = job.signal;
       return never();
     });
@@ -68,7 +68,9 @@ test('a permanent error and a timeout end the attempt, and an unserialisable res
       expect(await queue.get(id)).toMatchObject({ attempts: 1, crashes: 0 });
     }
     expect(signal?.reason).toMatchObject({ code: 'timed-out' });
-    expect(await queue.result(await queue.add('bigint'))).toBeUndefined();
+    const id = await queue.add('symbol');
+    await expect(queue.result(id)).rejects.toMatchObject({ code: 'invalid-argument', outcome: 'applied' });
+    expect(await queue.get(id)).toMatchObject({ state: 'completed', attempts: 1 });
   }));
 
 test('an idle worker starts a job without polling, and a delayed one on time', () =>

@@ -9,13 +9,23 @@ import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { stopOnAbort } from '../../runtime/stop-signal.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
 import { checkAbove, checkFrom, checkFunction, checkKnown, checkName } from '../../runtime/validation/arguments.ts';
+import { BatchSize } from '../../runtime/values/size.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import { syncStoresOf } from '../transactions/sync-stores.ts';
 import type { OutcomeHandler, WorkerConfig } from './attempt.ts';
 import { BulkChange, FINISHED, PAGE_MAX, QUEUED } from './bulk.ts';
 import { infoOf, type QueueBatchHandler, type QueueHandler, type QueueJobInfo } from './job.ts';
 import { storedIdsOf } from './job-ids.ts';
-import { addedId, BATCH_MAX, checkPriority, dueOf, newJob, toBatch, withTraceContext } from './new-jobs.ts';
+import {
+  addedId,
+  BATCH_MAX,
+  checkPriority,
+  dueOf,
+  newJob,
+  toBatch,
+  VALUE_MAX_BYTES,
+  withTraceContext,
+} from './new-jobs.ts';
 import {
   batchSettings,
   checkInteger,
@@ -29,6 +39,7 @@ import {
   type QueueCountOptions,
   type QueueDeleteAllOptions,
   type QueueEntry,
+  type QueueJobOptions,
   type QueueJobUpdate,
   type QueueListOptions,
   type QueueOptions,
@@ -76,17 +87,17 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   }
 
   /**
-   * Adds a job and returns its id. `data` is any JSON value of up to 1 MiB.
+   * Adds a job and returns its id. `data` is any value of up to 1 MiB.
    *
    * @example
    * await emails.add({ to: 'bob@example.com' }, { delayMs: 60_000, key: 'bob' });
    */
   async add(data: In, options: QueueAddOptions<Tx> = {}): Promise<string> {
     checkKnown('queue.add', options, ADD_OPTIONS);
-    const job = newJob(this.#context.env, 'data', data, options, this.name);
+    const job = this.#newJob('data', data, options);
     const { tx } = options;
     const [id] = await this.#inTurn([job], tx, async () => {
-      if (this.#schema !== undefined) await validated(this.#schema, job.data, 'data');
+      if (this.#schema !== undefined) await validated(this.#schema, this.#payloadOf(job), 'data');
       return this.#add([job], tx);
     });
     return addedId(job, id!);
@@ -105,7 +116,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     const { tx } = options;
     const ids = await this.#inTurn(distinct, tx, async () => {
       if (this.#schema !== undefined)
-        for (const [index, { data }] of jobs.entries()) await validated(this.#schema, data, `entries[${index}].data`);
+        for (const [index, job] of jobs.entries())
+          await validated(this.#schema, this.#payloadOf(job), `entries[${index}].data`);
       return distinct.length === 0 ? [] : this.#add(distinct, tx);
     });
     return positions.map((position) => addedId(distinct[position]!, ids[position]!));
@@ -114,7 +126,8 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   /** @internal */
   addWithin(tx: Tx, entries: readonly QueueEntry<In>[]): string[] {
     const jobs = this.#newJobs(entries);
-    if (this.#schema !== undefined) for (const { data } of jobs) validateSynchronously(this.#schema, data, 'data');
+    if (this.#schema !== undefined)
+      for (const job of jobs) validateSynchronously(this.#schema, this.#payloadOf(job), 'data');
     return this.addJobsWithin(tx, jobs);
   }
 
@@ -137,10 +150,22 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   #newJobs(entries: readonly QueueEntry<In>[]): NewQueueJob[] {
     if (!Array.isArray(entries)) throw invalid(`addMany() takes an array of { data }, not ${shown(entries)}`);
     if (entries.length > BATCH_MAX) throw invalid(`addMany() takes at most ${BATCH_MAX} jobs, not ${entries.length}`);
+    const size = new BatchSize('the payloads of one addMany()');
     return Array.from(entries, (entry: QueueEntry<In>, index) => {
       checkKnown('an entry of queue.addMany', entry ?? null, ENTRY_FIELDS);
-      return newJob(this.#context.env, `entries[${index}].data`, entry.data, entry, this.name);
+      const job = this.#newJob(`entries[${index}].data`, entry.data, entry);
+      size.add(job.data);
+      return job;
     });
+  }
+
+  #newJob(what: string, data: unknown, options: QueueJobOptions): NewQueueJob {
+    const { env, values } = this.#context;
+    return newJob(env, values.encode(what, data, VALUE_MAX_BYTES), options, this.name);
+  }
+
+  #payloadOf({ data }: NewQueueJob): unknown {
+    return this.#context.values.decode(data);
   }
 
   /** A call in a transaction waits for no other, which might need the transaction's connection or its locks. */
@@ -242,13 +267,13 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   async get(id: string): Promise<QueueJobInfo<In, R> | undefined> {
     const ids = storedIdsOf(this.name, id);
     const [job] = await this.#request(() => this.#store.get(this.name, ids));
-    return job && infoOf(job);
+    return job && infoOf(this.#context.values, job);
   }
 
   /**
-   * Waits for a job to complete, and returns what its handler returned, after a JSON round trip. Rejects with `refused`
-   * and the reason `job-failed`, `job-cancelled` or `not-found` if there will be no result. The `cause` of
-   * `job-failed` is the handler's last error.
+   * Waits for a job to complete, and returns a copy of what its handler returned. Rejects with `refused` and the reason
+   * `job-failed`, `job-cancelled` or `not-found` if there will be no result. The `cause` of `job-failed` is the
+   * handler's last error. If the result could not be stored, it rejects with the outcome `applied`.
    */
   async result(id: string, options: QueueResultOptions = {}): Promise<R> {
     checkKnown('queue.result', options, { waitMaxMs: true, signal: true });
@@ -260,7 +285,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
       signal: options.signal,
       read: (ids, valueMaxBytes) => this.#request(() => this.#store.get(this.name, ids, valueMaxBytes)),
     });
-    return (result === undefined ? undefined : JSON.parse(result)) as R;
+    return this.#context.values.decode(result) as R;
   }
 
   /**
@@ -394,7 +419,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     const valueMaxBytes =
       options.valueMaxBytes === undefined ? undefined : checkInteger('valueMaxBytes', options.valueMaxBytes, 0);
     const { jobs, next } = await this.#request(() => this.#store.list(this.name, state, limit, cursor, valueMaxBytes));
-    return { jobs: jobs.map((job) => infoOf(job)), next };
+    return { jobs: jobs.map((job) => infoOf(this.#context.values, job)), next };
   }
 
   /** A burst of calls waits in the limiter, where the timeout does not run yet. */

@@ -11,7 +11,8 @@ import type { Context } from '../../runtime/context.ts';
 import { isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { errorFromDetails } from '../../runtime/errors/error-details.ts';
-import { optionsIn } from './new-jobs.ts';
+import type { Values } from '../../runtime/values/values.ts';
+import { historyIn } from './new-jobs.ts';
 
 /** The polling interval is this fraction of the time waited so far, within the following bounds. */
 const POLL_FRACTION = 0.1;
@@ -63,10 +64,11 @@ interface Audience {
 export const cancellation = (queue: string, id: string): EngineError =>
   new EngineError('refused', `job ${id} of queue ${queue} was cancelled`, { reason: 'job-cancelled' });
 
-function failure(job: string, { error, options }: Status): EngineError {
-  const details = optionsIn(options).errors?.at(-1)?.error;
+function failure(values: Values, job: string, { error, options }: Status): EngineError {
+  const details = historyIn(values, options).errors?.at(-1)?.error;
   const cause = details && errorFromDetails(details);
-  return new EngineError('refused', `${job} has failed: ${error}`, { reason: 'job-failed', ...(cause && { cause }) });
+  const message = `${job} has failed: ${values.inspectText(error)}`;
+  return new EngineError('refused', message, { reason: 'job-failed', ...(cause && { cause }) });
 }
 
 export class Results {
@@ -109,7 +111,7 @@ export class Results {
       if (status !== 'unknown') {
         if (status.state === 'completed') return status.result;
         if (status.state === 'cancelled') throw cancellation(queue, id);
-        if (status.state === 'dead') throw failure(job, status);
+        if (status.state === 'dead') throw failure(this.#context.values, job, status);
       }
       const leftMs = waitMaxMs - waitedMs();
       if (leftMs <= 0) throw new EngineError('timed-out', `${job} has not finished within ${waitMaxMs} ms`);

@@ -37,21 +37,26 @@ export function checkSchema(schema: QueueSchema): QueueSchema {
 }
 
 /**
- * Returns the schema's output for a payload. It takes the JSON text, so that `add()` checks exactly the value that the
- * worker will see.
+ * Returns the schema's output for a payload. Pass it the decoded payload, so that `add()` checks exactly the value
+ * that the worker will see.
  */
 export async function validated(
   schema: QueueSchema,
-  json: string,
+  payload: unknown,
   what: string,
   owner: Owner = 'queue',
 ): Promise<unknown> {
-  return outputOf(await schema['~standard'].validate(JSON.parse(json)), what, owner);
+  return outputOf(await schema['~standard'].validate(payload), what, owner);
 }
 
 /** Like `validated`, inside a synchronous transaction. Refuses a schema that validates asynchronously. */
-export function validateSynchronously(schema: QueueSchema, json: string, what: string, owner: Owner = 'queue'): void {
-  const result = expectSynchronous(`the ${owner}'s schema`, schema['~standard'].validate(JSON.parse(json)));
+export function validateSynchronously(
+  schema: QueueSchema,
+  payload: unknown,
+  what: string,
+  owner: Owner = 'queue',
+): void {
+  const result = expectSynchronous(`the ${owner}'s schema`, schema['~standard'].validate(payload));
   outputOf(result as QueueSchemaResult<unknown>, what, owner);
 }
 

@@ -14,6 +14,7 @@ import type { Holding } from '../../runtime/holdings.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { checkKnown } from '../../runtime/validation/arguments.ts';
+import { refusedResult } from '../../runtime/values/values.ts';
 import { Attempt, type WorkerConfig, type WorkerState } from './attempt.ts';
 import { ClaimedJobs } from './claimed-jobs.ts';
 import { Hooks } from './hooks.ts';
@@ -279,13 +280,10 @@ export class Worker<Tx> implements QueueWorker {
 
   /** The work has been done, so a result that the server refuses must not keep the worker repeating its request. */
   #dropLargestResult(settlements: QueueSettlement[]): void {
-    const { context, name } = this.#config;
+    const refused = refusedResult('the server refuses requests of that size', 'too-large');
     const lengths = settlements.map((each) => (each.kind === 'complete' ? (each.result?.length ?? 0) : 0));
-    const index = lengths.indexOf(Math.max(1, ...lengths));
-    if (index < 0) return;
-    settlements[index] = { ...settlements[index]!, kind: 'complete', result: undefined };
-    const message = `a job of queue ${name} was completed without its result, because the server refuses requests of that size`;
-    context.warnings.once('QUORATE_JSON', message, { key: `queue result ${name}` });
+    const index = lengths.indexOf(Math.max(refused.length + 1, ...lengths));
+    if (index >= 0) settlements[index] = { ...settlements[index]!, kind: 'complete', result: refused };
   }
 
   /** Called when a claim has found no job. A wake-up during that request or a due job means that there may be more. */

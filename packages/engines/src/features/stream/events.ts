@@ -1,12 +1,14 @@
 /** Events as the application sees them, and their conversion to and from the stored form. */
 import { kafkaHash } from '@quorate/patterns/partitioning';
 import type { NewStreamEvent, StoredStreamEvent } from '../../ports/stream-store.ts';
-import type { EngineEnv } from '../../runtime/async/time.ts';
-import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import type { Context } from '../../runtime/context.ts';
+import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import { checkKnown, checkName } from '../../runtime/validation/arguments.ts';
-import { BATCH_MAX, boundedJson, VALUE_MAX_BYTES } from '../queue/new-jobs.ts';
+import { BatchSize } from '../../runtime/values/size.ts';
+import { readableError, readableText, type Values } from '../../runtime/values/values.ts';
+import { BATCH_MAX, VALUE_MAX_BYTES } from '../queue/new-jobs.ts';
 
 /** One event for {@link Stream.append}. */
 export interface StreamEntry<E = unknown> {
@@ -72,26 +74,26 @@ interface Headers {
   readonly failure?: StreamEvent['failure'];
 }
 
-const APPEND_MAX_BYTES = 16 * 2 ** 20;
 /** A larger trace context is dropped, because it is stored with every event. */
 const TRACE_MAX_LENGTH = 2048;
 const ENTRY_FIELDS = { key: true, body: true } as const;
+const FAILURE_FIELDS = ['error', 'errorDetails'];
 const NO_HEADERS: Headers = {};
 
-export function newEvents(env: EngineEnv, entries: readonly StreamEntry[]): NewStreamEvent[] {
+export function newEvents(
+  { env, values }: Pick<Context<unknown>, 'env' | 'values'>,
+  entries: readonly StreamEntry[],
+): NewStreamEvent[] {
   if (!Array.isArray(entries)) throw invalid(`append() takes an array of { key, body }, not ${shown(entries)}`);
   if (entries.length > BATCH_MAX) throw invalid(`append() takes at most ${BATCH_MAX} events, not ${entries.length}`);
-  const events = Array.from(entries, (entry: StreamEntry, index) => {
+  const size = new BatchSize('the bodies of one append()');
+  return Array.from(entries, (entry: StreamEntry, index) => {
     checkKnown('an event of stream.append', entry ?? null, ENTRY_FIELDS);
     const key = checkName(entry.key, `events[${index}].key`);
-    const body = boundedJson(`events[${index}].body`, entry.body, VALUE_MAX_BYTES);
+    const body = values.encode(`events[${index}].body`, entry.body, VALUE_MAX_BYTES);
+    size.add(body);
     return { id: randomId(env), key, hash: kafkaHash(key), body, headers: '' };
   });
-  const total = (sizeOf: (text: string) => number): number => events.reduce((sum, { body }) => sum + sizeOf(body), 0);
-  if (total((text) => text.length * 3) <= APPEND_MAX_BYTES) return events;
-  if (total((text) => new TextEncoder().encode(text).length) <= APPEND_MAX_BYTES) return events;
-  const message = 'the bodies of one append() must total at most 16 MiB: split it';
-  throw new EngineError('invalid-argument', message, { reason: 'too-large' });
 }
 
 /** JSON text in ASCII. A character that the database's encoding lacks would otherwise fail a write forever. */
@@ -108,15 +110,34 @@ export const headersOf = ({ headers }: StoredStreamEvent): Headers =>
   headers === '' ? NO_HEADERS : JSON.parse(headers);
 
 /** The copy of an event for the stream of dead letters. It keeps its id and its trace. */
-export function deadLetterOf(event: StoredStreamEvent, error: string, errorDetails: ErrorDetails): NewStreamEvent {
+export function deadLetterOf(
+  values: Values,
+  event: StoredStreamEvent,
+  error: string,
+  errorDetails: ErrorDetails,
+): NewStreamEvent {
   const { id, key, body, position } = event;
-  const headers = asciiJson({ ...headersOf(event), failure: { position, error, errorDetails } });
+  const headers = asciiJson({
+    ...headersOf(event),
+    failure: values.pack({ position, error, errorDetails }, FAILURE_FIELDS),
+  });
   return { id, key, hash: kafkaHash(key), body, headers };
 }
 
-export function eventOf(stored: StoredStreamEvent, body: unknown = JSON.parse(stored.body)): StreamEvent {
+export function eventOf(values: Values, stored: StoredStreamEvent, body: unknown): StreamEvent {
   const { id, key, position, partition, timeMs } = stored;
   const event = { id, key, body, position, partition, time: new Date(timeMs) };
   const { failure } = headersOf(stored);
-  return failure === undefined ? event : { ...event, failure };
+  if (failure === undefined) return event;
+  const { error, errorDetails, ...others } = values.unpack(failure, FAILURE_FIELDS, 'inspect');
+  const readable = { error: readableText(error), errorDetails: errorDetails && readableError(errorDetails) };
+  return { ...event, failure: { ...others, ...readable } };
+}
+
+/** Only a reader that uses this event's body fails, and it can continue with the next event. */
+export function undecodableEvent(values: Values, stored: StoredStreamEvent, error: unknown): StreamEvent {
+  const get = (): never => {
+    throw error;
+  };
+  return Object.defineProperty(eventOf(values, stored, undefined), 'body', { get });
 }

@@ -15,6 +15,7 @@ import {
   movedTo,
   renewalsOf,
   type Snapshot,
+  unpackFailure,
   type Versioned,
   writeOf,
 } from './storage/records.ts';
@@ -69,7 +70,7 @@ export function skip<Tx>(log: Log<Tx>, name: string): Promise<number> {
     if (snapshot.isBehind(cursor)) return movedTo(value, snapshot.header.value.floors[partition]!);
     if (!value.isStopped) return undefined;
     const [event] = await log.read({ partition, after: value.offset, limit: 1, sizeMax: READ_MAX_BYTES });
-    if (event !== undefined) await deadLetter(log, name, event, value.error!);
+    if (event !== undefined) await deadLetter(log, name, event, unpackFailure(log.context.values, value.error!));
     return movedTo(value, value.offset + 1);
   });
 }
@@ -77,7 +78,7 @@ export function skip<Tx>(log: Log<Tx>, name: string): Promise<number> {
 export function deadLetter<Tx>(log: Log<Tx>, group: string, event: StoredStreamEvent, error: Failure): Promise<void> {
   const { message, details = { name: 'Error', message } } = error;
   const { appender } = log.context.state(Handles<Tx>).deadLetters(log, group);
-  return appender.append([deadLetterOf(event, message, details)]);
+  return appender.append([deadLetterOf(log.context.values, event, message, details)]);
 }
 
 /** Returns the number of changed cursors. */

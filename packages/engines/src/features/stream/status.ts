@@ -5,7 +5,15 @@ import { isOutage } from '../../runtime/errors/classify.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { Log, streamStoreOf, trimmedError } from './storage/log.ts';
-import { type Cursor, cursorsOf, type Group, renewalsOf, type Snapshot, type Versioned } from './storage/records.ts';
+import {
+  type Cursor,
+  cursorsOf,
+  type Group,
+  renewalsOf,
+  type Snapshot,
+  unpackFailure,
+  type Versioned,
+} from './storage/records.ts';
 
 /** The progress of a group in one partition, or in all of them. */
 export interface StreamProgress {
@@ -125,6 +133,7 @@ async function partitionStatus<Tx>(
   const isBehind = snapshot.isBehind(cursor);
   const lag = offsets[partition]! - value.offset;
   const next = lag === 0 ? undefined : await log.peek(partition, Math.max(floor, value.offset));
+  const failure = value.error && unpackFailure(log.context.values, value.error);
   const missed = isBehind ? trimmedError(log.name, `${floor - value.offset} unread events`).message : undefined;
   return {
     partition,
@@ -134,9 +143,9 @@ async function partitionStatus<Tx>(
     lag,
     lagMs: Math.max(0, nowMs - (next?.timeMs ?? nowMs)),
     failures: value.failures ?? 0,
-    error: missed ?? value.error?.message,
+    error: missed ?? failure?.message,
     errorAt: isBehind || value.error === undefined ? undefined : new Date(value.error.atMs),
-    errorDetails: isBehind ? undefined : value.error?.details,
+    errorDetails: isBehind ? undefined : failure?.details,
   };
 }
 

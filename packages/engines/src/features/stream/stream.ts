@@ -1,5 +1,5 @@
 import { OwnContext } from '@quorate/patterns/base';
-import type { NewStreamEvent } from '../../ports/stream-store.ts';
+import type { NewStreamEvent, StoredStreamEvent } from '../../ports/stream-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { stopOnAbort } from '../../runtime/stop-signal.ts';
@@ -18,6 +18,7 @@ import {
   type StreamEntry,
   type StreamEvent,
   type StreamHandler,
+  undecodableEvent,
   withTrace,
 } from './events.ts';
 import { redrive, removeGroup, seek, skip } from './groups.ts';
@@ -81,7 +82,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
    */
   async append(entries: readonly StreamEntry<In>[], options: StreamAppendOptions<Tx> = {}): Promise<void> {
     checkKnown('stream.append', options, { tx: true });
-    const events = newEvents(this.#context.env, entries);
+    const events = newEvents(this.#context, entries);
     if (events.length > 0) await this.#context.state(PendingWrites).track(this.#append(events, options.tx));
   }
 
@@ -95,7 +96,7 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   #validate(schema: QueueSchema, events: readonly NewStreamEvent[]): Promise<void> {
     const validation = this.#validation.then(async () => {
       for (const [index, { body }] of events.entries())
-        await validated(schema, body, `events[${index}].body`, 'stream');
+        await validated(schema, this.#context.values.decode(body), `events[${index}].body`, 'stream');
     });
     this.#validation = validation.catch(() => {});
     return validation;
@@ -116,10 +117,11 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     const { log, upkeep } = this.#handle;
     const { streams } = syncStoresOf(this.#context, tx);
     if (streams === undefined) throw noTransactions(this.#context);
-    const events = newEvents(this.#context.env, entries);
+    const events = newEvents(this.#context, entries);
     if (events.length === 0) return;
     if (this.#schema !== undefined)
-      for (const { body } of events) validateSynchronously(this.#schema, body, 'body', 'stream');
+      for (const { body } of events)
+        validateSynchronously(this.#schema, this.#context.values.decode(body), 'body', 'stream');
     const call = { engine: this.#context.backend.name, name: this.name, count: events.length, traceContext: {} };
     const endTrace = APPEND.isObserved ? APPEND.begin(call) : undefined;
     try {
@@ -180,26 +182,50 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
 
   /**
    * Iterates over the events by position, without a group. It ends after those that were committed before the call,
-   * unless `follow` is set. It throws with the reason `trimmed` if retention has deleted the next event.
+   * unless `follow` is set. It throws with the reason `trimmed` if retention has deleted the next event. If an
+   * event cannot be decoded, reading its `body` throws.
    *
    * @example
    * for await (const event of orders.read({ after: lastSeen, follow: true })) show(event);
    */
   async *read(options: StreamReadOptions = {}): AsyncGenerator<StreamEvent<E>, void> {
+    const { values } = this.#context;
+    for await (const page of this.#pages(options))
+      for (const stored of page) {
+        if (options.signal?.aborted) return;
+        let body: unknown;
+        try {
+          body = values.decode(stored.body);
+        } catch (error) {
+          yield undecodableEvent(values, stored, error) as StreamEvent<E>;
+          continue;
+        }
+        if (this.#schema !== undefined)
+          body = await validated(this.#schema, body, `the event at ${stored.position}`, 'stream');
+        yield eventOf(values, stored, body) as StreamEvent<E>;
+      }
+  }
+
+  /**
+   * Like `read()`, for tools. A body that cannot be decoded is an `EncodedValue`.
+   * @internal
+   */
+  async *inspect(options: StreamReadOptions = {}): AsyncGenerator<StreamEvent, void> {
+    const { values } = this.#context;
+    for await (const page of this.#pages(options))
+      for (const stored of page) {
+        if (options.signal?.aborted) return;
+        yield eventOf(values, stored, values.inspect(stored.body));
+      }
+  }
+
+  #pages(options: StreamReadOptions): AsyncIterable<readonly StoredStreamEvent[]> {
     checkKnown('stream.read', options, { after: true, follow: true, signal: true });
     const { after, follow = false, signal } = options;
     if (after !== undefined) checkInteger('after', typeof after === 'object' ? after?.position : after, 0);
     if (typeof follow !== 'boolean') throw invalid(`follow must be true or false, not ${shown(follow)}`);
     checkSignal(signal);
-    for await (const page of readPages(this.#handle.log, { after, follow, signal }))
-      for (const stored of page) {
-        if (signal?.aborted) return;
-        if (this.#schema === undefined) yield eventOf(stored) as StreamEvent<E>;
-        else {
-          const body = await validated(this.#schema, stored.body, `the event at ${stored.position}`, 'stream');
-          yield { ...eventOf(stored, null), body: body as E };
-        }
-      }
+    return readPages(this.#handle.log, { after, follow, signal });
   }
 
   /**

@@ -88,7 +88,7 @@ test('replay() includes the error that new code throws', () =>
     expect((await changed.replay()).mismatches[0]?.error).toMatch(/the function has thrown: no address$/);
   }));
 
-test('an input must be declared as it is after JSON', () =>
+test('an input must be declared as it is once stored', () =>
   simulated(async ({ shared }) => {
     type Json = string | number | boolean | null | Json[] | { [key: string]: Json };
     interface Order {
@@ -101,12 +101,12 @@ test('an input must be declared as it is after JSON', () =>
     }
     const orders = shared.workflow('orders', (wf, order: Order) => wf.step('a', () => order.id));
     expectTypeOf(orders.start).parameter(1).toEqualTypeOf<Order>();
-    const dated = async (_: WorkflowScope, order: { at: Date }): Promise<string> => typeof order.at;
-    // @ts-expect-error: the function would get a string
+    const dated = async (_: WorkflowScope, order: { at(): Date }): Promise<string> => typeof order.at;
+    // @ts-expect-error: the function would get no method
     const mistaken = shared.workflow('dated', dated);
     // @ts-expect-error: the SQL backends declare the method again, with the driver's transaction type
     (shared as TypedCoordinator<never, never>).workflow('typed', dated);
     mistaken.work();
-    await mistaken.start('1', { at: new Date(0) });
-    expect(await mistaken.result('1')).toBe('string');
+    await mistaken.start('1', { at: () => new Date(0) });
+    expect(await mistaken.result('1')).toBe('undefined');
   }));

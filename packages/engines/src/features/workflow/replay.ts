@@ -1,7 +1,10 @@
 /** Checks code against the journal of a run. No step runs, and nothing is written. */
+
+import { WITHOUT_CODEC } from '../../runtime/values/values.ts';
 import { describeDefect, FunctionHost } from './execution/function-host.ts';
 import type { Definition } from './options.ts';
 import { type Entry, FORMAT } from './storage/format.ts';
+import { unpackItem } from './storage/records.ts';
 
 /** Everything that a replay of one run needs, as plain JSON. Keep it as a test fixture. It contains the run's data. */
 export interface WorkflowHistory {
@@ -11,7 +14,7 @@ export interface WorkflowHistory {
   readonly id: string;
   /** The version of the function that executed it. */
   readonly version: number;
-  /** The input of the run. */
+  /** The input of the run, if it is plain JSON. Otherwise it is stored in a field of its own. */
   readonly input?: unknown;
   /** The entries, in order. */
   readonly journal: readonly unknown[];
@@ -27,12 +30,12 @@ export interface WorkflowReplayReport {
 
 /** Returns why the run could not continue, or undefined if it could. */
 export async function mismatchOf(definition: Definition, history: WorkflowHistory): Promise<string | undefined> {
-  const { format, id, version, input, journal } = structuredClone(history);
+  const { format, id, version, input, journal } = WITHOUT_CODEC.unpack(structuredClone(history), ['input']);
   if (format > FORMAT) return 'it was written by a newer release of Quorate';
   const run = definition.functions.get(version);
   if (run === undefined) return `it has version ${version}, which is neither the current version nor in before`;
   const host = new FunctionHost();
-  host.kernel.recorded(journal as Entry[]);
+  host.kernel.recorded(journal.map((entry) => unpackItem(WITHOUT_CODEC, entry as Entry, 'decode')));
   await host.start(run, { id, input });
   while (host.defect === undefined) {
     const isLast = !host.kernel.isReplaying;

@@ -2,7 +2,8 @@
 import { type WorkflowCallId, type WorkflowCallType, workflowCallKey } from '@quorate/patterns/transactions';
 import type { QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
-import { type Entry, keyOf, type Message, outcomeOf, type RunData, type RunFailure } from './storage/format.ts';
+import type { Values } from '../../runtime/values/values.ts';
+import { type Entry, keyOf, type Message, outcomeOf, type RunFailure, runDataOf } from './storage/format.ts';
 
 /**
  * The state of a run.
@@ -96,9 +97,9 @@ export interface WorkflowRunInfo<I = unknown, R = unknown> extends WorkflowRunSu
   readonly isTruncated: boolean;
 }
 
-export function summaryOf<I, R>(workflow: string, job: StoredQueueJob): WorkflowRunSummary<I, R> {
-  const { id = job.id, version = 0, input, parent } = (JSON.parse(job.data) ?? {}) as Partial<RunData>;
-  const outcome = outcomeOf(workflow, id, job);
+export function summaryOf<I, R>(values: Values, workflow: string, job: StoredQueueJob): WorkflowRunSummary<I, R> {
+  const { id = job.id, version = 0, input, parent } = runDataOf(values, job, 'inspect');
+  const outcome = outcomeOf(values, workflow, id, job);
   const errorDetails = outcome?.kind === 'failed' ? outcome.error : undefined;
   return {
     id,
@@ -110,13 +111,13 @@ export function summaryOf<I, R>(workflow: string, job: StoredQueueJob): Workflow
     startedAt: new Date(job.addedAtMs),
     finishedAt: job.finishedAtMs === undefined ? undefined : new Date(job.finishedAtMs),
     result: outcome?.kind === 'done' ? (outcome.value as R) : undefined,
-    error: job.state === 'dead' ? job.error : errorDetails?.message,
+    error: job.state === 'dead' ? values.inspectText(job.error) : errorDetails?.message,
     errorDetails,
   };
 }
 
 export function stateOf({ state, result }: Pick<StoredQueueJob, 'state' | 'result'>): WorkflowRunState {
-  if (state === 'cancelled') return result === undefined ? 'terminated' : (JSON.parse(result) as RunFailure).state;
+  if (state === 'cancelled') return (JSON.parse(result ?? '{}') as Partial<RunFailure>).state ?? 'terminated';
   return (
     { waiting: 'queued', delayed: 'waiting', running: 'running', dead: 'stuck', completed: 'completed' } as const
   )[state];

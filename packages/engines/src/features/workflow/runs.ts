@@ -133,7 +133,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
       }
       const job = await this.#job(id);
       const { state, error, errorDetails } =
-        job === undefined ? ({} as Partial<WorkflowRunSummary>) : summaryOf(this.name, job);
+        job === undefined ? ({} as Partial<WorkflowRunSummary>) : summaryOf(this.#context.values, this.name, job);
       // Otherwise it has been redriven or deleted meanwhile.
       if (error === undefined) continue;
       const reason = state === 'stuck' ? 'run-stuck' : state === 'failed' ? 'run-failed' : 'run-cancelled';
@@ -151,7 +151,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
   async get(id: string): Promise<WorkflowRunInfo<I, R> | undefined> {
     const job = await this.#job(id);
     if (job === undefined) return undefined;
-    const summary = summaryOf<I, R>(this.name, job);
+    const summary = summaryOf<I, R>(this.#context.values, this.name, job);
     const [journal, inbox] = await Promise.all([
       this.store.readAll<Entry>(job.id, 'journal', READ_MAX_LENGTH),
       this.store.readAll<Message>(job.id, 'inbox', READ_MAX_LENGTH),
@@ -174,7 +174,8 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
     let next = options.cursor === undefined ? undefined : checkName(options.cursor, 'cursor');
     for (let pages = 1; ; pages++) {
       const page = await this.#request(() => port.list(queue, JOB_STATES[state], limit - runs.length, next));
-      for (const job of page.jobs) if (stateOf(job) === state) runs.push(summaryOf(this.name, job));
+      for (const job of page.jobs)
+        if (stateOf(job) === state) runs.push(summaryOf(this.#context.values, this.name, job));
       next = page.next;
       const isEnough =
         runs.length === limit || JOB_STATES[state] !== 'cancelled' || (pages >= PAGES_PER_LIST && runs.length > 0);
@@ -202,7 +203,11 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
       this.store.post(jobId, { kind: 'terminate', id: 'terminate', atMs: this.#nowMs });
     let isChanged = false;
     let job = await this.#job(id);
-    for (; job !== undefined && outcomeOf(this.name, id, job) === undefined && !isChanged; job = await this.#job(id)) {
+    for (
+      ;
+      job !== undefined && outcomeOf(this.#context.values, this.name, id, job) === undefined && !isChanged;
+      job = await this.#job(id)
+    ) {
       if (job.state === 'dead') {
         // A dead letter cannot be cancelled. The message keeps a worker from running steps in the moment between.
         await tell();
@@ -225,12 +230,12 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
     const stores = this.#context.state(RunStores);
     const { parent } = (JSON.parse(job.data) ?? {}) as Partial<RunData>;
     if (parent !== undefined) {
-      const outcome = outcomeOf(this.name, id, { ...job, state: 'cancelled' })!;
+      const outcome = outcomeOf(this.#context.values, this.name, id, { ...job, state: 'cancelled' })!;
       const message = resultMessage(parent.call, outcome, this.#nowMs);
       await this.#send(() => stores.of(parent.workflow).post(jobIdOf(parent.workflow, parent.id), message));
     }
     const { items } = await this.store.readAll<Entry>(job.id, 'journal', Number.POSITIVE_INFINITY);
-    const { steps } = timelineOf(this.name, summaryOf(this.name, job), items, []);
+    const { steps } = timelineOf(this.name, summaryOf(this.#context.values, this.name, job), items, []);
     const children = steps.flatMap(({ child, finishedAt }) => (finishedAt === undefined && child) || []);
     for (let start = 0; start < children.length; start += TERMINATIONS_AT_ONCE) {
       const some = children.slice(start, start + TERMINATIONS_AT_ONCE);

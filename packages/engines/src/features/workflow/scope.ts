@@ -1,36 +1,7 @@
-/** What a workflow function can do, and the types of the values that it gets back. */
+/** What a workflow function can do. */
+
+import type { StoredValue } from '../../runtime/values/stored.ts';
 import type { QueueJobOptions } from '../queue/options.ts';
-
-type NotJson = undefined | symbol | ((...parameters: never[]) => unknown);
-/** Such a type is left as it is, which also ends the recursion for a type that contains itself. */
-type Plain = string | number | boolean | null | readonly Plain[] | { readonly [key: string]: Plain };
-
-/** The type of a value after a JSON round trip. A `Date` becomes a string, and methods disappear. */
-export type Jsonified<T> = unknown extends T
-  ? T
-  : T extends { toJSON(): infer Json }
-    ? Jsonified<Json>
-    : // biome-ignore lint/suspicious/noConfusingVoidType: the result of a callback that returns nothing
-      T extends Plain | undefined | void
-      ? T
-      : T extends NotJson
-        ? undefined
-        : T extends bigint
-          ? never
-          : T extends readonly unknown[]
-            ? { [Index in keyof T]: T[Index] extends NotJson ? null : Jsonified<T[Index]> }
-            : T extends ReadonlyMap<unknown, unknown> | ReadonlySet<unknown>
-              ? Record<string, never>
-              : {
-                  [Key in keyof T as Key extends symbol ? never : T[Key] extends NotJson ? never : Key]: Jsonified<
-                    T[Key]
-                  >;
-                };
-
-/** Makes it a type error to declare an input that JSON changes, such as a `Date`, which arrives as a string. */
-export type JsonInput<I> = [Jsonified<I>] extends [I]
-  ? unknown
-  : { readonly 'the input passes through JSON, so declare it as': Jsonified<I> };
 
 /** One attempt of a step. */
 export interface WorkflowAttempt {
@@ -105,8 +76,8 @@ export interface WorkflowReceiveOptions {
  * methods then return what they returned before. It must therefore await nothing else, and must read clocks, random
  * numbers and other changing data only inside steps. A name may be used more than once, for example in a loop.
  *
- * Results and errors pass through JSON, also the first time. An error keeps its `name`, `message`, `code`, `stack` and
- * `cause`, but not its class.
+ * Results and errors are stored copies, also the first time. An error keeps its `name`, `message`, `stack`, `cause` and
+ * plain fields, but not its class.
  */
 export interface WorkflowScope<Tx = never> {
   /** The id of the run. */
@@ -115,8 +86,8 @@ export interface WorkflowScope<Tx = never> {
   step<T>(
     name: string,
     work: (attempt: WorkflowAttempt) => T | PromiseLike<T>,
-    options?: WorkflowStepOptions<Jsonified<T>>,
-  ): Promise<Jsonified<T>>;
+    options?: WorkflowStepOptions<StoredValue<T>>,
+  ): Promise<StoredValue<T>>;
   /**
    * Runs `work` in a transaction that also records its result, so that its writes take effect exactly once. Needs a
    * SQL backend. On SQLite, `work` must be synchronous.
@@ -124,14 +95,14 @@ export interface WorkflowScope<Tx = never> {
   transaction<T>(
     name: string,
     work: (tx: Tx, attempt: WorkflowAttempt) => T | PromiseLike<T>,
-    options?: WorkflowTransactionOptions<Tx, Jsonified<T>>,
-  ): Promise<Jsonified<T>>;
+    options?: WorkflowTransactionOptions<Tx, StoredValue<T>>,
+  ): Promise<StoredValue<T>>;
   /** Waits for `ms` milliseconds. The run uses no memory and no worker meanwhile. */
   sleep(name: string, ms: number): Promise<void>;
   /** Waits for the next signal with this name, and returns its value. A signal that arrived earlier is kept. */
-  receive<T = unknown>(name: string, options?: { readonly timeoutMs?: undefined }): Promise<Jsonified<T>>;
+  receive<T = unknown>(name: string, options?: { readonly timeoutMs?: undefined }): Promise<StoredValue<T>>;
   /** Waits for the next signal with this name, and returns its value, or undefined after `timeoutMs`. */
-  receive<T = unknown>(name: string, options: WorkflowReceiveOptions): Promise<Jsonified<T> | undefined>;
+  receive<T = unknown>(name: string, options: WorkflowReceiveOptions): Promise<StoredValue<T> | undefined>;
   /**
    * Starts a run of `workflow`, and returns its result or throws its error. That workflow needs a worker of its own.
    */

@@ -44,19 +44,19 @@ test('a run goes through steps, a signal, children and a sleep, and each step ru
     expect(warnings).toEqual([]);
   }));
 
-test('values and their types are those after JSON, on the first run too', () =>
+test('values and their types are those once stored, on the first run too', () =>
   simulated(async ({ shared }) => {
     const dates = shared.workflow('dates', async (wf) => {
       const value = await wf.step('read', async () => ({ at: new Date(0), list: [new Date(0)], skip() {} }));
-      expectTypeOf(value).toEqualTypeOf<{ at: string; list: string[] }>();
+      expectTypeOf(value).toEqualTypeOf<{ at: Date; list: Date[] }>();
       expectTypeOf(wf.receive<number>).toBeCallableWith('name', { timeoutMs: 1 });
       return { type: typeof value.at, at: new Date(0) };
     });
     dates.work();
     await dates.start('1');
     const result = await dates.result('1');
-    expectTypeOf(result.at).toEqualTypeOf<string>();
-    expect(result).toEqual({ type: 'string', at: '1970-01-01T00:00:00.000Z' });
+    expectTypeOf(result.at).toEqualTypeOf<Date>();
+    expect(result).toEqual({ type: 'object', at: new Date(0) });
   }));
 
 test('a step is retried under one key, honours retryAfterMs, and throws after attemptsMax', () =>
@@ -227,7 +227,7 @@ test.each<[string, (wf: WorkflowScope, pass: (ms: number) => Promise<void>) => P
   ['awaits a timer of its own', (_, pass) => pass(10), /awaits something that is not a workflow call/],
   ['passes an invalid duration', (wf) => wf.sleep('s', Number.NaN), /wf.sleep\('s'\): ms must be a number/],
   ['misspells an option', (wf) => wf.step('s', () => {}, { compensat() {} } as never), /compensate/],
-  ['returns what is not JSON', async () => 1n, /result of the workflow must be JSON/],
+  ['returns what cannot be stored', async () => Symbol(), /result of the workflow is a symbol/],
   ['needs a transaction', (wf) => wf.transaction('t', () => {}), /memory has no transactions/],
 ])('a function that %s is stuck, and is not compensated', (_, body, error) =>
   simulated(async ({ shared, pass }) => {

@@ -2,6 +2,7 @@ import type { NewQueueJob } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
+import { WITHOUT_CODEC } from '../../runtime/values/values.ts';
 import type { QueueWorker } from '../queue/worker.ts';
 import { startWorker } from './execution/worker.ts';
 import {
@@ -14,7 +15,8 @@ import {
 import { mismatchOf, type WorkflowHistory, type WorkflowReplayReport } from './replay.ts';
 import { WorkflowRuns } from './runs.ts';
 import type { WorkflowFunction } from './scope.ts';
-import { type RunData, runJob, storable } from './storage/format.ts';
+import { type Entry, type RunData, runDataOf, runJob, storable } from './storage/format.ts';
+import { packItem } from './storage/records.ts';
 
 const RUN_OPTIONS: Names<Omit<WorkflowStartOptions, 'tx'>> = {
   delayMs: true,
@@ -26,7 +28,7 @@ const RUN_OPTIONS: Names<Omit<WorkflowStartOptions, 'tx'>> = {
 
 /**
  * A durable workflow: a function whose runs survive crashes and deployments, and can wait for days. `I` is the type of
- * its input, and `R` that of its result after JSON. Create it with `shared.workflow()`.
+ * its input, and `R` that of its result once stored. Create it with `shared.workflow()`.
  */
 export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns<I, R, Tx> {
   /** The version that new runs start with. */
@@ -52,7 +54,7 @@ export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns
   }
 
   /**
-   * Starts a run, unless one with this id exists. `input` is any JSON value of up to 512 KiB. It resolves once the run
+   * Starts a run, unless one with this id exists. `input` is any value of up to 512 KiB. It resolves once the run
    * is stored, and a worker then executes it.
    *
    * @example
@@ -72,7 +74,7 @@ export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns
   #newRun(id: string, input: I, options: Omit<WorkflowStartOptions, 'tx'>): NewQueueJob {
     this.jobId(checkName(id, 'id'));
     const data = { id, version: this.version, input: storable('the input', input) };
-    return runJob(this.#definition.context.env, this.name, data, options);
+    return runJob(this.#definition.context, this.name, data, options);
   }
 
   /**
@@ -133,8 +135,9 @@ export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns
   }
 
   async #historyOf(job: { readonly id: string; readonly data: string }): Promise<WorkflowHistory> {
-    const { format, id, version, input } = JSON.parse(job.data) as RunData;
-    const { items } = await this.store.readAll(job.id, 'journal', Number.POSITIVE_INFINITY);
-    return { format, id, version, input, journal: items };
+    const { format, id, version, input } = runDataOf(this.#definition.context.values, job, 'decode') as RunData;
+    const { items } = await this.store.readAll<Entry>(job.id, 'journal', Number.POSITIVE_INFINITY, 'decode');
+    const journal = items.map((entry) => packItem(WITHOUT_CODEC, entry));
+    return WITHOUT_CODEC.pack({ format, id, version, input, journal }, ['input']);
   }
 }

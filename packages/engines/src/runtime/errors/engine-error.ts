@@ -60,6 +60,7 @@ export type EngineErrorCode =
  * - `no-response`: the server did not respond in time.
  * - `connection-closed`: the connection was closed or reset.
  * - `schema-mismatch`: a payload does not match the schema of its queue or stream. The `cause` lists the issues.
+ * - `unencodable`, `undecodable`: the `codec` has failed, or is missing for a value that was stored with one.
  * - `overloaded`: the request waited too long behind others in this process. The server may be healthy.
  */
 export type EngineErrorReason =
@@ -86,6 +87,8 @@ export type EngineErrorReason =
   | 'no-instances'
   | 'circuit-open'
   | 'schema-mismatch'
+  | 'unencodable'
+  | 'undecodable'
   | 'call-cycle'
   | 'unknown-method'
   | 'newer-state'

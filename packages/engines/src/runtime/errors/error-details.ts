@@ -1,5 +1,6 @@
 /** The one form in which a failure is stored, logged or sent to another process. */
-import { fieldOf, reasonOf } from '@quorate/patterns/base';
+import { fieldOf, isPlain, reasonOf } from '@quorate/patterns/base';
+import { isPlainJson } from '../values/plain-json.ts';
 import { nameOf, truncate } from './engine-error.ts';
 
 /** A thrown value as plain JSON of at most 8 KiB. Longer texts end with `…`, and further causes are left out. */
@@ -16,6 +17,8 @@ export interface ErrorDetails {
   readonly cause?: ErrorDetails;
   /** The first errors of an `AggregateError`, or both of a `SuppressedError`. */
   readonly errors?: readonly ErrorDetails[];
+  /** The error's other own properties that are plain JSON, such as `status`. Large ones are left out. */
+  readonly fields?: Readonly<Record<string, unknown>>;
 }
 
 /** The size limit of `JSON.stringify(details)` in UTF-8. */
@@ -26,6 +29,9 @@ const ERRORS_MAX = 8;
 const AGGREGATED_MAX = 3;
 const TEXT_MAX_LENGTH = 2000;
 const LABEL_MAX_LENGTH = 100;
+const FIELD_DEPTH_MAX = 20;
+/** These have a place of their own in the details. */
+const DESCRIBED = new Set(['name', 'message', 'stack', 'cause', 'code', 'errors']);
 
 /** Describes any thrown value. Never throws. The texts contain no NUL and no lone surrogate, which databases reject. */
 export function errorDetailsOf(error: unknown): ErrorDetails {
@@ -46,8 +52,8 @@ export function parseErrorDetails(stored: unknown): ErrorDetails | undefined {
   }
 }
 
-/** Rebuilds an error with the original's name, code, stack and causes. It is not an instance of the original class. */
-export function errorFromDetails({ name, message, code, stack, cause, errors }: ErrorDetails): Error {
+/** Rebuilds an error with the original's name, code, fields, stack and causes, but not with its class. */
+export function errorFromDetails({ name, message, code, stack, cause, errors, fields }: ErrorDetails): Error {
   const options = cause && { cause: errorFromDetails(cause) };
   const error = errors
     ? new AggregateError(errors.map(errorFromDetails), message, options)
@@ -55,6 +61,8 @@ export function errorFromDetails({ name, message, code, stack, cause, errors }: 
   // Not enumerable, as in any error, so that a framework that serialises the error sends no stack to its client.
   const hidden = (value: string): PropertyDescriptor => ({ value, writable: true, configurable: true });
   Object.defineProperties(error, { name: hidden(name), stack: hidden(stack ?? `${name}: ${message}`) });
+  // Defined instead of assigned, because one may be called `__proto__`.
+  Object.defineProperties(error, Object.getOwnPropertyDescriptors(structuredClone(fields ?? {})));
   return code === undefined ? error : Object.assign(error, { code });
 }
 
@@ -78,6 +86,7 @@ function describe(error: unknown, length: number, seen: Set<unknown>): ErrorDeta
   const [cause] = nested(fieldOf(error, 'cause'));
   const errors = aggregatedBy(error).flatMap(nested);
   const shortText = storable(text, length);
+  const fields = fieldsOf(error, length);
   return {
     name: label(classNameOf(error)),
     message: shortText,
@@ -86,7 +95,36 @@ function describe(error: unknown, length: number, seen: Set<unknown>): ErrorDeta
     ...(typeof stack === 'string' && { stack: storable(withShortMessage(stack, text, length), 2 * length) }),
     ...(cause && { cause }),
     ...(errors.length > 0 && { errors }),
+    ...(fields && { fields }),
   };
+}
+
+/** Copies the fields that fit in `length` characters, the shortest first, so that a large one displaces no `status`. */
+function fieldsOf(error: unknown, length: number): Record<string, unknown> | undefined {
+  const texts = new Map<string, string>();
+  try {
+    if (typeof error !== 'object' || error === null || Array.isArray(error) || ArrayBuffer.isView(error))
+      return undefined;
+    const source = isDetails(error) ? error.fields : error;
+    for (const name of Object.keys(source)) {
+      const value = fieldOf(source, name);
+      if (!DESCRIBED.has(name) && isPlainJson(value, length, FIELD_DEPTH_MAX))
+        texts.set(name, `${JSON.stringify(name)}:${JSON.stringify(value)}`);
+    }
+  } catch {
+    // A proxy or a nested getter has thrown. The fields before it are kept.
+  }
+  let left = length;
+  for (const [name, text] of [...texts].sort(([, a], [, b]) => a.length - b.length)) {
+    left -= text.length;
+    if (left < 0) texts.delete(name);
+  }
+  return texts.size === 0 ? undefined : JSON.parse(`{${[...texts.values()]}}`);
+}
+
+/** Describing details again returns the same details. */
+function isDetails(error: object): error is ErrorDetails & { readonly fields: object } {
+  return isPlain(error) && typeof error['name'] === 'string' && isPlain(error['fields']);
 }
 
 /** A stack begins with the message, and a long one must not displace the frames. */

@@ -225,22 +225,22 @@ export class Batch<Tx> implements HandlerRun {
       if (startedAt > until || !this.#mayCall || stored.offset !== this.#offset + 1) return;
       this.#call = { events: [stored], startedAt };
       const attempt = this.#attempt;
-      const event = schema === undefined ? undefined : await this.#validated(stored);
-      await this.#invoke(() => handler(Object.assign(event ?? eventOf(stored), { attempt, signal })));
+      const event = schema === undefined ? this.#decoded(stored) : await this.#validated(stored);
+      await this.#invoke(() => handler(Object.assign(event, { attempt, signal })));
     }
   }
 
   async #callOnce(handler: StreamBatchHandler<unknown, Tx>, all: readonly StoredStreamEvent[]): Promise<void> {
     this.#call = { events: all.slice(0, 1), startedAt: this.#now };
-    const valid = this.#config.schema === undefined ? undefined : await this.#validPrefix(all);
-    const events = all.slice(0, valid?.length);
+    const valid = await this.#validPrefix(all);
+    const events = all.slice(0, valid.length);
     const { signal } = this.#controller;
     const next = movedTo(this.cursor.value, events.at(-1)!.offset);
     this.#call = { ...this.#call, events };
     this.#transaction = new BatchTransaction(this.#config, this.cursor, next, signal);
     const { run: transaction, complete } = this.#transaction;
     const batch = { partition: this.cursor.slot, attempt: this.#attempt, signal, transaction, complete };
-    await this.#invoke(() => handler(valid ?? events.map((stored) => eventOf(stored)), batch));
+    await this.#invoke(() => handler(valid, batch));
   }
 
   get #attempt(): number {
@@ -248,16 +248,22 @@ export class Batch<Tx> implements HandlerRun {
     return this.#offset === offset ? failures + crashes + 1 : 1;
   }
 
-  async #validated(stored: StoredStreamEvent): Promise<StreamEvent> {
-    const body = await validated(this.#config.schema!, stored.body, 'the body', 'stream');
-    return { ...eventOf(stored, null), body };
+  #decoded(stored: StoredStreamEvent): StreamEvent {
+    const { values } = this.#config.log.context;
+    return eventOf(values, stored, values.decode(stored.body));
   }
 
-  /** An invalid event ends the batch before it, and then fails a batch of its own. */
+  async #validated(stored: StoredStreamEvent): Promise<StreamEvent> {
+    const event = this.#decoded(stored);
+    return { ...event, body: await validated(this.#config.schema!, event.body, 'the body', 'stream') };
+  }
+
+  /** An invalid or undecodable event ends the batch before it, and then fails a batch of its own. */
   async #validPrefix(all: readonly StoredStreamEvent[]): Promise<StreamEvent[]> {
     const valid: StreamEvent[] = [];
     try {
-      for (const stored of all) valid.push(await this.#validated(stored));
+      for (const stored of all)
+        valid.push(this.#config.schema === undefined ? this.#decoded(stored) : await this.#validated(stored));
     } catch (error) {
       if (valid.length === 0) throw error;
     }

@@ -9,7 +9,7 @@ import { checkFrom, clampDuration } from '../../../runtime/validation/arguments.
 import { deadLetter } from '../groups.ts';
 import type { ConsumeSettings } from '../options.ts';
 import type { Log } from '../storage/log.ts';
-import { type Cursor, type Failure, movedTo } from '../storage/records.ts';
+import { type Cursor, type Failure, movedTo, packFailure } from '../storage/records.ts';
 
 const MESSAGE_MAX_LENGTH = 500;
 
@@ -49,7 +49,7 @@ export class Failures<Tx> {
     return {
       ...cursor,
       failures,
-      error: failure,
+      error: this.#stored(failure),
       retryAtMs: failure.atMs + (decision.kind === 'retry' ? decision.delayMs : 0),
       singleThrough: events.length > 1 ? events.at(-1)!.offset : cursor.singleThrough,
     };
@@ -63,18 +63,18 @@ export class Failures<Tx> {
       await deadLetter(log, group, event, failure);
     } catch (problem) {
       this.warnOfRequest(problem);
-      return { ...cursor, error: failure, retryAtMs: this.#nowMs() + settings.defaultDelayMs(1) };
+      return { ...cursor, error: this.#stored(failure), retryAtMs: this.#nowMs() + settings.defaultDelayMs(1) };
     }
     const message = `${this.#subject} has dead-lettered the event at position ${event.position}: ${failure.message}`;
     log.context.warnings.emit('QUORATE_STREAM', message, error);
-    return movedTo({ ...cursor, error: failure }, event.offset);
+    return movedTo({ ...cursor, error: this.#stored(failure) }, event.offset);
   }
 
   stop(cursor: Cursor, error: unknown): Cursor {
     const failure = this.#failureOf(error);
     const message = `${this.#subject} has stopped partition ${this.#partition} until redrive() or skip(): ${failure.message}`;
     this.#config.log.context.warnings.emit('QUORATE_STREAM', message, error);
-    return { ...cursor, error: failure, isStopped: true };
+    return { ...cursor, error: this.#stored(failure), isStopped: true };
   }
 
   /** The transaction has moved the cursor, so the error can only be reported. */
@@ -92,6 +92,10 @@ export class Failures<Tx> {
 
   get #subject(): string {
     return `the consumer ${this.#config.group} of stream ${this.#config.log.name}`;
+  }
+
+  #stored(failure: Failure): Failure {
+    return packFailure(this.#config.log.context.values, failure);
   }
 
   #failureOf(error: unknown): Failure {

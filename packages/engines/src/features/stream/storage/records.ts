@@ -12,6 +12,7 @@ import type { StreamRecord, StreamState, StreamWrite } from '../../../ports/stre
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
+import { readableError, type Values } from '../../../runtime/values/values.ts';
 import { asciiJson } from '../events.ts';
 
 export const FORMAT = 1;
@@ -57,10 +58,26 @@ export interface Cursor {
   readonly error?: Failure | undefined;
 }
 
+/** In a cursor, it is the result of `packFailure`. */
 export interface Failure {
   readonly message: string;
   readonly atMs: number;
   readonly details?: ErrorDetails | undefined;
+}
+
+export function packFailure(values: Values, failure: Failure): Failure {
+  const stored = { ...failure, message: values.encodeText(failure.message) };
+  try {
+    return values.pack(stored, ['details']);
+  } catch {
+    // The codec has failed, and the cursor must be stored nevertheless.
+    return { ...stored, details: undefined };
+  }
+}
+
+export function unpackFailure(values: Values, stored: Failure): Failure {
+  const { message, atMs, details } = values.unpack(stored, ['details'], 'inspect');
+  return { message: values.inspectText(message), atMs, details: details && readableError(details) };
 }
 
 /** Extends the claim of the cursor that has this version. */

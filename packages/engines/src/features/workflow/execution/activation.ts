@@ -12,10 +12,12 @@ import { type ErrorDetails, errorDetailsOf, errorFromDetails } from '../../../ru
 import { microtasksDrained } from '../../../runtime/process/microtasks.ts';
 import { Operation } from '../../../runtime/tracing/operation.ts';
 import { clampDuration } from '../../../runtime/validation/arguments.ts';
+import { isCodecFailure } from '../../../runtime/values/values.ts';
 import { type HeldJob, RELEASE } from '../../queue/attempt.ts';
+import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue/new-jobs.ts';
 import type { Definition } from '../options.ts';
 import type { WorkflowFunction } from '../scope.ts';
-import type { RunData, RunFailure } from '../storage/format.ts';
+import { failureText, type RunData, type RunFailure } from '../storage/format.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
 import { Children } from './children.ts';
 import { type Defect, describeDefect, FunctionHost, type Task } from './function-host.ts';
@@ -113,14 +115,14 @@ export class Activation implements ClaimedRun {
       await this.#journal.load();
       if (this.#journal.usage > 1) return this.#oversized();
       this.#activeAt = context.env.clock.monotonic();
-      await this.#host.start(run, this.#data);
+      await this.#host.start(run, context.values.unpack(this.#data, ['input']));
       return await this.#loop();
     } catch (error) {
       if (error instanceof Terminated) return { kind: 'fail', error: 'terminate() has not finished: call it again' };
       // The reason for a cancellation is a refusal too, and must not pass for that of an oversized write.
       if (this.#claim.interruption === 'cancelled') return RELEASE;
       const isHandedBack = this.#failure?.error === error || context.shutdown.closing.aborted;
-      if (isTooLarge(error, LARGE_BYTES) || !(isHandedBack || isEngineError(error)))
+      if (isTooLarge(error, LARGE_BYTES) || isCodecFailure(error) || !(isHandedBack || isEngineError(error)))
         return this.#stuck({ why: reasonOf(error), error: errorDetailsOf(error) });
       return this.#claim.interruption === 'lost' ? undefined : RELEASE;
     } finally {
@@ -307,13 +309,14 @@ export class Activation implements ClaimedRun {
       const call = { engine: context.backend.name, name, id: this.id, isInterrupted: isCancelled };
       END.begin(call)(error && errorFromDetails(error));
     }
-    if (outcome.kind === 'done') return { kind: 'complete', result: JSON.stringify(outcome.value) };
+    if (outcome.kind === 'done')
+      return { kind: 'complete', result: context.values.encodeResult('the result', outcome.value, JOB_MAX_BYTES) };
     if (!isCancelled) {
       const message = `run ${this.id} of workflow ${name} has failed: ${outcome.error.message}`;
       context.warnings.once('QUORATE_WORKFLOW', message, { key: `failed ${name} ${outcome.error.message}`, error });
     }
     const failure: RunFailure = { state: isCancelled ? 'cancelled' : 'failed', error: outcome.error };
-    return { kind: 'complete', result: JSON.stringify(failure), isAbandoned: true };
+    return { kind: 'complete', result: failureText(context.values, failure), isAbandoned: true };
   }
 
   #stuck({ why, error }: Defect): QueueOutcome {
@@ -322,6 +325,6 @@ export class Activation implements ClaimedRun {
     const message = `run ${this.id} of workflow ${name} is stuck until it is redriven: ${text}`;
     context.warnings.emit('QUORATE_WORKFLOW', message, error);
     if (STUCK.isObserved) STUCK.begin({ engine: context.backend.name, name, id: this.id })(invalid(message));
-    return { kind: 'fail', error: text };
+    return { kind: 'fail', error: context.values.encodeText(text) };
   }
 }

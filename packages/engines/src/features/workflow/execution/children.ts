@@ -40,7 +40,7 @@ export class Children {
     if (orderedKey !== undefined && options.key === orderedKey && workflow === this.#run.definition.name)
       throw invalid('a child with the key of its parent would wait for the parent forever: use another key');
     if (Object.keys(options).length > 0)
-      runJob(this.#run.definition.context.env, workflow, { id: '', version: 1 }, options);
+      runJob(this.#run.definition.context, workflow, { id: '', version: 1 }, options);
   }
 
   /** Each child is recorded only once it exists, so a crash in between starts it again. */
@@ -54,7 +54,7 @@ export class Children {
           const { call, spec } = group[next]!;
           const parent = { workflow: name, id, call };
           const data = { id: keyOf(name, id, call), version: spec.version, input: spec.input, parent };
-          jobs.push(runJob(context.env, workflow, data, spec.options));
+          jobs.push(runJob(context, workflow, data, spec.options));
           length += jobs.at(-1)!.data.length;
         }
         if (this.#run.isOver) return;
@@ -76,13 +76,16 @@ export class Children {
    * their job. It sends those messages itself.
    */
   async reconcile(children: readonly Child[]): Promise<void> {
+    const { values } = this.#run.definition.context;
     for (const [workflow, group] of groupBy(children, (child) => child.workflow)) {
       const jobIds = group.map(({ call }) => jobIdOf(workflow, this.#idOf(call)));
       const jobs = await this.#journal.persist(() => this.#storeOf(workflow).jobs(jobIds));
       const posts = group.map(({ call }, index) => {
         const [id, job] = [this.#idOf(call), jobs.get(jobIds[index]!)];
         const error = { name: 'Error', code: 'not-found', message: `run ${id} of workflow ${workflow} was deleted` };
-        const outcome: Outcome | undefined = job ? outcomeOf(workflow, id, job) : { kind: 'failed', error };
+        const outcome: Outcome | undefined = job
+          ? outcomeOf(values, workflow, id, job, 'decode')
+          : { kind: 'failed', error };
         return (
           outcome && this.#post(this.#run.definition.name, this.#run.id, resultMessage(call, outcome, this.#nowMs))
         );

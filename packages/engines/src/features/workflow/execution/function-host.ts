@@ -99,7 +99,7 @@ export class FunctionHost {
         const task = this.#tasks.get(taskKey(call));
         if (outcome.kind === 'failed') reject(errorFromDetails(outcome.error));
         // The compensation gets the original, which the function must not be able to change.
-        else resolve(task?.compensate === undefined ? outcome.value : structuredClone(outcome.value));
+        else resolve(task?.compensate === undefined ? outcome.value : storable('the result', outcome.value));
         if (task?.compensate === undefined) this.#tasks.delete(taskKey(call));
       }
     });

@@ -6,8 +6,10 @@ import { backoff, retry } from '../../../runtime/async/retry.ts';
 import { isOutage, isTooLarge } from '../../../runtime/errors/classify.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
+import { byteLength } from '../../../runtime/values/size.ts';
 import type { Definition } from '../options.ts';
 import type { Entry, Message } from '../storage/format.ts';
+import { itemsIn, itemText } from '../storage/records.ts';
 import { RECORD_LENGTH, type RunStore } from '../storage/run-store.ts';
 
 /** The run that a worker has claimed. */
@@ -44,9 +46,6 @@ export const claimLost = (): EngineError => new EngineError('lease-lost', 'this 
 
 /** The inbox says that the run is about to be terminated. */
 export class Terminated extends Error {}
-
-const encoder = new TextEncoder();
-const sizeOf = (text: string): number => (/[^ -~]/.test(text) ? encoder.encode(text).length : text.length);
 
 export class Journal {
   /** The number of entries and messages, and their size. */
@@ -99,7 +98,7 @@ export class Journal {
 
   /** Resolves when the entry is durable. Entries keep the order of these calls. */
   append(entry: Entry): Promise<void> {
-    const text = JSON.stringify(entry);
+    const text = this.#textOf(entry);
     if (this.#open === undefined || this.#open.length + text.length > RECORD_LENGTH) {
       const texts: string[] = [];
       this.#tail = this.#tail.then(async () => {
@@ -132,7 +131,7 @@ export class Journal {
         return record !== '';
       },
       writeOf: (entry) => {
-        record = JSON.stringify([entry]);
+        record = `[${this.#textOf(entry)}]`;
         return this.#writeOf(record);
       },
       confirm: () => this.#recorded(record),
@@ -158,7 +157,7 @@ export class Journal {
 
   /** An `append` waits for the transaction and never overwrites, so what the position then holds is final. */
   async #resolve(entry: Entry): Promise<void> {
-    await this.#write(JSON.stringify([entry]));
+    await this.#write(`[${this.#textOf(entry)}]`);
     await this.#read('journal', this.#position, (record) => this.#recorded(record));
   }
 
@@ -182,10 +181,14 @@ export class Journal {
     this.#kernel.recorded(this.#parse<Entry>(record));
   }
 
-  #parse<T>(record: string): T[] {
-    const items = JSON.parse(record) as T[];
+  #textOf(entry: Entry): string {
+    return itemText(this.#run.definition.context.values, entry);
+  }
+
+  #parse<T extends Entry | Message>(record: string): T[] {
+    const items = itemsIn<T>(this.#run.definition.context.values, record, 'decode');
     this.count += items.length;
-    this.sizeBytes += sizeOf(record);
+    this.sizeBytes += byteLength(record);
     return items;
   }
 

@@ -12,10 +12,8 @@ import { awaitOutcome } from '../../../runtime/handlers/outcome.ts';
 import { acquireTransactionSlot } from '../../../runtime/limiter/transaction-slots.ts';
 import { Operation, type OperationCall } from '../../../runtime/tracing/operation.ts';
 import { checkFrom, clampDuration } from '../../../runtime/validation/arguments.ts';
-import { warnOfLoss } from '../../../runtime/validation/json.ts';
-import { boundedJson } from '../../queue/new-jobs.ts';
 import { callSynchronously } from '../../transactions/sync-stores.ts';
-import { type Entry, keyOf, VALUE_MAX_BYTES } from '../storage/format.ts';
+import { type Entry, keyOf, storable } from '../storage/format.ts';
 import type { Task } from './function-host.ts';
 import { type ClaimedRun, claimLost, type Journal, type Reservation } from './journal.ts';
 
@@ -174,7 +172,7 @@ export class StepAttempt implements HandlerRun {
     const [key, signal] = [keyOf(this.name, this.#run.id, call), (): AbortSignal => this.#signal];
     return {
       attempt,
-      ...(this.#isCompensation ? { key: `${key}~undo`, undoes: key, result: structuredClone(result) } : { key }),
+      ...(this.#isCompensation ? { key: `${key}~undo`, undoes: key, result: storable('the result', result) } : { key }),
       get signal() {
         return signal();
       },
@@ -184,12 +182,8 @@ export class StepAttempt implements HandlerRun {
   /** Returns the value to record. One that cannot be stored is a permanent failure, because a retry would repeat it. */
   #checked(result: unknown): unknown {
     if (result === undefined) return undefined;
-    const { context } = this.#run.definition;
     if (this.#isCompensation) return undefined;
-    const what = `the result of ${this.#description}`;
-    const text = boundedJson(what, result, VALUE_MAX_BYTES);
-    warnOfLoss(context.warnings, this.#run.definition, what, result, text);
-    return JSON.parse(text);
+    return storable(`the result of ${this.#description}`, result);
   }
 
   async #transact(work: (tx: unknown, view: object) => unknown): Promise<void> {

@@ -8,10 +8,13 @@
 import type { WorkflowCallId, WorkflowEntry, WorkflowMessage, WorkflowOutcome } from '@quorate/patterns/transactions';
 import { workflowCallKey } from '@quorate/patterns/transactions';
 import type { NewQueueJob, StoredQueueJob } from '../../../ports/queue-store.ts';
-import type { EngineEnv } from '../../../runtime/async/time.ts';
+import type { Context } from '../../../runtime/context.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
+import { storedCopy } from '../../../runtime/values/format.ts';
+import { checkSize } from '../../../runtime/values/size.ts';
+import { type Reading, readableError, type Values } from '../../../runtime/values/values.ts';
 import { storedIdOf } from '../../queue/job-ids.ts';
-import { boundedJson, newJob } from '../../queue/new-jobs.ts';
+import { VALUE_MAX_BYTES as JOB_MAX_BYTES, newJob } from '../../queue/new-jobs.ts';
 import type { QueueJobOptions } from '../../queue/options.ts';
 
 /** A worker leaves a run with a later format to a newer release. */
@@ -50,14 +53,15 @@ export const signalQueueOf = (workflow: string): string => `workflow-signals/${w
 export const jobIdOf = (workflow: string, id: string): string => storedIdOf(queueOf(workflow), id);
 
 export function runJob(
-  env: EngineEnv,
+  { env, values }: Pick<Context<unknown>, 'env' | 'values'>,
   workflow: string,
   run: Omit<RunData, 'format' | 'isOrdered'>,
   { delayMs, runAt, priority, key, keyConcurrentMax }: QueueJobOptions,
 ): NewQueueJob {
   const isOrdered = key !== undefined && (keyConcurrentMax ?? 1) === 1;
   const data: RunData = { format: FORMAT, ...run, ...(isOrdered && { isOrdered }) };
-  const job = newJob(env, 'the input', data, { delayMs, runAt, priority, key, keyConcurrentMax });
+  const text = checkSize('the input', JSON.stringify(values.pack(data, ['input'])), JOB_MAX_BYTES);
+  const job = newJob(env, text, { delayMs, runAt, priority, key, keyConcurrentMax });
   return { ...job, id: jobIdOf(workflow, run.id), isNamed: true };
 }
 
@@ -72,7 +76,15 @@ export function keyOf(workflow: string, id: string, { name, occurrence }: Workfl
 
 /** Returns a value as it will be after it has been stored. */
 export const storable = (what: string, value: unknown): unknown =>
-  value === undefined ? undefined : JSON.parse(boundedJson(what, value, VALUE_MAX_BYTES));
+  storedCopy(what, value, { maxBytes: VALUE_MAX_BYTES, dropsMethods: true });
+
+/** The inverse of `runJob`. Fields are missing if the job is not a run. */
+export const runDataOf = (values: Values, job: { readonly data: string }, reading: Reading): Partial<RunData> =>
+  values.unpack(JSON.parse(job.data) ?? {}, ['input'], reading);
+
+/** Returns the result of the job of a run that has failed or was cancelled. */
+export const failureText = (values: Values, failure: RunFailure): string =>
+  JSON.stringify(values.pack(failure, ['error']));
 
 export const abortError = (code: 'cancelled' | 'terminated', workflow: string, id: string): ErrorDetails => ({
   name: 'AbortError',
@@ -96,9 +108,15 @@ export const resultMessage = (call: WorkflowCallId, outcome: Outcome, atMs: numb
 });
 
 /** Returns how a run has ended, or undefined if it has not. */
-export function outcomeOf(workflow: string, id: string, job: StoredQueueJob): Outcome | undefined {
-  const result: unknown = job.result === undefined ? undefined : JSON.parse(job.result);
-  if (job.state === 'completed') return { kind: 'done', value: result };
-  if (job.state !== 'cancelled') return undefined;
-  return { kind: 'failed', error: (result as RunFailure | undefined)?.error ?? abortError('terminated', workflow, id) };
+export function outcomeOf(
+  values: Values,
+  workflow: string,
+  id: string,
+  { state, result }: StoredQueueJob,
+  reading: Reading = 'inspect',
+): Outcome | undefined {
+  if (state === 'completed') return { kind: 'done', value: values[reading](result) };
+  if (state !== 'cancelled') return undefined;
+  const { error } = values.unpack<Partial<RunFailure>>(JSON.parse(result ?? '{}'), ['error'], reading);
+  return { kind: 'failed', error: error === undefined ? abortError('terminated', workflow, id) : readableError(error) };
 }

@@ -9,8 +9,10 @@ import { isTransient } from '../../../runtime/errors/classify.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
 import { afterMicrotasks } from '../../../runtime/process/microtasks.ts';
+import type { Reading } from '../../../runtime/values/values.ts';
 import { Queue } from '../../queue/queue.ts';
-import { type Message, queueOf, signalQueueOf } from './format.ts';
+import { type Entry, type Message, queueOf, signalQueueOf } from './format.ts';
+import { itemsIn, itemText } from './records.ts';
 
 /** Entries or messages share a record up to this many characters, which are at most three bytes each. */
 export const RECORD_LENGTH: number = 2 ** 18;
@@ -79,16 +81,17 @@ export class RunStore {
   }
 
   /** Reads a whole list, or its first records if they have more than `lengthMax` characters. */
-  async readAll<T>(
+  async readAll<T extends Entry | Message>(
     id: string,
     list: JournalRead['list'],
     lengthMax: number,
+    reading: Reading = 'inspect',
   ): Promise<{ items: T[]; isComplete: boolean }> {
     const items: T[] = [];
     for (let [from, length] = [0, 0]; length <= lengthMax; ) {
       const { records, isComplete } = await this.read({ id, list, from });
       for (const record of records) {
-        for (const item of JSON.parse(record) as T[]) items.push(item);
+        for (const item of itemsIn<T>(this.#context.values, record, reading)) items.push(item);
         length += record.length;
       }
       if (isComplete) return { items, isComplete };
@@ -99,7 +102,7 @@ export class RunStore {
 
   /** Returns false if the run does not exist or has finished. */
   post(id: string, message: Message): Promise<boolean> {
-    const text = JSON.stringify(message);
+    const text = itemText(this.#context.values, message);
     return this.#posts.add({ id, text, isUrgent: message.kind === 'cancel' }, text.length + 1);
   }
 

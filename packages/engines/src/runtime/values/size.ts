@@ -1,0 +1,40 @@
+/** The size limits of stored values. They count bytes of UTF-8. */
+import { EngineError } from '../errors/engine-error.ts';
+
+const encoder = new TextEncoder();
+
+export const byteLength = (text: string): number => globalThis.Buffer?.byteLength(text) ?? encoder.encode(text).length;
+
+export const tooLarge = (message: string): EngineError =>
+  new EngineError('invalid-argument', message, { reason: 'too-large' });
+
+/** @param sizeBytes Unknown if serialising has stopped early. */
+export function valueTooLarge(what: string, maxBytes: number, sizeBytes?: number): EngineError {
+  const actual = sizeBytes === undefined ? '' : `, not ${sizeBytes}`;
+  return tooLarge(`${what} must be at most ${maxBytes} bytes of JSON${actual}: store it elsewhere`);
+}
+
+export function checkSize(what: string, text: string, maxBytes: number): string {
+  const sizeBytes = text.length * 3 <= maxBytes ? 0 : byteLength(text);
+  if (sizeBytes > maxBytes) throw valueTooLarge(what, maxBytes, sizeBytes);
+  return text;
+}
+
+export const BATCH_MAX_BYTES: number = 16 * 2 ** 20;
+
+/** Adds up the values of one atomic request while they are serialised, so that it is refused before memory runs out. */
+export class BatchSize {
+  readonly #what: string;
+  #sizeBytes = 0;
+
+  /** @param what The values, such as `the payloads of one addMany()`. */
+  constructor(what: string) {
+    this.#what = what;
+  }
+
+  /** Throws `too-large` as soon as the total exceeds 16 MiB. */
+  add(text: string): void {
+    this.#sizeBytes += byteLength(text);
+    if (this.#sizeBytes > BATCH_MAX_BYTES) throw tooLarge(`${this.#what} must total at most 16 MiB: split it`);
+  }
+}

@@ -1,0 +1,166 @@
+import { isDeepStrictEqual } from 'node:util';
+import { runInNewContext } from 'node:vm';
+import { describe, expect, expectTypeOf, test } from 'vitest';
+import { type Codec, EncodedValue } from './codec.ts';
+import { digestOfValue, isSameValue } from './compare.ts';
+import { DEPTH_MAX } from './plain-json.ts';
+import type { StoredValue } from './stored.ts';
+import { Values, WITHOUT_CODEC } from './values.ts';
+
+const MAX_BYTES = 2 ** 20;
+const encode = (value: unknown, values = WITHOUT_CODEC): string => values.encode('data', value, MAX_BYTES);
+const roundTrip = (value: unknown, values = WITHOUT_CODEC): unknown => values.decode(encode(value, values));
+
+function salted(): Codec {
+  let salt = 0;
+  return {
+    encode: (text) => `${salt++}:${Buffer.from(text).toString('base64')}`,
+    decode: (text) => Buffer.from(text.split(':')[1]!, 'base64').toString(),
+  };
+}
+
+function nested(depth: number, innermost: unknown): unknown {
+  let value = innermost;
+  for (let level = 0; level < depth; level++) value = [value];
+  return value;
+}
+
+describe.each([
+  ['without a codec', WITHOUT_CODEC],
+  ['with a codec', new Values(salted())],
+])('%s', (_name, values) => {
+  test.each<[string, unknown]>([
+    ['a Date', new Date(5)],
+    ['a bigint', -(2n ** 70n)],
+    ['numbers that JSON lacks', [Number.NaN, Infinity, -Infinity, -0]],
+    ['NaN by itself', Number.NaN],
+    ['Buffers', [Buffer.from('pdf'), Buffer.alloc(0)]],
+    ['typed arrays', [new Float64Array([Number.NaN, 1.5]), new BigInt64Array([1n]), new Uint8Array(0)]],
+    ['an ArrayBuffer and a DataView', [new ArrayBuffer(2), new DataView(new ArrayBuffer(3))]],
+    ['a Map with object keys', new Map<unknown, unknown>([[{ a: 1 }, new Set([new Date(0)])]])],
+    ['a RegExp and a URL', [/a"\\/giu, new URL('https://example.com/?a')]],
+    ['undefined in an array', [undefined, 1]],
+    ['awkward text next to a bigint', { '\0\ud800<': '\0\udc00</script>\u2028', n: 1n }],
+    ['awkward keys next to a bigint', { ...JSON.parse('{"__proto__":{"a":1}}'), constructor: 1, then: 2, n: 1n }],
+  ])('%s comes back unchanged', (_what, value) => {
+    const text = Buffer.from(encode(value, values)).toString();
+    expect(() => JSON.parse(text)).not.toThrow();
+    expect(isDeepStrictEqual(values.decode(text), value)).toBe(true);
+    const record = JSON.parse(JSON.stringify(values.pack({ id: 7, value }, ['value'])));
+    expect(isDeepStrictEqual(values.unpack(record, ['value']), { id: 7, value })).toBe(true);
+  });
+
+  test('a plain value that looks like an envelope stays plain', () => {
+    const lookalike = JSON.parse(encode(new Date(0), values));
+    expect(values.decode(JSON.stringify(lookalike))).toEqual(lookalike);
+    expect(roundTrip(lookalike, values)).toEqual(lookalike);
+    expect(values.unpack({ value: lookalike }, ['value'])).toEqual({ value: lookalike });
+  });
+
+  test.each([1, 1n])('the nesting limit is the same around %o', (innermost) => {
+    expect(isSameValue(roundTrip(nested(DEPTH_MAX, innermost), values), nested(DEPTH_MAX, innermost))).toBe(true);
+    expect(() => encode(nested(DEPTH_MAX + 1, innermost), values)).toThrow('data is nested more than 1000 levels');
+  });
+
+  test('a result that cannot be stored is recorded as such', () => {
+    const text = values.encodeResult('the result', 'x'.repeat(MAX_BYTES), MAX_BYTES);
+    expect(() => values.decode(text)).toThrow(expect.objectContaining({ outcome: 'applied', reason: 'too-large' }));
+    expect(values.inspect(text)).toBeUndefined();
+  });
+});
+
+test('plain JSON is stored as JSON.stringify writes it', () => {
+  const value = { a: [1, 'é', null, { b: true }], missing: undefined };
+  expect(encode(value)).toBe(JSON.stringify(value));
+});
+
+test('an envelope survives the normalisation of a jsonb column', () => {
+  expect(WITHOUT_CODEC.decode('{"$quorate": 1.0, "typedValue": [["BigInt", "7"]]}')).toBe(7n);
+});
+
+test('a view does not store the rest of its buffer', () => {
+  const bytes = new TextEncoder().encode('secret, public');
+  expect((roundTrip(bytes.subarray(8)) as Uint8Array).buffer.byteLength).toBe(6);
+});
+
+test('values from another realm are recognised', () => {
+  const value = runInNewContext('({ at: new Date(1), map: new Map([[1, new Uint16Array([2])]]) })');
+  expect(roundTrip(value)).toEqual({ at: new Date(1), map: new Map([[1, new Uint16Array([2])]]) });
+});
+
+test('an instance is stored as its fields or its toJSON(), and the types say so', () => {
+  class Order {
+    readonly at = new Date(0);
+    readonly price = { toJSON: () => '1.50' };
+    readonly total = (): number => 1;
+  }
+  expect(roundTrip(new Order())).toStrictEqual({ at: new Date(0), price: '1.50' });
+  expectTypeOf<StoredValue<Order>>().toEqualTypeOf<{ readonly at: Date; readonly price: string }>();
+  expectTypeOf<StoredValue<{ n: bigint; all: Set<Buffer> }>>().toEqualTypeOf<{ n: bigint; all: Set<Buffer> }>();
+});
+
+test('an error inside a value keeps its name, message and plain fields', () => {
+  const [error] = roundTrip([Object.assign(new TypeError('no'), { status: 402 })]) as Error[];
+  expect(error).toBeInstanceOf(Error);
+  expect(error).toMatchObject({ name: 'TypeError', message: 'no', status: 402 });
+});
+
+const circular: Record<string, unknown> = {};
+circular['self'] = circular;
+
+test.each<[unknown, string]>([
+  [undefined, 'data must not be undefined'],
+  [{ a: [Promise.resolve()] }, 'a[0] in data is a Promise, which cannot be stored: await it'],
+  [{ run() {} }, 'run in data is a function'],
+  [[Symbol()], '[0] in data is a symbol'],
+  [new WeakMap(), 'data is a WeakMap'],
+  [new Map([['k', new Headers()]]), 'k in data is a Headers'],
+  [circular, 'self in data is a circular reference'],
+])('%o is refused', (value, message) => {
+  expect(() => encode(value)).toThrow(message);
+});
+
+test('a value that repeats its parts is refused before it is expanded', () => {
+  let value: unknown = 'x';
+  for (let level = 0; level < 60; level++) value = [value, value];
+  for (const each of [value, Array(4000).fill('x'.repeat(MAX_BYTES - 2)), new Array(2 ** 32 - 1)])
+    expect(() => WITHOUT_CODEC.encode('data', each, 10_000)).toThrow(expect.objectContaining({ reason: 'too-large' }));
+});
+
+test('without the right codec, decode throws and inspect returns a placeholder that can be stored again', () => {
+  const values = new Values(salted());
+  const text = encode({ card: 1 }, values);
+  for (const other of [WITHOUT_CODEC, new Values({ encode: String, decode: () => 'garbage' })]) {
+    expect(() => other.decode(text)).toThrow(expect.objectContaining({ reason: 'undecodable' }));
+    expect(other.inspect(text)).toBeInstanceOf(EncodedValue);
+    expect(other.inspectText(values.encodeText('declined'))).toBe('[encoded]');
+    expect(values.decode(encode(other.inspect(text), other))).toEqual({ card: 1 });
+  }
+});
+
+test('an asynchronous codec is refused', () => {
+  const values = new Values({ encode: async (text: string) => text, decode: String } as never);
+  expect(() => encode(1, values)).toThrow('codec.encode() must return a string synchronously');
+});
+
+test('comparison ignores the order of keys, and nothing else', () => {
+  const value = { a: 1, b: new Map(Object.entries({ x: 1, y: 2n })), at: new Date(0) };
+  const reordered = { at: new Date(0), c: undefined, b: new Map(Object.entries({ y: 2n, x: 1 })), a: 1 };
+  expect(isSameValue(value, reordered)).toBe(true);
+  expect(digestOfValue(value)).toBe(digestOfValue(reordered));
+  const distinct = [
+    undefined,
+    null,
+    Number.NaN,
+    1,
+    '1',
+    1n,
+    [1, 2],
+    [2, 1],
+    {},
+    new Map(),
+    new Set(),
+    Buffer.from('a'),
+  ];
+  expect(new Set([...distinct, Buffer.from('b')].map(digestOfValue)).size).toBe(distinct.length + 1);
+});

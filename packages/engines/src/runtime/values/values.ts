@@ -1,0 +1,173 @@
+/** Converts the application's values to the text that a backend stores, and back. Get it from `context.values`. */
+import { reasonOf } from '@quorate/patterns/base';
+import { EngineError, invalid, shown, truncate } from '../errors/engine-error.ts';
+import type { ErrorDetails } from '../errors/error-details.ts';
+import { type Codec, ENCODED_TEXT, EncodedValue } from './codec.ts';
+import { deserialise, type Envelope, envelopeIn, envelopeText, isEnvelope, reviveTyped, serialise } from './format.ts';
+import { DEPTH_MAX, isPlainJson } from './plain-json.ts';
+import { checkSize } from './size.ts';
+
+/**
+ * What happens to a value that cannot be decoded. `decode` throws, and is for values that the application acts on.
+ * `inspect` returns an {@link EncodedValue}, and is for values that are only shown.
+ */
+export type Reading = 'decode' | 'inspect';
+
+const REFUSAL_MAX_LENGTH = 500;
+
+export class Values {
+  readonly #codec: Codec | undefined;
+
+  constructor(codec?: Codec) {
+    this.#codec = codec;
+  }
+
+  get hasCodec(): boolean {
+    return this.#codec !== undefined;
+  }
+
+  /**
+   * Returns JSON text of at most `maxBytes`. Throws `invalid-argument` if the value is undefined or cannot be stored.
+   *
+   * @param what The name of the value in error messages.
+   */
+  encode(what: string, value: unknown, maxBytes: number): string {
+    if (value instanceof EncodedValue) return checkSize(what, envelopeText({ encodedValue: value.encoded }), maxBytes);
+    const text = serialise(what, value, { maxBytes });
+    return this.#codec === undefined ? text : checkSize(`${what}, once encoded,`, this.seal(text), maxBytes);
+  }
+
+  /**
+   * Like `encode`, for the result of work that must not run again. It never throws. If the result cannot be stored, the
+   * text records why, and `decode` throws that with the outcome `applied`.
+   */
+  encodeResult(what: string, value: unknown, maxBytes: number): string | undefined {
+    try {
+      return value === undefined ? undefined : this.encode(what, value, maxBytes);
+    } catch (error) {
+      const reason = (error as EngineError).reason === 'too-large' ? 'too-large' : undefined;
+      // The message may quote the value's keys, or an error of the application.
+      const message = this.encodeText(truncate((error as EngineError).message, REFUSAL_MAX_LENGTH));
+      return refusedResult(message, reason);
+    }
+  }
+
+  /** Returns a stored value. Throws `refused` with the reason `undecodable` if the codec is missing or fails. */
+  decode(text: string | undefined): unknown {
+    if (text === undefined) return undefined;
+    return isEnvelope(text) ? this.#open(envelopeIn(text), 'decode') : JSON.parse(text);
+  }
+
+  /** Like `decode`, but returns an {@link EncodedValue} instead of throwing, and undefined for a refused result. */
+  inspect(text: string | undefined): unknown {
+    if (text === undefined) return undefined;
+    return isEnvelope(text) ? this.#open(envelopeIn(text), 'inspect') : JSON.parse(text);
+  }
+
+  /** Encodes a text that is not stored as JSON, such as an error message. Never throws. */
+  encodeText(text: string): string {
+    try {
+      return this.#codec === undefined ? text : this.seal(JSON.stringify(text));
+    } catch {
+      return 'the codec failed to encode this text';
+    }
+  }
+
+  /** The inverse of `encodeText`. Returns `[encoded]` if it cannot be decoded. */
+  inspectText<T extends string | undefined>(stored: T): T | string {
+    if (stored === undefined || !isEnvelope(stored)) return stored;
+    try {
+      return String(this.decode(stored));
+    } catch {
+      return ENCODED_TEXT;
+    }
+  }
+
+  /**
+   * Prepares a record of Quorate's own for `JSON.stringify`. Each of `fields` holds a value of the application. Unless
+   * that is plain JSON and there is no codec, its envelope is stored under the field's name with `$` in front.
+   */
+  pack<T extends object>(record: T, fields: readonly string[]): T {
+    let packed = record as Record<string, unknown>;
+    for (const field of fields) {
+      const value = packed[field];
+      // Earlier releases accepted deeper values, and a record with one must remain writable.
+      if (value === undefined || (this.#codec === undefined && isPlainJson(value, Infinity, 4 * DEPTH_MAX))) continue;
+      const text = this.encode(field, value, Infinity);
+      if (isEnvelope(text)) packed = { ...packed, [field]: undefined, [`$${field}`]: envelopeIn(text) };
+    }
+    return packed as T;
+  }
+
+  /** The inverse of `pack`, for a parsed record. */
+  unpack<T extends object>(record: T, fields: readonly string[], reading: Reading = 'decode'): T {
+    let unpacked = record as Record<string, unknown>;
+    for (const field of fields) {
+      if (unpacked[`$${field}`] === undefined) continue;
+      const { [`$${field}`]: envelope, ...others } = unpacked;
+      unpacked = { ...others, [field]: this.#open(envelope as Envelope, reading) };
+    }
+    return unpacked as T;
+  }
+
+  /** Applies the codec, if there is one, to a result of `serialise`. */
+  seal(text: string): string {
+    if (this.#codec === undefined) return text;
+    try {
+      return envelopeText({ encodedValue: checkText('encode', this.#codec.encode(text)) });
+    } catch (cause) {
+      const message = `the codec failed to encode a value: ${reasonOf(cause)}`;
+      throw new EngineError('refused', message, { reason: 'unencodable', outcome: 'not-applied', cause });
+    }
+  }
+
+  #open({ typedValue, encodedValue, refusedValue }: Envelope, reading: Reading): unknown {
+    if (typedValue !== undefined) return reviveTyped(typedValue);
+    if (refusedValue !== undefined) {
+      if (reading === 'inspect') return undefined;
+      const message = `the work has completed, but its result was not stored: ${this.inspectText(refusedValue.message)}`;
+      throw new EngineError('invalid-argument', message, { reason: refusedValue.reason, outcome: 'applied' });
+    }
+    if (this.#codec === undefined) {
+      if (reading === 'inspect') return new EncodedValue(encodedValue!);
+      throw undecodable('a stored value is encoded: pass the codec that stored it to the backend function');
+    }
+    try {
+      return deserialise(checkText('decode', this.#codec.decode(encodedValue!)));
+    } catch (cause) {
+      if (reading === 'inspect') return new EncodedValue(encodedValue!);
+      // A parser's message would quote the decoded text.
+      if (cause instanceof SyntaxError) throw undecodable('the codec did not return the text that it had encoded');
+      throw undecodable(`the codec failed to decode a stored value: ${reasonOf(cause)}`, cause);
+    }
+  }
+}
+
+/** Returns the text to store in place of a result. */
+export const refusedResult = (message: string, reason?: 'too-large'): string =>
+  envelopeText({ refusedValue: { message, reason } });
+
+/** For data that leaves Quorate or never reaches a backend. */
+export const WITHOUT_CODEC: Values = new Values();
+
+const undecodable = (message: string, cause?: unknown): EngineError =>
+  new EngineError('refused', message, { reason: 'undecodable', cause });
+
+export const isCodecFailure = (error: unknown): error is EngineError =>
+  error instanceof EngineError && (error.reason === 'undecodable' || error.reason === 'unencodable');
+
+function checkText(method: keyof Codec, text: unknown): string {
+  if (typeof text === 'string') return text;
+  // An async function's rejection would otherwise end the process.
+  if (text instanceof Promise) text.catch(() => {});
+  const kind = text instanceof Promise ? 'a Promise' : typeof text === 'object' ? 'an object' : shown(text);
+  throw invalid(`codec.${method}() must return a string synchronously, not ${kind}`);
+}
+
+/** Replaces stored error details that could not be decoded. */
+export const readableError = (details: ErrorDetails): ErrorDetails =>
+  details instanceof EncodedValue ? { name: 'Error', message: ENCODED_TEXT } : details;
+
+/** Replaces a stored text that could not be decoded. */
+export const readableText = <T extends string | undefined>(text: T): T | string =>
+  (text as unknown) instanceof EncodedValue ? ENCODED_TEXT : text;
