@@ -6,7 +6,7 @@
 # a separate process, so one failure does not hide another.
 
 APT_PACKAGES=(curl chromium etcd-server etcd-client postgresql pgbouncer redis-server zookeeper mariadb-server-core
-  mariadb-client-core kcat patroni python3-etcd3 iproute2 procps bind9-dnsutils haproxy)
+  mariadb-client-core kcat patroni python3-etcd3 iproute2 procps bind9-dnsutils haproxy xz-utils)
 # Debian has no Consul, MySQL, Traefik or Valkey, only one PostgreSQL version, a librdkafka whose mock broker is
 # Kafka 2, and a Prometheus without Consul discovery.
 CONDA_PACKAGES=(consul deno librdkafka mysql-server=9 postgresql=18 prometheus traefik valkey-server)

@@ -4,7 +4,7 @@ export const TIERS = ['unit', 'integration', 'long'] as const;
 export type Tier = (typeof TIERS)[number];
 
 /** Folders whose tests all need real servers, real processes under faults, a browser or a package registry. */
-const INTEGRATION_FOLDERS = /^tests\/(adapters|chaos|examples|lab|packages|peers|sqlite)\//;
+const INTEGRATION_FOLDERS = /^tests\/(adapters|chaos|compatibility|examples|lab|packages|peers|sqlite)\//;
 
 /** Simulated clusters and exhaustive checks of production code. They need no server, but each takes seconds. */
 const LARGER_SIMULATIONS = [

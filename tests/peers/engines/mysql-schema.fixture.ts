@@ -3,7 +3,10 @@ import { mysql } from '@quorate/engines/mysql';
 import { createPool, type Pool, type RowDataPacket } from 'mysql2/promise';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 
-const RELEASED_SCHEMA = readFileSync(new URL('released/mysql-v1.sql', import.meta.url), 'utf8');
+const RELEASED_SCHEMA = readFileSync(
+  new URL('../../compatibility/samples/schemas/mysql-v1.sql', import.meta.url),
+  'utf8',
+);
 
 export function testSchema(port: () => number): void {
   function connect(user: string, database?: string): Pool {

@@ -7,7 +7,10 @@ import { PostgresServer, postgresPrograms } from './postgres-server.fixture.ts';
 const programs = postgresPrograms();
 if (programs === undefined) console.log('skipped: PostgreSQL is not installed (Debian: postgresql)');
 
-const RELEASED_SCHEMA = readFileSync(new URL('released/postgres-v1.sql', import.meta.url), 'utf8');
+const RELEASED_SCHEMA = readFileSync(
+  new URL('../../compatibility/samples/schemas/postgres-v1.sql', import.meta.url),
+  'utf8',
+);
 
 describe.skipIf(programs === undefined)('the PostgreSQL schema', () => {
   let server: PostgresServer;

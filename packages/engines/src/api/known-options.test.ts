@@ -36,7 +36,6 @@ const CALLS: Readonly<Record<string, (shared: Shared, options: never) => unknown
   limitFetch: (shared, options) => limitFetch(fetch, shared.limit('x', { perSecond: 1 }), options),
   limitDispatch: (shared, options) => limitDispatch(shared.limit('x', { perSecond: 1 }), options),
   cron: (shared, options) => shared.cron('x', options, () => {}),
-  job: (shared, options) => shared.cron('x', options, () => {}),
   once: (shared, options) => shared.once('x', () => 1, options),
   idempotency: (shared, options) => idempotency(shared, options),
   cache: (shared, options) => shared.cache('x', () => 1, options),

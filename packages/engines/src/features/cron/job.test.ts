@@ -54,7 +54,7 @@ describe('a job', () => {
   test.each([
     [45_000, 45],
     [1, 10],
-    [1e12, 600],
+    [1e12, 3600],
   ])('whose error has a retryAfterMs of %d is retried after %d seconds', (retryAfterMs, seconds) =>
     simulated(async (shared, env) => {
       const times: number[] = [];
@@ -63,7 +63,7 @@ describe('a job', () => {
         throw Object.assign(new Error('later'), { retryAfterMs });
       });
       await job.runNow();
-      await sleep(env, 11 * MINUTE_MS);
+      await sleep(env, 61 * MINUTE_MS);
       expect(Math.round((times[1]! - times[0]!) / 1000)).toBe(seconds);
     }),
   );

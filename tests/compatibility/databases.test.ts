@@ -1,0 +1,62 @@
+import { afterAll, beforeAll, describe, onTestFinished, test } from 'vitest';
+import { findSqliteNode } from '../../tools/test/sqlite-node.ts';
+import { MysqlServer, mysqlPrograms } from '../peers/engines/mysql-server.fixture.ts';
+import { PostgresServer, postgresPrograms } from '../peers/engines/postgres-server.fixture.ts';
+import { RedisServer, redisPrograms } from '../peers/engines/redis-server.fixture.ts';
+import { expectToOpen, unpack } from './samples.fixture.ts';
+
+const RELEASES = [
+  { release: '16e9a716', program: '16e9a716/servers' },
+  { release: '1d324d70', program: '1d324d70/main' },
+  { release: '07bd7404', program: '07bd7404/main' },
+];
+
+const postgres = postgresPrograms();
+const redis = redisPrograms().at(-1);
+const mariadb = mysqlPrograms().find(({ name }) => name === 'MariaDB');
+const sqliteNode = findSqliteNode();
+
+describe.skipIf(postgres === undefined)('PostgreSQL', () => {
+  let server: PostgresServer;
+  let serverUrl: string;
+  beforeAll(async () => {
+    server = await PostgresServer.start(postgres!);
+    serverUrl = `postgres://postgres@${server.host}:${server.port}`;
+  });
+  afterAll(() => server.stop());
+
+  test.each(RELEASES)('a dump of $release opens whole', ({ release, program }) =>
+    expectToOpen({ program, part: 'postgres', directory: unpack(`${release}/postgres`), serverUrl }),
+  );
+
+  test('a key-value backup of 1d324d70 is restored whole', () =>
+    expectToOpen({ program: '1d324d70/main', part: 'backup', directory: unpack('1d324d70/cluster'), serverUrl }));
+});
+
+describe.skipIf(redis === undefined)('Redis', () => {
+  test.each(RELEASES)('a dump of $release opens whole', async ({ release, program }) => {
+    const directory = unpack(`${release}/redis`);
+    // Redis ignores a dump if it starts with an append-only file.
+    const server = await RedisServer.start(redis!, '--dir', directory, '--appendonly', 'no');
+    onTestFinished(() => server.stop());
+    await server.ask('config', 'set', 'appendonly', 'yes');
+    await expectToOpen({ program, part: 'redis', directory, serverUrl: `redis://${server.host}:${server.port}` });
+  });
+});
+
+describe.skipIf(mariadb === undefined)('MariaDB', () => {
+  test('a dump of 07bd7404 opens whole', async () => {
+    const directory = unpack('07bd7404/mariadb');
+    const server = await MysqlServer.start(mariadb!);
+    onTestFinished(() => server.stop());
+    const serverUrl = `mysql://root@${server.host}:${server.port}`;
+    await expectToOpen({ program: '07bd7404/main', part: 'mariadb', directory, serverUrl });
+  });
+});
+
+describe.skipIf(sqliteNode === undefined)('SQLite', () => {
+  test('a file of 07bd7404 opens whole', () => {
+    const directory = unpack('07bd7404/sqlite');
+    return expectToOpen({ program: '07bd7404/main', part: 'sqlite', directory, node: [sqliteNode!] });
+  });
+});
