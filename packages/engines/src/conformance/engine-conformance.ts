@@ -10,6 +10,7 @@ import { guardCases, lockCases } from './locks.ts';
 import { expiryCases, onceCases, onceTransactionCases } from './once.ts';
 import { outboxCases } from './outboxes.ts';
 import { queueFailureCases } from './queue-failures.ts';
+import { queueIdentityCases } from './queue-identity.ts';
 import { queueManagementCases } from './queue-management.ts';
 import { queueOperationCases } from './queue-operations.ts';
 import { queueStoreCases } from './queue-store.ts';
@@ -43,7 +44,14 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
   ],
   expiry: expiryCases,
   'rate-limits': limitCases,
-  queues: [...queueStoreCases, ...queueFailureCases, ...queueManagementCases, ...queueCases, ...queueOperationCases],
+  queues: [
+    ...queueStoreCases,
+    ...queueIdentityCases,
+    ...queueFailureCases,
+    ...queueManagementCases,
+    ...queueCases,
+    ...queueOperationCases,
+  ],
   workflows: workflowCases,
   streams: streamCases,
   outboxes: outboxCases,

@@ -17,7 +17,7 @@ export const HOUR_MS = 3_600_000;
 export const KEEP: QueueRetention = { keepMs: HOUR_MS, keepDeadMs: HOUR_MS };
 export const COMPLETE: QueueOutcome = { kind: 'complete', result: undefined };
 
-type Claimed = ClaimedQueueJob & QueueClaim;
+export type Claimed = ClaimedQueueJob & QueueClaim;
 
 export class ManualWorker {
   readonly store: QueueStore<unknown>;
@@ -28,10 +28,14 @@ export class ManualWorker {
     this.store = world.client.shared.backend.queues!;
   }
 
-  async claim(options: Partial<QueueClaimRequest> = {}): Promise<Claimed[]> {
-    const { queue, subject } = this.#world;
-    const defaults = { claimId: randomId(subject.env), isRepeat: false, limit: 100, ttlMs: HOUR_MS };
-    const request = { ...defaults, acceptsSuspect: true, ...options };
+  request(options: Partial<QueueClaimRequest> = {}): QueueClaimRequest {
+    const claimId = randomId(this.#world.subject.env);
+    return { claimId, isRepeat: false, limit: 100, ttlMs: HOUR_MS, acceptsSuspect: true, ...options };
+  }
+
+  async claim(options?: Partial<QueueClaimRequest>): Promise<Claimed[]> {
+    const { queue } = this.#world;
+    const request = this.request(options);
     await this.store.maintain(queue.name, KEEP);
     const { jobs } = await this.store.exchange(queue.name, [], request);
     return jobs.map((job) => ({ ...job, claimId: request.claimId }));

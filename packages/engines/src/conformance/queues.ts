@@ -90,4 +90,17 @@ export const queueCases: readonly EngineCase[] = [
     await until('both jobs', async () => (await queue.counts()).completed === 2);
     expectEqual(seen, ['parent 1', 'parent 2', 'child of 2 1'], 'the attempts');
   }),
+
+  queueCase('a completion whose transaction was rolled back has not happened', async ({ queue, client }) => {
+    const { transaction } = client;
+    if (transaction === undefined || client.shared.backend.queues!.completeWithin === undefined) return;
+    const id = await queue.add('x');
+    queue.work(async ({ attempt, complete }) => {
+      await transaction(async (tx) => {
+        await complete(tx, `attempt ${attempt}`);
+        if (attempt === 1) throw new Error('roll back');
+      }).catch(() => {});
+    }, QUICK);
+    expectEqual(await queue.result(id), 'attempt 2', 'the result');
+  }),
 ];

@@ -1,10 +1,11 @@
 /** The one request with which a coordinator asks what is due, on behalf of all its idle features. */
+import type { QueueRetention } from './queue-store.ts';
 
 /**
  * What an idle feature is waiting for.
  *
- * - `queue`: a job can be claimed, or `QueueStore.maintain` can make one claimable.
- * - `retention`: a finished job is older than `keepMs`, or a dead letter older than `keepDeadMs`.
+ * - `queue`: a job can be claimed, or `QueueStore.maintain` can make one claimable. A backend may ignore `versions`.
+ * - `retention`: a finished job, a dead letter or the id of an expired job is older than its period.
  * - `outbox`: it has a message that is not a dead letter.
  * - `stream`: it has events without a position, its head differs from `head`, or the versions of the records in `set`
  *   do not add up to `versions`.
@@ -13,8 +14,9 @@
  * - `records`: nothing is ever due. The answer lists the first `limit` records with this prefix, in key order.
  */
 export type DueQuery =
-  | { readonly kind: 'queue' | 'outbox' | 'lease'; readonly name: string }
-  | { readonly kind: 'retention'; readonly name: string; readonly keepMs: number; readonly keepDeadMs: number }
+  | { readonly kind: 'outbox' | 'lease'; readonly name: string }
+  | { readonly kind: 'queue'; readonly name: string; readonly versions?: readonly number[] | undefined }
+  | ({ readonly kind: 'retention'; readonly name: string } & Omit<QueueRetention, 'keepMax' | 'keepDeadMax'>)
   | {
       readonly kind: 'stream';
       readonly name: string;

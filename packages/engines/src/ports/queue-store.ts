@@ -17,6 +17,9 @@ export type QueueJobState = 'waiting' | 'delayed' | 'running' | FinishedJobState
 /** The states of a job that will not run again by itself. */
 export type FinishedJobState = 'completed' | 'dead' | 'cancelled';
 
+/** Of an `expired` job, only the id is left. See {@link QueueRetention.keepIdsMs}. */
+export type EndedJobState = FinishedJobState | 'expired';
+
 /** A job whose claim has expired this often is a suspect: it may be crashing its workers. */
 export const SUSPECT_CRASHES = 2;
 
@@ -26,12 +29,22 @@ export const QUEUE_LIMIT_PREFIX = 'queue/';
 /** The greatest priority. The smallest is its negative. */
 export const PRIORITY_MAX = 1000;
 
+/** The greatest version of a job. */
+export const VERSION_MAX = 1e15;
+
 /** A job to be stored by {@link QueueStore.add}. */
 export interface NewQueueJob {
   /** 24 hexadecimal digits, chosen by the sender. They are unique across all queues. */
   readonly id: string;
   /** True if `id` is derived from a name instead of being random, so that other senders may add the same job. */
   readonly isNamed?: boolean | undefined;
+  /**
+   * For a named job: it takes the place of a cancelled job with its id. If that job is still running, `add` stores
+   * nothing and rejects with the reason `job-stopping`.
+   */
+  readonly replacesCancelled?: boolean | undefined;
+  /** A positive integer. Only a claim that lists this version gets the job. Any claim gets a job without a version. */
+  readonly version?: number | undefined;
   /** The payload as JSON text. */
   readonly data: string;
   /** JSON text for the worker, such as the job's own timeout. The store does not interpret it. */
@@ -90,12 +103,19 @@ export type QueueOutcome =
       readonly isDiscarded?: boolean | undefined;
     }
   | { readonly kind: 'retry'; readonly error: string; readonly delayMs: number }
-  | { readonly kind: 'fail'; readonly error: string }
+  | {
+      readonly kind: 'fail';
+      readonly error: string;
+      /** The dead letter keeps the slot of an ordered key until it is deleted, or finishes after a redrive. */
+      readonly keepsSlot?: boolean | undefined;
+    }
   | {
       readonly kind: 'release';
       readonly delayMs: number;
       /** With a delay: the job gives up its slot if its key has several, as it would for a `retry`. */
       readonly yieldsSlot?: boolean | undefined;
+      /** Replaces the job's version. */
+      readonly version?: number | undefined;
       /** The job has never started, so it gets this dedupe key back, unless another job has it by now. */
       readonly dedupeKey?: string | undefined;
       /** The delay is ignored if the job's inbox has more records than this. Set only for a {@link JournalStore}. */
@@ -119,6 +139,8 @@ export interface QueueClaimRequest {
   readonly acceptsSuspect: boolean;
   /** No job is claimed while this many of the queue are running. Set only for stores with `limitsRunning`. */
   readonly runningMax?: number | undefined;
+  /** The distinct versions that the worker can run. The jobs of other versions must not slow the claim down. */
+  readonly versions?: readonly number[] | undefined;
 }
 
 /** A job as a worker receives it. */
@@ -155,6 +177,11 @@ export interface QueueRetention {
   readonly keepMs: number;
   /** For dead letters. */
   readonly keepDeadMs: number;
+  /**
+   * If set, a completed job with `isNamed` is not deleted, but expires: only its id is kept, until this time after its
+   * completion. `add` skips such an id, and reads ignore it. If not set, existing ids are kept for `keepMs`.
+   */
+  readonly keepIdsMs?: number | undefined;
   /** Only this many of the latest completed jobs are kept, and as many cancelled ones. */
   readonly keepMax?: number | undefined;
   /** Only this many of the latest dead letters are kept. */
@@ -170,6 +197,12 @@ export interface QueueJobChange {
    * its slot if its key has several.
    */
   readonly due?: Pick<NewQueueJob, 'delayMs' | 'runAtMs'> | undefined;
+}
+
+/** Limits {@link QueueStore.cancel} to the jobs that have never been claimed. */
+export interface UnclaimedCancellation {
+  /** The result that they store, as JSON text. */
+  readonly result: string;
 }
 
 /** The terms of {@link QueueStore.pin}. Times are in milliseconds. */
@@ -256,7 +289,7 @@ export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
    * Cancels unfinished jobs, and returns their number. A running job is only marked, and keeps its key's slot until its
    * claim ends.
    */
-  cancel(queue: string, ids: readonly string[]): Promise<number>;
+  cancel(queue: string, ids: readonly string[], unclaimed?: UnclaimedCancellation): Promise<number>;
   /**
    * Makes dead letters wait again, with no attempts or crashes, and returns their number. In an ordered key they go
    * ahead of later jobs that do not have the slot yet.
@@ -265,10 +298,10 @@ export interface QueueStore<Tx = never> extends Partial<JournalStore<Tx>> {
    */
   redrive(queue: string, which: readonly string[] | number): Promise<number>;
   /** Deletes up to `limit` of the oldest jobs in a state, and returns their number. */
-  purge(queue: string, state: FinishedJobState, limit: number): Promise<number>;
+  purge(queue: string, state: EndedJobState, limit: number): Promise<number>;
   /** Changes those of the jobs that are waiting or delayed, and returns their number. */
   update?(queue: string, ids: readonly string[], change: QueueJobChange): Promise<number>;
-  /** Deletes those of the jobs that have finished, and returns their number. */
+  /** Deletes those of the jobs that have finished or expired, and returns their number. */
   delete?(queue: string, ids: readonly string[]): Promise<number>;
   /** Stops or resumes claims for all workers. */
   setPaused(queue: string, isPaused: boolean): Promise<void>;

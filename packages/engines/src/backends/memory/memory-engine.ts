@@ -62,6 +62,7 @@ export class MemoryBackend implements Backend {
   readonly actors: ActorStore;
   readonly outboxes: OutboxStore<never>;
   readonly queues: QueueStore;
+  readonly #queues: MemoryQueues;
   readonly streams: StreamStore;
 
   readonly #clock: Clock;
@@ -75,7 +76,8 @@ export class MemoryBackend implements Backend {
     this.logs = new MemoryLogs(this.leases);
     this.actors = this.#writes.observe(new MemoryActors());
     this.meters = new MemoryMeters(env.clock);
-    this.queues = this.#writes.observe(new MemoryQueues(env.clock));
+    this.#queues = this.#writes.observe(new MemoryQueues(env.clock));
+    this.queues = this.#queues;
     this.streams = this.#writes.observe(new MemoryStreams(env.clock));
     this.outboxes = this.#writes.observe(new MemoryOutboxes(this.leases));
   }
@@ -87,7 +89,7 @@ export class MemoryBackend implements Backend {
   }
 
   due(queries: readonly DueQuery[]): Promise<(DueAnswer | undefined)[]> {
-    return this.#writes.reading(() => dueThroughStores(this, this.#clock.wall(), queries));
+    return this.#writes.reading(() => dueThroughStores(this, this.#queues, this.#clock.wall(), queries));
   }
 
   onWrite(listener: () => void): Disposable {

@@ -1,4 +1,5 @@
 import type { Clock } from '@quorate/env';
+import type { DueQuery } from '../../ports/due-work.ts';
 import { ModelQueues } from '../queue-model/model-queues.ts';
 import { QueueModel } from '../queue-model/queue-model.ts';
 import { MemoryJobTable } from './memory-job-table.ts';
@@ -23,6 +24,10 @@ export class MemoryQueues extends ModelQueues {
     if (table.isUsed) this.#tables.set(queue, table);
     else this.#tables.delete(queue);
     return result;
+  }
+
+  due(query: DueQuery & { readonly kind: 'queue' | 'retention' }): number {
+    return this.transact(query.name, 'read', (model) => model.answer(query));
   }
 
   async names(): Promise<readonly string[]> {

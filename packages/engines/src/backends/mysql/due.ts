@@ -53,11 +53,17 @@ function partsOf({
       ),
     retention: (queries) =>
       dueIn(
-        [`${earliest('completed')} + keep`, `${earliest('cancelled')} + keep`, `${earliest('dead')} + keep_dead`],
+        [
+          `${earliest('completed')} + keep`,
+          `${earliest('cancelled')} + keep`,
+          `${earliest('dead')} + keep_dead`,
+          `${earliest('expired')} + keep_ids`,
+        ],
         queries.map((query) => ({
           ...named(query),
           keep: microseconds(query.keepMs),
           keep_dead: microseconds(query.keepDeadMs),
+          keep_ids: microseconds(query.keepIdsMs ?? query.keepMs),
         })),
       ),
     outbox: (queries) =>

@@ -1,7 +1,7 @@
 /** Translates the errors of `mysql2` and of the server. No other file inspects error numbers or messages. */
 import { EngineError, type EngineErrorReason, messageOf } from '../../runtime/errors/engine-error.ts';
 import { certificateFault } from '../net/certificates.ts';
-import { missingTable } from '../sql/migrations.ts';
+import { missingColumn, missingTable } from '../sql/migrations.ts';
 import { reasonInServerText } from '../support/server-refusals.ts';
 
 /** The server's error number, from the driver's error or from its translation. */
@@ -55,6 +55,8 @@ const LOGIN_REJECTED = new Set<unknown>([1044, 1045, 1129, 1130, 1184, 1698, 186
 
 const NO_DATABASE_SELECTED = 1046;
 const UNKNOWN_DATABASE = 1049;
+const UNKNOWN_COLUMN = 1054;
+const DUPLICATE_COLUMN = 1060;
 const DUPLICATE_INDEX = 1061;
 const DUPLICATE_ENTRY = 1062;
 const SYNTAX_ERROR = 1064;
@@ -76,8 +78,8 @@ const KILLED_UPDATE = /multi-table update/;
 export const isConflict = (error: unknown): boolean => CONFLICTS.has(errnoOf(error));
 export const isReadOnly = (error: unknown): boolean => READ_ONLY.has(errnoOf(error));
 export const isDuplicateKey = (error: unknown): boolean => errnoOf(error) === DUPLICATE_ENTRY;
-export const isDuplicateIndex = (error: unknown): boolean => errnoOf(error) === DUPLICATE_INDEX;
-export const isMissingIndex = (error: unknown): boolean => errnoOf(error) === NO_SUCH_INDEX;
+export const isAlreadyDefined = (error: unknown): boolean =>
+  errnoOf(error) === DUPLICATE_INDEX || errnoOf(error) === DUPLICATE_COLUMN;
 /** Whether a read with `nowait` has met a lock. */
 export const isLocked = (error: unknown): boolean =>
   errnoOf(error) === LOCK_WAIT_TIMEOUT || errnoOf(error) === LOCK_NOWAIT;
@@ -157,6 +159,7 @@ export function translateError(error: unknown, values: readonly unknown[]): Engi
       details,
     );
   if (errno === NO_SUCH_TABLE) return missingTable(message, 'if connections switch databases, set { database }', error);
+  if (errno === UNKNOWN_COLUMN) return missingColumn(message, error);
   if (errno === NO_SUCH_INDEX)
     return new EngineError('refused', `MySQL: ${message}: add the index as defined in shared.migration`, refusal);
   if (errno === NO_DATABASE_SELECTED)

@@ -44,10 +44,11 @@ function partsOf(tables: Tables): DueParts<Part> {
       ),
     }),
     retention: (rows) => ({
-      columns: 'name text, "keepMs" float8, "keepDeadMs" float8',
+      columns: 'name text, "keepMs" float8, "keepDeadMs" float8, "keepIdsMs" float8',
       rows,
       select: dueIn(
-        `least(${msUntil(`least(${inState('completed')}, ${inState('cancelled')})`)} + "keepMs", ${msUntil(inState('dead'))} + "keepDeadMs")`,
+        `least(${msUntil(`least(${inState('completed')}, ${inState('cancelled')})`)} + "keepMs", ${msUntil(inState('dead'))} + "keepDeadMs",
+    ${msUntil(inState('expired'))} + coalesce("keepIdsMs", "keepMs"))`,
       ),
     }),
     outbox: (rows) => ({

@@ -5,7 +5,7 @@
  */
 import { EngineError, type EngineErrorReason, invalid, messageOf } from '../../runtime/errors/engine-error.ts';
 import { certificateFault } from '../net/certificates.ts';
-import { missingTable } from '../sql/migrations.ts';
+import { missingColumn, missingTable } from '../sql/migrations.ts';
 import { reasonInServerText } from '../support/server-refusals.ts';
 
 const driverErrorOf = (error: unknown): unknown => (error instanceof EngineError ? error.cause : error);
@@ -31,6 +31,7 @@ const IN_FAILED_TRANSACTION = '25P02';
 const UNIQUE_VIOLATION = '23505';
 const LOCK_NOT_AVAILABLE = '55P03';
 const UNTRANSLATABLE_CHARACTER = '22P05';
+const UNDEFINED_COLUMN = '42703';
 
 // These predicates accept the driver's error or its translation.
 export const isServerError = (error: unknown): boolean => sqlStateOf(error) !== undefined;
@@ -161,6 +162,7 @@ export function translateError(error: unknown): EngineError {
   if (state === undefined) return translateConnectionError(error, message);
   if (state === '42P01' || (state === '3F000' && Object(error).routine === 'get_namespace_oid'))
     return missingTable(message, 'if connections change their search_path, set { schema }', error);
+  if (state === UNDEFINED_COLUMN) return missingColumn(message, error);
   if (isReadOnly(error))
     return new EngineError('unavailable', `PostgreSQL: ${message}: ${READ_ONLY_ADVICE}`, {
       cause: error,

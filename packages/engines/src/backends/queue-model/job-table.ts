@@ -1,6 +1,6 @@
 /** The storage that {@link QueueModel} runs on. It knows no rule of the queue. */
-import { isFinished } from '../support/queue-stages.ts';
-import { type Job, lineOrder, rankKey, timeKey } from './job.ts';
+import { hasEnded } from '../support/queue-stages.ts';
+import { claimOrder, type Job, lineOrder, timeKey } from './job.ts';
 
 export type JobIndex = 'stage' | 'turn' | 'dedupe';
 export const JOB_INDEXES: readonly JobIndex[] = ['stage', 'turn', 'dedupe'];
@@ -46,9 +46,10 @@ export const turnPrefix = (turn: 'line' | 'slot', key: string): string => `${tur
 export const dedupePrefix = (key: string): string => `${encodeURIComponent(key)}/`;
 
 /** The position of a job within its stage. */
-export function stageOrder({ stage, priority, place, seq, due }: Job): string {
-  if (stage === 'ready' || stage === 'suspect') return rankKey(priority) + place;
-  return stage === 'blocked' ? seq : timeKey(due) + (isFinished(stage) ? place : seq);
+export function stageOrder(job: Job): string {
+  const { stage, place, seq, due } = job;
+  if (stage === 'ready' || stage === 'suspect') return claimOrder(job);
+  return stage === 'blocked' ? seq : timeKey(due) + (hasEnded(stage) ? place : seq);
 }
 
 /** Returns the key of a job in each index, or undefined where it is not listed. No two jobs of a queue share a key. */

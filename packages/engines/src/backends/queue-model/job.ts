@@ -35,6 +35,9 @@ export interface Job {
   /** The number of records in its journal, and in its inbox. */
   readonly journal?: number | undefined;
   readonly inbox?: number | undefined;
+  readonly version?: number | undefined;
+  /** Set if its id was derived from a name. */
+  readonly named?: true | undefined;
 }
 
 export const hex = (value: number, digits: number): string => value.toString(16).padStart(digits, '0');
@@ -44,6 +47,33 @@ export const timeKey = (ms: number): string => hex(Math.max(0, Math.floor(ms)), 
 
 /** Sorts higher priorities first. */
 export const rankKey = (priority: number): string => hex(PRIORITY_MAX - priority, 3);
+
+/** The claimable jobs of each version are a range of their stage. This prefix sorts after any {@link rankKey}. */
+const VERSIONED = 'v';
+const versionKey = (version: number | undefined): string => (version === undefined ? '' : VERSIONED + hex(version, 13));
+
+/** The position of a claimable job within its stage. */
+export const claimOrder = ({ version, priority, place }: Job): string =>
+  versionKey(version) + rankKey(priority) + place;
+
+/** Returns a position after all claimable jobs with the version and priority of the one at `order`. */
+export const beyondRank = (order: string): string =>
+  `${order.slice(0, (order.startsWith(VERSIONED) ? versionKey(0).length : 0) + rankKey(0).length)}~`;
+
+/** Compares claimable jobs, whatever their versions. */
+export const byUrgency = (a: Job, b: Job): number => b.priority - a.priority || (a.place < b.place ? -1 : 1);
+
+/** The positions from `from` up to, but not including, `to`. */
+export interface Span {
+  readonly from: string;
+  readonly to: string;
+}
+
+/** The positions of the claimable jobs without a version, and of those with each of `versions`. */
+export const versionSpans = (versions: readonly number[] = []): Span[] => [
+  { from: '', to: VERSIONED },
+  ...versions.map((version) => ({ from: versionKey(version), to: `${versionKey(version)}~` })),
+];
 
 /** Orders the jobs that wait for a slot of one key. Priorities never reorder an ordered key. */
 export const lineOrder = ({ limit, priority, seq }: Job): string => rankKey(limit > 1 ? priority : 0) + seq;
@@ -68,7 +98,15 @@ export function storedOf(
   const state = publicState(job.stage, job.due <= now);
   const dueAtMs = job.due + wallMs - now;
   return {
-    ...{ id, options, key, attempt, crashes, state, priority, progress, error },
+    id,
+    options,
+    key,
+    attempt,
+    crashes,
+    state,
+    priority,
+    progress,
+    error,
     ...(values ?? { data: 'null', result: undefined, isAbridged: true }),
     addedAtMs: job.added,
     runAtMs: state === 'delayed' ? dueAtMs : undefined,

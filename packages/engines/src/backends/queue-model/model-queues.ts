@@ -1,6 +1,6 @@
 import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../ports/journal-store.ts';
 import type {
-  FinishedJobState,
+  EndedJobState,
   NewQueueJob,
   QueueClaim,
   QueueClaimRequest,
@@ -13,6 +13,7 @@ import type {
   QueueSettlement,
   QueueStore,
   StoredQueueJob,
+  UnclaimedCancellation,
 } from '../../ports/queue-store.ts';
 import { Notifier } from '../../runtime/async/notifier.ts';
 import * as journals from './journals.ts';
@@ -50,8 +51,9 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
   exchange(queue: string, settlements: readonly QueueSettlement[], claim?: QueueClaimRequest): Promise<QueueExchange> {
     return this.write(queue, (model) => {
       const exchange = model.exchange(settlements, claim);
-      // A worker that claims takes the jobs that it has unblocked. One that does not may have made room for others.
-      model.hasQueued = claim === undefined && settlements.length > 0;
+      // A worker that claims takes the jobs that it has unblocked, unless they have another version. One that does not
+      // claim may have made room for others.
+      if (claim?.versions === undefined) model.hasQueued = claim === undefined && settlements.length > 0;
       return exchange;
     });
   }
@@ -64,15 +66,15 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
     return this.write(queue, (model) => model.maintain(retention));
   }
 
-  cancel(queue: string, ids: readonly string[]): Promise<number> {
-    return this.write(queue, (model) => model.cancel(ids));
+  cancel(queue: string, ids: readonly string[], unclaimed?: UnclaimedCancellation): Promise<number> {
+    return this.write(queue, (model) => model.cancel(ids, unclaimed));
   }
 
   redrive(queue: string, which: readonly string[] | number): Promise<number> {
     return this.write(queue, (model) => model.redrive(which));
   }
 
-  purge(queue: string, state: FinishedJobState, limit: number): Promise<number> {
+  purge(queue: string, state: EndedJobState, limit: number): Promise<number> {
     return this.write(queue, (model) => model.purge(state, limit));
   }
 

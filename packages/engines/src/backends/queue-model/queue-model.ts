@@ -5,7 +5,7 @@
  * It reads no clock and does no I/O of its own. Stores that cannot run it are compared with it on random operations.
  */
 import type {
-  FinishedJobState,
+  EndedJobState,
   NewQueueJob,
   QueueClaim,
   QueueClaimRequest,
@@ -14,9 +14,10 @@ import type {
   QueueJobChange,
   QueueRetention,
   QueueSettlement,
+  UnclaimedCancellation,
 } from '../../ports/queue-store.ts';
-import { CLAIM_MAX, MAINTAIN_MAX } from '../support/queue-limits.ts';
-import { FINISHED_STATES, isFinished } from '../support/queue-stages.ts';
+import { CLAIM_MAX, jobStopping, MAINTAIN_MAX } from '../support/queue-limits.ts';
+import { ENDED_STATES, hasEnded, isFinished, retentionOf } from '../support/queue-stages.ts';
 import { hex, type Job } from './job.ts';
 import { dedupePrefix, type JobValues, rangeOf, turnPrefix } from './job-table.ts';
 import { dueBy, fitting, inStage, QueueReader } from './reading.ts';
@@ -37,6 +38,9 @@ export class QueueModel extends QueueReader {
   readonly #touchedKeys = new Set<string>();
 
   add(specs: readonly NewQueueJob[]): string[] {
+    const former = this.load(specs.filter((spec) => spec.replacesCancelled).map(({ id }) => id));
+    if (former.some(transitions.isStopping)) throw jobStopping();
+    this.#delete(former.filter(({ stage }) => stage === 'cancelled'));
     const ids = specs.map((spec) => {
       if (this.table.get(spec.id) !== undefined) return spec.id;
       const at = this.moment();
@@ -56,7 +60,11 @@ export class QueueModel extends QueueReader {
     let claimed = claim?.isRepeat === true ? this.#reclaim(claim) : [];
     if (claim !== undefined && claimed.length === 0) claimed = this.#claim(claim);
     const jobs = claimed.map(({ id, options, key, attempt, crashes }) => ({
-      ...{ id, options, key, attempt, crashes },
+      id,
+      options,
+      key,
+      attempt,
+      crashes,
       data: this.table.value(id, 'data')!,
     }));
     return { jobs, rejected, dueInMs: this.dueInMs };
@@ -72,19 +80,20 @@ export class QueueModel extends QueueReader {
     return { lost, cancelled };
   }
 
-  maintain({ keepMs, keepDeadMs, keepMax, keepDeadMax }: QueueRetention): boolean {
+  maintain(retention: QueueRetention): boolean {
     const due = (['running', 'delayed'] as const).flatMap((stage) =>
       this.table.scan(dueBy(stage, this.now), MAINTAIN_MAX),
     );
     this.change(due, transitions.advanced);
-    const deleted = FINISHED_STATES.map((state) =>
-      state === 'dead' ? this.#deleteOld(state, keepDeadMs, keepDeadMax) : this.#deleteOld(state, keepMs, keepMax),
-    );
-    return deleted.includes(MAINTAIN_MAX);
+    return ENDED_STATES.map((state) => this.#deleteOld(state, retention)).includes(MAINTAIN_MAX);
   }
 
-  cancel(ids: readonly string[]): number {
-    return this.change(this.load(ids), transitions.cancelled).length;
+  cancel(ids: readonly string[], unclaimed?: UnclaimedCancellation): number {
+    if (unclaimed === undefined) return this.change(this.load(ids), transitions.cancelled).length;
+    const { result } = unclaimed;
+    const jobs = this.change(this.load(ids), (job, at) => transitions.cancelledUnclaimed(job, result, at));
+    for (const job of jobs) this.table.put(job, { result });
+    return jobs.length;
   }
 
   redrive(which: readonly string[] | number): number {
@@ -96,12 +105,12 @@ export class QueueModel extends QueueReader {
     return this.change(this.load(ids), (job, at) => transitions.updated(job, change, at)).length;
   }
 
-  purge(state: FinishedJobState, limit: number): number {
+  purge(state: EndedJobState, limit: number): number {
     return this.#delete(this.table.scan(inStage(state), limit));
   }
 
   delete(ids: readonly string[]): number {
-    return this.#delete(this.load(ids).filter(({ stage }) => isFinished(stage)));
+    return this.#delete(this.load(ids).filter(({ stage }) => hasEnded(stage)));
   }
 
   setPaused(isPaused: boolean): void {
@@ -168,24 +177,36 @@ export class QueueModel extends QueueReader {
   }
 
   #claim(request: QueueClaimRequest): Job[] {
-    const { acceptsSuspect, runningMax } = request;
+    const { acceptsSuspect, runningMax, versions } = request;
     const room = runningMax === undefined ? CLAIM_MAX : runningMax - this.table.count(inStage('running'), runningMax);
     const limit = Math.min(request.limit, CLAIM_MAX, room);
     if (limit <= 0 || this.table.isPaused) return [];
-    const suspects = acceptsSuspect ? this.table.scan(inStage('suspect'), 1) : [];
-    const jobs = [...suspects, ...this.table.scan(inStage('ready'), limit - suspects.length)];
+    const suspects = acceptsSuspect ? this.claimable('suspect', versions, 1) : [];
+    const jobs = [...suspects, ...this.claimable('ready', versions, limit - suspects.length)];
     return this.change(fitting(jobs), (job, at) => transitions.claimed(job, request, at));
   }
 
-  #deleteOld(state: FinishedJobState, keepMs: number, keepMax: number | undefined): number {
-    const old = this.table.count(dueBy(state, this.now - keepMs), MAINTAIN_MAX);
-    const excess = keepMax === undefined ? 0 : this.table.count(inStage(state), keepMax + MAINTAIN_MAX) - keepMax;
+  #deleteOld(state: EndedJobState, retention: QueueRetention): number {
+    const { ms, max } = retentionOf(state, retention);
+    const old = this.table.count(dueBy(state, this.now - ms), MAINTAIN_MAX);
+    const excess = max === undefined ? 0 : this.table.count(inStage(state), max + MAINTAIN_MAX) - max;
     const count = Math.min(Math.max(old, excess), MAINTAIN_MAX);
-    return count === 0 ? 0 : this.purge(state, count);
+    if (count === 0) return 0;
+    const jobs = this.table.scan(inStage(state), count);
+    this.#delete(jobs);
+    for (const job of jobs) {
+      const rest = transitions.expired(job, retention);
+      if (rest !== undefined) this.table.put(rest, { data: '' });
+    }
+    return jobs.length;
   }
 
   #delete(jobs: readonly Job[]): number {
-    for (const { id } of jobs) this.table.delete(id);
+    for (const { id, key, turn } of jobs) {
+      this.table.delete(id);
+      if (turn === 'slot') this.#touchedKeys.add(key!);
+    }
+    this.assignSlots();
     return jobs.length;
   }
 }

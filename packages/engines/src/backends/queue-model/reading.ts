@@ -1,11 +1,12 @@
 /** The queries of the queue model. They change nothing. */
+import type { DueQuery } from '../../ports/due-work.ts';
 import type { QueueCounts, QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
 import { CLAIM_MAX_BYTES, invalidCursor } from '../support/queue-limits.ts';
-import { isFinished, type JobStage, WAITING_STAGES } from '../support/queue-stages.ts';
-import { exceeds, type Job, rankKey, storedOf, timeKey, weightOf } from './job.ts';
+import { ENDED_STATES, isFinished, type JobStage, retentionOf, WAITING_STAGES } from '../support/queue-stages.ts';
+import { beyondRank, byUrgency, exceeds, type Job, storedOf, timeKey, versionSpans, weightOf } from './job.ts';
 import { type JobRange, type JobTable, rangeOf, stageOrder } from './job-table.ts';
 
-const CURSOR = /^([a-z]+)\/([\da-f]+)$/;
+const CURSOR = /^([a-z]+)\/(v?[\da-f]+)$/;
 
 export const inStage = (stage: JobStage, from?: string, to?: string): JobRange =>
   rangeOf('stage', `${stage}/`, from, to);
@@ -36,20 +37,39 @@ export class QueueReader {
     return next.length === 0 ? undefined : Math.max(0, Math.min(...next.map(({ due }) => due)) - this.now);
   }
 
-  /** Looks at the first job of each stage and priority. */
+  /** The time until a worker has something to do. */
+  answer(query: DueQuery & { readonly kind: 'queue' | 'retention' }): number {
+    if (query.kind === 'queue') {
+      const hasJob = (stage: 'ready' | 'suspect'): boolean => this.claimable(stage, query.versions, 1).length > 0;
+      return (hasJob('ready') || hasJob('suspect')) && !this.table.isPaused ? 0 : (this.dueInMs ?? Infinity);
+    }
+    const times = ENDED_STATES.map((state) => {
+      const finishedAt = this.table.scan(inStage(state), 1)[0]?.due ?? Infinity;
+      return finishedAt + retentionOf(state, query).ms;
+    });
+    return Math.min(...times) - this.now;
+  }
+
+  /** The first jobs of a stage that a worker with these versions can run. */
+  claimable(stage: 'ready' | 'suspect', versions: readonly number[] | undefined, limit: number): Job[] {
+    const lists = versionSpans(versions).map(({ from, to }) => this.table.scan(inStage(stage, from, to), limit));
+    return lists.length === 1 ? lists[0]! : lists.flat().sort(byUrgency).slice(0, limit);
+  }
+
+  /** Looks at the first job of each stage, version and priority. */
   get waitingMs(): number {
     let since = this.now;
     for (const stage of WAITING_STAGES)
       for (let [job] = this.table.scan(inStage(stage), 1); job !== undefined; ) {
         since = Math.min(since, job.due);
         if (stage === 'delayed' || stage === 'blocked') break;
-        [job] = this.table.scan(inStage(stage, rankKey(job.priority - 1)), 1);
+        [job] = this.table.scan(inStage(stage, beyondRank(stageOrder(job))), 1);
       }
     return this.now - since;
   }
 
   get(ids: readonly string[], valueMaxBytes?: number): StoredQueueJob[] {
-    return this.load(ids).map((job) => this.#stored(job, valueMaxBytes));
+    return this.load(ids).flatMap((job) => (job.stage === 'expired' ? [] : this.#stored(job, valueMaxBytes)));
   }
 
   list(

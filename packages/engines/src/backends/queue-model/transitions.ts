@@ -5,10 +5,11 @@ import {
   type QueueClaim,
   type QueueClaimRequest,
   type QueueJobChange,
+  type QueueRetention,
   type QueueSettlement,
   SUSPECT_CRASHES,
 } from '../../ports/queue-store.ts';
-import { isFinished } from '../support/queue-stages.ts';
+import { hasEnded } from '../support/queue-stages.ts';
 import type { Job } from './job.ts';
 
 /** When a change happens: the time, and the position that puts a job behind all others. */
@@ -73,6 +74,8 @@ export function created(spec: NewQueueJob, at: Moment): Job {
     progress: undefined,
     error: undefined,
     resultSize: undefined,
+    version: spec.version,
+    named: spec.isNamed || undefined,
   };
   return scheduled(job, dueAt(spec, at), at);
 }
@@ -110,6 +113,7 @@ export function settled(before: Job, settlement: QueueSettlement, at: Moment): J
     options: settlement.options ?? before.options,
     attempt: before.attempt - (settlement.kind === 'release' ? 1 : 0),
     error: 'error' in settlement ? settlement.error : before.error,
+    version: (settlement.kind === 'release' ? settlement.version : undefined) ?? before.version,
   };
   if (settlement.kind === 'complete')
     return finished(
@@ -118,7 +122,10 @@ export function settled(before: Job, settlement: QueueSettlement, at: Moment): J
       at,
     );
   if (job.cancelling) return finished(job, 'cancelled', at);
-  if (settlement.kind === 'fail') return finished(job, 'dead', at);
+  if (settlement.kind === 'fail') {
+    const dead = finished(job, 'dead', at);
+    return settlement.keepsSlot === true && job.limit === 1 ? { ...dead, turn: job.turn } : dead;
+  }
   if (
     settlement.kind === 'release' &&
     (settlement.delayMs === 0 || (job.inbox ?? 0) > (settlement.inboxSeen ?? Infinity))
@@ -128,7 +135,7 @@ export function settled(before: Job, settlement: QueueSettlement, at: Moment): J
   return scheduled(yieldsSlot ? withoutSharedSlot(job) : job, at.now + Math.ceil(settlement.delayMs), at);
 }
 
-const isQueued = ({ stage }: Job): boolean => stage !== 'running' && !isFinished(stage);
+const isQueued = ({ stage }: Job): boolean => stage !== 'running' && !hasEnded(stage);
 
 /** Returns its dedupe key to a job that was released before it started. The caller checks that the key is free. */
 export const withDedupeKey = (job: Job, dedupe: string): Job | undefined =>
@@ -158,8 +165,23 @@ export const givenSlot = (job: Job, at: Moment): Job | undefined =>
     : undefined;
 
 export function cancelled(job: Job, at: Moment): Job | undefined {
-  if (isFinished(job.stage)) return undefined;
+  if (hasEnded(job.stage)) return undefined;
   return job.stage === 'running' ? { ...job, cancelling: true } : finished(job, 'cancelled', at);
+}
+
+export const cancelledUnclaimed = (job: Job, result: string, at: Moment): Job | undefined =>
+  isQueued(job) && job.started === undefined
+    ? finished({ ...job, resultSize: result.length }, 'cancelled', at)
+    : undefined;
+
+/** Whether the job has been asked to stop, and its claim has not ended yet. */
+export const isStopping = (job: Job): boolean => job.stage === 'running' && job.cancelling === true;
+
+/** Returns what is left of a job whose id outlives it, or undefined if the job is deleted entirely. */
+export function expired(job: Job, { keepIdsMs }: QueueRetention): Job | undefined {
+  if (job.stage !== 'completed' || !job.named || keepIdsMs === undefined) return undefined;
+  const { id, seq, place, added, due } = job;
+  return { id, seq, place, stage: 'expired', added, due, size: 0, priority: 0, attempt: 0, crashes: 0, limit: 1 };
 }
 
 export const redriven = (job: Job, at: Moment): Job | undefined =>

@@ -11,6 +11,7 @@ import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
 import { isOutage } from '../../runtime/errors/classify.ts';
 import { ECHO } from '../support/channel-proof.ts';
 import { answerDue, type DueParts, type DueRow } from '../support/due-answers.ts';
+import { ENDED_STATES, retentionOf } from '../support/queue-stages.ts';
 import { type Run, scriptOf } from './client.ts';
 import type { Keys } from './keys.ts';
 import { WHO } from './one-server.ts';
@@ -46,9 +47,9 @@ end
 
 local probe = {}
 function probe.queue(keys)
-  local meta, ready, suspect, delayed, running = unpack(keys)
+  local meta, ready, suspect, versioned, delayed, running = unpack(keys)
   local format, paused = unpack(redis.call('hmget', meta, 'format', 'paused'))
-  if format and tonumber(format) > ${FORMAT} or not paused and redis.call('exists', ready, suspect) > 0 then return dueIn(0) end
+  if format and tonumber(format) > ${FORMAT} or not paused and redis.call('exists', ready, suspect, versioned) > 0 then return dueIn(0) end
   firstOf(delayed, 0)
   firstOf(running, 0)
 end
@@ -94,14 +95,16 @@ function partsOf(prefix: string, keys: Keys): DueParts<Probe[]> {
       queries.map(({ at, kind, name }) => ({
         at,
         kind,
-        keys: (['meta', 'ready', 'suspect', 'delayed', 'running'] as const).map((part) => queueKey(prefix, name, part)),
+        keys: (['meta', 'ready', 'suspect', 'versioned', 'delayed', 'running'] as const).map((part) =>
+          queueKey(prefix, name, part),
+        ),
       })),
     retention: (queries) =>
-      queries.map(({ at, name, keepMs, keepDeadMs }) => ({
-        at,
+      queries.map((query) => ({
+        at: query.at,
         kind: 'scores',
-        keys: (['completed', 'cancelled', 'dead'] as const).map((part) => queueKey(prefix, name, part)),
-        input: [keepMs, keepMs, keepDeadMs],
+        keys: ENDED_STATES.map((state) => queueKey(prefix, query.name, state)),
+        input: ENDED_STATES.map((state) => retentionOf(state, query).ms),
       })),
     alarms: (queries) =>
       queries.flatMap(({ at, group, shards, withinMs }) =>

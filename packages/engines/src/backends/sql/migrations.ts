@@ -14,10 +14,10 @@ export interface MigrationStep {
 
 /**
  * One version of the schema. To change the schema, append a migration to the backend's list, and never edit one that
- * has been released. A migration may only add things, because processes of the previous release keep using the tables.
+ * has been released. The exception is an index that a later migration replaces, which is removed from the earlier one.
  *
- * Features of earlier releases must also work without it, because the application's role may not be allowed to run
- * DDL. A statement that needs the migration then fails with `not-prepared` and the reason `schema-outdated`.
+ * The features that it does not concern must work without it, because the application's role may not be allowed to
+ * run DDL. A statement that needs the migration then fails with `not-prepared` and the reason `schema-outdated`.
  */
 export interface Migration {
   /** The position in the list, counting from 1. */
@@ -51,6 +51,10 @@ export function missingTable(serverMessage: string, advice: string, cause: unkno
   const message = `${serverMessage}: either the tables are somewhere else, or ${UPGRADE_ADVICE}; ${advice}`;
   return new EngineError('not-prepared', message, { cause, reason: 'schema-outdated' });
 }
+
+/** Translates a server's "no such column" error. */
+export const missingColumn = (serverMessage: string, cause: unknown): EngineError =>
+  new EngineError('not-prepared', `${serverMessage}: ${UPGRADE_ADVICE}`, { cause, reason: 'schema-outdated' });
 
 export const UPGRADE_ADVICE =
   'this feature needs a newer schema: call prepare() as the owner of the tables, or have the owner run the SQL in shared.migration';

@@ -1,10 +1,8 @@
 /** Answers what is due, for all idle features, from one snapshot. */
 import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
-import { inStage } from '../queue-model/reading.ts';
-import { FINISHED_STATES } from '../support/queue-stages.ts';
 import type { Sql } from './driver/connection.ts';
 import { leaseLeftMs } from './leases.ts';
-import { hasClaimable, onQueue } from './queues/queues.ts';
+import { onQueue } from './queues/queues.ts';
 import { listRecords } from './records.ts';
 
 const NEVER = Number.POSITIVE_INFINITY;
@@ -12,15 +10,8 @@ const NEVER = Number.POSITIVE_INFINITY;
 function dueInMsOf(sql: Sql, query: DueQuery): number | undefined {
   switch (query.kind) {
     case 'queue':
-      return onQueue(sql, query.name, (model) => (hasClaimable(model) ? 0 : (model.dueInMs ?? NEVER)));
     case 'retention':
-      return onQueue(sql, query.name, ({ table, now }) => {
-        const times = FINISHED_STATES.map((state) => {
-          const finishedAt = table.scan(inStage(state), 1)[0]?.due ?? NEVER;
-          return finishedAt + (state === 'dead' ? query.keepDeadMs : query.keepMs);
-        });
-        return Math.min(...times) - now;
-      });
+      return onQueue(sql, query.name, (model) => model.answer(query));
     case 'outbox':
       return sql.get('select 1 from quorate_outbox where name = ? and why is null', query.name) ? 0 : NEVER;
     case 'lease':

@@ -2,18 +2,14 @@
 
 import type { Backend } from '../../ports/backend.ts';
 import type { DueAnswer, DueQuery } from '../../ports/due-work.ts';
-import type { QueueStore } from '../../ports/queue-store.ts';
 import type { StreamStore } from '../../ports/stream-store.ts';
 
 type Stores = Pick<Backend<never>, 'leases' | 'records' | 'outboxes' | 'actors'> & {
-  readonly queues?: Pick<QueueStore, 'counts' | 'exchange' | 'list'>;
   readonly streams?: Pick<StreamStore, 'load'>;
 };
 
 /** Alarms beyond this are not read, and the caller asks again after this time. */
 const ALARMS_AHEAD_MS = 3_600_000;
-/** With more finished jobs than this, the oldest is not looked for, and the retention counts as due. */
-const FINISHED_MAX = 100;
 
 /**
  * Every read starts before this function returns.
@@ -22,6 +18,7 @@ const FINISHED_MAX = 100;
  */
 export function dueThroughStores(
   stores: Stores,
+  queues: { due(query: DueQuery & { readonly kind: 'queue' | 'retention' }): number },
   now: number,
   queries: readonly DueQuery[],
 ): Promise<(DueAnswer | undefined)[]> {
@@ -29,32 +26,18 @@ export function dueThroughStores(
     queries.map(async (query) => {
       if (query.kind === 'records')
         return { dueInMs: Infinity, records: (await stores.records.list(query.prefix)).slice(0, query.limit) };
-      const dueInMs = await dueInMsOf(stores, now, query);
+      const isOfQueue = query.kind === 'queue' || query.kind === 'retention';
+      const dueInMs = isOfQueue ? queues.due(query) : await dueInMsOf(stores, now, query);
       return dueInMs === undefined ? undefined : { dueInMs: Math.max(0, Math.ceil(dueInMs)) };
     }),
   );
 }
 
 async function dueInMsOf(
-  { queues, streams, outboxes, leases, actors }: Stores,
+  { streams, outboxes, leases, actors }: Stores,
   now: number,
   query: DueQuery,
 ): Promise<number | undefined> {
-  if (query.kind === 'queue' && queues !== undefined) {
-    const [{ waiting, isPaused }, { dueInMs = Infinity }] = await Promise.all([
-      queues.counts(query.name, 1),
-      queues.exchange(query.name, []),
-    ]);
-    return waiting > 0 && !isPaused ? 0 : dueInMs;
-  }
-  if (query.kind === 'retention' && queues !== undefined) {
-    const times = (['completed', 'cancelled', 'dead'] as const).map(async (state) => {
-      const { jobs, next } = await queues.list(query.name, state, FINISHED_MAX);
-      const keepMs = state === 'dead' ? query.keepDeadMs : query.keepMs;
-      return next === undefined ? (jobs.at(-1)?.finishedAtMs ?? Infinity) + keepMs - now : 0;
-    });
-    return Math.min(...(await Promise.all(times)));
-  }
   if (query.kind === 'outbox' && outboxes?.list !== undefined)
     return (await outboxes.list()).some(({ name, waiting }) => name === query.name && waiting > 0) ? 0 : Infinity;
   if (query.kind === 'stream' && streams !== undefined) {

@@ -1,5 +1,5 @@
 /** The bounds that all queue stores put on one request. */
-import { type EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 
 /** The most jobs in one claim. */
 export const CLAIM_MAX = 1000;
@@ -7,6 +7,13 @@ export const CLAIM_MAX = 1000;
 export const CLAIM_MAX_BYTES: number = 16 * 2 ** 20;
 /** The most jobs that `maintain` handles for each of its tasks. */
 export const MAINTAIN_MAX = 1000;
+
+export const jobStopping = (): EngineError =>
+  new EngineError(
+    'refused',
+    'a job with this id has been cancelled, but its handler is still running: add it again when that has stopped',
+    { reason: 'job-stopping', outcome: 'not-applied' },
+  );
 
 export const invalidCursor = (cursor: string | undefined): EngineError =>
   invalid(`cursor must be the "next" value that list() returned, not ${shown(cursor)}`);

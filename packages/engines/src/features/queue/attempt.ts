@@ -14,7 +14,7 @@ import { EngineError, invalid, truncate } from '../../runtime/errors/engine-erro
 import { errorDetailsOf } from '../../runtime/errors/error-details.ts';
 import { decideRetry } from '../../runtime/errors/retry-decision.ts';
 import type { HandlerRun, Invoke } from '../../runtime/handlers/handlers.ts';
-import { awaitOutcome } from '../../runtime/handlers/outcome.ts';
+import { awaitOutcome, checkOutcome } from '../../runtime/handlers/outcome.ts';
 import type { SuspectTurn } from '../../runtime/handlers/suspects.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { acquireTransactionSlot } from '../../runtime/limiter/transaction-slots.ts';
@@ -35,6 +35,7 @@ const RUN = new Operation('queue.run');
 const CRASHES_MAX = 5;
 const PROGRESS_MAX_BYTES = 16_384;
 const ERROR_MAX_LENGTH = 2000;
+const CALLBACK = 'the callback of job.transaction()';
 
 const READ_SIGNAL = Symbol('signal');
 type LazySignal = { readonly [READ_SIGNAL]: () => AbortSignal };
@@ -118,6 +119,8 @@ export class Attempt<Tx> implements HandlerRun {
   readonly #shared: WorkerState;
   readonly #options: StoredOptions;
   #hasStarted = false;
+  /** Set once `job.transaction()` has committed. */
+  #isCommitted = false;
   #postponement: QueueOutcome | undefined;
   #interruption: { readonly kind: Interruption; readonly reason: unknown } | undefined;
   /** Created on demand, because it costs more than a trivial job. */
@@ -181,6 +184,9 @@ export class Attempt<Tx> implements HandlerRun {
       // If the response is lost, the hook has to read whether the job was completed.
       return keepMs === 0 && onCompleted === undefined ? Object.assign(settlement, { isDiscarded: true }) : settlement;
     }
+    // A run of a workflow is only stuck, and goes on after a redrive.
+    if (settlement.kind === 'fail' && this.#config.handler.kind === 'outcome')
+      return { ...settlement, keepsSlot: true };
     const { dedupeKey } = this.#options;
     const hasNeverStarted = !this.#hasStarted && this.job.attempt === 1 && this.#options.errors === undefined;
     return settlement.kind === 'release' && dedupeKey !== undefined && hasNeverStarted
@@ -241,12 +247,29 @@ export class Attempt<Tx> implements HandlerRun {
     try {
       if (pins === 'handlers') await this.#pin();
       const result = await context.handlers.run(this, (invoke) => this.#callHandler(handler, invoke));
+      if (this.mayBeCompleted && !this.#isCommitted && this.#postponement === undefined) await this.#checkCommitted();
       return this.#postponement ?? { kind: 'complete', result: this.#resultText(result) };
     } catch (error) {
       if (this.#postponement !== undefined) return this.#postponement;
       if (this.#interruption === undefined) return this.failure(error);
       return this.#wasAskedToStop ? RELEASE : undefined;
     }
+  }
+
+  /**
+   * Fails the attempt unless the transaction that completed the job has committed. If it commits later, the store
+   * rejects the failure, because the claim has ended.
+   */
+  async #checkCommitted(): Promise<void> {
+    const { context, name, store } = this.#config;
+    const [stored] = await withTimeout(context.env, REQUEST_TIMEOUT_MS, `request for queue ${name}`, () =>
+      store.get(name, [this.job.id], 0),
+    ).catch((cause: unknown) => {
+      // The error of the read may be permanent, which must not make a dead letter of the job.
+      throw new Error(`could not check whether the job's transaction has committed: ${reasonOf(cause)}`, { cause });
+    });
+    if (stored === undefined || stored.state === 'completed') return;
+    throw new Error('the handler returned, but the transaction that completes the job has not been committed');
   }
 
   /** Whether the attempt was interrupted through no fault of its own or of the worker. */
@@ -335,7 +358,11 @@ export class Attempt<Tx> implements HandlerRun {
         this.history.log(attempt, this.#config.context.env.clock.wall(), text);
       },
       postpone: (until) => this.#postpone(until),
-      transaction: (work) => this.#transaction(work),
+      transaction: async (work) => {
+        const result = await this.#transaction(work);
+        this.#isCommitted = true;
+        return result;
+      },
       complete: (tx, result) => this.#completeWithin(tx, result),
       [COMPLETE_WITHIN]: completeWithin,
       [READ_SIGNAL]: readSignal,
@@ -391,7 +418,7 @@ export class Attempt<Tx> implements HandlerRun {
     const { transactions, syncTransactions, meters } = context.backend;
     if (syncTransactions !== undefined)
       return syncTransactions.run((tx) => {
-        const result = callSynchronously('the callback of job.transaction()', work, tx);
+        const result = checkOutcome(context.env, CALLBACK, callSynchronously(CALLBACK, work, tx));
         this.#completeSynchronously(tx, result);
         return result;
       }, this.signal);
@@ -403,7 +430,7 @@ export class Attempt<Tx> implements HandlerRun {
       await this.#pin();
       this.signal.throwIfAborted();
       return await transactions.run(async (tx) => {
-        const result = await slot.run(() => work(tx));
+        const result = await slot.run(async () => awaitOutcome(context.env, CALLBACK, await work(tx)));
         await this.#completeWithin(tx, result, this.#config.settings.ttlMs);
         return result;
       });

@@ -3,7 +3,7 @@ import type { FinishedJobState, QueueCounts, QueueJobState, QueueStore } from '.
 import { type EngineEnv, sleep } from '../../runtime/async/time.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { boundOption, checkFunction } from '../../runtime/validation/arguments.ts';
-import type { QueueBulkOptions } from './options.ts';
+import { FOREVER_MS, type QueueBulkOptions } from './options.ts';
 
 /** The number of jobs in a page, in one request of a bulk change, and per `timeoutMs` of `addMany`. */
 export const PAGE_MAX = 1000;
@@ -14,8 +14,6 @@ export const QUEUED: readonly ('delayed' | 'waiting')[] = ['delayed', 'waiting']
 
 /** How often `deleteAll` looks whether the running jobs have ended. */
 const RUNNING_POLL_MS = 100;
-/** Longer than any retention, so that `maintain` only ends expired claims. */
-const FOREVER_MS = 1e12;
 
 export interface BulkTarget {
   readonly env: EngineEnv;
@@ -46,7 +44,16 @@ export class BulkChange {
 
   async purge(state: FinishedJobState): Promise<number> {
     const { name, store } = this.#target;
-    return this.#inPages((await this.#begin([state]))[state], (limit) => store.purge(name, state, limit));
+    const count = await this.#inPages((await this.#begin([state]))[state], (limit) => store.purge(name, state, limit));
+    if (state === 'completed') await this.#forgetIds();
+    return count;
+  }
+
+  /** Deletes the ids that have outlived their jobs. */
+  async #forgetIds(): Promise<void> {
+    const { name, store } = this.#target;
+    for (let count = PAGE_MAX; count === PAGE_MAX; )
+      count = await this.#request(() => store.purge(name, 'expired', PAGE_MAX));
   }
 
   /** Progress counts the jobs that were looked at, whether or not they have the key. */
@@ -77,6 +84,7 @@ export class BulkChange {
         if (env.clock.monotonic() >= deadline) throw stillRunning(name, left, waitMaxMs);
         await sleep(env, RUNNING_POLL_MS, this.#signal);
       }
+      await this.#forgetIds();
     } catch (error) {
       await this.#target.request(() => store.setPaused(name, isPaused)).catch(() => {});
       throw error;

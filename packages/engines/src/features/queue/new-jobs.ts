@@ -85,7 +85,7 @@ export function newJob(env: EngineEnv, data: string, options: QueueJobOptions, q
   };
   return {
     id: id === undefined ? randomId(env) : storedIdOf(queue, id),
-    ...(id !== undefined && { isNamed: true }),
+    ...(id !== undefined && { isNamed: true, replacesCancelled: true }),
     data,
     options: (attemptsMax ?? runMaxMs ?? id ?? dedupeKey) === undefined ? undefined : JSON.stringify(stored),
     priority: checkPriority(options.priority ?? 0),

@@ -49,8 +49,9 @@ export interface QueueJobUpdate extends QueueDelay {
 /** The options of one job. */
 export interface QueueJobOptions extends QueueDelay {
   /**
-   * The job's id, such as an order number. Nothing is added while the queue has a job with this id, in any state, so
-   * `add()` is idempotent for as long as the job is kept. By default the id is random.
+   * The job's id, such as an order number. Nothing is added while the id is in use, so `add()` is idempotent. The id
+   * of a completed job stays in use for seven days, or for the worker's `keepMs` if that is set. Cancelling or deleting
+   * a job frees its id. By default the id is random.
    */
   readonly id?: string | undefined;
   /** An integer from -1,000 to 1,000. A higher priority runs first, but never reorders an ordered key. Default 0. */
@@ -129,10 +130,12 @@ export interface QueueWorkOptions<D = unknown, R = unknown> extends StopOptions 
    */
   readonly pollMs?: number | undefined;
   /**
-   * How long completed and cancelled jobs are kept, in milliseconds. 0 deletes them as they finish. Default one hour.
+   * How long completed and cancelled jobs and their ids are kept, in milliseconds. 0 deletes them as they finish. By
+   * default, jobs are kept for an hour and chosen ids for seven days. The queue remembers a period of more than an
+   * hour, and the workers that do not set this option follow it.
    */
   readonly keepMs?: number | undefined;
-  /** How long dead letters are kept, in milliseconds. Default 14 days. */
+  /** How long dead letters are kept, in milliseconds. By default they stay until they are redriven or deleted. */
   readonly keepDeadMs?: number | undefined;
   /** Keeps only this many of the latest completed jobs, and as many cancelled ones. Unlimited by default. */
   readonly keepMax?: number | undefined;
@@ -240,11 +243,14 @@ const WORK_OPTIONS: Names<QueueWorkOptions> = {
 };
 
 const HOUR_MS = 3_600_000;
+/** A period that never ends. */
+export const FOREVER_MS: number = clampDuration(Number.POSITIVE_INFINITY);
+const KEEP_DEFAULTS = { keepMs: HOUR_MS, keepIdsMs: 7 * 24 * HOUR_MS };
 const COUNT_MAX = 1_000_000_000;
 const RUNNING_MAX = 10_000;
 
 export interface WorkSettings
-  extends QueueRetention,
+  extends Omit<QueueRetention, 'keepMs' | 'keepIdsMs'>,
     Pick<QueueWorkOptions, 'queueConcurrentMax' | 'queueRateLimit' | 'onCompleted' | 'onDeadLetter'> {
   /** The number of handler calls at once. */
   readonly concurrentMax: number;
@@ -259,6 +265,11 @@ export interface WorkSettings
   readonly pollMs: number;
   /** Whether the worker may look less often than `pollMs`. */
   readonly backsOff: boolean;
+  /** Undefined unless the application has set it. `defaults` applies then. */
+  readonly keepMs: number | undefined;
+  readonly defaults: Pick<QueueRetention, 'keepMs' | 'keepIdsMs'>;
+  /** The versions of the jobs that the worker claims, besides the jobs without one. */
+  readonly versions?: readonly number[] | undefined;
 }
 
 export function workSettings(env: EngineEnv, options: QueueWorkOptions): WorkSettings {
@@ -295,8 +306,9 @@ function commonSettings(env: EngineEnv, options: QueueWorkOptions): WorkSettings
     ttlMs: clampDuration(checkFrom('ttlMs', options.ttlMs ?? 10_000, 100)),
     pollMs: clampDuration(checkAbove('pollMs', options.pollMs ?? IDLE_POLL_MS, 0)),
     backsOff: options.pollMs === undefined,
-    keepMs: clampDuration(checkFrom('keepMs', options.keepMs ?? HOUR_MS, 0)),
-    keepDeadMs: clampDuration(checkFrom('keepDeadMs', options.keepDeadMs ?? 14 * 24 * HOUR_MS, 0)),
+    keepMs: options.keepMs === undefined ? undefined : clampDuration(checkFrom('keepMs', options.keepMs, 0)),
+    defaults: KEEP_DEFAULTS,
+    keepDeadMs: clampDuration(checkFrom('keepDeadMs', options.keepDeadMs ?? FOREVER_MS, 0)),
     keepMax: count('keepMax', 0),
     keepDeadMax: count('keepDeadMax', 0),
     onCompleted,

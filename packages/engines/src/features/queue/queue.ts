@@ -50,6 +50,7 @@ import {
 } from './options.ts';
 import { PendingAdds, sequencesOf } from './pending-adds.ts';
 import { Results } from './results.ts';
+import { storeKeepMs } from './retention.ts';
 import { checkSchema, type QueueSchema, validated, validateSynchronously } from './schema.ts';
 import { lacks, noTransactions, queueStoreOf } from './store.ts';
 import { type QueueWorker, Worker } from './worker.ts';
@@ -184,9 +185,13 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
       if (this.#store.completeWithin === undefined) throw noTransactions(this.#context);
       return this.#store.add(this.name, jobs, tx);
     }
+    const { clock } = this.#context.env;
+    const startedAt = clock.monotonic();
     let mayBeAdded = false;
     const retryIf = (error: unknown, failures: number): boolean => {
       mayBeAdded ||= error instanceof EngineError && error.outcome === 'unknown';
+      if (error instanceof EngineError && error.reason === 'job-stopping')
+        return clock.monotonic() - startedAt < this.#timeoutMs;
       return isTransient(error) && failures < ADD_ATTEMPTS;
     };
     // A large batch can take seconds, and repeating it meanwhile would only slow it down.
@@ -230,8 +235,13 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
   }
 
   /** @internal */
-  workOn(handler: OutcomeHandler, options: QueueWorkOptions): QueueWorker {
-    return this.#startWorker({ kind: 'outcome', run: handler }, workSettings(this.#context.env, options), options);
+  workOn(
+    handler: OutcomeHandler,
+    options: QueueWorkOptions,
+    own: Pick<WorkSettings, 'defaults' | 'versions'>,
+  ): QueueWorker {
+    const settings = { ...workSettings(this.#context.env, options), ...own };
+    return this.#startWorker({ kind: 'outcome', run: handler }, settings, options);
   }
 
   /** @internal */
@@ -337,7 +347,9 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     if (this.#store.delete === undefined) throw lacks(this.#context, 'deleting a job');
     const ids = storedIdsOf(this.name, id);
     const [job] = await this.#request(() => this.#store.get(this.name, ids, 0));
-    if (job === undefined || job.state === 'running') return false;
+    // Its id may have outlived it.
+    if (job === undefined) return (await this.#request(() => this.#store.delete!(this.name, ids))) > 0;
+    if (job.state === 'running') return false;
     const isCancelled = (await this.#request(() => this.#store.cancel(this.name, [job.id]))) > 0;
     if ((await this.#request(() => this.#store.delete!(this.name, [job.id]))) > 0) return true;
     // A worker with `keepMs: 0` may have been quicker.
@@ -350,7 +362,9 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
    */
   async deleteAll(options: QueueDeleteAllOptions = {}): Promise<number> {
     checkKnown('queue.deleteAll', options, { ...BULK_OPTIONS, waitMaxMs: true });
-    return this.#inBulk(options).deleteAll(checkFrom('waitMaxMs', options.waitMaxMs ?? 60_000, 0));
+    const count = await this.#inBulk(options).deleteAll(checkFrom('waitMaxMs', options.waitMaxMs ?? 60_000, 0));
+    await this.#request(() => storeKeepMs(this.#context.backend.records, this.name, undefined));
+    return count;
   }
 
   /** Makes one dead letter run again, with a fresh count of attempts. Returns false if the job is not a dead letter. */
@@ -364,7 +378,7 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
     return this.#inBulk(options).redrive();
   }
 
-  /** Deletes the completed, dead or cancelled jobs, and returns their number. */
+  /** Deletes the completed, dead or cancelled jobs, which frees their ids, and returns their number. */
   async purge(state: FinishedJobState, options: QueueBulkOptions = {}): Promise<number> {
     checkKnown('queue.purge', options, BULK_OPTIONS);
     return this.#inBulk(options).purge(checkState(state, FINISHED));

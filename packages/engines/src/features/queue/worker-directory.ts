@@ -39,6 +39,8 @@ export interface QueueWorkerInfo {
   readonly queueConcurrentMax: number | undefined;
   /** Its `queueRateLimit`. */
   readonly queueRateLimit: Quota | undefined;
+  /** For the worker of a workflow, the versions that it has. */
+  readonly versions?: readonly number[] | undefined;
 }
 
 export type WorkerReport = Omit<QueueWorkerInfo, 'host' | 'pid' | 'startedAt' | 'seenAt'>;

@@ -21,6 +21,7 @@ import { Hooks } from './hooks.ts';
 import type { QueueEmptyOptions } from './options.ts';
 import { RateLimits } from './rate-limits.ts';
 import { Results, type Status } from './results.ts';
+import { Retention } from './retention.ts';
 import { WorkerDirectory } from './worker-directory.ts';
 
 /** A running worker, from {@link Queue.work}. */
@@ -93,6 +94,7 @@ export class Worker<Tx> implements QueueWorker {
   readonly #jobs: ClaimedJobs<Tx>;
   readonly #shared: WorkerState;
   readonly #hooks: Hooks<Tx>;
+  readonly #retention: Retention;
   readonly #stopped = new AbortController();
   /** `#done` follows when the hooks have ended too. */
   readonly #jobsDone: Promise<void>;
@@ -118,6 +120,7 @@ export class Worker<Tx> implements QueueWorker {
     this.#jobs = new ClaimedJobs(config, () => this.#pause.wake());
     const { context, name, settings } = config;
     this.#shared = { rateLimits: new RateLimits(context, name, settings), pins: 'if-needed' };
+    this.#retention = new Retention(context, name, settings);
     this.#hooks = new Hooks(config, () => {
       // A hook may have added a job.
       if (this.#emptying !== undefined) this.#lookForJobs();
@@ -139,8 +142,8 @@ export class Worker<Tx> implements QueueWorker {
     context.holdings.add(holding);
     if (context.shutdown.phase !== 'open') this.#drain();
     void this.#listen();
-    const { concurrentMax, queueConcurrentMax, queueRateLimit } = settings;
-    const report = { queue: name, concurrentMax, queueConcurrentMax, queueRateLimit };
+    const { concurrentMax, queueConcurrentMax, queueRateLimit, versions } = settings;
+    const report = { queue: name, concurrentMax, queueConcurrentMax, queueRateLimit, versions };
     const unlist = context.state(WorkerDirectory).add(() => ({ ...report, running: this.#jobs.runningCount }));
     const end = async (): Promise<void> => {
       this.#phase = 'stopped';
@@ -257,7 +260,11 @@ export class Worker<Tx> implements QueueWorker {
     else if (this.#emptying) await this.#stopIfEmpty(this.#emptying, dueInMs);
     else {
       const options = { pollMs: settings.pollMs, backsOff: settings.backsOff, since: sentAt };
-      this.#jobsWatch = context.waitLoop.watch({ kind: 'queue', name }, options, this.#lookForJobs);
+      this.#jobsWatch = context.waitLoop.watch(
+        { kind: 'queue', name, versions: settings.versions },
+        options,
+        this.#lookForJobs,
+      );
     }
     const pauseMs = this.#hasJustMaintained && jobs.length + ended.length === 0 ? CONTENDED_MS : 0;
     this.#maintainAt = this.#now + Math.max(dueInMs, pauseMs);
@@ -326,8 +333,9 @@ export class Worker<Tx> implements QueueWorker {
     const { context, settings } = this.#config;
     const { room, hasSuspect } = this.#jobs;
     const acceptsSuspect = !hasSuspect && context.suspects.admitsClaim();
-    const { ttlMs, queueConcurrentMax: runningMax } = settings;
-    return { claimId: randomId(context.env), limit: Math.min(room, claimMax), ttlMs, acceptsSuspect, runningMax };
+    const { ttlMs, queueConcurrentMax: runningMax, versions } = settings;
+    const limit = Math.min(room, claimMax);
+    return { claimId: randomId(context.env), limit, ttlMs, acceptsSuspect, runningMax, versions };
   }
 
   #warnOfRejected(ended: readonly Ended<Tx>[], rejected: readonly string[]): void {
@@ -342,11 +350,11 @@ export class Worker<Tx> implements QueueWorker {
 
   async #maintain(): Promise<void> {
     const { name, store, settings } = this.#config;
-    const { keepMs, keepDeadMs, keepMax, keepDeadMax } = settings;
+    await this.#retention.refresh();
     try {
-      const hasMore = await this.#request(() => store.maintain(name, { keepMs, keepDeadMs, keepMax, keepDeadMax }));
+      const hasMore = await this.#request(() => store.maintain(name, this.#retention.current));
       this.#maintainedAt = this.#now;
-      this.#cleanUpAt = hasMore ? this.#now : Number.POSITIVE_INFINITY;
+      this.#cleanUpAt = hasMore ? this.#now : this.#retention.retryAt;
       if (this.#phase === 'working') this.#watchRetention();
       // The next exchange reports when more is due.
       this.#maintainAt = Number.POSITIVE_INFINITY;
@@ -365,13 +373,14 @@ export class Worker<Tx> implements QueueWorker {
   }
 
   get #cleanupMs(): number {
-    const { keepMs, keepDeadMs, keepMax, keepDeadMax } = this.#config.settings;
+    const { keepMs, keepDeadMs, keepMax, keepDeadMax } = this.#retention.current;
     return Math.min(keepMs, keepDeadMs, (keepMax ?? keepDeadMax) === undefined ? CLEANUP_MS : COUNTED_CLEANUP_MS);
   }
 
   #watchRetention(): void {
-    const { context, name, settings } = this.#config;
-    const query = { kind: 'retention', name, keepMs: settings.keepMs, keepDeadMs: settings.keepDeadMs } as const;
+    const { context, name } = this.#config;
+    const { keepMs, keepDeadMs, keepIdsMs } = this.#retention.current;
+    const query = { kind: 'retention', name, keepMs, keepDeadMs, keepIdsMs } as const;
     this.#retentionWatch?.[Symbol.dispose]();
     this.#retentionWatch = context.waitLoop.watch(query, { pollMs: CLEANUP_MS }, () => {
       this.#cleanUpAt = Number.NEGATIVE_INFINITY;

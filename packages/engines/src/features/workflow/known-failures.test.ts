@@ -44,7 +44,7 @@ describe('recovery', () => {
       const worker = old.work();
       await Promise.all([old.start('old'), next.start('new')]);
       await pass(5000);
-      expect(warnings).toEqual([expect.stringContaining('needs version 2')]);
+      expect([(await next.get('new'))?.state, warnings]).toEqual(['queued', []]);
       await worker.stop();
       next.work();
       for (const id of ['old', 'new']) await next.signal(id, 'go', 1);

@@ -1,7 +1,6 @@
 /** What authors and operators of workflows are told after a common mistake. */
 import { expect, expectTypeOf, test } from 'vitest';
 import type { TypedCoordinator } from '../../api/typed-coordinator.ts';
-import { ForeignRuns } from './execution/foreign-runs.ts';
 import type { WorkflowScope } from './scope.ts';
 import { DAY, simulated, untilAborted } from './workflow.fixture.ts';
 
@@ -70,13 +69,6 @@ test('an old worker that outlives a deployment delays a new run only briefly', (
     orders.work();
     expect(await orders.result('2', { waitMaxMs: 2000 })).toBe('new');
   }));
-
-test('the delay of a foreign run grows while it keeps coming back, and many such runs get the longest', () => {
-  const runs = new ForeignRuns();
-  expect([0, 10_000, 50_000, 200_000].map((now) => runs.delayMs('1', now))).toEqual([250, 1000, 5000, 250]);
-  for (let id = 2; id <= 1000; id++) runs.delayMs(`${id}`, 200_000);
-  expect([runs.delayMs('more', 200_000), runs.delayMs('more', 300_000)]).toEqual([30_000, 250]);
-});
 
 test('replay() includes the error that new code throws', () =>
   simulated(async ({ shared, open, pass }) => {

@@ -1,4 +1,5 @@
 /** The options of workflows, with their defaults and limits. */
+import { VERSION_MAX } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { checkAbove, checkFunction, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
@@ -40,6 +41,7 @@ export interface WorkflowWorkOptions extends Pick<QueueWorkOptions, 'ttlMs' | 'p
   readonly concurrentMax?: number | undefined;
   /**
    * How long finished runs are kept, in milliseconds. Their ids then count as new. At least a minute. Default 30 days.
+   * The workflow remembers a longer period, and the workers that do not set this option follow it.
    */
   readonly keepMs?: number | undefined;
 }
@@ -77,12 +79,12 @@ export function definitionOf(
 ): Definition {
   checkFunction('the workflow', run);
   checkKnown('workflow', options, OPTIONS);
-  const version = checkInteger('version', options.version ?? 1, 1);
+  const version = checkInteger('version', options.version ?? 1, 1, VERSION_MAX);
   const functions = new Map([[version, run]]);
   for (const [number, earlier] of Object.entries(options.before ?? {})) {
     checkFunction(`before[${number}]`, earlier);
     if (functions.has(Number(number))) throw invalid(`before has the current version, ${version}: raise version`);
-    functions.set(checkInteger('a version number in before', Number(number), 1), earlier);
+    functions.set(checkInteger('a version number in before', Number(number), 1, VERSION_MAX), earlier);
   }
   return {
     context,

@@ -83,6 +83,7 @@ export type EngineErrorReason =
   | 'run-stuck'
   | 'run-finished'
   | 'job-postponed'
+  | 'job-stopping'
   | 'trimmed'
   | 'no-instances'
   | 'circuit-open'

@@ -2,6 +2,7 @@
 
 import { firstColumn, type Migration, type MigrationStep, unqualified } from '../../sql/migrations.ts';
 import { ACTOR_COLUMNS } from '../actors.ts';
+import { withoutSafeUpdates } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
 import { STREAM_COLUMNS } from '../streams.ts';
 
@@ -12,13 +13,17 @@ const table = (name: string, columns: string): MigrationStep => ({
   keyColumn: firstColumn(columns),
 });
 
-/** MySQL has no `create index if not exists`. So `prepare()` ignores the error, and the script reads the catalog. */
-function index(onTable: string, name: string, columns: string): MigrationStep {
-  const sql = `create index ${name} on ${onTable} (${columns})`;
+/**
+ * MySQL has no `if not exists` for indexes and columns. So `prepare()` ignores the error, and the script reads the
+ * catalog.
+ *
+ * @param found A view of `information_schema`, and a condition that finds the result of `sql` in it.
+ */
+function unlessDefined(sql: string, onTable: string, found: { view: string; where: string }): MigrationStep {
   const database = onTable.slice(0, -unqualified(onTable).length - 1);
   const schema = database === '' ? 'database()' : quoteLiteral(database.slice(1, -1).replaceAll('``', '`'));
-  const exists = `exists (select 1 from information_schema.statistics
-  where table_schema = ${schema} and table_name = '${unqualified(onTable)}' and index_name = '${name}')`;
+  const exists = `exists (select 1 from information_schema.${found.view}
+  where table_schema = ${schema} and table_name = '${unqualified(onTable)}' and ${found.where})`;
   const script = [
     `set @quorate_step = if(${exists}, 'do 0', ${quoteLiteral(sql)})`,
     'prepare quorate_step from @quorate_step',
@@ -28,13 +33,26 @@ function index(onTable: string, name: string, columns: string): MigrationStep {
   return { sql, script };
 }
 
+const index = (onTable: string, name: string, columns: string): MigrationStep =>
+  unlessDefined(`create index ${name} on ${onTable} (${columns})`, onTable, {
+    view: 'statistics',
+    where: `index_name = '${name}'`,
+  });
+
+/** One atomic statement that adds the column `first`, and makes further changes. */
+const alteration = (onTable: string, first: string, others: readonly string[]): MigrationStep =>
+  unlessDefined(`alter table ${onTable} ${[`add ${first}`, ...others].join(',\n  ')}`, onTable, {
+    view: 'columns',
+    where: `column_name = '${firstColumn(first)}'`,
+  });
+
 /** Whether a backslash escapes depends on `sql_mode`, so text that has one is written in hexadecimal. */
 const quoteLiteral = (text: string): string =>
   text.includes('\\') ? `_utf8mb4 x'${Buffer.from(text).toString('hex')}'` : `'${text.replaceAll("'", "''")}'`;
 
 /**
  * Name a new table in `Tables` first. DDL is not transactional in MySQL, so every step must be safe to repeat and to
- * run concurrently. Prefer a new table to a new column, because MySQL has no `add column if not exists`.
+ * run concurrently.
  */
 export const migrationsFor = (tables: Tables): readonly Migration[] => [
   {
@@ -123,5 +141,24 @@ export const migrationsFor = (tables: Tables): readonly Migration[] => [
     steps: (['stream', 'streamEvent', 'streamRecord'] as const).map((name) =>
       table(tables[name], STREAM_COLUMNS[name]),
     ),
+  },
+  {
+    // Versions, expired jobs and the counters of inboxes. The length of an inbox used to be its job's `progress`.
+    version: 9,
+    steps: [
+      alteration(tables.queueJob, 'version bigint not null default 0', [
+        'add named tinyint not null default 0',
+        'add inbox int not null default 0',
+        'add inbox_closed tinyint not null default 0',
+        'add signal_count int not null default 0',
+        'add signal_bytes bigint not null default 0',
+        'modify place bigint not null',
+      ]),
+      {
+        sql: withoutSafeUpdates(`update ${tables.queueJob} set inbox = cast(progress as signed), progress = null
+  where not exists (select 1 from ${tables.migration} done where done.version = 9)
+    and progress is not null and id in (select job from ${tables.queueList} where list = 'inbox')`),
+      },
+    ],
   },
 ];

@@ -3,7 +3,7 @@ import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { creatingSteps, unqualified } from '../../sql/migrations.ts';
 import type { Query } from '../client.ts';
 import { IN_TRANSACTION } from '../driver/in-transaction.ts';
-import { isDuplicateIndex, isDuplicateKey, isReadOnly } from '../errors.ts';
+import { isAlreadyDefined, isDuplicateKey, isReadOnly } from '../errors.ts';
 import { either } from '../expressions.ts';
 import { CLAIMS, type Tables, tablesIn } from '../schema.ts';
 import { existingTables } from './existing-tables.ts';
@@ -17,7 +17,7 @@ export async function prepareSchema(query: Query, database: string | undefined):
   const steps = migrations.flatMap(({ steps }) => steps).filter(({ creates }) => !(creates && existing.has(creates)));
   const migrate = async (): Promise<void> => {
     if (database !== undefined && existing.size === 0) await query(createDatabase(database));
-    for (const { sql } of steps) await query(sql).catch(ignoreExistingIndex);
+    for (const { sql } of steps) await query(sql).catch(ignoreExisting);
     await query(recordVersions(tables));
   };
   // Early builds did not create the quota table, and only quotas need it.
@@ -37,8 +37,8 @@ export async function prepareSchema(query: Query, database: string | undefined):
   await ensureClaims(query, tables);
 }
 
-function ignoreExistingIndex(error: unknown): void {
-  if (!isDuplicateIndex(error)) throw error;
+function ignoreExisting(error: unknown): void {
+  if (!isAlreadyDefined(error)) throw error;
 }
 
 async function hasVersion(query: Query, { migration }: Tables, version: number): Promise<boolean> {

@@ -1,13 +1,14 @@
 /** Adds jobs with `insert`, which locks no key. A debounce locks its twin, so that it cannot start before a commit. */
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
 import { inLockOrder, mayCollide } from '../../sql/colliding-jobs.ts';
+import { VERSION_STEP } from '../../support/queue-stages.ts';
 import { ZERO_IF_WITHIN } from '../driver/in-transaction.ts';
 import { ALL, bytes, INSERT, NOW } from '../expressions.ts';
 import { bytesIn, inStatements } from '../statement-size.ts';
 import { type Given, type JobTable, parametersOf, tableOf } from './job-table.ts';
 import { dueAfter, IN_LINE, scheduled } from './transitions.ts';
 
-const COLUMNS = `id, queue, priority, job_key, key_limit, dedupe_key, dedupe_open, replaces, size, data, options,
+const COLUMNS = `id, queue, priority, job_key, key_limit, dedupe_key, dedupe_open, replaces, size, data, options, version, named,
 attempt, added_at, due_at, stage, place, turn, hint`;
 
 const ON_DUPLICATE = Object.entries({
@@ -28,7 +29,8 @@ const optionalBytes = (text: string | undefined): Buffer | null => (text === und
 /** The values from `due_at` to `turn`. A value can refer to the columns before it. */
 function placement(job: NewQueueJob, offsetUs: number): string {
   const { delayMs, runAtMs = 0, key, keyConcurrentMax } = job;
-  const [stage, place, turn] = key === undefined ? [`'ready'`, '-priority', 'null'] : [`'blocked'`, '0', `${IN_LINE}`];
+  const [stage, place, turn] =
+    key === undefined ? [`'ready'`, `version * ${VERSION_STEP} - priority`, 'null'] : [`'blocked'`, '0', `${IN_LINE}`];
   if (delayMs === 0 && runAtMs === 0)
     return `added_at + ${key === undefined ? offsetUs : 0}, ${stage}, ${place}, ${turn}`;
   const ifDue = (value: string, otherwise: string): string => `if(due_at > added_at, ${otherwise}, ${value})`;
@@ -37,7 +39,7 @@ ${ifDue(place, '0')}, ${keyConcurrentMax === 1 ? turn : ifDue(turn, 'null')}`;
 }
 
 /** An upper bound for the SQL of a job apart from its strings, counted like bytes that are sent as hexadecimal. */
-const ROW_BYTES = 250;
+const ROW_BYTES = 270;
 
 export const sizeOfJob = (table: JobTable, { data, options, key, dedupeKey }: NewQueueJob): number =>
   ROW_BYTES + table.queue.length + bytesIn([data, options, key, dedupeKey]);
@@ -70,7 +72,17 @@ function insertion(table: JobTable, part: ReturnType<typeof inLockOrder>, isWith
     const key = [optionalBytes(job.key), job.keyConcurrentMax];
     const dedupe =
       job.dedupeKey === undefined ? [NO_DEDUPE_KEY, null, 0] : [bytes(job.dedupeKey), 1, Number(job.replaces)];
-    return [bytes(job.id), table.queue, job.priority, ...key, ...dedupe, data.length, data, optionalBytes(job.options)];
+    const payload = [data.length, data, optionalBytes(job.options)];
+    return [
+      bytes(job.id),
+      table.queue,
+      job.priority,
+      ...key,
+      ...dedupe,
+      ...payload,
+      job.version ?? 0,
+      Number(job.isNamed === true),
+    ];
   });
   const onDuplicate = jobs.some(({ dedupeKey }) => dedupeKey !== undefined) ? ON_DUPLICATE : 'id = id';
   const sql = `${INSERT} into ${table.tables.queueJob} (${COLUMNS}) values ${rows} on duplicate key update ${onDuplicate}`;

@@ -1,13 +1,15 @@
 /** Makes, renews and ends claims. */
-import type {
-  ClaimedQueueJob,
-  QueueClaim,
-  QueueClaimRequest,
-  QueueExchange,
-  QueueExtension,
-  QueueSettlement,
+import {
+  type ClaimedQueueJob,
+  PRIORITY_MAX,
+  type QueueClaim,
+  type QueueClaimRequest,
+  type QueueExchange,
+  type QueueExtension,
+  type QueueSettlement,
 } from '../../../ports/queue-store.ts';
 import { CLAIM_MAX, CLAIM_MAX_BYTES } from '../../support/queue-limits.ts';
+import { rankOf } from '../../support/queue-stages.ts';
 import type { Row } from '../client.ts';
 import { isDuplicateKey } from '../errors.ts';
 import { ALL, bytes, microseconds, NOW, SELECT_BY_KEYS } from '../expressions.ts';
@@ -24,6 +26,7 @@ const SETTLEMENT_COLUMNS = [
   'kind',
   'delay',
   'keeps_slot',
+  'new_version',
   'inbox_seen',
   'new_error',
   'request',
@@ -43,6 +46,11 @@ const rowOf = ({ id, claimId, progress, options }: QueueClaim): Given['rows'][nu
 
 const resultOf = (settlement: QueueSettlement): string | undefined =>
   'result' in settlement ? settlement.result : undefined;
+
+function keepsSlot(settlement: QueueSettlement): boolean {
+  if (settlement.kind === 'fail') return settlement.keepsSlot === true;
+  return settlement.kind === 'release' && !(settlement.yieldsSlot === true && settlement.delayMs > 0);
+}
 
 /** Returns the given claims that meet a condition. */
 function selectClaims(
@@ -70,7 +78,8 @@ export async function settle(
     ...rowOf(each),
     each.kind === 'complete' && each.isAbandoned ? 'abandon' : each.kind,
     'delayMs' in each ? microseconds(each.delayMs) : 0,
-    Number(each.kind === 'release' && !(each.yieldsSlot === true && each.delayMs > 0)),
+    Number(keepsSlot(each)),
+    each.kind === 'release' ? (each.version ?? 0) : 0,
     each.kind === 'release' ? each.inboxSeen : undefined,
     // As JSON text, because UTF-8 cannot encode the lone surrogates that a message can contain.
     'error' in each ? JSON.stringify(each.error) : undefined,
@@ -143,7 +152,7 @@ export async function claimNext(table: JobTable, claim?: QueueClaimRequest): Pro
     const { room, epoch } = await roomFor(table, claim?.runningMax);
     const limit = Math.min(claim?.limit ?? 0, room);
     const window = limit === 0 ? 0 : factor * Math.max(limit, WINDOW_MIN);
-    const { suspect, seqs, dueInMs } = await survey(table, window, claim?.acceptsSuspect === true);
+    const { suspect, seqs, dueInMs } = await survey(table, window, claim);
     if (claim === undefined || limit === 0 || seqs.length === 0) return { jobs: [], dueInMs };
     const given = bySeq(seqs);
     const where = `(stage = 'ready' or (stage = 'suspect' and seq = ${suspect ?? 0}))`;
@@ -186,23 +195,29 @@ interface Survey {
   readonly dueInMs: number | undefined;
 }
 
-async function survey(table: JobTable, window: number, acceptsSuspect: boolean): Promise<Survey> {
+async function survey(table: JobTable, window: number, claim: QueueClaimRequest | undefined): Promise<Survey> {
   const { queue, queueJob } = table.tables;
-  const claimable = (stage: 'suspect' | 'ready', limit: number): string =>
-    `(select '${stage}' as kind, seq, size + ifnull(length(options), 0) as amount, place, due_at from ${table.inStage(stage)}
+  const claimable = (stage: 'suspect' | 'ready', rank: bigint, limit: number): string =>
+    `(select '${stage}' as kind, seq, size + ifnull(length(options), 0) as amount, place - ${rank} as urgency, due_at
+from ${table.inStage(stage)} and place between ${rank - BigInt(PRIORITY_MAX)} and ${rank + BigInt(PRIORITY_MAX)}
 and not exists (select 1 from ${queue} where name = ? and paused) order by place, due_at, seq limit ${limit})`;
   const earliest = (stage: 'delayed' | 'running'): string =>
     `(select 'due', seq, due_at - ${NOW}, 0, 0 from ${table.inStage(stage)} order by due_at limit 1)`;
+  const candidates = [0, ...(claim?.versions ?? [])]
+    .map(rankOf)
+    .flatMap((rank) => [
+      claimable('suspect', rank, claim?.acceptsSuspect === true ? 1 : 0),
+      claimable('ready', rank, window),
+    ]);
   const parts = [
-    claimable('suspect', acceptsSuspect ? 1 : 0),
-    claimable('ready', window),
+    ...candidates,
     earliest('delayed'),
     earliest('running'),
     `(select 'due', seq, 0, 0, 0 from ${queueJob} force index (by_hint) where queue = ? and hint is not null limit 1)`,
   ];
   const { rows } = await table.query(
-    `select kind, seq, amount from (${parts.join(' union all ')}) found order by kind desc, place, due_at, seq ${ALL}`,
-    Array(parts.length + 2).fill(table.queue),
+    `select kind, seq, amount from (${parts.join(' union all ')}) found order by kind desc, urgency, due_at, seq ${ALL}`,
+    Array(parts.length + candidates.length).fill(table.queue),
   );
   const seqs: number[] = [];
   const dueTimes: number[] = [];

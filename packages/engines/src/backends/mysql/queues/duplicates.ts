@@ -3,11 +3,14 @@
  * other adds would wait for that row, each on a connection of its own.
  */
 import type { NewQueueJob } from '../../../ports/queue-store.ts';
+import { jobStopping } from '../../support/queue-limits.ts';
+import { hasEnded } from '../../support/queue-stages.ts';
+import type { Row } from '../client.ts';
 import { isLocked } from '../errors.ts';
 import { ALL, bytes, NOW, SELECT_BY_KEYS, sharedLock } from '../expressions.ts';
 import { inStatements } from '../statement-size.ts';
 import { byId, bySeq, type JobTable } from './job-table.ts';
-import { dueAfter, scheduled } from './transitions.ts';
+import { dueAfter, REPLACED, scheduled } from './transitions.ts';
 
 const twinsOf = ({ tables }: JobTable): string =>
   `${tables.queueJob} force index (by_dedupe) where dedupe_key in (?) and queue = ? and dedupe_open = 1`;
@@ -46,6 +49,30 @@ export async function wouldWait(table: JobTable, jobs: readonly NewQueueJob[]): 
   return ids.length > 0 && (await table.query(sql, [ids]).catch(orLocked)) === 'locked';
 }
 
+/** Frees the ids of the cancelled jobs that are being replaced, and returns those that stay in use. */
+async function takenIds(table: JobTable, jobs: readonly NewQueueJob[], isWithin: boolean): Promise<string[]> {
+  const read = async (ids: readonly string[], lock: string = ''): Promise<readonly Row[]> => {
+    if (ids.length === 0) return [];
+    const given = byId(ids);
+    const sql = `${SELECT_BY_KEYS} id, stage, cancelling + 0 as is_cancelling from ${table.joined(given)} ${ALL} ${lock}`;
+    return (await table.query(sql, table.parameters(given))).rows;
+  };
+  const idsOf = (rows: readonly Row[]): string[] => rows.map(({ id }) => String(id));
+  const replacing = new Set(jobs.filter((job) => job.replacesCancelled).map(({ id }) => id));
+  const found = await read(jobs.filter(({ isNamed }) => isNamed).map(({ id }) => id));
+  const former = found.filter(({ id }) => replacing.has(String(id)));
+  // The snapshot of a transaction may show a job that has been cancelled since.
+  const unfinished = former.filter(({ stage }) => !hasEnded(String(stage)));
+  const current = isWithin ? await read(idsOf(unfinished), sharedLock(true)) : unfinished;
+  if (current.some((row) => String(row['stage']) === 'running' && Number(row['is_cancelling']) === 1))
+    throw jobStopping();
+  const cancelled = idsOf([...former, ...current].filter(({ stage }) => String(stage) === 'cancelled'));
+  await table.update({ given: byId(cancelled), where: `stage = 'cancelled'` }, REPLACED);
+  const existing = new Set(idsOf(current));
+  const free = new Set([...cancelled, ...idsOf(unfinished).filter((id) => !existing.has(id))]);
+  return idsOf(found).filter((id) => !free.has(id));
+}
+
 /**
  * Returns, by the id of each job that exists or is a plain duplicate, the id that stands for it.
  *
@@ -56,13 +83,7 @@ export async function findExisting(
   jobs: readonly NewQueueJob[],
   isWithin: boolean,
 ): Promise<Map<string, string>> {
-  const kept = new Map<string, string>();
-  const given = byId(jobs.filter(({ isNamed }) => isNamed).map(({ id }) => id));
-  if (given.rows.length > 0)
-    for (const { id } of (
-      await table.query(`${SELECT_BY_KEYS} id from ${table.joined(given)} ${ALL}`, table.parameters(given))
-    ).rows)
-      kept.set(String(id), String(id));
+  const kept = new Map((await takenIds(table, jobs, isWithin)).map((id) => [id, id]));
   const plain = new Map(
     jobs.flatMap(({ id, dedupeKey, replaces }) =>
       dedupeKey === undefined || replaces || kept.has(id) ? [] : [[dedupeKey, id]],

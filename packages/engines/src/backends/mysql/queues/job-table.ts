@@ -74,7 +74,7 @@ export class JobTable {
 
   /** What follows `from` to read one stage in index order. Its parameter is the queue. */
   inStage(stage: JobStage): string {
-    const place = stage === 'ready' ? '' : ' and place = 0';
+    const place = stage === 'ready' || stage === 'suspect' ? '' : ' and place = 0';
     return `${this.tables.queueJob} force index (by_stage) where queue = ? and stage = '${stage}'${place}`;
   }
 

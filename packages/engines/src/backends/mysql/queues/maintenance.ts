@@ -1,32 +1,24 @@
 /** The work that becomes due by itself. Only this file gives a job a slot of its key. */
-import type { FinishedJobState, QueueRetention } from '../../../ports/queue-store.ts';
+import type { EndedJobState, QueueRetention } from '../../../ports/queue-store.ts';
 import { MAINTAIN_MAX } from '../../support/queue-limits.ts';
-import { FINISHED_STATES, type JobStage } from '../../support/queue-stages.ts';
+import { ENDED_STATES, hasEnded, type JobStage, retentionOf } from '../../support/queue-stages.ts';
 import type { Row } from '../client.ts';
-import { isMissingIndex } from '../errors.ts';
 import { ALL, bytes, microseconds, NOW, SELECT_BY_KEYS } from '../expressions.ts';
-import { byId, bySeq, type JobTable, type Selection } from './job-table.ts';
-import { EXPIRED, GIVEN_SLOT, HAS_SLOT, IN_LINE, PROMOTED } from './transitions.ts';
+import { byId, bySeq, type Given, type JobTable, type Selection } from './job-table.ts';
+import { EXPIRED, GIVEN_SLOT, HAS_SLOT, IN_LINE, ONLY_ID, PROMOTED, SLOT_FREED } from './transitions.ts';
 
 /** The most hints in one step, and the most jobs that it gives a slot. */
 const HINTS_MAX = 500;
 const ASSIGNMENTS_MAX = 2000;
 
-const IS_FINISHED = `stage in (${FINISHED_STATES.map((state) => `'${state}'`)})`;
-const HINT = 'seq, job_key, concat(hint) as seen';
+const HAS_ENDED = `stage in (${ENDED_STATES.map((state) => `'${state}'`)})`;
+const HINT = 'seq, job_key, turn, concat(hint) as seen';
 
 /** Returns whether old jobs remain. */
 export async function maintain(table: JobTable, retention: QueueRetention): Promise<boolean> {
-  const { keepMs, keepDeadMs, keepMax, keepDeadMax } = retention;
-  const ages: Partial<Record<JobStage, number>> = {
-    running: 0,
-    delayed: 0,
-    completed: keepMs,
-    cancelled: keepMs,
-    dead: keepDeadMs,
-  };
-  const isDue = (stage: JobStage): string => `due_at <= ${NOW} - ${microseconds(ages[stage]!)}`;
-  const parts = (Object.keys(ages) as JobStage[]).map(
+  const isDue = (stage: JobStage): string =>
+    `due_at <= ${NOW} - ${microseconds(hasEnded(stage) ? retentionOf(stage, retention).ms : 0)}`;
+  const parts = (['running', 'delayed', ...ENDED_STATES] as const).map(
     (stage) =>
       `(select stage, seq from ${table.inStage(stage)} and ${isDue(stage)} order by due_at limit ${MAINTAIN_MAX})`,
   );
@@ -38,23 +30,25 @@ export async function maintain(table: JobTable, retention: QueueRetention): Prom
   });
   await table.update(due('running'), EXPIRED);
   await table.update(due('delayed'), PROMOTED);
+  await table.update(due('dead', 'turn is not null'), SLOT_FREED);
   const hints = await table.query(
     `select ${HINT} from ${table.tables.queueJob} force index (by_hint) where queue = ? and hint is not null order by hint limit ${HINTS_MAX}`,
     [table.queue],
   );
   await assignSlots(table, hints.rows);
   let deleted = 0;
-  for (const state of FINISHED_STATES) {
-    deleted += await table.delete(due(state, 'hint is null'));
-    const countMax = state === 'dead' ? keepDeadMax : keepMax;
-    if (countMax === undefined) continue;
-    const excess = `select ${HINT} from ${table.inStage(state)} order by due_at desc, seq desc limit ${countMax}, ${MAINTAIN_MAX}`;
-    deleted += await deleteRows(table, (await table.query(excess, [table.queue])).rows);
+  for (const state of ENDED_STATES) {
+    const keepsIds = state === 'completed' && retention.keepIdsMs !== undefined;
+    deleted += await remove(table, due(state), keepsIds);
+    const { max } = retentionOf(state, retention);
+    if (max === undefined) continue;
+    const excess = `select ${HINT} from ${table.inStage(state)} order by due_at desc, seq desc limit ${max}, ${MAINTAIN_MAX}`;
+    deleted += await deleteRows(table, (await table.query(excess, [table.queue])).rows, keepsIds);
   }
   return deleted >= MAINTAIN_MAX;
 }
 
-export async function purge(table: JobTable, state: FinishedJobState, limit: number): Promise<number> {
+export async function purge(table: JobTable, state: EndedJobState, limit: number): Promise<number> {
   const sql = `select ${HINT} from ${table.inStage(state)} order by due_at, seq limit ?`;
   return deleteRows(table, (await table.query(sql, [table.queue, limit])).rows);
 }
@@ -62,18 +56,32 @@ export async function purge(table: JobTable, state: FinishedJobState, limit: num
 export async function deleteFinished(table: JobTable, ids: readonly string[]): Promise<number> {
   if (ids.length === 0) return 0;
   const given = byId(ids);
-  const sql = `${SELECT_BY_KEYS} ${HINT} from ${table.joined(given)} and ${IS_FINISHED} ${ALL}`;
+  const sql = `${SELECT_BY_KEYS} ${HINT} from ${table.joined(given)} and ${HAS_ENDED} ${ALL}`;
   return deleteRows(table, (await table.query(sql, table.parameters(given))).rows);
 }
 
-/** A row that carries a hint is deleted only after the hint has been followed. */
-async function deleteRows(table: JobTable, rows: readonly Row[]): Promise<number> {
-  await assignSlots(
-    table,
-    rows.filter(({ seen }) => seen !== null),
-  );
-  const given = bySeq(rows.map(({ seq }) => Number(seq)));
-  return table.delete({ given, where: `${IS_FINISHED} and hint is null`, skipsLocked: true });
+/** A row that has a slot or carries a hint is deleted only after the slots of its key have been reassigned. */
+async function deleteRows(table: JobTable, rows: readonly Row[], keepsIds: boolean = false): Promise<number> {
+  const seqsOf = (some: readonly Row[]): Given => bySeq(some.map(({ seq }) => Number(seq)));
+  const hints = rows.filter(({ seen, turn }) => seen !== null && turn === null);
+  const holders = seqsOf(rows.filter(({ turn }) => turn !== null));
+  if ((await table.update({ given: holders, where: `stage = 'dead'`, skipsLocked: true }, SLOT_FREED)) > 0) {
+    const sql = `${SELECT_BY_KEYS} ${HINT} from ${table.joined(holders)} and hint is not null ${ALL}`;
+    hints.push(...(await table.query(sql, table.parameters(holders))).rows);
+  }
+  await assignSlots(table, hints);
+  return remove(table, { given: seqsOf(rows), where: HAS_ENDED, skipsLocked: true }, keepsIds);
+}
+
+/** Deletes the selected jobs. With `keepsIds`, the named ones expire instead. */
+async function remove(table: JobTable, selection: Selection, keepsIds: boolean): Promise<number> {
+  const only = (condition: string): Selection => ({
+    ...selection,
+    where: `${selection.where} and hint is null and turn is null and ${condition}`,
+  });
+  const deleted = await table.delete(only(keepsIds ? 'not named' : 'true'));
+  if (!keepsIds || deleted === selection.given.rows.length) return deleted;
+  return deleted + (await table.update(only('named'), ONLY_ID));
 }
 
 /**
@@ -126,11 +134,7 @@ async function nextInLines(table: JobTable, keys: readonly string[]): Promise<Ma
   ).filter((head) => free(head) > 0);
   const isOrdered = (head: Row): boolean => Number(head['key_limit']) === 1;
   const wide = heads.filter((head) => !isOrdered(head)).map((head) => [String(head['job_key']), free(head)] as const);
-  const byPriority = await first(wide, 'by_line', 'priority desc, seq').catch((error: unknown) => {
-    // Until the schema has been upgraded, the server sorts the whole line.
-    if (isMissingIndex(error)) return first(wide, 'by_key', 'priority desc, seq');
-    throw error;
-  });
+  const byPriority = await first(wide, 'by_line', 'priority desc, seq');
   const lines = new Map<string, number[]>();
   const full = new Set<string>();
   for (const row of [...heads.filter(isOrdered), ...byPriority]) {

@@ -4,7 +4,7 @@
 
 import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
 import type {
-  FinishedJobState,
+  EndedJobState,
   NewQueueJob,
   QueueClaim,
   QueueClaimRequest,
@@ -17,6 +17,7 @@ import type {
   QueueSettlement,
   QueueStore,
   StoredQueueJob,
+  UnclaimedCancellation,
 } from '../../../ports/queue-store.ts';
 import { randomId } from '../../../runtime/random-id.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
@@ -32,7 +33,7 @@ import * as journals from './journals.ts';
 import { deleteFinished, maintain, purge } from './maintenance.ts';
 import { Producer, type ProducerOptions } from './producer.ts';
 import { countJobs, getJobs, listJobs, waitingMs } from './reading.ts';
-import { CANCELLED, IS_QUEUED, REDRIVEN, updated } from './transitions.ts';
+import { CANCELLED, CANCELLED_UNCLAIMED, IS_QUEUED, REDRIVEN, updated } from './transitions.ts';
 
 export interface MysqlQueueOptions extends ProducerOptions {
   readonly connection: LeaseConnection<MysqlClient>;
@@ -122,9 +123,14 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     return maintain(this.#table(queue, this.#workerQuery), retention);
   }
 
-  async cancel(queue: string, ids: readonly string[]): Promise<number> {
-    const where = `stage not in ('completed', 'dead', 'cancelled')`;
-    const count = await this.#table(queue).update({ given: byId(ids), where }, CANCELLED);
+  async cancel(queue: string, ids: readonly string[], unclaimed?: UnclaimedCancellation): Promise<number> {
+    const table = this.#table(queue);
+    const given = byId(ids);
+    const count = await (unclaimed === undefined
+      ? table.update({ given, where: `(${IS_QUEUED} or stage = 'running')` }, CANCELLED)
+      : table.update({ given, where: `${IS_QUEUED} and started_at is null` }, CANCELLED_UNCLAIMED, {
+          result: unclaimed.result,
+        }));
     this.#local.notify(queue);
     return count;
   }
@@ -141,7 +147,7 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     return count;
   }
 
-  purge(queue: string, state: FinishedJobState, limit: number): Promise<number> {
+  purge(queue: string, state: EndedJobState, limit: number): Promise<number> {
     return purge(this.#table(queue), state, limit);
   }
 

@@ -27,7 +27,7 @@ const lengthOf = (column: string): string => `ifnull(length(${column}), 0)`;
 const weight = (isAbridged: string): string =>
   `if(${isAbridged}, 0, size + ${lengthOf('result')}) + ${['options', 'progress', 'error'].map(lengthOf).join(' + ')}`;
 
-const CURSOR = /^([a-z]+) (-?\d{1,4}) (\d{1,18}) (\d{1,18})$/;
+const CURSOR = /^([a-z]+) (-?\d{1,19}) (\d{1,18}) (\d{1,18})$/;
 const STATES: readonly QueueJobState[] = ['waiting', 'delayed', 'running', 'completed', 'dead', 'cancelled'];
 
 const textIn = (column: unknown): string | undefined => (column === null ? undefined : String(column));
@@ -71,7 +71,7 @@ export async function getJobs(
 ): Promise<StoredQueueJob[]> {
   if (ids.length === 0) return [];
   const given = byId(ids);
-  const sql = `${SELECT_BY_KEYS} ${stored(exceeds(valueMaxBytes))} from ${table.joined(given)} ${ALL}`;
+  const sql = `${SELECT_BY_KEYS} ${stored(exceeds(valueMaxBytes))} from ${table.joined(given)} and stage <> 'expired' ${ALL}`;
   return (await table.query(sql, table.parameters(given))).rows.map(storedOf);
 }
 
@@ -93,7 +93,7 @@ export async function listJobs(
   const found: Row[] = [];
   for (const stage of stages.slice(first)) {
     if (found.length > limit) break;
-    const order = `${stage === 'ready' ? 'place, ' : ''}due_at ${direction}, seq ${direction}`;
+    const order = `${stage === 'ready' || stage === 'suspect' ? 'place, ' : ''}due_at ${direction}, seq ${direction}`;
     const sql = `select id, ${weight(exceeds(valueMaxBytes))} as weight, concat_ws(' ', stage, place, due_at, seq) as next_cursor
 from ${range(table, stage, state)} ${stage === cursorStage ? afterCursor : ''} order by ${order} limit ?`;
     found.push(...(await table.query(sql, [table.queue, limit + 1 - found.length])).rows);
@@ -111,7 +111,7 @@ from ${range(table, stage, state)} ${stage === cursorStage ? afterCursor : ''} o
   };
 }
 
-/** The server jumps through the index from one priority to the next. */
+/** The server jumps through the index from one version or priority to the next. */
 export async function waitingMs({ query, tables, queue }: JobTable): Promise<number> {
   const { rows } = await query(
     `select ${NOW} - min(due_at) as waited from ${tables.queueJob} force index (by_stage)

@@ -3,12 +3,15 @@
  * row as it was before. Times are microseconds since the Unix epoch.
  *
  * - `stage` is a `JobStage`. Within it, jobs are ordered by `place`, `due_at` and `seq`.
+ * - `place` combines the version and the priority of a claimable job, and is 0 for all others.
+ * - `named` says that the job may expire instead of being deleted.
  * - `due_at` is when a waiting job may run, when the claim of a running job expires, and when a finished job finished.
  * - `turn` says whether the job is in the line of its key, or has one of its slots.
  * - `hint` is set if the slots of the job's key must be reassigned. Such a row is not deleted.
  * - `dedupe_open` is 1 until the job starts, and then null, which takes it out of the unique index.
  */
 import { type NewQueueJob, type QueueJobChange, SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
+import { VERSION_STEP } from '../../support/queue-stages.ts';
 import { microseconds, NOW } from '../expressions.ts';
 
 export const IN_LINE = 1;
@@ -33,33 +36,36 @@ export function scheduled(
   hasSlot: string = `turn <=> ${HAS_SLOT}`,
   crashes: string = 'crashes',
   priority: string = 'priority',
+  version: string = 'version',
 ): Assignments {
   const needsSlot = `(job_key is not null and not (${hasSlot}))`;
   const isDelayed = `(${dueAt} > ${NOW})`;
   const isSuspect = `${crashes} >= ${SUSPECT_CRASHES}`;
   return {
     stage: `case when ${isDelayed} then 'delayed' when ${needsSlot} then 'blocked' when ${isSuspect} then 'suspect' else 'ready' end`,
-    place: `if(${isDelayed} or ${needsSlot} or ${isSuspect}, 0, -${priority})`,
+    place: `if(${isDelayed} or ${needsSlot}, 0, ${version} * ${VERSION_STEP} - if(${isSuspect}, 0, ${priority}))`,
     hint: `if(${needsSlot}, ${NEW_HINT}, hint)`,
     due_at: dueAt,
     turn: `case when job_key is null then null when ${hasSlot} then ${HAS_SLOT} when key_limit = 1 or not ${isDelayed} then ${IN_LINE} end`,
   };
 }
 
-const finished = (stage: string): Assignments => ({
+export const SLOT_FREED: Assignments = { turn: 'null', hint: `if(turn is null, hint, ${NEW_HINT})` };
+
+const finished = (stage: string, slot: Assignments = SLOT_FREED): Assignments => ({
   stage,
   place: '0',
   due_at: NOW,
-  turn: 'null',
-  hint: `if(turn is null, hint, ${NEW_HINT})`,
+  ...slot,
   dedupe_open: 'null',
 });
 
 const REPORTED: Assignments = { progress: 'ifnull(new_progress, progress)', options: 'ifnull(new_options, options)' };
 
 /** The number of records in a job's inbox. See `journals.ts`. */
-export const INBOX_LENGTH = 'ifnull(cast(progress as signed), 0)';
+export const INBOX_LENGTH = 'inbox';
 const HAS_UNSEEN = `if(inbox_seen is null, false, ${INBOX_LENGTH} > inbox_seen)`;
+const SETTLED_VERSION = 'if(new_version > 0, new_version, version)';
 
 /** Reads the columns of a settlement from the table `given`. The caller adds the result. */
 export const SETTLED: Assignments = {
@@ -67,12 +73,17 @@ export const SETTLED: Assignments = {
     `kind in ('complete', 'fail', 'abandon') or cancelling`,
     finished(
       `case when kind = 'complete' then 'completed' when cancelling or kind = 'abandon' then 'cancelled' else 'dead' end`,
+      choose(`kind = 'fail' and keeps_slot and key_limit = 1 and not cancelling`, {}, SLOT_FREED),
     ),
     scheduled(
       `if(kind = 'release' and (delay = 0 or ${HAS_UNSEEN}), added_at, ${NOW} + delay)`,
       `(keeps_slot or key_limit = 1 or ${HAS_UNSEEN})`,
+      'crashes',
+      'priority',
+      SETTLED_VERSION,
     ),
   ),
+  version: SETTLED_VERSION,
   attempt: `attempt - (kind = 'release')`,
   settled_by: 'request',
   error: 'ifnull(new_error, error)',
@@ -97,7 +108,7 @@ export const claimed = (ttlUs: number): Assignments => ({
 /** Reads the new length of the inbox, and whether the message is urgent, from the table `given`. */
 export const POSTED: Assignments = {
   ...choose(`stage = 'delayed' and (is_urgent or started_at is not null)`, scheduled(NOW), {}),
-  progress: `greatest(${INBOX_LENGTH}, new_length)`,
+  inbox: `greatest(${INBOX_LENGTH}, new_length)`,
 };
 
 export const PROMOTED: Assignments = scheduled('due_at');
@@ -125,4 +136,21 @@ export function updated({ priority, due }: QueueJobChange): Assignments {
 
 export const CANCELLED: Assignments = choose(`stage = 'running'`, { cancelling: '1' }, finished(`'cancelled'`));
 
-export const REDRIVEN: Assignments = { ...scheduled(NOW, 'false', '0'), attempt: '0', crashes: '0' };
+/** The caller adds the result. */
+export const CANCELLED_UNCLAIMED: Assignments = finished(`'cancelled'`);
+
+export const ONLY_ID: Assignments = {
+  stage: `'expired'`,
+  size: '0',
+  data: `'null'`,
+  options: 'null',
+  progress: 'null',
+  result: 'null',
+  error: 'null',
+  job_key: 'null',
+};
+
+/** Frees the id of a cancelled job. The row may carry a hint, so it is hidden, and left for `maintain` to delete. */
+export const REPLACED: Assignments = { id: `concat('replaced ', hex(seq))`, stage: `'expired'`, due_at: '0' };
+
+export const REDRIVEN: Assignments = { ...scheduled(NOW, `turn <=> ${HAS_SLOT}`, '0'), attempt: '0', crashes: '0' };

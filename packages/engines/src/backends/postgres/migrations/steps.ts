@@ -23,6 +23,25 @@ export const sequence = (name: string): MigrationStep => ({
   creates: unqualified(name),
 });
 
+/**
+ * Adds columns. It checks the catalog first, because `add column if not exists` locks the table even if they exist.
+ *
+ * @param fill A statement that runs once, after they have been added.
+ */
+export const columns = (onTable: string, definitions: readonly string[], fill: string): MigrationStep => ({
+  sql: `if not exists (select from pg_attribute
+      where attrelid = to_regclass(${quoteLiteral(onTable)}) and attname = '${firstColumn(definitions[0]!)}') then
+    alter table ${onTable} ${definitions.map((each) => `\n      add column ${each}`).join(',')};
+    ${fill}
+  end if;`,
+});
+
+export const droppedIndex = (name: string, onTable: string): MigrationStep => ({
+  sql: `for command in select format('drop index %s', indexrelid::regclass) from pg_index join pg_class on pg_class.oid = indexrelid
+      where indrelid = to_regclass(${quoteLiteral(onTable)}) and relname = '${name}'
+  loop execute command; end loop;`,
+});
+
 /** Checks the catalog first, because `create index if not exists` locks the table even if the index exists. */
 export const index = (name: string, onTable: string, definition: string, isUnique: boolean = false): MigrationStep => ({
   sql: `if not exists (select from pg_index join pg_class on pg_class.oid = indexrelid

@@ -1,6 +1,7 @@
 /** The statements that make and end claims, in the conventions of `statements.ts`. See docs/decisions/0043. */
-import { type ClaimedQueueJob, SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
+import { type ClaimedQueueJob, PRIORITY_MAX, SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
 import { CLAIM_MAX, CLAIM_MAX_BYTES } from '../../support/queue-limits.ts';
+import { rankOf } from '../../support/queue-stages.ts';
 import { isNull } from '../driver/rows.ts';
 import type { Tables } from '../schema.ts';
 import type { Floors } from './floors.ts';
@@ -20,7 +21,7 @@ import {
   stateAt,
   turn,
 } from './fragments.ts';
-import { HAS_SLOT, RANK, SUSPECT_RANK, TURN } from './tables.ts';
+import { RANK, SUSPECT_RANK, TURN, URGENCY, USES_SLOT } from './tables.ts';
 
 /** With floors, `exchange` looks only this far ahead. Completed claims leave dead entries up to their old deadline. */
 const LOOK_AHEAD_MS = 1000;
@@ -41,6 +42,8 @@ export interface ExchangeShape {
   readonly settling: Settling;
   readonly hasClaim: boolean;
   readonly runningMax: number | undefined;
+  /** The versions to claim. That of a job without one is 0. */
+  readonly versions: readonly number[];
   /** Whether finished jobs pass the slots of their ordered keys on. It needs settlements and a claim. */
   readonly passesSlots: boolean;
   readonly floors: Floors | undefined;
@@ -83,6 +86,12 @@ const candidate = (rank: string, dueAt: string): string =>
 const rowIn = (source: string): string =>
   `(ctid in (select tid from ${source})) is true and ctid = any (array(select tid from ${source}))`;
 
+/** A condition on `RANK` for the jobs of a version whose `URGENCY` is within these bounds. */
+function ranksOf(version: number, first: number, last: number): string {
+  const rank = (urgency: number): bigint => rankOf(version) + BigInt(urgency);
+  return first === last ? `= ${rank(first)}` : `between ${rank(first)} and ${rank(last)}`;
+}
+
 export class ExchangeStatements {
   readonly #tables: Tables;
   /** By their shape. Those that contain floors or a limit are not kept. */
@@ -95,7 +104,7 @@ export class ExchangeStatements {
   /** `$2` has the settlements. With a claim, `$3` is its id, `$4` its TTL, `$5` its limit and `$6` that of suspects. */
   exchange(shape: ExchangeShape): string {
     if (shape.floors !== undefined || shape.runningMax !== undefined) return this.#exchange(shape);
-    const key = `${shape.settling} ${shape.hasClaim} ${shape.passesSlots}`;
+    const key = `${shape.settling} ${shape.hasClaim} ${shape.passesSlots} ${shape.versions}`;
     if (!this.#exchanges.has(key)) this.#exchanges.set(key, this.#exchange(shape));
     return this.#exchanges.get(key)!;
   }
@@ -122,7 +131,7 @@ export class ExchangeStatements {
     ];
     const parts = [
       this.#settle(settling),
-      passesSlots && this.#heirs(),
+      passesSlots && this.#heirs(shape),
       hasClaim && this.#claim(shape),
       passesSlots && this.#inherit(),
       hasSettlements && hintsFor(this.#tables, passesSlots ? 'unpassed' : 'settled'),
@@ -151,19 +160,21 @@ select ${joined('id', 'settled')} as settled,
       settling === 'deletions' ? `delete from ${job}` : `update ${job} set state = 'completed', due_at = ${NOW}`;
     return `settled as (
   ${change} where id = any (array(select jsonb_object_keys(${GIVEN}))) and ${IN_QUEUE} and state = 'running' and claim_id = ${GIVEN} ->> id
-  returning id, key, key_limit, 'completed'::text collate "C" as state, due_at
+  returning id, key, key_limit, 'completed'::text collate "C" as state, due_at, false as keeps_slot
 )`;
   }
 
   #settleMixed(): string {
     return `settled as (
-  update ${this.#tables.queueJob} job set (state, due_at, attempt, result, error, progress, options) = (
+  update ${this.#tables.queueJob} job set (state, due_at, attempt, result, error, progress, options, version, keeps_slot) = (
     select next.state,
       case when next.state < 'waiting' then ${NOW} when kind = 'release' and delay = 0 then job.added_at else ${after('delay')} end,
       job.attempt - (kind = 'release')::int, given.result::json, coalesce(given.error::json, job.error),
-      coalesce(given.progress::json, job.progress), coalesce(given.options::json, job.options)
-    from jsonb_to_record(${GIVEN} -> job.id) as given (kind text, wanted float8, seen int, yields boolean, result text, error text, progress text, options text),
-      lateral (select case when seen is null then wanted when job.progress::text::int > seen then 0 else wanted end as delay) unless_posted,
+      coalesce(given.progress::json, job.progress), coalesce(given.options::json, job.options),
+      coalesce(given.version, job.version), next.state = 'dead' and keeps is true and job.key is not null and job.key_limit = 1
+    from jsonb_to_record(${GIVEN} -> job.id) as given (kind text, wanted float8, seen int, yields boolean, keeps boolean, version bigint,
+        result text, error text, progress text, options text),
+      lateral (select case when seen is null then wanted when job.inbox > seen then 0 else wanted end as delay) unless_posted,
       lateral (select case when kind = 'complete' then 'completed' when job.cancelling or kind = 'abandon' then 'cancelled' when kind = 'fail' then 'dead'
         when (kind = 'retry' or (yields and delay > 0)) and job.key_limit > 1 then 'waiting-key' when delay > 0 then 'waiting-time' else 'waiting' end as state) next)
   where ${FENCED} ${CHANGED}
@@ -174,14 +185,15 @@ select ${joined('id', 'settled')} as settled,
    * Locks the next job of each ordered key whose only slot a finished job has held. Passing that slot on leaves the
    * number of used slots unchanged, so it needs no turn. The snapshot still shows the finished job as running.
    */
-  #heirs(): string {
+  #heirs({ versions }: ExchangeShape): string {
     const job = this.#tables.queueJob;
     const ofKey = `${job} where key = freed.key and ${IN_QUEUE}`;
     return `heirs as materialized (
-  select heir.* from (select key from settled where key is not null and key_limit = 1 and state < 'running') freed,
+  select heir.* from (select key from settled where key is not null and key_limit = 1 and state < 'running' and not keeps_slot) freed,
     lateral (select ctid as tid, key_limit from ${ofKey} and state = 'waiting-key' order by ${TURN}, seq limit 1) head,
-    lateral (select ${candidate('-priority', NOW)}, key, due_at <= ${NOW} and crashes < ${SUSPECT_CRASHES} as is_ready from ${job}
-      where ctid = head.tid and head.key_limit = 1 and (select count(*) from ${ofKey} and ${HAS_SLOT}) = 1 for update skip locked) heir
+    lateral (select ${candidate('-priority', NOW)}, key, due_at <= ${NOW} and crashes < ${SUSPECT_CRASHES} and version in (${versions}) as is_ready
+      from ${job}
+      where ctid = head.tid and head.key_limit = 1 and (select count(*) from ${ofKey} and ${USES_SLOT}) = 1 for update skip locked) heir
 )`;
   }
 
@@ -200,24 +212,40 @@ select ${joined('id', 'settled')} as settled,
    * The subqueries are materialised, because the planner could otherwise repeat them and exceed the limit. The visible
    * `CLAIM_MAX` keeps the estimated cost below the threshold of JIT.
    */
-  #claim({ runningMax, passesSlots, floors }: ExchangeShape): string {
+  #claim({ runningMax, passesSlots, floors, versions }: ExchangeShape): string {
     const { queue, queueJob: job } = this.#tables;
     const isOpen = `not exists (select from ${queue} where name = $1 and paused)`;
     const locked = (rank: string, count: string): string => `select * from (
-  select ${candidate(RANK, 'due_at')} from ${job} where queue = $1 and state = 'waiting' and ${RANK} ${rank}
+  select ${candidate(URGENCY, 'due_at')} from ${job} where queue = $1 and state = 'waiting' and ${RANK} ${rank}
     ${since(floors?.waiting)} and ${isOpen}
   order by ${RANK}, due_at, seq ${limit(count)} for update skip locked) locked`;
     const next = (ranks: readonly string[], count: string): string =>
       `select * from (${ranks.map((rank) => locked(rank, count)).join(' union all ')} ${limit(count)}) next limit ${CLAIM_MAX}`;
     // A scan can start at a floor only within one rank, so the default priority gets its own.
-    const ranks = floors === undefined ? [`< ${SUSPECT_RANK}`] : ['< 0', '= 0', `between 1 and ${SUSPECT_RANK - 1}`];
+    const urgencies: readonly (readonly [first: number, last: number])[] =
+      floors === undefined
+        ? [[-PRIORITY_MAX, PRIORITY_MAX]]
+        : [
+            [-PRIORITY_MAX, -1],
+            [0, 0],
+            [1, PRIORITY_MAX],
+          ];
     const wanted = (count: string): string =>
       runningMax === undefined ? `${count}::bigint` : `least(${count}::bigint, (table room))`;
+    const ordinary = versions.map((version) =>
+      next(
+        urgencies.map(([first, last]) => ranksOf(version, first, last)),
+        `(${wanted('$5')} - (select count(*) from suspect))`,
+      ),
+    );
     const heirs = `union all select tid, id, size, rank, due_at, seq from heirs where is_ready and ${isOpen}`;
     return `${runningMax === undefined ? '' : `${this.#room(runningMax)},`} suspect as materialized (
-  ${next([`= ${SUSPECT_RANK}`], wanted('$6'))}
+  ${next(
+    versions.map((version) => ranksOf(version, SUSPECT_RANK, SUSPECT_RANK)),
+    wanted('$6'),
+  )}
 ), ordinary as materialized (
-  ${next(ranks, `(${wanted('$5')} - (select count(*) from suspect))`)}
+  (${ordinary.join(') union all (')})
 ), picked as materialized (
   select tid, id, n from (
     select tid, id, row_number() over line as n, sum(size) over line as total

@@ -21,7 +21,7 @@ export const IDS: string = `id = any (array(select json_array_elements_text($2::
 export const GIVEN = '(select $2::text::jsonb)';
 export const FENCED: string = `id = any (array(select jsonb_object_keys(${GIVEN}))) and ${IN_QUEUE}
   and state = 'running' and claim_id = ${GIVEN} -> id ->> 'claimId'`;
-export const CHANGED = 'returning id, key, key_limit, state, due_at';
+export const CHANGED = 'returning id, key, key_limit, state, due_at, keeps_slot';
 
 export const since = (floorMs: number | undefined): string =>
   floorMs === undefined ? '' : `and due_at >= to_timestamp(${floorMs / 1000})`;
@@ -55,7 +55,7 @@ export const ascii = (json: string | undefined): string | undefined =>
   json?.replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
 /** The number of records in a job's inbox. See `journals.ts`. */
-export const INBOX_LENGTH = 'coalesce(progress::text::int, 0)';
+export const INBOX_LENGTH = 'inbox';
 
 /** An expression that lowers the idle timeout of the current transaction. */
 export function idleTimeout(ms: number): string {

@@ -1,7 +1,7 @@
 /**
  * Journals and inboxes in PostgreSQL. Their records share one table, and a foreign key deletes them with their job.
  *
- * The length of an inbox is kept in its job's `progress`. It must be in that row, so that the row's lock orders a
+ * The length of an inbox is kept in its job's `inbox`. It must be in that row, so that the row's lock orders a
  * message against the `release` that would otherwise sleep through it.
  */
 import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
@@ -110,7 +110,7 @@ export class PostgresJournals {
     return `with locked as materialized (
   select id from ${queueJob} where ${IDS} and ${IS_OPEN} for no key update ${skipsLocked ? 'skip locked' : ''}
 ), posted as (
-  update ${queueJob} set progress = to_json(${INBOX_LENGTH} + 1),
+  update ${queueJob} set inbox = inbox + 1,
     state = case when ${wakes} then replace(state, '-time', '') else state end,
     due_at = case when ${wakes} then least(due_at, ${NOW}) else due_at end
   where ${idIn('locked')} returning id, key, state, ${INBOX_LENGTH} - 1 as position, state >= 'waiting' and due_at <= ${NOW} as woken

@@ -3,7 +3,7 @@ import { LruMap } from '@quorate/patterns/resilience';
 import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
 import type {
   ClaimedQueueJob,
-  FinishedJobState,
+  EndedJobState,
   NewQueueJob,
   QueueClaim,
   QueueClaimRequest,
@@ -17,13 +17,14 @@ import type {
   QueueSettlement,
   QueueStore,
   StoredQueueJob,
+  UnclaimedCancellation,
 } from '../../../ports/queue-store.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
 import { inLockOrder, mayCollide, untilUnlocked } from '../../sql/colliding-jobs.ts';
 import type { LeaseConnection } from '../../sql/lease-connection.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
-import { CLAIM_MAX, invalidCursor } from '../../support/queue-limits.ts';
+import { CLAIM_MAX, invalidCursor, jobStopping } from '../../support/queue-limits.ts';
 import { isBareCompletion, isOnePlainJob } from '../../support/queue-short-paths.ts';
 import { isFinished } from '../../support/queue-stages.ts';
 import { type PostgresClient, type Query, queryOf } from '../client.ts';
@@ -61,7 +62,7 @@ const BATCH_LOCK_TIMEOUT_MS = 2000;
 const PREPARED_SETTLEMENTS_MAX = 10;
 const KEYED_QUEUES_MAX = 1000;
 
-const CURSOR = /^([a-z-]+) (-?\d{1,7}) (\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{1,18})$/;
+const CURSOR = /^([a-z-]+) (-?[0-4]?\d{1,18}) (\d{4,5}-\d\d-\d\dT[\d:.+-]+) (\d{1,18})$/;
 
 interface StoredRow
   extends Pick<ClaimedQueueJob, 'id' | 'data' | 'attempt' | 'crashes'>,
@@ -105,6 +106,8 @@ function byId(claims: readonly (QueueClaim | QueueSettlement)[]): string {
       options: ascii(each.options),
       isPinned: each.isPinned || undefined,
       yields: 'yieldsSlot' in each ? each.yieldsSlot : undefined,
+      keeps: 'keepsSlot' in each ? each.keepsSlot : undefined,
+      version: 'version' in each ? each.version : undefined,
       kind: 'isAbandoned' in each && each.isAbandoned ? 'abandon' : 'kind' in each ? each.kind : undefined,
       seen: 'inboxSeen' in each ? each.inboxSeen : undefined,
       wanted: 'delayMs' in each ? each.delayMs : undefined,
@@ -184,6 +187,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     const [row] = await (tx === undefined
       ? this.#insert(jobs, insertion)
       : queryWithin(tx, this.#warnings)(...insertion));
+    if (row?.['stopping'] === true) throw jobStopping();
     if (tx === undefined) this.#wakeups.notify(queue);
     else this.#wakeups.notifyAfterTransaction(queue);
     const kept = listIn<{ dedupe_key: string; id: string }>(row?.['kept']);
@@ -215,10 +219,14 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
       run_at: job.runAtMs,
       options: job.options,
       offset_us: offsetUs,
+      version: job.version,
+      named: job.isNamed,
+      replaces_cancelled: job.replacesCancelled,
     }));
     const timeoutMs = jobs.length === 1 ? LOCK_TIMEOUT_MS : BATCH_LOCK_TIMEOUT_MS;
     const statement = this.#sql.add({
       mayCollide: jobs.some(mayCollide),
+      replacesCancelled: jobs.some((job) => job.replacesCancelled),
       lockTimeoutMs: isWithin ? undefined : timeoutMs,
     });
     return [statement, [queue, JSON.stringify(rows), `[${sorted.map(({ job }) => job.data)}]`]];
@@ -245,6 +253,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
       settling,
       hasClaim: claim !== undefined,
       runningMax: claim?.runningMax,
+      versions: [0, ...(claim?.versions ?? [])],
       passesSlots: settling !== 'none' && claim !== undefined && this.#keyed.get(queue) === true,
       floors,
     });
@@ -335,13 +344,16 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
 
   async maintain(queue: string, retention: QueueRetention): Promise<boolean> {
     const statement = this.#sql.maintain(retention, this.#floors.of(queue));
-    const [row] = await this.#workerQuery(statement, [queue, retention.keepMs, retention.keepDeadMs]);
+    const { keepMs, keepDeadMs, keepIdsMs = keepMs } = retention;
+    const [row] = await this.#workerQuery(statement, [queue, keepMs, keepDeadMs, keepIdsMs]);
     if (row?.['pins'] === true) await this.#workerQuery(pinExpiry(this.#tables), [queue]);
     return row?.['more'] === true;
   }
 
-  async cancel(queue: string, ids: readonly string[]): Promise<number> {
-    const count = await this.#change(this.#sql.cancel(), queue, JSON.stringify(ids));
+  async cancel(queue: string, ids: readonly string[], unclaimed?: UnclaimedCancellation): Promise<number> {
+    const count = await (unclaimed === undefined
+      ? this.#change(this.#sql.cancel(), queue, JSON.stringify(ids))
+      : this.#change(this.#sql.cancelUnclaimed(), queue, JSON.stringify(ids), ascii(unclaimed.result)));
     if (count > 0) this.#wakeups.notify(ENDINGS + queue);
     return count;
   }
@@ -361,12 +373,18 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     return count;
   }
 
-  async purge(queue: string, state: FinishedJobState, limit: number): Promise<number> {
-    return Number((await this.#query(this.#sql.delete(state), [queue, limit]))[0]?.['count']);
+  purge(queue: string, state: EndedJobState, limit: number): Promise<number> {
+    return this.#delete(this.#sql.delete(state), queue, limit);
   }
 
-  async delete(queue: string, ids: readonly string[]): Promise<number> {
-    return Number((await this.#query(this.#sql.delete(), [queue, JSON.stringify(ids)]))[0]?.['count']);
+  delete(queue: string, ids: readonly string[]): Promise<number> {
+    return this.#delete(this.#sql.delete(), queue, JSON.stringify(ids));
+  }
+
+  async #delete(statement: string, queue: string, which: number | string): Promise<number> {
+    const [row] = await this.#query(statement, [queue, which]);
+    if (row?.['freed'] === true) this.#wakeups.notify(queue);
+    return Number(row?.['count']);
   }
 
   async setPaused(queue: string, isPaused: boolean): Promise<void> {

@@ -42,7 +42,7 @@ export class ReadingStatements {
   }
 
   get(valueMaxBytes: number | undefined): string {
-    const found = `select *, ${exceeds(valueMaxBytes)} as abridged from ${this.#tables.queueJob} where ${IDS} offset 0`;
+    const found = `select *, ${exceeds(valueMaxBytes)} as abridged from ${this.#tables.queueJob} where ${IDS} and state <> 'expired' offset 0`;
     return `select ${asJson(`(select ${STORED} from (${found}) found)`)} as jobs`;
   }
 
@@ -56,8 +56,8 @@ export class ReadingStatements {
     // The comparison bounds the scan only if it starts at the first column that is not fixed.
     const afterCursor =
       cursorState === 'waiting'
-        ? `and (${RANK}, due_at, seq) ${beyond} ($3::int, ${position})`
-        : `and $3::int = 0 and (due_at, seq) ${beyond} (${position})`;
+        ? `and (${RANK}, due_at, seq) ${beyond} ($3::bigint, ${position})`
+        : `and $3::bigint = 0 and (due_at, seq) ${beyond} (${position})`;
     const order = POSITION.map((column) => (isFinished(state) ? `${column} desc` : column));
     const states = STORED_STATES[state];
     const count = limit('$2::bigint + 1');
@@ -78,7 +78,7 @@ export class ReadingStatements {
   (select count(*) from found) > (select count(*) from page) as more`;
   }
 
-  /** Jumps through the index from one priority to the next. */
+  /** Jumps through the index from one version or priority to the next. */
   waitingMs(): string {
     const job = this.#tables.queueJob;
     const head = (condition: string): string =>

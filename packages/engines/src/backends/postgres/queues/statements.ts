@@ -7,7 +7,7 @@
  * locks nothing.
  * The statements that make and end claims are in `exchange.ts`.
  */
-import type { FinishedJobState, QueueRetention } from '../../../ports/queue-store.ts';
+import type { EndedJobState, QueueRetention } from '../../../ports/queue-store.ts';
 import { MAINTAIN_MAX } from '../../support/queue-limits.ts';
 import { NO_LOCK_TIMEOUT } from '../expressions.ts';
 import type { Tables } from '../schema.ts';
@@ -32,16 +32,20 @@ import {
   turn,
 } from './fragments.ts';
 import { IS_PIN, IS_PINNED, pinRenewal } from './pins.ts';
-import { HAS_SLOT, RANK, TURN } from './tables.ts';
+import { RANK, TURN, USES_SLOT } from './tables.ts';
 
 /** Floors stay this far behind the clock, so that a job whose `add` commits within this time is not missed. */
 const FLOOR_MARGIN_MS = 1000;
 /** A probe looks at this many waiting jobs that have a priority. If there are more, claims get no floor. */
 const PROBED_MAX = 1000;
 
+const IS_STOPPING = `exists (select from former where state = 'running')`;
+
 export interface AddShape {
   /** Whether other senders may add the same jobs. */
   readonly mayCollide: boolean;
+  /** Whether some take the place of a cancelled job. It implies `mayCollide`. */
+  readonly replacesCancelled: boolean;
   /** How long to wait for a row lock. Undefined in a transaction of the application. */
   readonly lockTimeoutMs: number | undefined;
 }
@@ -67,7 +71,7 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
    * In a transaction, a duplicate locks its twin, so that the twin cannot start before the commit. The lock of a plain
    * duplicate is shared, and blocks no other `add`.
    */
-  add({ mayCollide, lockTimeoutMs }: AddShape): string {
+  add({ mayCollide, replacesCancelled, lockTimeoutMs }: AddShape): string {
     const job = this.#tables.queueJob;
     const ifReplaced = (column: string, value: string): string =>
       `${column} = case when excluded.id in (select id from given where replaces) then ${value} else twin.${column} end`;
@@ -80,22 +84,40 @@ values ($1, $2, $3::int, $4::text::json, $5::text::json, octet_length($4::text),
     ${['data', 'size', 'due_at'].map((column) => ifReplaced(column, `excluded.${column}`)).join(',\n    ')},
     ${ifReplaced('state', `case when twin.state = 'waiting-key' then twin.state when excluded.id in (select id from given where due_at > ${NOW}) then 'waiting-time' else 'waiting' end`)}`
       : 'order by n on conflict (id) do nothing';
-    return `with given as (
+    const isNew = `(select 1 from ${job} where id = jobs.id) is null`;
+    // The count makes the deletion precede the first insertion.
+    const isWanted = replacesCancelled
+      ? `(${isNew} or id in (select id from former)) and not ${IS_STOPPING} and (select count(*) from freed) >= 0`
+      : isNew;
+    return `with ${replacesCancelled ? `${this.#freeIds(lockTimeoutMs)},` : ''} given as (
   select *, ${dueAt('delay', 'run_at')} as due_at from rows from (
     json_to_recordset($2::text::json) as (
-      id text, key text, key_limit int, dedupe_key text, replaces boolean, priority int, delay float8, run_at float8, options text, offset_us int),
+      id text, key text, key_limit int, dedupe_key text, replaces boolean, priority int, delay float8, run_at float8, options text, offset_us int,
+      version bigint, named boolean),
     json_array_elements($3::text::json)
-  ) with ordinality as jobs (id, key, key_limit, dedupe_key, replaces, priority, delay, run_at, options, offset_us, data, n)
-  ${mayCollide ? `where (select 1 from ${job} where id = jobs.id) is null` : ''}
+  ) with ordinality as jobs (id, key, key_limit, dedupe_key, replaces, priority, delay, run_at, options, offset_us, version, named, data, n)
+  ${mayCollide ? `where ${isWanted}` : ''}
 ), ${mayCollide ? `twins as materialized (${twins}),` : ''} added as (
-  insert into ${job} as twin (id, queue, state, due_at, priority, key, key_limit, dedupe_key, size, data, options)
+  insert into ${job} as twin (id, queue, state, due_at, priority, key, key_limit, dedupe_key, size, data, options, version, named)
   select id, $1::text, case when key is null then ${stateAt('due_at')} else 'waiting-key' end,
     due_at + case when key is null and due_at <= ${NOW} then offset_us else 0 end * interval '1 microsecond',
-    priority, key, key_limit, dedupe_key, octet_length(data::text), data, options::json
+    priority, key, key_limit, dedupe_key, octet_length(data::text), data, options::json, coalesce(version, 0), named is true
   from given ${onConflict}
   ${CHANGED}, dedupe_key
 ), ${hintsFor(this.#tables, 'added')}
-select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key is not null union all table twins)') : 'null'} as kept`;
+select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key is not null union all table twins)') : 'null'} as kept,
+  ${replacesCancelled ? IS_STOPPING : 'false'} as stopping`;
+  }
+
+  /** Deletes the cancelled jobs that are being replaced, unless one of them is still running. */
+  #freeIds(lockTimeoutMs: number | undefined): string {
+    const job = this.#tables.queueJob;
+    return `former as materialized (
+  select id, state from ${job} where (state = 'cancelled' or state = 'running' and cancelling) and id = any (array(
+    select id from json_to_recordset($2::text::json) as jobs (id text, replaces_cancelled boolean) where replaces_cancelled))
+), freed as (
+  delete from ${job} where ${idIn('former')} and state = 'cancelled' and not ${IS_STOPPING} and ${this.#lockTimeout(lockTimeoutMs)} returning 1
+)`;
   }
 
   /**
@@ -145,10 +167,10 @@ select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key
   }
 
   /**
-   * `$2` and `$3` are the retention times. It does not wait for the disk: whatever a crash undoes is due again, and a
+   * `$2` to `$4` are the retention times. It does not wait for the disk: whatever a crash undoes is due again, and a
    * claim that depends on it flushes it.
    */
-  maintain({ keepMax, keepDeadMax }: QueueRetention, floors: Floors | undefined): string {
+  maintain({ keepMax, keepDeadMax, keepIdsMs }: QueueRetention, floors: Floors | undefined): string {
     const { queueJob: job, asyncCommit } = this.#tables;
     const due = (state: string, ageMs: string = '0', floorMs?: number): string => `select id from ${job}
     where ${inState(state)} ${since(floorMs)} and due_at <= ${after(`-${ageMs}`)} order by due_at ${limit(MAINTAIN_MAX)} for update skip locked`;
@@ -157,18 +179,23 @@ select ${mayCollide ? asJson('(select dedupe_key, id from added where dedupe_key
         ? ''
         : ` || array(select id from ${job} where state = '${state}' and id = any (array(select id from ${job} where ${inState(state)}
       order by due_at desc, seq desc offset (select ${countMax}::bigint) ${limit(MAINTAIN_MAX)})) for update skip locked)`;
+    const keepsId = keepIdsMs === undefined ? 'false' : `(named and state = 'completed')`;
     return `with promoted as (
   update ${job} set state = 'waiting' where id = any (array(${due('waiting-time', '0', floors?.timed)}))
 ), recovered as (
   update ${job} set crashes = crashes + 1, state = case when cancelling then 'cancelled' else 'waiting' end,
     due_at = case when cancelling then ${NOW} else added_at end
   where id = any (array(${due('running', '0', floors?.timed)})) ${CHANGED}
-), ${hintsFor(this.#tables, 'recovered')}, deleted as (
-  delete from ${job} where id = any (array(${due('completed', '$2', floors?.completed)}) || array(${due('cancelled', '$2')}) || array(${due('dead', '$3')})
-    ${beyond('completed', keepMax)}${beyond('cancelled', keepMax)}${beyond('dead', keepDeadMax)})
-  returning 1
-), ${this.#assignSlots(floors)}
-select (select count(*) from deleted) >= ${MAINTAIN_MAX} as more, exists (select from due_hints where ${IS_PIN}) as pins, ${asyncCommit} as durable`;
+), outdated as materialized (
+  select array(${due('completed', '$2', floors?.completed)}) || array(${due('cancelled', '$2')}) || array(${due('dead', '$3')})
+    || array(${due('expired', '$4')})${beyond('completed', keepMax)}${beyond('cancelled', keepMax)}${beyond('dead', keepDeadMax)} as ids
+), deleted as (
+  delete from ${job} where id = any ((select ids from outdated)::text[]) and not ${keepsId} ${CHANGED}
+), expired as (
+  update ${job} set state = 'expired', size = 0, data = 'null', options = null, progress = null, result = null, error = null, key = null
+  where id = any ((select ids from outdated)::text[]) and ${keepsId}
+), ${hintsFor(this.#tables, '(table recovered union all select * from deleted where keeps_slot) freed')}, ${this.#assignSlots(floors)}
+select (select cardinality(ids) from outdated) >= ${MAINTAIN_MAX} as more, exists (select from due_hints where ${IS_PIN}) as pins, ${asyncCommit} as durable`;
   }
 
   /**
@@ -180,7 +207,7 @@ select (select count(*) from deleted) >= ${MAINTAIN_MAX} as more, exists (select
     const { queueJob: job, queueHint: hint } = this.#tables;
     const ofKey = `${job} where key = keys.key and ${IN_QUEUE}`;
     const line = `${ofKey} and state = 'waiting-key' and ${TURN} <= ${NOW}`;
-    const free = `greatest(0, head.key_limit - (select count(*) from ${ofKey} and ${HAS_SLOT}))`;
+    const free = `greatest(0, head.key_limit - (select count(*) from ${ofKey} and ${USES_SLOT}))`;
     return `due_hints as materialized (
   select seq, key from ${hint} where queue = $1 ${since(floors?.timed)} and due_at <= ${NOW} order by due_at ${limit(MAINTAIN_MAX)}
 ), ${turn(this.#tables, 'exists (select from due_hints)')}, candidates as materialized (
@@ -211,10 +238,18 @@ select (select count(*) from deleted) >= ${MAINTAIN_MAX} as more, exists (select
   where ${IDS} and state >= 'running'`);
   }
 
+  /** `$3` is the result. */
+  cancelUnclaimed(): string {
+    return this.#counting(`update ${this.#tables.queueJob}
+  set dedupe_key = null, state = 'cancelled', due_at = ${NOW}, result = $3::text::json
+  where ${IDS} and state >= 'waiting' and started_at is null`);
+  }
+
   /** `$2` is a list of ids, or a limit. */
   redrive(byId: boolean): string {
     return this.#counting(`update ${this.#tables.queueJob}
-  set state = case when key is null then 'waiting' else 'waiting-key' end, due_at = ${NOW}, attempt = 0, crashes = 0
+  set state = case when key is null or keeps_slot then 'waiting' else 'waiting-key' end, keeps_slot = false,
+    due_at = ${NOW}, attempt = 0, crashes = 0
   where ${byId ? `${IDS} and state = 'dead'` : this.#oldest('dead')}`);
   }
 
@@ -234,12 +269,14 @@ select (select count(*) from deleted) >= ${MAINTAIN_MAX} as more, exists (select
   }
 
   /** `$2` is a limit. Without a state, it is a list of ids. */
-  delete(state?: FinishedJobState): string {
+  delete(state?: EndedJobState): string {
     const which = state === undefined ? `${IDS} and state < 'running'` : this.#oldest(state);
-    return `with deleted as (delete from ${this.#tables.queueJob} where ${which} returning 1) select count(*)::text as count from deleted`;
+    return `with deleted as (delete from ${this.#tables.queueJob} where ${which} ${CHANGED}),
+  ${hintsFor(this.#tables, '(select * from deleted where keeps_slot) freed')}
+select count(*)::text as count, bool_or(keeps_slot) as freed from deleted`;
   }
 
-  #oldest(state: FinishedJobState): string {
+  #oldest(state: EndedJobState): string {
     return `id = any (array(select id from ${this.#tables.queueJob} where ${inState(state)}
     order by due_at, seq ${limit('$2')} for update skip locked))`;
   }

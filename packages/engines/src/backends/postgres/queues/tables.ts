@@ -7,23 +7,32 @@
  * - `waiting-key`: it has no slot of its key.
  * - `waiting-time`: it is delayed.
  *
+ * Of an `expired` job, only the id is left. `named` says that a job may become one.
+ *
  * `due_at` is when a waiting job may run, when the claim of a running job expires, and when a finished job finished.
  */
 import { type MigrationStep, unqualified } from '../../sql/migrations.ts';
-import { index, table } from '../migrations/steps.ts';
+import { VERSION_STEP } from '../../support/queue-stages.ts';
+import { columns, droppedIndex, index, table } from '../migrations/steps.ts';
 import type { Tables } from '../schema.ts';
 
 /** The rank of jobs that have crashed twice. It is beyond all priorities, so that they can be claimed separately. */
-export const SUSPECT_RANK = 1_000_000;
+export const SUSPECT_RANK = 2000;
+
+/** Orders the claimable jobs of one version. */
+export const URGENCY: string = `(case when crashes >= 2 then ${SUSPECT_RANK} else -priority end)`;
 
 /** Orders the jobs of one state, before `due_at` does. */
-export const RANK: string = `(case when state <> 'waiting' then 0 when crashes >= 2 then ${SUSPECT_RANK} else -priority end)`;
+export const RANK: string = `(case when state <> 'waiting' then 0 else version * ${VERSION_STEP} + ${URGENCY} end)`;
 
 /** Orders the jobs that wait for a key, before `seq` does. An ordered key ignores delays. */
 export const TURN = `(case when key_limit > 1 then due_at else '-infinity' end)`;
 
-/** The jobs with a key for which this holds have one of its slots. */
+/** The unfinished jobs with a key for which this holds have one of its slots. */
 export const HAS_SLOT = `state in ('waiting', 'waiting-time', 'running')`;
+
+/** Also counts the dead letters that have kept their slot. */
+export const USES_SLOT: string = `(${HAS_SLOT} or keeps_slot)`;
 
 /**
  * The queue's name, in a form that the main index cannot serve. The statistics of a queue are often out of date, and
@@ -70,9 +79,7 @@ export const queueSchema = (tables: Tables): MigrationStep[] => [
     error json`,
   ),
   identitySequence(tables.queueJob),
-  index('quorate_queue_job_state', tables.queueJob, `(queue, state, ${RANK}, due_at, seq)`),
   index('quorate_queue_job_line', tables.queueJob, `(key, ${QUEUE_NAME}, ${TURN}, seq) where state = 'waiting-key'`),
-  index('quorate_queue_job_slot', tables.queueJob, `(key, ${QUEUE_NAME}) where key is not null and ${HAS_SLOT}`),
   index('quorate_queue_job_dedupe', tables.queueJob, '(queue, dedupe_key) where dedupe_key is not null', true),
   // Each row asks for the slots of a key to be reassigned.
   table(
@@ -101,6 +108,31 @@ export const queuePriorityIndex = (tables: Tables): MigrationStep =>
     tables.queueJob,
     `(key, ${QUEUE_NAME}, priority desc, seq, due_at) where state = 'waiting-key' and key_limit > 1`,
   );
+
+/**
+ * Versions, expired jobs, dead letters that keep their slot, and the counters of inboxes. The two indexes replace those
+ * that version 4 of the schema used to create.
+ */
+export const queueVersionSchema = ({ queueJob, queueList }: Tables): MigrationStep[] => [
+  columns(
+    queueJob,
+    [
+      'version bigint not null default 0',
+      'named boolean not null default false',
+      'keeps_slot boolean not null default false',
+      'inbox int not null default 0',
+      'inbox_closed boolean not null default false',
+      'signal_count int not null default 0',
+      'signal_bytes bigint not null default 0',
+    ],
+    `update ${queueJob} set inbox = progress::text::int, progress = null
+      where progress is not null and id in (select id from ${queueList} where list = 'inbox');`,
+  ),
+  droppedIndex('quorate_queue_job_state', queueJob),
+  droppedIndex('quorate_queue_job_slot', queueJob),
+  index('quorate_queue_job_order', queueJob, `(queue, state, ${RANK}, due_at, seq)`),
+  index('quorate_queue_job_holder', queueJob, `(key, ${QUEUE_NAME}) where key is not null and ${USES_SLOT}`),
+];
 
 /** The journals and inboxes of jobs. See `journals.ts`. */
 export const queueListTable = (tables: Tables): MigrationStep =>

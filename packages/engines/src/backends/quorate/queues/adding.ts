@@ -9,7 +9,8 @@ import type { NewQueueJob } from '../../../ports/queue-store.ts';
 import { asUnknown, EngineError } from '../../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../../runtime/fingerprint.ts';
 import type { Job } from '../../queue-model/job.ts';
-import { created, debounced } from '../../queue-model/transitions.ts';
+import { created, debounced, isStopping } from '../../queue-model/transitions.ts';
+import { jobStopping } from '../../support/queue-limits.ts';
 import { type Reply, text } from '../client.ts';
 import { copyOf } from './copies.ts';
 import { type Change, change, inRequests } from './directory.ts';
@@ -58,16 +59,19 @@ export async function addJobs(
 ): Promise<readonly string[]> {
   const { directory, now } = table;
   const batchId = specs.length > 1 ? fingerprintOf([specs.map(({ id }) => id).join()]) : '';
-  const [backlog, earlier] = await Promise.all([
+  const [backlog, earlier, former] = await Promise.all([
     directory.scan(BACKLOG, { limit: 0 }),
     specs.length > 1 ? directory.get(`batch/${batchId}`) : undefined,
+    table.load(specs.filter((spec) => spec.replacesCancelled).map(({ id }) => id)),
   ]);
+  if (earlier === undefined && former.some(({ job }) => isStopping(job))) throw jobStopping();
   if (earlier === undefined && backlog.count + specs.length > backlogMax)
     throw new EngineError(
       'unavailable',
       `Quorate: the queue has ${backlog.count} unfinished jobs and dead letters, and queueBacklogMax is ${backlogMax}: add workers, purge dead letters or raise the limit`,
       { reason: 'overloaded', outcome: 'not-applied' },
     );
+  await table.tryDelete(former.filter(({ job }) => job.stage === 'cancelled'));
   const { revision } = earlier === undefined ? backlog : (JSON.parse(earlier.value) as Batch);
   const additions = specs.map((spec, index) => ({
     job: created(spec, { now, position: positionOf(revision, index) }),

@@ -1,6 +1,6 @@
 /** Makes and ends claims. */
 import type { ClaimedQueueJob, QueueClaimRequest, QueueSettlement } from '../../../ports/queue-store.ts';
-import type { Job } from '../../queue-model/job.ts';
+import { type Job, versionSpans } from '../../queue-model/job.ts';
 import { fitting } from '../../queue-model/reading.ts';
 import { claimed, renewed, settled, withDedupeKey } from '../../queue-model/transitions.ts';
 import { CLAIM_MAX } from '../../support/queue-limits.ts';
@@ -8,7 +8,7 @@ import type { Operation } from '../client.ts';
 import { type CopiedJob, copiedIn } from './copies.ts';
 import { CONFLICTS_MAX, contended, type JobTable, type UpdateOptions } from './job-table.ts';
 import { dedupeKey, idIn, stagePrefix } from './layout.ts';
-import { type Choice, chooseReady } from './reservations.ts';
+import { type Choice, chooseReady, scanClaimable } from './reservations.ts';
 
 /** The running jobs that are read at a time to find those of a repeated claim. */
 const RUNNING_PAGE = 5000;
@@ -83,12 +83,14 @@ export async function claimNext(table: JobTable, claim: QueueClaimRequest): Prom
     const { room, epoch } = await roomFor(table, claim);
     const limit = Math.min(claim.limit, CLAIM_MAX, room);
     if (limit <= 0) return [];
-    const [[suspect], ready] = await Promise.all([
-      table.first('suspect', claim.acceptsSuspect ? 1 : 0),
+    const spans = versionSpans(claim.versions);
+    const [suspects, ready] = await Promise.all([
+      claim.acceptsSuspect ? scanClaimable(table, 'suspect', spans, 1) : undefined,
       // Under an epoch, only one of concurrent claims succeeds anyway, and it should have the first jobs.
-      chooseReady(table, limit, epoch === undefined ? claim.claimId : undefined),
+      chooseReady(table, spans, limit, epoch === undefined ? claim.claimId : undefined),
     ]);
     if (ready === undefined) return [];
+    const suspect = suspects?.entries.map(({ key }) => idIn(key))[0];
     const ids = [
       ...new Set([...(suspect === undefined ? [] : [suspect]), ...ready.entries.map(({ key }) => idIn(key))]),
     ];

@@ -15,7 +15,14 @@ import type { StoredJob } from './running-jobs.ts';
 /** The most characters of payload and options that are kept twice while the job waits. */
 const COPIED_LENGTH_MAX = 256;
 
-type Copy = readonly [added: number, priority: number, data: string, options?: string];
+type Copy = readonly [
+  added: number,
+  priority: number,
+  data: string,
+  options?: string | null,
+  named?: true | null,
+  version?: number,
+];
 
 export interface CopiedJob extends StoredJob {
   readonly data: string;
@@ -23,22 +30,25 @@ export interface CopiedJob extends StoredJob {
 
 /** Returns the value for the index entry of a job that has just been created, or undefined if it gets no copy. */
 export function copyOf(job: Job, data: string): string | undefined {
-  const { added, priority, options } = job;
+  const { added, priority, options, named, version } = job;
   const isPlain = job.stage === 'ready' && job.due === added && job.limit === 1 && job.dedupe === undefined;
   if (!isPlain || data.length + (options?.length ?? 0) > COPIED_LENGTH_MAX) return undefined;
-  const copy: Copy = options === undefined ? [added, priority, data] : [added, priority, data, options];
+  const copy = [added, priority, data, options, named, version];
+  while (copy.at(-1) === undefined) copy.pop();
   return JSON.stringify(copy);
 }
 
 /** Returns the job as it was when its entry was written, or undefined if the entry has no copy. */
 export function copiedIn({ key, value, revision }: Entry): CopiedJob | undefined {
   if (value === '') return undefined;
-  const [added, priority, data, options] = JSON.parse(value) as Copy;
+  const [added, priority, data, options, named, version] = JSON.parse(value) as Copy;
   const job = created(
     {
       id: idIn(key),
       data,
-      options,
+      options: options ?? undefined,
+      isNamed: named === true,
+      version,
       priority,
       delayMs: 0,
       runAtMs: undefined,

@@ -146,15 +146,31 @@ export class JobTable {
 
   /** Deletes the jobs that are still in one of the stages, and returns their number. */
   async delete(stages: readonly JobStage[], ids: readonly string[]): Promise<number> {
+    return this.tryDelete((await this.load(ids)).filter(({ job }) => stages.includes(job.stage)));
+  }
+
+  /** Deletes those of the jobs that are still as they were read, and returns their number. */
+  async tryDelete(jobs: readonly LoadedJob[]): Promise<number> {
     const { directory } = this;
-    const jobs = (await this.load(ids)).filter(({ job }) => stages.includes(job.stage));
-    const changes = jobs.map(({ job, revision }) => {
-      const keys = [`job/${job.id}`, `data/${job.id}`, `result/${job.id}`, ...indexOf(job).keys()];
-      const deletions = keys.map((key) => directory.delete(key));
-      if ((job.journal ?? job.inbox) !== undefined) deletions.push(directory.deleteAll(listsPrefix(job.id)));
-      return change([directory.isAt(`job/${job.id}`, revision)], deletions);
+    const changes = jobs.map(({ job, revision, at }) => {
+      const writes = [`job/${job.id}`, ...indexOf(job).keys()].map((key) => directory.delete(key));
+      writes.push(...this.valueDeletions(job));
+      if (job.turn === 'slot') writes.push(this.#hint(job, at.position));
+      return change([directory.isAt(`job/${job.id}`, revision)], writes);
     });
-    return (await this.#commitEach(changes)).filter(Boolean).length;
+    const freesSlot = jobs.some(({ job }) => job.turn === 'slot');
+    return (await this.#commitEach(changes, freesSlot ? [this.wakeUp] : [])).filter(Boolean).length;
+  }
+
+  /** Deletes the payload, the result and the lists of a job. */
+  valueDeletions({ id, journal, inbox }: Job): Operation[] {
+    const { directory } = this;
+    const lists = (journal ?? inbox) === undefined ? [] : [directory.deleteAll(listsPrefix(id))];
+    return [directory.delete(`data/${id}`), directory.delete(`result/${id}`), ...lists];
+  }
+
+  #hint({ id, key }: Job, position: string): Operation {
+    return this.directory.put(`hint/${position}${id}`, key!);
   }
 
   replace(
@@ -179,8 +195,7 @@ export class JobTable {
     if (copy !== undefined) index.set(stageKey(after), copy);
     for (const key of old?.keys() ?? []) if (!index.has(key)) writes.push(directory.delete(key));
     for (const [key, value] of index) if (old?.get(key) !== value) writes.push(directory.put(key, value));
-    if (after.turn !== 'slot' && (after.turn ?? before?.turn) !== undefined)
-      writes.push(directory.put(`hint/${position}${after.id}`, after.key!));
+    if (after.turn !== 'slot' && (after.turn ?? before?.turn) !== undefined) writes.push(this.#hint(after, position));
     return writes;
   }
 

@@ -2,7 +2,8 @@
  * The stored format of a queue in a Quorate cluster, under `<prefix>/queue/<format>/<name>/`. Names and keys are
  * percent-encoded. Times are milliseconds since the Unix epoch, on the wall clock of the process that wrote them.
  *
- * - `job/<id>`, `data/<id>`, `result/<id>`: a {@link Job} as JSON, its payload and its result.
+ * - `job/<id>`, `data/<id>`, `result/<id>`: a {@link Job} as JSON, its payload and its result. An expired job has only
+ *   the first.
  * - `list/<id>/`: the records of its journal and its inbox.
  * - The index keys of {@link indexOf}. They change in the same transaction as their job. That of a new ready job may
  *   hold a copy of it, which `copies.ts` describes.
@@ -16,7 +17,7 @@
  * - `paused`: exists while the queue is paused.
  * - `batch/<id>`, `chunk/<id>/<position>`: an `add` that needs several requests.
  */
-import { hex, type Job, rankKey, TIME_DIGITS, timeKey } from '../../queue-model/job.ts';
+import { claimOrder, hex, type Job, rankKey, TIME_DIGITS, timeKey } from '../../queue-model/job.ts';
 import type { JobStage } from '../../support/queue-stages.ts';
 
 export const FORMAT = 1;
@@ -39,11 +40,14 @@ export const idIn = (key: string): string => key.slice(-ID_LENGTH);
 /** Returns the position in an index key. */
 export const placeIn = (key: string): string => key.slice(-ID_LENGTH - POSITION_LENGTH, -ID_LENGTH);
 
+/** Returns the part of a claimable job's index key that orders it among the jobs of all versions. */
+export const urgencyIn = (key: string): string => key.slice(-ID_LENGTH - POSITION_LENGTH - rankKey(0).length);
+
 /** The stages that count towards the limit of the backlog are under this prefix. */
 export const BACKLOG = 'open/';
 
 export const stagePrefix = (stage: JobStage): string =>
-  `${stage === 'completed' || stage === 'cancelled' ? 'done/' : BACKLOG}${stage}/`;
+  `${stage === 'completed' || stage === 'cancelled' || stage === 'expired' ? 'done/' : BACKLOG}${stage}/`;
 
 export const listsPrefix = (id: string): string => `list/${id}/`;
 
@@ -56,8 +60,9 @@ export const rankPrefix = (key: string): string => `rank/${encodeURIComponent(ke
 export const slotPrefix = (key: string): string => `slot/${encodeURIComponent(key)}/`;
 export const dedupeKey = (key: string): string => `dedupe/${encodeURIComponent(key)}`;
 
-function orderOf({ stage, priority, place, seq, due }: Job): string {
-  if (stage === 'ready' || stage === 'suspect') return rankKey(priority) + place;
+function orderOf(job: Job): string {
+  const { stage, seq, due } = job;
+  if (stage === 'ready' || stage === 'suspect') return claimOrder(job);
   return stage === 'blocked' ? seq : timeKey(due) + seq;
 }
 

@@ -2,10 +2,11 @@
  * The work that becomes due by itself. Workers do it concurrently, and one that loses a conflict leaves it to the
  * winner.
  */
-import type { FinishedJobState, QueueRetention } from '../../../ports/queue-store.ts';
+import type { EndedJobState, QueueRetention } from '../../../ports/queue-store.ts';
 import { lineOrder } from '../../queue-model/job.ts';
-import { advanced, givenSlot } from '../../queue-model/transitions.ts';
+import { advanced, expired, givenSlot } from '../../queue-model/transitions.ts';
 import { MAINTAIN_MAX } from '../../support/queue-limits.ts';
+import { ENDED_STATES, retentionOf } from '../../support/queue-stages.ts';
 import { recoverBatches } from './adding.ts';
 import { change, type Entry, inRequests } from './directory.ts';
 import type { JobTable, LoadedJob } from './job-table.ts';
@@ -15,8 +16,7 @@ import { idIn, indexOf, linePrefix, rankPrefix, slotPrefix, stagePrefix, timeIn 
 const HINTS_MAX = 250;
 
 /** Returns whether work remains that `dueInMs` does not report. */
-export async function maintain(table: JobTable, retention: QueueRetention, finishedMax: number): Promise<boolean> {
-  const keepMax = Math.min(finishedMax, retention.keepMax ?? finishedMax);
+export async function maintain(table: JobTable, retention: QueueRetention): Promise<boolean> {
   const advance = async (): Promise<void> => {
     const due = await Promise.all([
       table.first('running', MAINTAIN_MAX, table.now),
@@ -28,9 +28,7 @@ export async function maintain(table: JobTable, retention: QueueRetention, finis
   const remains = await Promise.all([
     advance(),
     recoverBatches(table),
-    deleteOld(table, 'completed', retention.keepMs, keepMax),
-    deleteOld(table, 'cancelled', retention.keepMs, keepMax),
-    deleteOld(table, 'dead', retention.keepDeadMs, retention.keepDeadMax ?? Number.POSITIVE_INFINITY),
+    ...ENDED_STATES.map((state) => deleteOld(table, state, retention)),
   ]);
   return remains.includes(true);
 }
@@ -105,13 +103,20 @@ async function deleteStaleRanks(
 }
 
 /** Deletes the jobs that are too old or too many. Returns whether such jobs remain. */
-async function deleteOld(table: JobTable, state: FinishedJobState, keepMs: number, countMax: number): Promise<boolean> {
-  const [old, { count }] = await Promise.all([
-    table.first(state, MAINTAIN_MAX, table.now - keepMs),
-    table.directory.scan(stagePrefix(state), { limit: 0 }),
+async function deleteOld(table: JobTable, state: EndedJobState, retention: QueueRetention): Promise<boolean> {
+  const { ms, max } = retentionOf(state, retention);
+  const [old, all] = await Promise.all([
+    table.first(state, MAINTAIN_MAX, table.now - ms),
+    max === undefined ? undefined : table.directory.scan(stagePrefix(state), { limit: 0 }),
   ]);
-  const excess = Math.min(count - countMax, MAINTAIN_MAX);
+  const excess = all === undefined ? 0 : Math.min(all.count - max!, MAINTAIN_MAX);
   const ids = excess > old.length ? await table.first(state, excess) : old;
-  await table.delete([state], ids);
+  const jobs = (await table.load(ids)).filter(({ job }) => job.stage === state);
+  // The deletions have a request of their own, which a full cluster still accepts.
+  await table.tryDelete(jobs.filter(({ job }) => expired(job, retention) === undefined));
+  await table.tryUpdate(jobs, (job) => expired(job, retention), {
+    wakes: false,
+    also: (job) => table.valueDeletions(job),
+  });
   return ids.length === MAINTAIN_MAX;
 }

@@ -7,7 +7,7 @@
  */
 import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
 import type {
-  FinishedJobState,
+  EndedJobState,
   NewQueueJob,
   QueueClaim,
   QueueClaimRequest,
@@ -20,12 +20,13 @@ import type {
   QueueSettlement,
   QueueStore,
   StoredQueueJob,
+  UnclaimedCancellation,
 } from '../../../ports/queue-store.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import type { Job } from '../../queue-model/job.ts';
-import { cancelled, redriven, renewed, updated } from '../../queue-model/transitions.ts';
+import { cancelled, cancelledUnclaimed, redriven, renewed, updated } from '../../queue-model/transitions.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
-import { FINISHED_STATES } from '../../support/queue-stages.ts';
+import { ENDED_STATES } from '../../support/queue-stages.ts';
 import type { QuorateClient } from '../client.ts';
 import { addJobs } from './adding.ts';
 import { claimNext, reclaim, settle, withPayloads } from './claims.ts';
@@ -49,7 +50,6 @@ export class QuorateQueues implements QueueStore {
   readonly #env: EngineEnv;
   readonly #client: QuorateClient;
   readonly #root: string;
-  readonly #backlogMax: number;
   readonly #batcher: AddBatcher;
   readonly #running = new RunningJobs();
 
@@ -57,7 +57,6 @@ export class QuorateQueues implements QueueStore {
     this.#env = env;
     this.#client = client;
     this.#root = `${prefix}/queue/${FORMAT}/`;
-    this.#backlogMax = backlogMax;
     this.#batcher = new AddBatcher(env, (queue, jobs) => addJobs(this.#table(queue), jobs, backlogMax));
   }
 
@@ -93,11 +92,18 @@ export class QuorateQueues implements QueueStore {
   }
 
   maintain(queue: string, retention: QueueRetention): Promise<boolean> {
-    return maintain(this.#table(queue), retention, this.#backlogMax);
+    return maintain(this.#table(queue), retention);
   }
 
-  async cancel(queue: string, ids: readonly string[]): Promise<number> {
-    return (await this.#table(queue).update(ids, cancelled, { wakes: true })).length;
+  async cancel(queue: string, ids: readonly string[], unclaimed?: UnclaimedCancellation): Promise<number> {
+    const table = this.#table(queue);
+    if (unclaimed === undefined) return (await table.update(ids, cancelled, { wakes: true })).length;
+    const { result } = unclaimed;
+    const jobs = await table.update(ids, (job, at) => cancelledUnclaimed(job, result, at), {
+      wakes: true,
+      also: ({ id }) => [table.directory.put(`result/${id}`, result)],
+    });
+    return jobs.length;
   }
 
   async redrive(queue: string, which: readonly string[] | number): Promise<number> {
@@ -106,7 +112,7 @@ export class QuorateQueues implements QueueStore {
     return (await table.update(ids, redriven, { wakes: true })).length;
   }
 
-  async purge(queue: string, state: FinishedJobState, limit: number): Promise<number> {
+  async purge(queue: string, state: EndedJobState, limit: number): Promise<number> {
     const table = this.#table(queue);
     return table.delete([state], await table.first(state, limit));
   }
@@ -116,7 +122,7 @@ export class QuorateQueues implements QueueStore {
   }
 
   delete(queue: string, ids: readonly string[]): Promise<number> {
-    return this.#table(queue).delete(FINISHED_STATES, [...new Set(ids)]);
+    return this.#table(queue).delete(ENDED_STATES, [...new Set(ids)]);
   }
 
   async setPaused(queue: string, isPaused: boolean): Promise<void> {

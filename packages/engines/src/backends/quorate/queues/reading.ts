@@ -1,13 +1,13 @@
 /** Counts and lists the jobs of a queue. The cluster counts a range of keys in logarithmic time. */
 import type { QueueCounts, QueueJobState, QueueStore, StoredQueueJob } from '../../../ports/queue-store.ts';
-import { exceeds, rankKey, storedOf, timeKey } from '../../queue-model/job.ts';
+import { beyondRank, exceeds, storedOf, timeKey } from '../../queue-model/job.ts';
 import { fitting } from '../../queue-model/reading.ts';
 import { invalidCursor } from '../../support/queue-limits.ts';
 import { isFinished, type JobStage, WAITING_STAGES } from '../../support/queue-stages.ts';
 import type { JobTable, LoadedJob } from './job-table.ts';
 import { BACKLOG, idIn, stagePrefix } from './layout.ts';
 
-const CURSOR = /^([a-z]+)\/([\da-f]+)$/;
+const CURSOR = /^([a-z]+)\/(v?[\da-f]+)$/;
 
 export async function getJobs(
   table: JobTable,
@@ -24,6 +24,7 @@ async function withValues(
 ): Promise<StoredQueueJob[]> {
   const textOf = async (key: string): Promise<string | undefined> => (await table.directory.get(key))?.value;
   const stored = jobs.map(async ({ job, at }): Promise<StoredQueueJob[]> => {
+    if (job.stage === 'expired') return [];
     if (exceeds(job, valueMaxBytes)) return [storedOf(job, undefined, at.now)];
     // In this order, a result is missing only if the payload is too, because the job has been deleted.
     const result =
@@ -34,7 +35,7 @@ async function withValues(
   return (await Promise.all(stored)).flat();
 }
 
-/** Looks at the first job of each stage and priority. */
+/** Looks at the first job of each stage, version and priority. */
 export async function waitingMs(table: JobTable): Promise<number> {
   const dueTimes = WAITING_STAGES.map(async (stage) => {
     let since = Number.POSITIVE_INFINITY;
@@ -43,7 +44,7 @@ export async function waitingMs(table: JobTable): Promise<number> {
       const [first] = await table.load(entries.map(({ key }) => idIn(key)));
       if (first?.job.stage === stage) since = Math.min(since, first.job.due);
       if (entries.length === 0 || stage === 'delayed' || stage === 'blocked') return since;
-      from = `${entries[0]!.key.slice(stagePrefix(stage).length).slice(0, rankKey(0).length)}~`;
+      from = beyondRank(entries[0]!.key.slice(stagePrefix(stage).length));
     }
   });
   const since = Math.min(...(await Promise.all(dueTimes)));

@@ -8,10 +8,11 @@
  * A reservation is only advice, because each job is still claimed by compare-and-set. It expires soon, and a worker
  * that finds nothing else ignores it. So a worker that is paused or has crashed blocks no job.
  */
+import type { Span } from '../../queue-model/job.ts';
 import type { Operation } from '../client.ts';
-import type { Entry } from './directory.ts';
+import type { Entry, Page } from './directory.ts';
 import type { JobTable } from './job-table.ts';
-import { stagePrefix } from './layout.ts';
+import { stagePrefix, urgencyIn } from './layout.ts';
 
 const READY = stagePrefix('ready');
 /** The prefix of the reservations. It is also a key that each of them writes, so that only one succeeds at a time. */
@@ -25,12 +26,12 @@ const RESERVATION_MS = 1000;
 const ATTEMPTS_MAX = 8;
 
 /** The first index key of a part and the first one after it, without the prefix of the stage. */
-type Span = readonly [from: string, to: string];
+type Part = readonly [from: string, to: string];
 
 /** The value of `reserved/<claim id>`. */
 interface Reservation {
   readonly until: number;
-  readonly spans: readonly Span[];
+  readonly spans: readonly Part[];
 }
 
 export interface Choice {
@@ -42,23 +43,56 @@ export interface Choice {
   readonly release: readonly Operation[];
 }
 
-const spanOf = (part: readonly Entry[]): Span => [
+const boundsOf = (part: readonly Entry[]): Part => [
   part[0]!.key.slice(READY.length),
   `${part.at(-1)!.key.slice(READY.length)}\0`,
 ];
 
+/** Returns the first entries of the lists in the order in which their jobs should start. */
+function mostUrgent(lists: readonly (readonly Entry[])[], limit: number): readonly Entry[] {
+  if (lists.length === 1) return lists[0]!;
+  return lists
+    .flat()
+    .sort((a, b) => (urgencyIn(a.key) < urgencyIn(b.key) ? -1 : 1))
+    .slice(0, limit);
+}
+
+/** Reads the first jobs of a stage that have one of the wanted versions. */
+export async function scanClaimable(
+  { directory }: JobTable,
+  stage: 'ready' | 'suspect',
+  wanted: readonly Span[],
+  limit: number,
+): Promise<Page> {
+  const pages = await Promise.all(wanted.map((span) => directory.scan(stagePrefix(stage), { limit, ...span })));
+  return {
+    revision: Math.max(...pages.map(({ revision }) => revision)),
+    entries: mostUrgent(
+      pages.map(({ entries }) => entries),
+      limit,
+    ),
+    count: pages.reduce((sum, { count }) => sum + count, 0),
+  };
+}
+
 /**
  * Returns up to `limit` jobs, and none only if no job is ready. Returns undefined if the queue is paused.
  *
+ * @param wanted The parts of the index with the versions that the worker can run.
  * @param claimId Without it, the first jobs are chosen, and no reservation is made or observed.
  */
-export async function chooseReady(table: JobTable, limit: number, claimId?: string): Promise<Choice | undefined> {
+export async function chooseReady(
+  table: JobTable,
+  wanted: readonly Span[],
+  limit: number,
+  claimId?: string,
+): Promise<Choice | undefined> {
   const { directory } = table;
   const own = RESERVED + claimId;
   for (let attempt = 1; ; attempt++) {
     const [paused, head, reserved] = await Promise.all([
       directory.get('paused'),
-      directory.scan(READY, { limit: claimId === undefined ? limit : Math.min(limit, RESERVED_JOBS_MIN - 1) }),
+      scanClaimable(table, 'ready', wanted, claimId === undefined ? limit : Math.min(limit, RESERVED_JOBS_MIN - 1)),
       claimId === undefined ? undefined : directory.scan(RESERVED, { limit: 1 + RESERVATIONS_MAX }),
     ]);
     if (paused !== undefined) return undefined;
@@ -68,11 +102,11 @@ export async function chooseReady(table: JobTable, limit: number, claimId?: stri
     const isWhole = head.entries.length === Math.min(limit, head.count);
     if (head.count === 0 || (isWhole && spans.length === 0)) return { entries: head.entries, revision, release };
 
-    const parts = await readAround(table, spans, limit);
-    const entries = parts.length === 0 ? head.entries : parts.flat();
+    const parts = await readAround(table, wanted, spans, limit);
+    const entries = parts.length === 0 ? head.entries : mostUrgent(parts, limit);
     if (entries.length < RESERVED_JOBS_MIN || attempt === ATTEMPTS_MAX) return { entries, revision, release };
 
-    const reservation: Reservation = { until: table.now + RESERVATION_MS, spans: parts.map(spanOf) };
+    const reservation: Reservation = { until: table.now + RESERVATION_MS, spans: parts.map(boundsOf) };
     const writes = [
       directory.put(RESERVED, ''),
       directory.put(own, JSON.stringify(reservation)),
@@ -88,9 +122,10 @@ function reservationsIn(
   entries: readonly Entry[],
   own: string,
   now: number,
-): { readonly epoch: number; readonly spans: readonly Span[]; readonly outdated: readonly string[] } {
+): { readonly epoch: number; readonly spans: readonly Part[]; readonly outdated: readonly string[] } {
   let epoch = 0;
-  const [spans, outdated]: [Span[], string[]] = [[], []];
+  const spans: Part[] = [];
+  const outdated: string[] = [];
   for (const { key, value, revision } of entries) {
     if (key === RESERVED) {
       epoch = revision;
@@ -105,19 +140,25 @@ function reservationsIn(
   return { epoch, spans: spans.sort(([a], [b]) => (a < b ? -1 : 1)), outdated };
 }
 
-/** Reads the first `limit` ready jobs outside the spans. Returns a list for each gap that has some. */
-async function readAround({ directory }: JobTable, spans: readonly Span[], limit: number): Promise<Entry[][]> {
-  const gaps: { readonly from: string; readonly to?: string }[] = [];
-  let from = '';
-  for (const [start, end] of spans) {
-    if (from < start) gaps.push({ from, to: start });
-    if (from < end) from = end;
+/** Reads the first `limit` wanted jobs outside the reserved parts. Returns a list for each gap that has some. */
+async function readAround(
+  { directory }: JobTable,
+  wanted: readonly Span[],
+  reserved: readonly Part[],
+  limit: number,
+): Promise<Entry[][]> {
+  const gaps: Span[] = [];
+  for (const span of wanted) {
+    let { from } = span;
+    for (const [start, end] of reserved) {
+      if (start >= span.to) break;
+      if (from < start) gaps.push({ from, to: start });
+      if (from < end) from = end;
+    }
+    if (from < span.to) gaps.push({ from, to: span.to });
   }
-  const pages = await Promise.all([...gaps, { from }].map((gap) => directory.scan(READY, { limit, ...gap })));
-  let left = limit;
-  return pages.flatMap(({ entries }) => {
-    const part = entries.slice(0, left);
-    left -= part.length;
-    return part.length === 0 ? [] : [part];
-  });
+  const pages = await Promise.all(gaps.map((gap) => directory.scan(READY, { limit, ...gap })));
+  const lists = pages.map(({ entries }) => entries);
+  const chosen = new Set(mostUrgent(lists, limit));
+  return lists.map((list) => list.filter((entry) => chosen.has(entry))).filter((part) => part.length > 0);
 }

@@ -25,24 +25,37 @@ export const HASHES = ['meta', 'jobs', 'data', 'results', 'dedupe', 'slots', 'li
  * - `ranks`: those of unordered keys again, as `<length of key>:<key><rank of priority><ref>`. Earlier releases do not
  *   maintain it, so a job may lack its member, and a member may outlive its job's place in the line.
  * - `claims`: the running jobs, as `<claim id><ref>`.
+ * - `offers`: the jobs of the stage `versioned`, as `<r or s for a suspect><version><rank of priority><position><ref>`.
  */
-export const INDEXES = ['lines', 'ranks', 'claims'] as const;
+export const INDEXES = ['lines', 'ranks', 'claims', 'offers'] as const;
 
 /**
  * Each job is in exactly one of these sorted sets.
  *
  * - `ready`, `suspect`: it can be claimed. The score combines its priority and position.
+ * - `versioned`: likewise, but it has a version. Claims find it through `offers`.
  * - `blocked`: it is due, but has no slot of its key.
  * - The others are scored by the job's `due`.
  */
-export const STAGES = ['ready', 'suspect', 'blocked', 'delayed', 'running', 'completed', 'dead', 'cancelled'] as const;
+export const STAGES = [
+  'ready',
+  'suspect',
+  'versioned',
+  'blocked',
+  'delayed',
+  'running',
+  'completed',
+  'dead',
+  'cancelled',
+  'expired',
+] as const;
 
 export const SEQ_DIGITS = 12;
 
 /** A value of the hash `jobs`, as JSON. Fields that have their default are left out. */
 export interface JobRecord {
   readonly ref: string;
-  readonly stage: JobStage;
+  readonly stage: JobStage | 'versioned';
   readonly added: number;
   /** When it may run, when its claim expires, or when it finished. */
   readonly due: number;
@@ -67,7 +80,15 @@ export interface JobRecord {
   /** The number of records in its journal, and in its inbox. */
   readonly journal?: number;
   readonly inbox?: number;
+  /** In hexadecimal digits of fixed length, because Lua encodes only 14 digits of a number. */
+  readonly version?: string;
+  /** Its member of `offers`. */
+  readonly offer?: string;
+  /** Set if its id was derived from a name. */
+  readonly named?: true;
 }
+
+export const versionText = (version: number): string => version.toString(16).padStart(13, '0');
 
 const SUFFIXES = [...HASHES, ...INDEXES, ...STAGES];
 

@@ -5,6 +5,7 @@
  * each Redis key, whatever the number of jobs.
  */
 import { PRIORITY_MAX, SUSPECT_CRASHES } from '../../../ports/queue-store.ts';
+import { ENDED_STATES } from '../../support/queue-stages.ts';
 import { FORMAT, HASHES, INDEXES, SEQ_DIGITS, STAGES } from './layout.ts';
 
 /** A priority outweighs any difference of positions. */
@@ -41,7 +42,8 @@ local function idOf(ref) return string.sub(ref, ${SEQ_DIGITS + 1}) end
 local function recordField(id, list, position) return id .. '/' .. list .. '/' .. position end
 local function seqOf(job) return tonumber(string.sub(job.ref, 1, ${SEQ_DIGITS}), 16) end
 
-local function isFinished(job) return job.stage == 'completed' or job.stage == 'dead' or job.stage == 'cancelled' end
+local ENDED = {${ENDED_STATES.map((state) => `${state} = true`)}}
+local function hasEnded(job) return ENDED[job.stage] end
 
 -- Sets a field of a hash or the score of a member. False removes it.
 local function write(key, field, value)
@@ -131,6 +133,8 @@ local touched, slotChanges = {}, {}
 -- Whether to wake idle workers, whether they may have been idle, and the earliest time that was scheduled.
 local wakes, hadNoneReady, earliest = false, nil, nil
 local hasFinished = false
+-- By the prefix of a version in OFFERS, whether it had no job.
+local hadNoOffer = {}
 
 local function nextPosition()
   position = position + 1
@@ -140,6 +144,7 @@ end
 
 local function move(job, stage, score)
   if job.stage == 'running' then write(CLAIMS, job.claim .. job.ref, false) end
+  if job.offer then write(OFFERS, job.offer, false); job.offer = nil end
   if job.stage then write(STAGE[job.stage], job.ref, false) end
   write(STAGE[stage], job.ref, score)
   job.stage = stage
@@ -166,6 +171,23 @@ local function setTurn(job, turn)
   job.turn = turn
 end
 
+local function firstIn(index, prefix, count)
+  return redis.call('zrangebylex', index, '[' .. prefix, '(' .. prefix .. 'g', 'limit', '0', count)
+end
+
+-- Makes a job claimable, at a place among those of its priority.
+local function offer(job, place)
+  local isSuspect, priority = (job.crashes or 0) >= ${SUSPECT_CRASHES}, job.priority or 0
+  move(job, job.version and 'versioned' or isSuspect and 'suspect' or 'ready', place - priority * ${PRIORITY_WEIGHT})
+  if job.version then
+    local prefix = (isSuspect and 's' or 'r') .. job.version
+    if hadNoOffer[prefix] == nil then hadNoOffer[prefix] = not firstIn(OFFERS, prefix, 1)[1] end
+    job.offer = prefix .. string.format('%03x%0${SEQ_DIGITS}x', ${PRIORITY_MAX} - priority, place) .. job.ref
+    write(OFFERS, job.offer, '0')
+  elseif isSuspect then wakes = true
+  elseif hadNoneReady == nil then hadNoneReady = redis.call('exists', STAGE.ready) == 0 end
+end
+
 -- Puts an unfinished job where it has to wait next. Without a place, a job that is ready goes last.
 local function schedule(job, due, place)
   job.due = due
@@ -176,10 +198,7 @@ local function schedule(job, due, place)
     return move(job, 'delayed', due)
   end
   if needsSlot then return move(job, 'blocked', '0') end
-  local isSuspect = (job.crashes or 0) >= ${SUSPECT_CRASHES}
-  if isSuspect then wakes = true
-  elseif hadNoneReady == nil then hadNoneReady = redis.call('exists', STAGE.ready) == 0 end
-  move(job, isSuspect and 'suspect' or 'ready', (place or nextPosition()) - (job.priority or 0) * ${PRIORITY_WEIGHT})
+  offer(job, place or nextPosition())
 end
 
 local function freeDedupeKey(job)
@@ -187,16 +206,12 @@ local function freeDedupeKey(job)
   job.dedupe = nil
 end
 
-local function finish(job, stage)
+local function finish(job, stage, keepsSlot)
   job.due, hasFinished = now, true
   move(job, stage, now)
   job.claim = nil
   freeDedupeKey(job)
-  setTurn(job, nil)
-end
-
-local function firstIn(index, line, count)
-  return redis.call('zrangebylex', index, '[' .. line, '(' .. line .. 'g', 'limit', '0', count)
+  if not keepsSlot then setTurn(job, nil) end
 end
 
 local function idInLine(line, member) return string.sub(member, #line + ${SEQ_DIGITS + 1}, #line + ${SEQ_DIGITS + 24}) end
@@ -255,6 +270,7 @@ end
 -- Ends a script that changes jobs. Workers that are busy come back by themselves, so most changes publish nothing.
 local function commit()
   assignSlots()
+  for prefix, hadNone in pairs(hadNoOffer) do wakes = wakes or (hadNone and firstIn(OFFERS, prefix, 1)[1]) end
   if wakes or (hadNoneReady and redis.call('exists', STAGE.ready) == 1) or (earliest and earliest == firstScore('delayed')) then
     -- If this user may not publish, workers poll.
     redis.pcall('publish', ARGV[1], ARGV[2])

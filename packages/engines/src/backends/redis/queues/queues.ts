@@ -3,7 +3,7 @@
 import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
 import type {
   ClaimedQueueJob,
-  FinishedJobState,
+  EndedJobState,
   NewQueueJob,
   QueueClaim,
   QueueClaimRequest,
@@ -16,21 +16,22 @@ import type {
   QueueSettlement,
   QueueStore,
   StoredQueueJob,
+  UnclaimedCancellation,
 } from '../../../ports/queue-store.ts';
 import { Notifier } from '../../../runtime/async/notifier.ts';
 import type { EngineEnv } from '../../../runtime/async/time.ts';
 import { AddBatcher } from '../../support/add-batcher.ts';
 import { ChannelProof, ECHO_MS } from '../../support/channel-proof.ts';
 import { pageOf } from '../../support/journal-pages.ts';
-import { CLAIM_MAX, invalidCursor } from '../../support/queue-limits.ts';
+import { CLAIM_MAX, invalidCursor, jobStopping } from '../../support/queue-limits.ts';
 import { isBareCompletion, isOnePlainJob } from '../../support/queue-short-paths.ts';
-import { isFinished, type JobStage, publicState, WAITING_STAGES } from '../../support/queue-stages.ts';
+import { isFinished, publicState, WAITING_STAGES } from '../../support/queue-stages.ts';
 import type { ReleaseSubscription } from '../../support/release-subscription.ts';
 import type { Run, Script } from '../client.ts';
 import { type RedisSubscriber, turnsOn } from '../subscriber.ts';
 import { QueueDirectory } from './directory.ts';
 import * as journals from './journals.ts';
-import { type JobRecord, queueKey, queueKeys, SEQ_DIGITS } from './layout.ts';
+import { type JobRecord, queueKey, queueKeys, SEQ_DIGITS, versionText } from './layout.ts';
 import { ENDINGS } from './library.ts';
 import * as scripts from './scripts.ts';
 
@@ -49,7 +50,7 @@ interface Found {
 
 const storedOf = ({ now, found = [] }: Found): StoredQueueJob[] =>
   found.map(({ job, data, result, isAbridged }) => {
-    const state = publicState(job.stage, job.due <= now);
+    const state = publicState(job.stage === 'versioned' ? 'ready' : job.stage, job.due <= now);
     return {
       id: job.ref.slice(SEQ_DIGITS),
       data,
@@ -81,6 +82,9 @@ const inputOfJob = (job: NewQueueJob): object => ({
   limit: job.key === undefined ? undefined : job.keyConcurrentMax,
   dedupe: job.dedupeKey,
   replaces: job.replaces || undefined,
+  version: job.version && versionText(job.version),
+  named: job.isNamed || undefined,
+  replacesCancelled: job.replacesCancelled,
 });
 
 /** Returns false if it would repeat the previous settlement, as most do in a batch. */
@@ -93,6 +97,7 @@ function inputOfSettlement(settlement: QueueSettlement, previous: QueueSettlemen
     id: undefined,
     delayMs: 'delayMs' in settlement ? Math.ceil(settlement.delayMs) : undefined,
     error: 'error' in settlement ? JSON.stringify(settlement.error) : undefined,
+    version: 'version' in settlement ? settlement.version && versionText(settlement.version) : undefined,
   };
 }
 
@@ -159,8 +164,13 @@ export class RedisQueues implements QueueStore {
 
   async #add(queue: string, jobs: readonly NewQueueJob[]): Promise<readonly string[]> {
     if (isOnePlainJob(jobs) && jobs[0]!.priority === 0) return this.#addPlain(queue, jobs[0]!);
-    type Reply = { readonly isNew: boolean; readonly twins?: Readonly<Record<string, string>> };
-    const { isNew, twins } = await this.#change<Reply>(scripts.ADD, queue, jobs.map(inputOfJob));
+    type Reply = {
+      readonly isNew: boolean;
+      readonly twins?: Readonly<Record<string, string>>;
+      readonly isStopping?: true;
+    };
+    const { isNew, twins, isStopping } = await this.#change<Reply>(scripts.ADD, queue, jobs.map(inputOfJob));
+    if (isStopping) throw jobStopping();
     await this.#directory.register(queue, isNew);
     return jobs.map(({ id }) => twins?.[id] ?? id);
   }
@@ -184,7 +194,12 @@ export class RedisQueues implements QueueStore {
     const reply = await this.#call<Reply>(scripts.EXCHANGE, queue, {
       ids: settlements.map(({ id }) => id),
       settlements: settlements.map((each, at) => inputOfSettlement(each, settlements[at - 1])),
-      claim: claim && { ...claim, limit: Math.min(claim.limit, CLAIM_MAX), ttlMs: Math.ceil(claim.ttlMs) },
+      claim: claim && {
+        ...claim,
+        limit: Math.min(claim.limit, CLAIM_MAX),
+        ttlMs: Math.ceil(claim.ttlMs),
+        versions: claim.versions?.map(versionText),
+      },
     });
     // This worker will not take the jobs that it has returned or unblocked.
     if (claim === undefined && settlements.length > 0) this.#local.notify(queue);
@@ -217,8 +232,8 @@ export class RedisQueues implements QueueStore {
     return hasMore;
   }
 
-  cancel(queue: string, ids: readonly string[]): Promise<number> {
-    return this.#change(scripts.CANCEL, queue, [...new Set(ids)]);
+  cancel(queue: string, ids: readonly string[], unclaimed?: UnclaimedCancellation): Promise<number> {
+    return this.#change(scripts.CANCEL, queue, { ids: [...new Set(ids)], result: unclaimed?.result });
   }
 
   redrive(queue: string, which: readonly string[] | number): Promise<number> {
@@ -226,7 +241,7 @@ export class RedisQueues implements QueueStore {
     return this.#change(scripts.REDRIVE, queue, input);
   }
 
-  purge(queue: string, state: FinishedJobState, limit: number): Promise<number> {
+  purge(queue: string, state: EndedJobState, limit: number): Promise<number> {
     return this.#call(scripts.PURGE, queue, { state, limit });
   }
 
@@ -255,9 +270,9 @@ export class RedisQueues implements QueueStore {
     cursor?: string,
     valueMaxBytes?: number,
   ): ReturnType<QueueStore['list']> {
-    const stages = state === 'waiting' ? WAITING_STAGES : [state];
+    const stages: readonly string[] = state === 'waiting' ? [...WAITING_STAGES, 'versioned'] : [state];
     const [, stage, score, ref] = CURSOR.exec(cursor ?? '') ?? [];
-    const first = cursor === undefined ? 0 : stages.indexOf(stage as JobStage);
+    const first = cursor === undefined ? 0 : stages.indexOf(stage!);
     if (first < 0) throw invalidCursor(cursor);
     const reply = await this.#call<Found>(scripts.LIST, queue, {
       stages: stages.slice(first),

@@ -8,9 +8,56 @@ import { LIBRARY, PRIORITY_WEIGHT, READ_META } from './library.ts';
 
 const queueScript = (body: string): Script => scriptOf(LIBRARY + body);
 
-/** Input: the jobs. Returns whether the queue is new, and the twins of the duplicates by their id. */
-export const ADD: Script = queueScript(`
-local existing, twins = readFields(JOBS, map(input, function(new) return new.id end)), {}
+const DELETION = `
+-- With keepsIds, a named job expires instead. The script must commit afterwards.
+local function delete(stage, refs, keepsIds)
+  local ids, gone, records = map(refs, idOf), {}, {}
+  callInParts('zrem', STAGE[stage], refs)
+  local jobs = (keepsIds or stage == 'dead' or redis.call('exists', LISTS) == 1) and load(ids) or {}
+  for i, id in ipairs(ids) do
+    local job = jobs[i]
+    loaded[id] = nil
+    if job then
+      for _, list in ipairs({'journal', 'inbox'}) do
+        for position = 0, (job[list] or 0) - 1 do records[#records + 1] = recordField(id, list, position) end
+      end
+      setTurn(job, nil)
+    end
+    if job and job.named and keepsIds then move({ref = job.ref, added = job.added, due = job.due, size = 0}, 'expired', job.due)
+    else gone[#gone + 1] = id end
+  end
+  callInParts('hdel', LISTS, records)
+  callInParts('hdel', JOBS, gone)
+  for _, key in ipairs({DATA, RESULTS}) do callInParts('hdel', key, ids) end
+  return #ids
+end
+
+local function deleteOldest(stage, limit, keepsIds)
+  return limit > 0 and delete(stage, redis.call('zrange', STAGE[stage], 0, limit - 1), keepsIds) or 0
+end
+
+local function commitAndDeleteIfUnused()
+  commit()
+  if not paused and redis.call('exists', JOBS) == 0 then redis.call('unlink', unpack(KEYS)) end
+end
+`;
+
+/**
+ * Input: the jobs. Returns whether the queue is new, and the twins of the duplicates by their id. Returns only
+ * `isStopping` if a job has to replace one that is still running.
+ */
+export const ADD: Script = queueScript(`${DELETION}
+local existing, twins, cancelled = load(map(input, function(new) return new.id end)), {}, {}
+for i, new in ipairs(input) do
+  local job = new.replacesCancelled and existing[i]
+  if job and job.stage == 'running' and job.cancelling then return cjson.encode({isStopping = true}) end
+  if job and job.stage == 'cancelled' then cancelled[#cancelled + 1], existing[i] = job.ref, false end
+end
+if cancelled[1] then
+  -- A full server must refuse this script, which it does only if the first write is not a deletion.
+  redis.call('hset', META, 'position', position)
+  delete('cancelled', cancelled)
+end
 for i, new in ipairs(input) do
   local due = math.max(now + (new.delay or 0), new.runAt or 0)
   local twinId = not existing[i] and new.dedupe and redis.call('hget', DEDUPE, new.dedupe)
@@ -25,7 +72,8 @@ for i, new in ipairs(input) do
   elseif not existing[i] then
     local seq = nextPosition()
     local job = {ref = string.format('%0${SEQ_DIGITS}x', seq) .. new.id, added = now, size = #new.data,
-      priority = new.priority, options = new.options, key = new.key, limit = new.limit, dedupe = new.dedupe}
+      priority = new.priority, options = new.options, key = new.key, limit = new.limit, dedupe = new.dedupe,
+      version = new.version, named = new.named}
     loaded[new.id] = job
     write(DATA, new.id, new.data)
     if new.dedupe then write(DEDUPE, new.dedupe, new.id) end
@@ -90,7 +138,8 @@ local function settle(job, outcome)
   if kind == 'complete' then return finish(job, outcome.isAbandoned and 'cancelled' or 'completed') end
   if outcome.inboxSeen and (job.inbox or 0) > outcome.inboxSeen then outcome.delayMs = 0 end
   if job.cancelling then return finish(job, 'cancelled') end
-  if kind == 'fail' then return finish(job, 'dead') end
+  if kind == 'fail' then return finish(job, 'dead', outcome.keepsSlot and job.limit == 1) end
+  job.version = outcome.version or job.version
   local yieldsSlot = kind == 'retry' or (outcome.yieldsSlot and outcome.delayMs > 0)
   if yieldsSlot and job.key and job.limit > 1 then setTurn(job, nil) end
   schedule(job, now + outcome.delayMs, kind == 'release' and outcome.delayMs == 0 and seqOf(job))
@@ -106,12 +155,32 @@ local function reclaim(claim)
   return jobs
 end
 
+-- Returns the first jobs of a stage, ready or suspect, that have no version or one of these.
+local function claimable(stage, versions, limit)
+  local jobs = firstUpTo(stage, '+inf', limit)
+  if not versions then return jobs end
+  local scores = {}
+  for _, job in ipairs(jobs) do scores[job] = tonumber(redis.call('zscore', STAGE[stage], job.ref)) end
+  for _, version in ipairs(versions) do
+    local prefix = string.sub(stage, 1, 1) .. version
+    local members = firstIn(OFFERS, prefix, limit)
+    for i, job in ipairs(load(map(members, function(member) return string.sub(member, -24) end))) do
+      if job then
+        local place = tonumber(string.sub(members[i], #prefix + 4, #prefix + ${3 + SEQ_DIGITS}), 16)
+        jobs[#jobs + 1], scores[job] = job, place - (job.priority or 0) * ${PRIORITY_WEIGHT}
+      else write(OFFERS, members[i], false) end
+    end
+  end
+  table.sort(jobs, function(a, b) return scores[a] < scores[b] end)
+  return {unpack(jobs, 1, math.min(#jobs, limit))}
+end
+
 local function claimNext(claim)
   local limit = claim.limit
   if claim.runningMax then limit = math.min(limit, claim.runningMax - redis.call('zcard', STAGE.running)) end
   if limit <= 0 then return {} end
-  local found = claim.acceptsSuspect and firstUpTo('suspect', '+inf', 1) or {}
-  for _, job in ipairs(firstUpTo('ready', '+inf', limit - #found)) do found[#found + 1] = job end
+  local found = claim.acceptsSuspect and claimable('suspect', claim.versions, 1) or {}
+  for _, job in ipairs(claimable('ready', claim.versions, limit - #found)) do found[#found + 1] = job end
   local jobs, size = {}, 0
   for i, job in ipairs(found) do
     size = size + job.size + #(job.options or '')
@@ -166,30 +235,6 @@ end
 flush()
 return cjson.encode({lost = lost[1] and lost, cancelled = cancelled[1] and cancelled})`);
 
-const DELETION = `
-local function delete(stage, refs)
-  local ids = map(refs, idOf)
-  callInParts('zrem', STAGE[stage], refs)
-  local records = {}
-  for i, job in ipairs(redis.call('exists', LISTS) == 1 and load(ids) or {}) do
-    for _, list in ipairs({'journal', 'inbox'}) do
-      for position = 0, (job and job[list] or 0) - 1 do records[#records + 1] = recordField(ids[i], list, position) end
-    end
-  end
-  callInParts('hdel', LISTS, records)
-  for _, key in ipairs({JOBS, DATA, RESULTS}) do callInParts('hdel', key, ids) end
-  return #ids
-end
-
-local function deleteOldest(stage, limit)
-  return limit > 0 and delete(stage, redis.call('zrange', STAGE[stage], 0, limit - 1)) or 0
-end
-
-local function deleteIfUnused()
-  if not paused and redis.call('exists', JOBS) == 0 then redis.call('unlink', unpack(KEYS)) end
-end
-`;
-
 /** Input: the retention. Returns whether old jobs remain, and whether the queue exists. */
 export const MAINTAIN: Script = queueScript(`${DELETION}
 allowWhenFull()
@@ -198,50 +243,51 @@ for _, job in ipairs(firstUpTo('running', now, ${MAINTAIN_MAX})) do
   if job.cancelling then finish(job, 'cancelled') else schedule(job, now, seqOf(job)) end
 end
 for _, job in ipairs(firstUpTo('delayed', now, ${MAINTAIN_MAX})) do schedule(job, job.due) end
-commit()
-local function deleteOld(stage, keepMs, keepMax)
+assignSlots()
+local function deleteOld(stage, keepMs, keepMax, keepsIds)
   local old = redis.call('zcount', STAGE[stage], '-inf', now - keepMs)
   local excess = keepMax and redis.call('zcard', STAGE[stage]) - keepMax or 0
-  return deleteOldest(stage, math.min(math.max(old, excess), ${MAINTAIN_MAX}))
+  return deleteOldest(stage, math.min(math.max(old, excess), ${MAINTAIN_MAX}), keepsIds)
 end
 local most = math.max(
-  deleteOld('completed', input.keepMs, input.keepMax),
+  deleteOld('expired', input.keepIdsMs or input.keepMs),
+  deleteOld('completed', input.keepMs, input.keepMax, input.keepIdsMs),
   deleteOld('cancelled', input.keepMs, input.keepMax),
   deleteOld('dead', input.keepDeadMs, input.keepDeadMax))
-deleteIfUnused()
+commitAndDeleteIfUnused()
 return cjson.encode({hasMore = most == ${MAINTAIN_MAX}, exists = redis.call('exists', META) == 1})`);
 
 /** Input: `state` and `limit`. */
 export const PURGE: Script = queueScript(`${DELETION}
 local count = deleteOldest(input.state, input.limit)
-deleteIfUnused()
+commitAndDeleteIfUnused()
 return count`);
 
 /** Input: the ids. */
 export const DELETE: Script = queueScript(`${DELETION}
 local count = 0
 for _, job in ipairs(load(input)) do
-  if job and isFinished(job) then count = count + delete(job.stage, {job.ref}) end
+  if job and hasEnded(job) then count = count + delete(job.stage, {job.ref}) end
 end
-deleteIfUnused()
+commitAndDeleteIfUnused()
 return count`);
 
 /** Input: `ids`, and optionally a `priority` and when the jobs are `due`. */
 export const UPDATE: Script = queueScript(`
 local function setPriority(job, priority)
-  local raised, isInLine = priority - (job.priority or 0), job.turn == 'line'
+  local former, isInLine = job.priority or 0, job.turn == 'line'
   if isInLine then writeLine(job, false) end
   job.priority, changed[job] = priority, true
   if isInLine then writeLine(job, true) end
-  if job.stage == 'ready' or job.stage == 'suspect' then
-    write(STAGE[job.stage], job.ref, redis.call('zscore', STAGE[job.stage], job.ref) - raised * ${PRIORITY_WEIGHT})
+  if job.stage == 'ready' or job.stage == 'suspect' or job.stage == 'versioned' then
+    offer(job, redis.call('zscore', STAGE[job.stage], job.ref) + former * ${PRIORITY_WEIGHT})
   end
 end
 
 allowWhenFull()
 local count, due = 0, input.due and math.max(now + input.due.delayMs, input.due.runAtMs or 0)
 for _, job in ipairs(load(input.ids)) do
-  if job and job.stage ~= 'running' and not isFinished(job) then
+  if job and job.stage ~= 'running' and not hasEnded(job) then
     count = count + 1
     if input.priority then setPriority(job, input.priority) end
     if due and due > now and job.key and job.limit > 1 then setTurn(job, nil) end
@@ -257,17 +303,17 @@ allowWhenFull()
 paused, wakes = input.isPaused, not input.isPaused
 write(META, 'format', ${FORMAT})
 write(META, 'paused', paused and '1')
-commit()
-deleteIfUnused()
+commitAndDeleteIfUnused()
 return 0`);
 
-/** Input: the ids. */
+/** Input: `ids`, and a `result` if only jobs that have never been claimed are cancelled. */
 export const CANCEL: Script = queueScript(`
 allowWhenFull()
 local count = 0
-for _, job in ipairs(load(input)) do
-  if job and not isFinished(job) then
+for _, job in ipairs(load(input.ids)) do
+  if job and not hasEnded(job) and not (input.result and job.started) then
     count = count + 1
+    if input.result then write(RESULTS, idOf(job.ref), input.result) end
     if job.stage == 'running' then job.cancelling, changed[job] = true, true else finish(job, 'cancelled') end
   end
 end
@@ -302,7 +348,7 @@ end
 /** Input: `ids` and `valueMaxBytes`. Returns `now` and `found`. */
 export const GET: Script = queueScript(`${DESCRIBE}
 local found = {}
-for _, job in ipairs(load(input.ids)) do found[#found + 1] = job and describe(job) or nil end
+for _, job in ipairs(load(input.ids)) do found[#found + 1] = job and job.stage ~= 'expired' and describe(job) or nil end
 return cjson.encode({now = now, found = found[1] and found})`);
 
 /**
@@ -348,7 +394,7 @@ return cjson.encode({now = now, found = found[1] and found})`);
 /** Looks at the first job of each stage and priority. */
 export const WAITING_MS: Script = queueScript(`
 local since = math.min(now, firstScore('delayed') or now)
-for _, stage in ipairs({'blocked', 'suspect', 'ready'}) do
+for _, stage in ipairs({'blocked', 'suspect', 'ready', 'versioned'}) do
   local from = '-inf'
   while true do
     local ref, score = unpack(redis.call('zrangebyscore', STAGE[stage], from, '+inf', 'withscores', 'limit', 0, 1))
@@ -365,6 +411,6 @@ export const COUNTS: Script = queueScript(`
 local function count(stage) return redis.call('zcard', STAGE[stage]) end
 local due = redis.call('zcount', STAGE.delayed, '-inf', now)
 return cjson.encode({
-  waiting = count('ready') + count('suspect') + count('blocked') + due, delayed = count('delayed') - due,
+  waiting = count('ready') + count('suspect') + count('versioned') + count('blocked') + due, delayed = count('delayed') - due,
   running = count('running'), completed = count('completed'), dead = count('dead'), cancelled = count('cancelled'),
   isPaused = paused ~= false})`);

@@ -36,6 +36,8 @@ export function decodeJob(record: string): EveryField {
     error: next(),
     journal: next(),
     inbox: next(),
+    version: next(),
+    named: next(),
   };
 }
 

@@ -43,8 +43,8 @@ export const completeJob = (sql: Sql, queue: string, claim: QueueClaim, result: 
 export const appendRecord = (sql: Sql, queue: string, write: JournalWrite): boolean =>
   onQueue(sql, queue, (model) => append(model, write)?.isNew === true);
 
-/** Whether a worker could claim a job now. */
-export const hasClaimable = ({ table }: QueueModel): boolean =>
+/** Whether some worker could claim a job now. */
+const hasClaimable = ({ table }: QueueModel): boolean =>
   table.count(inStage('ready'), 1) + table.count(inStage('suspect'), 1) > 0 && !table.isPaused;
 
 export class SqliteQueues extends ModelQueues<SqliteDatabase> {

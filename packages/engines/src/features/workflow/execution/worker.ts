@@ -10,7 +10,6 @@ import type { Definition, WorkflowWorkOptions } from '../options.ts';
 import { FORMAT, jobIdOf, type RunData } from '../storage/format.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { Activation, type WorkerState } from './activation.ts';
-import { ForeignRuns } from './foreign-runs.ts';
 
 const OPTIONS: Names<WorkflowWorkOptions> = {
   concurrentMax: true,
@@ -20,33 +19,37 @@ const OPTIONS: Names<WorkflowWorkOptions> = {
   signal: true,
 };
 const KEEP_MS = 30 * 86_400_000;
+/** How long a run in a format that this release does not know is put off. */
+const NEWER_FORMAT_DELAY_MS = 30_000;
 
 export function startWorker(definition: Definition, store: RunStore, options: WorkflowWorkOptions): QueueWorker {
   checkKnown('workflow.work', options, OPTIONS);
   const { context, name } = definition;
-  const { concurrentMax, ttlMs = 10_000, pollMs, keepMs = KEEP_MS } = options;
+  const { concurrentMax, ttlMs = 10_000, pollMs, keepMs } = options;
   const draining = new AbortController();
   const state: WorkerState = { definition, store, ttlMs, pollMs: pollMs ?? 1000, draining: draining.signal };
-  const foreignRuns = new ForeignRuns();
 
-  const putOff = ({ id, format, version }: RunData): QueueOutcome => {
-    const what =
-      format > FORMAT ? 'a newer release of Quorate' : `version ${version}, which this process does not have`;
-    const advice = format > FORMAT ? 'upgrade this process' : 'unless a deployment is under way, pass it in before';
-    const message = `run ${id} of workflow ${name} needs ${what}, and is left to other workers: ${advice}`;
-    context.warnings.once('QUORATE_WORKFLOW', message, { key: `version ${name} ${format} ${version}` });
-    return { kind: 'release', delayMs: foreignRuns.delayMs(id, context.env.clock.monotonic()) };
+  const putOff = ({ id, format }: RunData): QueueOutcome => {
+    const message = `run ${id} of workflow ${name} needs a newer release of Quorate, and is left to other workers: upgrade this process`;
+    context.warnings.once('QUORATE_WORKFLOW', message, { key: `format ${name} ${format}` });
+    return { kind: 'release', delayMs: NEWER_FORMAT_DELAY_MS };
   };
   const execute = async (claim: HeldJob): Promise<QueueOutcome | undefined> => {
     const data = JSON.parse(claim.job.data) as RunData | null;
     if (typeof data?.format !== 'number') return { kind: 'fail', error: 'this job is not a run of a workflow' };
-    const run = data.format > FORMAT ? undefined : definition.functions.get(data.version);
-    return run === undefined ? putOff(data) : new Activation(state, claim, data).run(run);
+    if (data.format > FORMAT) return putOff(data);
+    const run = definition.functions.get(data.version);
+    // The job of a run that an earlier release has stored has no version yet, so any worker may claim it once.
+    if (run === undefined) return { kind: 'release', delayMs: 0, version: data.version };
+    return new Activation(state, claim, data).run(run);
   };
 
-  const forever = Number.MAX_SAFE_INTEGER;
   const workers = [
-    store.jobQueue.workOn(execute, { concurrentMax, ttlMs, pollMs, keepMs, keepDeadMs: forever, runMaxMs: forever }),
+    store.jobQueue.workOn(
+      execute,
+      { concurrentMax, ttlMs, pollMs, keepMs, runMaxMs: Number.MAX_SAFE_INTEGER },
+      { defaults: { keepMs: KEEP_MS }, versions: [...definition.functions.keys()] },
+    ),
   ];
   if (store.acceptsTransactions)
     workers.push(
