@@ -1,8 +1,13 @@
-import { expect, test } from 'vitest';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
 import { freePorts } from '../free-ports.ts';
-import { tarball, temporaryProjects } from './project.fixture.ts';
+import { PostgresServer, postgresPrograms } from '../peers/engines/postgres-server.fixture.ts';
+import { REPOSITORY, tarball, temporaryProjects } from './project.fixture.ts';
 
-const app = temporaryProjects()('nest');
+const projects = temporaryProjects();
+const app = projects('nest');
+const programs = postgresPrograms();
 
 const SERVICE = `
 import { Injectable, OnModuleDestroy } from '@nestjs/common';
@@ -97,14 +102,14 @@ export class MailController {
 export class MailModule {}`;
 
 const MAIL_SPEC = `
-import { type DynamicModule, Module, Scope } from '@nestjs/common';
+import { type DynamicModule, Module } from '@nestjs/common';
 import { Test } from '@nestjs/testing';
 import { Coordinator } from 'quorate/engines';
 import { memory } from 'quorate/engines/memory';
 import { CronRegistry, QuorateModule } from 'quorate/nestjs';
 import { sandbox } from 'quorate/testing';
 import request from 'supertest';
-import { EmailProcessor, Mailer, MailModule } from './mail';
+import { Mailer, MailModule } from './mail';
 
 async function start(root: DynamicModule) {
   const module = await Test.createTestingModule({ imports: [root, MailModule] }).compile();
@@ -145,13 +150,6 @@ it('starts no handlers with runHandlers: false', async () => {
   const app = await start(QuorateModule.forRootAsync({ useClass: Options }));
   expect(await app.get(Coordinator).cronJobs()).toEqual([]);
   await app.close();
-});
-
-it('refuses a processor that depends on the request', async () => {
-  const imports = [QuorateModule.forRoot({ coordinator: memory() })];
-  const providers = [EmailProcessor, { provide: Mailer, useClass: Mailer, scope: Scope.REQUEST }];
-  const module = await Test.createTestingModule({ imports, providers }).compile();
-  await expect(module.init()).rejects.toThrow('EmailProcessor.process() cannot run in the background');
 });`;
 
 test('a new NestJS 11 project builds, and tests with its default Jest configuration', async () => {
@@ -167,5 +165,36 @@ test('a new NestJS 11 project builds, and tests with its default Jest configurat
   app.write('shop/src/mail.spec.ts', MAIL_SPEC);
   await app.run('npm', ['--prefix', 'shop', 'run', 'build']);
   const report = await app.run('npm', ['--prefix', 'shop', '--silent', 'test', '--', '--json', 'reports', 'mail']);
-  expect(JSON.parse(report)).toMatchObject({ success: true, numPassedTests: 6 });
+  expect(JSON.parse(report)).toMatchObject({ success: true, numPassedTests: 5 });
 });
+
+test.skipIf(programs === undefined)(
+  "on NestJS 12, the manual's example starts twice, and jobs outlast TypeORM's module",
+  async () => {
+    const server = await PostgresServer.start(programs!);
+    onTestFinished(() => server.stop());
+    const project = projects('nest-12');
+    const nest = ['common', 'core', 'testing', 'typeorm'].map((name) => `@nestjs/${name}@12`);
+    const others = ['typeorm@1', 'reflect-metadata', 'rxjs', 'pg', '@types/pg', '@types/node@20'];
+    await project.npmInstall('--ignore-scripts', await tarball(project), ...nest, ...others);
+
+    const manual = readFileSync(join(REPOSITORY, 'docs/integrations/nestjs.md'), 'utf8');
+    project.write('example.mts', /^```ts.*?\n(.*?)^```$/ms.exec(manual)![1]!);
+    project.write('main.mts', readFileSync(new URL('testdata/nestjs.mts.txt', import.meta.url), 'utf8'));
+    const flags = ['--strict', '--skipLibCheck', '--target', 'es2022', '--module', 'nodenext', '--types', 'node'];
+    const decorators = ['--experimentalDecorators', '--emitDecoratorMetadata'];
+    await project.run(join(REPOSITORY, 'node_modules/.bin/tsc'), [
+      ...flags,
+      ...decorators,
+      '--ignoreConfig',
+      'main.mts',
+    ]);
+    const env = { PGHOST: server.host, PGPORT: `${server.port}`, PGUSER: 'postgres' };
+    expect((await project.run(process.execPath, ['main.mjs'], env)).split('\n')).toEqual([
+      'sending to ann@example.com',
+      'sending to bob@example.com',
+      'Quorate first: bootstrapped, started, queried',
+      'TypeORM first: bootstrapped, started, queried',
+    ]);
+  },
+);

@@ -100,6 +100,13 @@ export class Shutdown {
     for (const participant of [...this.#participants]) participant.drain?.();
   }
 
+  /** Step 1, and step 2 for jobs. A later `close` does not wait for them again. */
+  async finishJobs(jobsMs: number): Promise<void> {
+    this.stopTakingWork();
+    this.#beginGrace('jobsMs', jobsMs);
+    await Promise.allSettled([this.#waits.get('jobsMs')]);
+  }
+
   /** Runs the sequence. Without anything to wait for in steps 2 and 3, `closing` aborts within this call. */
   async close(timeoutMs: number, graces: Graces): Promise<void> {
     this.#drain(graces);
@@ -124,12 +131,14 @@ export class Shutdown {
     const waits = this.#waits;
     for (const each of this.#participants)
       if (each.finish !== undefined && !waits.has(each)) waits.set(each, each.finish());
-    for (const [grace, ms] of Object.entries(graces) as [Grace, number][]) {
-      const finished = (): Promise<void> => this.#emptied(({ running }) => running?.[grace]);
-      if (ms > 0 && !waits.has(grace)) waits.set(grace, withTimeout(this.#env, ms, grace, finished));
-    }
+    for (const [grace, ms] of Object.entries(graces) as [Grace, number][]) this.#beginGrace(grace, ms);
     if (waits.size === 0 && ![...this.#participants].some(delaysExit)) return;
     this.#drained = this.#handOver();
+  }
+
+  #beginGrace(grace: Grace, ms: number): void {
+    const finished = (): Promise<void> => this.#emptied(({ running }) => running?.[grace]);
+    if (ms > 0 && !this.#waits.has(grace)) this.#waits.set(grace, withTimeout(this.#env, ms, grace, finished));
   }
 
   async #handOver(): Promise<void> {

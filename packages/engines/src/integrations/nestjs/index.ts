@@ -1,18 +1,29 @@
+export { CronRegistry } from './cron-registry.ts';
 export {
+  Consume,
+  ConsumeBatches,
   Cron,
-  type CronOptions,
   getQueueToken,
+  getStreamToken,
+  getWorkflowToken,
   InjectCoordinator,
   InjectQueue,
+  InjectStream,
+  InjectWorkflow,
   Interval,
   Processor,
   WorkerHost,
+  WorkflowHost,
+  WorkflowProcessor,
 } from './decorators.ts';
-export { CronRegistry } from './lifecycle.ts';
 export { QuorateModule } from './module.ts';
 export type {
+  CronOptions,
+  CronSchedule,
   QuorateModuleAsyncOptions,
   QuorateModuleOptions,
   QuorateOptionsFactory,
   RegisterQueueOptions,
+  RegisterStreamOptions,
+  RegisterWorkflowOptions,
 } from './options.ts';

@@ -1,93 +1,134 @@
-/** Starts the decorated handlers when a Nest application has started, and closes the coordinator when it shuts down. */
-import type { OnApplicationBootstrap, OnApplicationShutdown, OnModuleDestroy } from '@nestjs/common';
-import { type DiscoveryService, MetadataScanner, Reflector } from '@nestjs/core';
-import type { Job, Queue } from '../../index.ts';
-import { invalid } from '../../internal.ts';
-import { CRON, type CronMetadata, getQueueToken, PROCESSOR, type ProcessorMetadata } from './decorators.ts';
+/** Starts the handlers after all modules have bootstrapped, and stops them before any module shuts down. */
+import type { OnApplicationBootstrap, OnApplicationShutdown, OnModuleDestroy, OnModuleInit } from '@nestjs/common';
+import type { LazyModuleLoader, ModulesContainer } from '@nestjs/core';
+import type { Coordinator } from '../../index.ts';
+import { checkFrom, invalid } from '../../internal.ts';
+import type { Handlers } from './handlers.ts';
 import type { QuorateModuleOptions } from './options.ts';
-
-type Wrapper = ReturnType<DiscoveryService['getProviders']>[number];
-type Methods = Record<string, (argument: unknown) => unknown>;
 
 const JOBS_MS = 10_000;
 
-/** The jobs that `@Cron()` and `@Interval()` have declared in this process. Inject it to run or pause one. */
-export class CronRegistry {
-  /** @internal */
-  readonly jobs: Map<string, Job<unknown>> = new Map();
-
-  /** Throws if there is no job with this name. */
-  getCronJob(name: string): Job<unknown> {
-    const job = this.jobs.get(name);
-    if (job !== undefined) return job;
-    throw invalid(
-      `there is no cron job ${name} in this process; it has: ${[...this.jobs.keys()].join(', ') || 'none'}`,
-    );
-  }
-}
-
-export class Lifecycle implements OnApplicationBootstrap, OnModuleDestroy, OnApplicationShutdown {
+export class Lifecycle implements OnModuleInit, OnApplicationShutdown {
   readonly #options: QuorateModuleOptions;
-  readonly #discovery: DiscoveryService;
-  readonly #registry: CronRegistry;
-  readonly #reflector = new Reflector();
+  /** The injected coordinator, which a test may have overridden. Undefined if it is a mock. */
+  readonly #shared: Coordinator<unknown> | undefined;
+  readonly #handlers: Handlers;
+  readonly #jobsMs: number;
+  readonly #lazyLoads = new Set<Promise<unknown>>();
+  #hasBootstrapped = false;
+  #lastStart: Promise<unknown> = Promise.resolve();
+  #closed: Promise<unknown> | undefined;
 
-  constructor(options: QuorateModuleOptions, discovery: DiscoveryService, registry: CronRegistry) {
+  constructor(
+    options: QuorateModuleOptions,
+    shared: Coordinator<unknown>,
+    handlers: Handlers,
+    modules: ModulesContainer,
+    loader: LazyModuleLoader,
+  ) {
+    if ([...modules.values()].filter(({ providers }) => providers.has(Lifecycle)).length > 1)
+      throw invalid(
+        'QuorateModule.forRoot() is imported twice, which would run every handler twice: import it once, and provide another coordinator under a token of your own',
+      );
     this.#options = options;
-    this.#discovery = discovery;
-    this.#registry = registry;
+    this.#shared = shared?.context?.shutdown === undefined ? undefined : shared;
+    this.#handlers = handlers;
+    this.#jobsMs = checkFrom('jobsMs', options.close?.jobsMs ?? JOBS_MS, 0);
+    this.#followLazyLoads(loader);
   }
 
-  async onApplicationBootstrap(): Promise<void> {
-    if (this.#options.runHandlers === false) return;
-    const wrappers = [...this.#discovery.getProviders(), ...this.#discovery.getControllers()];
-    // An alias, or a provider that several modules list, must not start its handlers twice.
-    const types = new Set<unknown>();
-    for (const wrapper of wrappers) {
-      const type = wrapper.instance?.constructor;
-      if (typeof type !== 'function' || types.has(type)) continue;
-      types.add(type);
-      this.#startWorker(wrapper, wrappers);
-      await this.#declareCronJobs(wrapper);
+  get runsHandlers(): boolean {
+    return this.#options.runHandlers !== false && this.#shared?.context.shutdown.phase === 'open';
+  }
+
+  async onModuleInit(): Promise<void> {
+    const { coordinator, prepare } = this.#options;
+    if (this.#shared !== coordinator && prepare !== false) await this.#shared?.prepare();
+  }
+
+  async start(): Promise<void> {
+    while (this.#lazyLoads.size > 0) await Promise.allSettled(this.#lazyLoads);
+    this.#hasBootstrapped = true;
+    try {
+      await this.#startHandlers();
+    } catch (error) {
+      // Nest calls no shutdown hooks after a failed start.
+      this.#shared?.context.shutdown.stopTakingWork();
+      throw error;
     }
   }
 
-  /** Nest closes the HTTP server between this hook and the next, so every feature must still answer. */
-  onModuleDestroy(): void {
-    this.#options.coordinator.context.shutdown.stopTakingWork();
+  /** Every feature still answers afterwards, because Nest has not closed the HTTP server yet. */
+  async finishJobs(): Promise<void> {
+    await this.#shared?.context.shutdown.finishJobs(this.#jobsMs);
   }
 
+  async close(): Promise<void> {
+    const { coordinator, close } = this.#options;
+    const coordinators = [...new Set([this.#shared ?? coordinator, coordinator])];
+    this.#closed ??= Promise.all(coordinators.map((each) => each.close({ ...close, jobsMs: this.#jobsMs })));
+    await this.#closed;
+  }
+
+  /** This is the hook of a global module, so it follows those of the application's modules. */
   async onApplicationShutdown(): Promise<void> {
-    const { coordinator, close, afterClose } = this.#options;
-    await coordinator.close({ jobsMs: JOBS_MS, ...close });
-    await afterClose?.();
+    await this.close();
+    await this.#options.afterClose?.();
   }
 
-  #startWorker(wrapper: Wrapper, all: readonly Wrapper[]): void {
-    const metadata = this.#reflector.get<ProcessorMetadata | undefined>(PROCESSOR, wrapper.instance.constructor);
-    if (metadata === undefined) return;
-    // The registered queue may have a schema.
-    const registered = all.find(({ token }) => token === getQueueToken(metadata.queue))?.instance as Queue | undefined;
-    const queue = registered ?? this.#options.coordinator.queue(metadata.queue);
-    queue.work(handlerOf(wrapper, 'process'), metadata.options);
+  #startHandlers(): Promise<void> {
+    // While a module is being loaded, its providers are placeholders. The last load starts the handlers of all.
+    const isReady = (): boolean => this.#hasBootstrapped && this.#lazyLoads.size === 0 && this.runsHandlers;
+    const started = this.#lastStart.then(() => (isReady() ? this.#handlers.start() : undefined));
+    this.#lastStart = started.catch(() => {});
+    return started;
   }
 
-  async #declareCronJobs(wrapper: Wrapper): Promise<void> {
-    const prototype = Object.getPrototypeOf(wrapper.instance);
-    for (const method of new MetadataScanner().getAllMethodNames(prototype)) {
-      const metadata = this.#reflector.get<CronMetadata | undefined>(CRON, prototype[method]);
-      if (metadata === undefined) continue;
-      const { name = `${prototype.constructor.name}.${method}`, ...options } = metadata;
-      this.#registry.jobs.set(name, await this.#options.coordinator.cron(name, options, handlerOf(wrapper, method)));
-    }
+  /** Nest calls no hooks in a lazily loaded module, and has no event for one. */
+  #followLazyLoads(loader: LazyModuleLoader): void {
+    const load = loader.load.bind(loader);
+    loader.load = async (...parameters) => {
+      const loading = load(...parameters);
+      this.#lazyLoads.add(loading);
+      try {
+        return await loading;
+      } finally {
+        this.#lazyLoads.delete(loading);
+        await this.#startHandlers();
+      }
+    };
   }
 }
 
-function handlerOf(wrapper: Wrapper, method: string): Methods[string] {
-  const instance = wrapper.instance as Methods;
-  const name = `${instance.constructor.name}.${method}()`;
-  if (typeof instance[method] !== 'function') throw invalid(`${name} is missing: a @Processor() must define it`);
-  if (!wrapper.isDependencyTreeStatic() || wrapper.isTransient)
-    throw invalid(`${name} cannot run in the background: make its provider, and all that it injects, singletons`);
-  return (argument) => instance[method]!(argument);
+/**
+ * A module whose hooks run last at startup, and first at shutdown. Nest orders hooks by a module's distance from the
+ * root module, and has no hook that follows `onApplicationBootstrap`. So this one sets its own distance below all.
+ */
+export class OutermostModule {}
+
+export class OutermostHooks implements OnApplicationBootstrap, OnModuleDestroy, OnApplicationShutdown {
+  readonly #lifecycle: Lifecycle;
+
+  constructor(lifecycle: Lifecycle, modules: ModulesContainer) {
+    this.#lifecycle = lifecycle;
+    const own = [...modules.values()].find(({ metatype }) => metatype === OutermostModule)!;
+    // Only the modules that are loaded at startup get a distance.
+    if (own.distance === 0 && lifecycle.runsHandlers)
+      throw invalid(
+        'QuorateModule.forRoot() is loaded lazily, so no handler would run: import it in the root module, or set runHandlers: false',
+      );
+    own.distance = -1;
+  }
+
+  onApplicationBootstrap(): Promise<void> {
+    return this.#lifecycle.start();
+  }
+
+  onModuleDestroy(): Promise<void> {
+    return this.#lifecycle.finishJobs();
+  }
+
+  onApplicationShutdown(): Promise<void> {
+    return this.#lifecycle.close();
+  }
 }

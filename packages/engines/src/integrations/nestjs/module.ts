@@ -1,14 +1,18 @@
-import type { DynamicModule, Provider } from '@nestjs/common';
-import { DiscoveryModule, DiscoveryService } from '@nestjs/core';
+import type { DynamicModule, FactoryProvider, Provider } from '@nestjs/common';
+import { LazyModuleLoader, ModulesContainer } from '@nestjs/core';
 import { Coordinator } from '../../index.ts';
 import { attach, checkKnown, invalid, type Names } from '../../internal.ts';
-import { getQueueToken } from './decorators.ts';
-import { CronRegistry, Lifecycle } from './lifecycle.ts';
+import { CronRegistry } from './cron-registry.ts';
+import { getQueueToken, getStreamToken, getWorkflowToken } from './decorators.ts';
+import { Handlers } from './handlers.ts';
+import { Lifecycle, OutermostHooks, OutermostModule } from './lifecycle.ts';
 import type {
   QuorateModuleAsyncOptions,
   QuorateModuleOptions,
   QuorateOptionsFactory,
   RegisterQueueOptions,
+  RegisterStreamOptions,
+  RegisterWorkflowOptions,
 } from './options.ts';
 
 const OPTIONS_TOKEN = 'QuorateModuleOptions';
@@ -29,7 +33,7 @@ const OPTIONS: Names<QuorateModuleOptions> = {
  */
 // biome-ignore lint/complexity/noStaticOnlyClass: Nest identifies a module by its class
 export class QuorateModule {
-  /** Provides the coordinator to all modules, and runs their processors and cron jobs. */
+  /** Provides the coordinator to all modules, and runs their decorated handlers. */
   static forRoot(options: QuorateModuleOptions): DynamicModule {
     return QuorateModule.forRootAsync({ useFactory: () => options });
   }
@@ -39,18 +43,18 @@ export class QuorateModule {
     return {
       module: QuorateModule,
       global: true,
-      imports: [DiscoveryModule, ...(options.imports ?? [])],
+      imports: [
+        { module: OutermostModule, providers: [constructed(OutermostHooks, [Lifecycle, ModulesContainer])] },
+        ...(options.imports ?? []),
+      ],
       providers: [
         ...optionProviders(options),
         CronRegistry,
         { provide: Coordinator, inject: [OPTIONS_TOKEN], useFactory: prepared },
-        {
-          provide: Lifecycle,
-          inject: [OPTIONS_TOKEN, DiscoveryService, CronRegistry],
-          useFactory: (...parts: ConstructorParameters<typeof Lifecycle>) => new Lifecycle(...parts),
-        },
+        constructed(Handlers, [Coordinator, ModulesContainer, CronRegistry]),
+        constructed(Lifecycle, [OPTIONS_TOKEN, Coordinator, Handlers, ModulesContainer, LazyModuleLoader]),
       ],
-      exports: [Coordinator, CronRegistry],
+      exports: [Coordinator, CronRegistry, Handlers, Lifecycle],
     };
   }
 
@@ -63,6 +67,31 @@ export class QuorateModule {
     }));
     return { module: QuorateModule, providers, exports: providers };
   }
+
+  /** Makes workflows available to `@InjectWorkflow()`. */
+  static registerWorkflow(...workflows: readonly RegisterWorkflowOptions[]): DynamicModule {
+    const providers = workflows.map((options) => ({
+      provide: getWorkflowToken(options.name),
+      inject: [Handlers],
+      useFactory: (handlers: Handlers) => handlers.defineWorkflow(options),
+    }));
+    return { module: QuorateModule, providers, exports: providers };
+  }
+
+  /** Makes streams available to `@InjectStream()`. */
+  static registerStream(...streams: readonly RegisterStreamOptions[]): DynamicModule {
+    const providers = streams.map(({ name, ...options }) => ({
+      provide: getStreamToken(name),
+      inject: [Coordinator],
+      useFactory: (shared: Coordinator) => shared.stream(name, options),
+    }));
+    return { module: QuorateModule, providers, exports: providers };
+  }
+}
+
+/** A class provider whose dependencies are listed, because this package is compiled without decorators. */
+function constructed(type: new (...parts: never[]) => unknown, inject: FactoryProvider['inject'] = []): Provider {
+  return { provide: type, inject, useFactory: (...parts: never[]) => new type(...parts) };
 }
 
 function optionProviders({ useFactory, inject = [], useClass, useExisting }: QuorateModuleAsyncOptions): Provider[] {
@@ -78,7 +107,10 @@ function optionProviders({ useFactory, inject = [], useClass, useExisting }: Quo
 
 async function prepared(options: QuorateModuleOptions): Promise<Coordinator<unknown>> {
   checkKnown('QuorateModule', options, OPTIONS);
-  attach(options?.coordinator, 'QuorateModule');
+  if (attach(options?.coordinator, 'QuorateModule').shutdown.phase !== 'open')
+    throw invalid(
+      'the coordinator of QuorateModule has been closed, perhaps by an earlier application: create it in the useFactory of forRootAsync()',
+    );
   if (options.prepare !== false) await options.coordinator.prepare();
   return options.coordinator;
 }

@@ -1,5 +1,12 @@
 import type { FactoryProvider, ModuleMetadata, Type } from '@nestjs/common';
-import type { CloseOptions, Coordinator, QueueOptions } from '../../index.ts';
+import type {
+  CloseOptions,
+  Coordinator,
+  JobOptions,
+  QueueOptions,
+  StreamOptions,
+  WorkflowOptions,
+} from '../../index.ts';
 
 /** Options of `QuorateModule.forRoot()`. */
 export interface QuorateModuleOptions {
@@ -9,7 +16,7 @@ export interface QuorateModuleOptions {
   /** Whether to create missing tables at startup. Default true. */
   readonly prepare?: boolean | undefined;
   /**
-   * Whether this process runs the processors and cron jobs. Set it to false in one that only adds jobs. Default true.
+   * Whether this process runs the decorated handlers. Set it to false in one that only adds jobs. Default true.
    */
   readonly runHandlers?: boolean | undefined;
   /** The time limits of the shutdown. Here `jobsMs` defaults to 10,000. */
@@ -42,3 +49,30 @@ export interface RegisterQueueOptions extends QueueOptions {
   /** The name of the queue, which `@InjectQueue()` and `@Processor()` refer to. */
   readonly name: string;
 }
+
+/** Options of `QuorateModule.registerStream()`. */
+export interface RegisterStreamOptions extends StreamOptions {
+  /** The name of the stream, which `@InjectStream()` and `@Consume()` refer to. */
+  readonly name: string;
+}
+
+/** Options of `QuorateModule.registerWorkflow()`. */
+export interface RegisterWorkflowOptions extends Omit<WorkflowOptions, 'before'> {
+  /** The name of the workflow, which `@InjectWorkflow()` and `@WorkflowProcessor()` refer to. */
+  readonly name: string;
+  /** The names of the processor's methods that have the earlier versions, such as `{ 1: 'runV1' }`. */
+  readonly before?: Readonly<Record<number, string>> | undefined;
+}
+
+/** What the function of `@Cron()` returns: the options of `shared.cron()`, including `cron` or `everyMs`. */
+export interface CronSchedule extends JobOptions {
+  /**
+   * Identifies the job across instances and deployments. Default: `Class.method`, so set it before you rename either.
+   */
+  readonly name?: string | undefined;
+  /** Keeps this process from declaring the job. Default false. */
+  readonly disabled?: boolean | undefined;
+}
+
+/** Options of `@Cron()` with a pattern. */
+export type CronOptions = Omit<CronSchedule, 'cron' | 'everyMs'>;
