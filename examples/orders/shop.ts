@@ -35,7 +35,7 @@ export type Shop = Awaited<ReturnType<typeof startShop>>;
 
 export async function startShop<Tx>(shared: Coordinator<Tx>, providers: Providers) {
   const actors = await startActors(shared, { cart, sales });
-  const events = shared.stream<OrderEvent>('order-events', { partitions: 4 });
+  const events = shared.stream<OrderEvent>('order-events', { partitions: 4, keepMs: 3_600_000 });
   const emails = shared.queue<Email>('emails');
 
   // After a crash or a wait, this function runs again from the top, and skips the steps that have finished.

@@ -21,6 +21,10 @@ function bypassHandlers({ context }: Coordinator): void {
   context.handlers.run = (_, attempt) => attempt((call) => call());
 }
 
+function bypassDeclarations({ context }: Coordinator): void {
+  context.declarations.start = (_, begin) => begin(Promise.resolve());
+}
+
 /** Changes how features take part in the shutdown. */
 function joining(
   change: (participant: Parameters<Coordinator['context']['shutdown']['join']>[0]) => typeof participant,
@@ -67,6 +71,12 @@ const FAULTS: Record<Exclude<CheckName, 'connections'>, Fault> = {
     message: /not to contain/,
   },
   retries: { feature: ignoringRetryable(named('cron jobs')), message: /to have a length of 2 but got 6/ },
+  outcomes: {
+    feature: { ...QUEUES, start: (app) => QUEUES.start({ ...app, handle: (input) => void app.handle(input) }) },
+    message: /waited in vain for another attempt/,
+  },
+  conflicts: { feature: QUEUES, sabotage: bypassDeclarations, message: /instead of rejecting/ },
+  hotReload: { feature: QUEUES, sabotage: bypassDeclarations, message: /to not be called/ },
   drains: {
     feature: named('actor alarms'),
     sabotage: joining((participant) => (participant.handOver ? { handOver: participant.handOver } : participant)),

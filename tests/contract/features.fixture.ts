@@ -1,5 +1,5 @@
 /** One entry for each feature that runs the application's code. */
-import type { Capability, Coordinator } from '@quorate/engines';
+import type { Capability, Coordinator, Step } from '@quorate/engines';
 import { idempotency } from '@quorate/engines';
 import { services } from '@quorate/services';
 import { cell, cellControl, memoryCellStore } from '@quorate/services/cells';
@@ -11,6 +11,9 @@ export type CheckName =
   | 'context'
   | 'errors'
   | 'hidesStack'
+  | 'outcomes'
+  | 'conflicts'
+  | 'hotReload'
   | 'retries'
   | 'drains'
   | 'finishes'
@@ -29,6 +32,8 @@ export interface Application {
   /** The name of the lock, queue or similar. */
   readonly name: string;
   readonly handle: Handler;
+  /** Returns `fn`, or an equivalent with other source text if the check declares an edited version. */
+  code<F extends (...args: never[]) => unknown>(fn: F): F;
   until(condition: () => unknown): Promise<void>;
 }
 
@@ -61,8 +66,19 @@ const AWAITED = {
   finishes: 'The grace period of the job or request that makes the call covers it.',
 };
 
+/** For a feature that declares no code under its name. */
+const UNDECLARED = {
+  conflicts: 'Each call brings its own callback.',
+  hotReload: 'There is no declaration to replace.',
+};
+
+const EXCLUSIVE = { ...AWAITED, ...UNDECLARED, outcomes: 'The caller receives the result, and nothing records it.' };
+
 /** For a listener, which Quorate neither awaits nor repeats. */
 const LISTENER = {
+  outcomes: 'Its result is ignored.',
+  conflicts: 'Every listener receives every change.',
+  hotReload: UNDECLARED.hotReload,
   errors: 'Its exception becomes an unhandled rejection, unchanged.',
   hidesStack: 'It has no caller.',
   retries: 'The next change calls it again.',
@@ -124,9 +140,12 @@ export const QUEUES: Feature = {
   name: 'queues',
   capability: 'queues',
   except: {},
-  async start({ shared, name, handle }) {
+  async start({ shared, name, handle, code }) {
     const [queue, ids] = [shared.queue<string>(name), new Map<string, string>()];
-    queue.work(({ data, signal }) => handle(data, signal), { ttlMs, ...retries });
+    queue.work(
+      code(({ data, signal }) => handle(data, signal)),
+      { ttlMs, ...retries },
+    );
     return {
       submit: async (input) => ids.set(input, await queue.add(input)),
       async stored(observer, input) {
@@ -137,17 +156,18 @@ export const QUEUES: Feature = {
   },
 };
 
-function startWorkers({ shared, name, handle }: Application) {
+function startWorkers({ shared, name, handle, code }: Application) {
   const worker = defineActor('worker', {
-    state: () => ({ runs: 0 }),
+    state: code(() => ({ runs: 0 })),
     calls: {
       async run(self) {
-        await handle(self.id, self.signal);
+        const result = await handle(self.id, self.signal);
         self.state.runs++;
+        return result as undefined;
       },
       schedule: (self) => self.alarm('run', { delayMs: 0 }),
     },
-    alarms: { run: async (self) => void (await handle(self.id, self.signal)) },
+    alarms: { run: async (self) => (await handle(self.id, self.signal)) as undefined },
   });
   return startActors(shared, { worker }, { group: name, shards: 2, ttlMs, handOverMs: 3000, tls: false });
 }
@@ -169,21 +189,21 @@ const post = async (app: Hono, headers: Record<string, string>): Promise<string>
 export const FEATURES: readonly Feature[] = [
   {
     name: 'locks',
-    except: AWAITED,
+    except: EXCLUSIVE,
     start: async ({ shared, name, handle }) => ({
       submit: (input) => shared.lock(name, { ttlMs }).run(({ signal }) => handle(input, signal)),
     }),
   },
   {
     name: 'elections',
-    except: AWAITED,
+    except: EXCLUSIVE,
     start: async ({ shared, name, handle }) => ({
       submit: (input) => shared.election(name, { ttlMs }).run(({ signal }) => handle(input, signal)),
     }),
   },
   {
     name: 'semaphores',
-    except: AWAITED,
+    except: EXCLUSIVE,
     start: async ({ shared, name, handle }) => ({
       submit: (input) => shared.semaphore(name, { size: 2, ttlMs }).run(({ signal }) => handle(input, signal)),
     }),
@@ -192,7 +212,7 @@ export const FEATURES: readonly Feature[] = [
   QUEUES,
   {
     name: 'once',
-    except: { ...AWAITED, aborts: 'It has no signal. close() waits for it.' },
+    except: { ...AWAITED, ...UNDECLARED, aborts: 'It has no signal. close() waits for it.' },
     start: async ({ shared, name, handle }) => ({
       submit: (input) => shared.once(`${name}/${input}`, () => handle(input)),
     }),
@@ -200,6 +220,8 @@ export const FEATURES: readonly Feature[] = [
   {
     name: 'the idempotency middleware',
     except: {
+      ...UNDECLARED,
+      outcomes: 'A response with an error status is the outcome to replay.',
       errors: 'It stores the response of the application, never an error.',
       retries: 'The client retries.',
       crashes: 'Only the client repeats a request.',
@@ -220,7 +242,8 @@ export const FEATURES: readonly Feature[] = [
     async start({ shared, name, handle }) {
       const [outbox, sent] = [shared.outbox<string>(name), new Set<string>()];
       const { transactions } = shared.backend;
-      void outbox.relay(({ body, signal }) => handle(body, signal), { ttlMs, ...retries });
+      // A refused relay has already rejected.
+      await Promise.race([outbox.relay(({ body, signal }) => handle(body, signal), { ttlMs, ...retries }), undefined]);
       return {
         async submit(input) {
           const message = { key: input, body: input };
@@ -242,10 +265,14 @@ export const FEATURES: readonly Feature[] = [
     name: 'streams',
     capability: 'streams',
     except: {},
-    async start({ shared, name, handle }) {
+    async start({ shared, name, handle, code }) {
       const [stream, sent] = [shared.stream<string>(name, { partitions: 256 }), new Set<string>()];
       const options = { ttlMs, ...retries, whenPoisoned: 'skip' } as const;
-      stream.consume('group', ({ body, signal }) => handle(body, signal), options);
+      stream.consume(
+        'group',
+        code(({ body, signal }) => handle(body, signal)),
+        options,
+      );
       return {
         async submit(input) {
           await stream.append([{ key: input, body: input }]);
@@ -265,10 +292,13 @@ export const FEATURES: readonly Feature[] = [
     name: 'workflows',
     capability: 'workflows',
     except: {},
-    async start({ shared, name, handle }) {
-      const workflow = shared.workflow(name, async (wf, input: string) => {
-        await wf.step('handle', async ({ signal }) => void (await handle(input, signal)), retries);
-      });
+    async start({ shared, name, handle, code }) {
+      const workflow = shared.workflow<string, void>(
+        name,
+        code(async (wf, input) => {
+          await wf.step('handle', async ({ signal }) => (await handle(input, signal)) as undefined, retries);
+        }),
+      );
       workflow.work({ ttlMs });
       return {
         submit: (input) => workflow.start(input, input),
@@ -283,8 +313,8 @@ export const FEATURES: readonly Feature[] = [
     name: 'sagas',
     except: { drains: 'run() is a call that running work makes. Only recovery stops.' },
     async start({ shared, name, handle }) {
-      const define = (on: Coordinator) =>
-        on.sagas<string>(name, [{ name: 'step', run: ({ input }, { signal }) => handle(input, signal) }], { ttlMs });
+      const steps: Step<never, string>[] = [{ name: 'step', run: ({ input }, { signal }) => handle(input, signal) }];
+      const define = (on: Coordinator) => on.sagas(name, steps, { ttlMs, autoRecover: false });
       const [sagas, ended] = [define(shared), new Set<string>()];
       void sagas.recover({ pollMs: 100 });
       return {
@@ -299,8 +329,12 @@ export const FEATURES: readonly Feature[] = [
   {
     name: 'caches',
     except: { ...AWAITED, yields: 'Each load replaces a call that its caller would have made directly.' },
-    async start({ shared, name, handle }) {
-      const cache = shared.cache(name, async (key, { signal }) => [await handle(key, signal)], { freshMs: 60_000 });
+    async start({ shared, name, handle, code }) {
+      const cache = shared.cache(
+        name,
+        code(async (key, { signal }) => [await handle(key, signal)]),
+        { freshMs: 60_000 },
+      );
       return { submit: (input) => cache.get(input) };
     },
   },
@@ -346,6 +380,8 @@ export const FEATURES: readonly Feature[] = [
   {
     name: 'cells',
     except: {
+      ...UNDECLARED,
+      outcomes: 'The response goes to the client.',
       errors: 'Errors of a handler go to the framework, unchanged.',
       retries: 'The router replays a request only if its first guard refused.',
       crashes: 'Only the client repeats a request.',

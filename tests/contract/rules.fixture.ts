@@ -107,6 +107,48 @@ export const CHECKS: Readonly<Record<CheckName, Check>> = {
     },
   },
 
+  outcomes: {
+    title: 'Outcomes: a failed Response, or work that nothing has started, is not done',
+    async run(trial) {
+      const results = { status: () => new Response('', { status: 500 }), generator: async function* () {} };
+      for (const [problem, result] of Object.entries(results)) {
+        const handle = vi.fn<() => unknown>().mockImplementationOnce(result);
+        const started = await trial.start(trial.instance(), handle, { name: `${trial.name}-${problem}` });
+        const outcome = await outcomeOf(trial, started, 'order');
+        if (outcome === 'done') await trial.until('another attempt', () => handle.mock.calls.length > 1);
+        else expect(outcome).toMatchObject({ message: expect.stringContaining(problem) });
+      }
+    },
+  },
+
+  conflicts: {
+    title: 'Declarations: a second, different one is refused, and the first keeps working',
+    async run(trial) {
+      const instance = trial.instance();
+      const first = vi.fn();
+      const second = vi.fn();
+      const started = await trial.start(instance, first);
+      await expect(trial.start(instance, second, { isEdited: true })).rejects.toThrow('hotReload');
+      submit(started, 'order');
+      await trial.until('the first handler', () => first.mock.calls.length > 0);
+      expect(second).not.toHaveBeenCalled();
+    },
+  },
+
+  hotReload: {
+    title: 'Declarations: with hotReload, the later one replaces the earlier',
+    async run(trial) {
+      const instance = trial.instance({ hotReload: true });
+      const first = vi.fn();
+      const second = vi.fn();
+      await trial.start(instance, first);
+      const started = await trial.start(instance, second, { isEdited: true });
+      for (const input of inputs(4)) submit(started, input);
+      await trial.until('the second handler', () => first.mock.calls.length + second.mock.calls.length >= 4);
+      expect(first).not.toHaveBeenCalled();
+    },
+  },
+
   retries: {
     title: 'Retries: retryAfterMs delays the next attempt, and retryable: false rules it out',
     async run(trial) {

@@ -82,6 +82,7 @@ interface InstanceOptions {
   readonly env?: Env;
   /** Makes the backend report a pool of this size. */
   readonly poolSize?: number;
+  readonly hotReload?: boolean;
 }
 
 const PORTS: readonly PropertyKey[] = ['leases', 'records', 'logs', 'queues', 'streams', 'outboxes', 'actors'];
@@ -109,7 +110,7 @@ export class Trial {
     this.#sabotage = sabotage;
   }
 
-  instance({ env = this.env, poolSize }: InstanceOptions = {}): Instance {
+  instance({ env = this.env, poolSize, hotReload }: InstanceOptions = {}): Instance {
     const connection = this.#site.connect(env);
     const state = { connection, link: 'open' as Instance['link'], blockedRequests: [] as string[] };
     const send = async (method: string, request: () => unknown): Promise<unknown> => {
@@ -133,7 +134,7 @@ export class Trial {
           : call,
       );
     });
-    const shared = new Coordinator(backend, env, undefined, { onWarning: () => {}, handleSignals: false });
+    const shared = new Coordinator(backend, env, undefined, { onWarning: () => {}, handleSignals: false, hotReload });
     this.#sabotage?.(shared);
     const instance = Object.assign(state, { shared });
     this.#instances.push(instance);
@@ -141,8 +142,15 @@ export class Trial {
   }
 
   /** Starts the feature under test, or another one. */
-  start({ shared }: Instance, handle: Handler, { name = this.name, feature = this.feature } = {}): Promise<Started> {
-    return feature.start({ shared, name, handle, until: (condition) => this.until('the feature', condition) });
+  start(
+    { shared }: Instance,
+    handle: Handler,
+    { name = this.name, feature = this.feature, isEdited = false } = {},
+  ): Promise<Started> {
+    // The wrapper has other source text than any function of a feature.
+    const code = <F extends (...args: never[]) => unknown>(fn: F): F =>
+      isEdited ? (((...args) => fn(...args)) as F) : fn;
+    return feature.start({ shared, name, handle, code, until: (condition) => this.until('the feature', condition) });
   }
 
   sleep(ms: number): Promise<void> {

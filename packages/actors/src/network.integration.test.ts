@@ -21,20 +21,16 @@ test('processes call each other over encrypted connections, and refuse one witho
   await shared.close();
 }, 60_000);
 
-test('a second set of actors with different code warns, until the first is closed', async () => {
-  const warnings: string[] = [];
-  const shared = memory({ onWarning: ({ message }) => warnings.push(message) });
+test('a second set of actors with different code is refused, until the first is closed', async () => {
+  const shared = memory();
   const state = () => 0;
   const before = () => defineActor('cart', { state, calls: { add: (self) => self.state + 1 } });
   const after = defineActor('cart', { state, calls: { add: (self) => self.state + 2 } });
   const start = (cart: typeof after, group?: string) => startActors(shared, { cart }, { shards: 4, group });
   const old = [await start(before()), await start(before())];
   await start(after, 'other');
-  expect(warnings).toEqual([]);
-  await start(after);
-  expect(warnings).toEqual([expect.stringContaining('already hosts cart with different code')]);
+  await expect(start(after)).rejects.toThrow(/actor type cart .* hotReload/);
   for (const each of old) await each.close();
-  await start(after);
-  expect(warnings).toHaveLength(1);
+  expect(await (await start(after)).cart('ann').add()).toBe(2);
   await shared.close();
 }, 60_000);

@@ -395,7 +395,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
 
   /**
    * Defines a durable saga. If a step is refused, the earlier steps are compensated in reverse order. If this process
-   * crashes, an instance that calls `recover()` resumes its sagas.
+   * crashes, another instance with the same definition resumes its sagas.
    *
    * @example
    * const orders = shared.sagas('orders', [

@@ -9,6 +9,7 @@ export { sleep, sleepUnlessAborted, withTimeout } from './runtime/async/time.ts'
 export { IDLE_POLL_MS, type WaitLoop } from './runtime/async/wait-loop.ts';
 export { attach } from './runtime/attach.ts';
 export type { Context } from './runtime/context.ts';
+export type { Running } from './runtime/declarations.ts';
 export { isOutage, isTransient } from './runtime/errors/classify.ts';
 export { invalid, messageOf, shown } from './runtime/errors/engine-error.ts';
 export {

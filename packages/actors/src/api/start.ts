@@ -1,6 +1,16 @@
 import type { Coordinator } from '@quorate/engines';
-import { attach, checkFrom, checkKnown, invalid, shown, stopOnAbort } from '@quorate/engines/internal';
+import {
+  attach,
+  type Context,
+  checkFrom,
+  checkKnown,
+  invalid,
+  type Running,
+  shown,
+  stopOnAbort,
+} from '@quorate/engines/internal';
 import { ActorSystem } from '../actor-system.ts';
+import { declareActors } from '../runtime/hot-reload.ts';
 import { type ActorCallOptions, type ActorStub, type ActorType, type AnyActor, checkType } from './definition.ts';
 import { type ActorsOptions, networkSettingsOf, settingsOf } from './options.ts';
 
@@ -45,15 +55,30 @@ export async function startActors<Types extends Readonly<Record<string, AnyActor
   const entries = entriesOf(types);
   const [settings, network] = [settingsOf(options), networkSettingsOf(options)];
   context.shutdown.closing.throwIfAborted();
-  const system = await ActorSystem.start(
-    context,
-    new Map(entries.map(([, type]) => [type.name, type])),
-    settings,
-    network,
-  );
+  const stopping = new AbortController();
+  const running: Running = { stopping: stopping.signal, stop: async () => (await started).close() };
+  const start = async (): Promise<ActorsHandle> => {
+    const hosted = settings.clientOnly ? [] : entries.map(([, type]) => type);
+    await declareActors(context, settings.group, hosted, running);
+    const byName = new Map(entries.map(([, type]) => [type.name, type]));
+    return handleOf(context, await ActorSystem.start(context, byName, settings, network), entries, stopping);
+  };
+  const started = start();
+  started.catch(() => stopping.abort());
+  return stopOnAbort(context, options.signal, await started) as Actors<Types>;
+}
+
+function handleOf(
+  context: Context<unknown>,
+  system: ActorSystem,
+  entries: readonly [name: string, type: ActorType][],
+  stopping: AbortController,
+): ActorsHandle {
   const close: ActorsHandle['close'] = async (closeOptions = {}) => {
     checkKnown('close', closeOptions, { timeoutMs: true });
-    await system.close(checkFrom('timeoutMs', closeOptions.timeoutMs ?? CLOSE_MS, 0));
+    const timeoutMs = checkFrom('timeoutMs', closeOptions.timeoutMs ?? CLOSE_MS, 0);
+    stopping.abort();
+    await system.close(timeoutMs);
     for (const hook of hooks) hook[Symbol.dispose]();
   };
   const hooks = [
@@ -64,8 +89,7 @@ export async function startActors<Types extends Readonly<Record<string, AnyActor
     name,
     (id: string, call?: ActorCallOptions) => system.stubs.create(type, id, call),
   ]);
-  const actors = { ...Object.fromEntries(stubs), close, [Symbol.asyncDispose]: () => close() };
-  return stopOnAbort(context, options.signal, actors);
+  return { ...Object.fromEntries(stubs), close, [Symbol.asyncDispose]: () => close() };
 }
 
 function entriesOf(types: unknown): [name: string, type: ActorType][] {

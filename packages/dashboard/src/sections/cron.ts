@@ -113,10 +113,9 @@ function jobView(job: JobStatus): View {
 const outcomeOf = ({ outcome, attempts }: JobRun): Badge =>
   outcome === 'retrying' && attempts === 0 ? badge('Requested', 'neutral') : OUTCOMES[outcome];
 
-const badgesOf = ({ isPaused, isStalled, isDuplicate }: JobStatus): Badge[] => [
+const badgesOf = ({ isPaused, isStalled }: JobStatus): Badge[] => [
   ...(isPaused ? [badge('Paused', 'warning')] : []),
   ...(isStalled ? [badge('Stalled', 'bad')] : []),
-  ...(isDuplicate ? [badge('Declared twice', 'bad')] : []),
 ];
 
 const actionsOf = ({ name: job, isPaused }: JobStatus): Action[] => [

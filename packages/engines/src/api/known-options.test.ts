@@ -15,6 +15,8 @@ import { simulated } from './simulated.fixture.ts';
 
 type Shared = ReturnType<typeof memory>;
 
+const STEPS = [{ name: 'a', run: () => 1 }];
+
 const CALLS: Readonly<Record<string, (shared: Shared, options: never) => unknown>> = {
   postgres: (_, options) => postgres({ query: async () => ({ rows: [], rowCount: 0 }) }, options),
   mysql: (_, options) => mysql({ query: async () => [[], []] }, options),
@@ -47,8 +49,8 @@ const CALLS: Readonly<Record<string, (shared: Shared, options: never) => unknown
   'outbox.deadLetters': (shared, options) => shared.outbox().deadLetters(options),
   kafkaTarget: (_, options) => kafkaTarget({ send: async () => {} }, options),
   sagas: (shared, options) => shared.sagas('x', [], options),
-  'sagas.run': (shared, options) => shared.sagas('x', [{ name: 'a', run: () => 1 }]).run('x', 1, options),
-  'sagas.recover': (shared, options) => shared.sagas('x', [{ name: 'a', run: () => 1 }]).recover(options),
+  'sagas.run': (shared, options) => shared.sagas('y', STEPS).run('x', 1, options),
+  'sagas.recover': (shared, options) => shared.sagas('y', STEPS).recover(options),
   close: (shared, options) => shared.close(options),
   traceOperations: (_, options) => traceOperations(options),
 };

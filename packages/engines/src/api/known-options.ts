@@ -42,7 +42,7 @@ const KNOWN: { readonly [Call in keyof Known]: Names<Known[Call]> } = {
   settings: FOLLOW,
   register: { id: true, ttlMs: true, signal: true },
   instances: FOLLOW,
-  sagas: { version: true, before: true, ttlMs: true, keepMs: true, warnAfterMs: true },
+  sagas: { version: true, before: true, ttlMs: true, keepMs: true, warnAfterMs: true, autoRecover: true },
 };
 
 export function checkOptions(call: keyof Known, options: object | undefined): void {

@@ -1,4 +1,4 @@
-/** Work that hangs or is declared twice has no caller to notice it, so every background feature must report it. */
+/** Work that hangs has no caller to notice it, so every background feature must report it. */
 import type { Env } from '@quorate/env';
 import { World } from '@quorate/sim/world';
 import { expect, test } from 'vitest';
@@ -76,28 +76,6 @@ test('a hung delivery is reported at its first timeout', async () => {
   expect(warnings).toEqual([expect.stringContaining('timed out after 30000 ms')]);
   expect(events).toContain('outbox.deliver failed');
 });
-
-const DECLARE = {
-  job: (shared: Coordinator, work: () => void) => shared.cron('x', { everyMs: 1e10 }, work),
-  relay: (shared: Coordinator, work: () => void) => void shared.outbox('x').relay(work),
-  saga: (shared: Coordinator, work: () => void) => shared.sagas('x', [{ name: 'pay', run: work }]),
-};
-
-test.each(['job', 'relay', 'saga'] as const)(
-  'a %s declared twice is reported if its functions differ',
-  async (kind) => {
-    const [first, second] = [() => {}, () => {}];
-    const declare = (...all: (() => void)[]) =>
-      reported(async (shared) => {
-        await Promise.all(all.map((work) => DECLARE[kind](shared, work)));
-        if (kind === 'job') expect((await shared.cronJobs())[0]?.isDuplicate).toBe(all.includes(second) || undefined);
-      });
-    expect((await declare(first, first)).warnings).toEqual([]);
-    const { warnings, events } = await declare(first, second);
-    expect(warnings).toEqual([expect.stringContaining('in this process')]);
-    expect(events).toContain('name.duplicate failed');
-  },
-);
 
 test('a job or a relay may be declared again after it was stopped', async () => {
   const { warnings } = await reported(async (shared) => {

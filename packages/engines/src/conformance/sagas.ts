@@ -49,7 +49,8 @@ export const sagaCases: readonly EngineCase[] = [
           ['pay', 'rich'],
         ];
         const ends = await Promise.all([here!.run('1', 'rich'), there!.run('1', 'rich')]);
-        ends.push(await there!.run('1', 'poor'));
+        ends.push(await there!.run('1', 'rich'));
+        expectEqual(await there!.run('1', 'poor').catch(({ code }) => code), 'mismatch', 'result for another input');
         expectEqual(
           ends.map(shown).map((end) => JSON.stringify(end)),
           Array(3).fill(JSON.stringify(completed)),

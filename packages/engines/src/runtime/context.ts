@@ -3,6 +3,7 @@ import type { Backend } from '../ports/backend.ts';
 import type { EngineEnv } from './async/time.ts';
 import { WaitLoop } from './async/wait-loop.ts';
 import type { CrashDetector } from './crash-detector.ts';
+import { Declarations } from './declarations.ts';
 import { Handlers } from './handlers/handlers.ts';
 import { Suspects } from './handlers/suspects.ts';
 import { HealthMonitor } from './health/health-monitor.ts';
@@ -33,6 +34,7 @@ export class Context<Tx> {
   readonly waitLoop: WaitLoop;
   readonly shutdown: Shutdown;
   readonly handlers: Handlers;
+  readonly declarations: Declarations;
   readonly suspects: Suspects;
   /** The locks that are held now. */
   readonly holdings: Holdings;
@@ -58,6 +60,7 @@ export class Context<Tx> {
     this.serverClock = new ServerClock(env, this.backend);
     this.#scheduler = schedulerFor(env, backend);
     this.handlers = new Handlers(this.#scheduler);
+    this.declarations = new Declarations(options.hotReload === true);
     this.suspects = Suspects.of(env);
   }
 

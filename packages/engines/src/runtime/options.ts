@@ -14,6 +14,11 @@ export interface CoordinatorOptions extends WarningOptions {
   readonly handleSignals?: boolean | undefined;
   /** Encodes every stored value of the application, for example to encrypt it. Earlier values can still be read. */
   readonly codec?: Codec | undefined;
+  /**
+   * Whether a second declaration of a cron job, worker, consumer, relay, saga, cache or actor type replaces the first.
+   * Otherwise one that differs is refused. For development servers that reload code. Default false.
+   */
+  readonly hotReload?: boolean | undefined;
 }
 
 /** The options that all backend functions have in common. */
@@ -26,17 +31,20 @@ export const COORDINATOR_OPTIONS: Names<CoordinatorOptions> = {
   logger: true,
   onWarning: true,
   handleSignals: true,
+  hotReload: true,
   codec: true,
 };
 export const BACKEND_OPTIONS: Names<BackendOptions> = { env: true, ...COORDINATOR_OPTIONS };
 
-export function checkCoordinatorOptions({ logger, onWarning, handleSignals, codec }: CoordinatorOptions): void {
+export function checkCoordinatorOptions(options: CoordinatorOptions): void {
+  const { logger, onWarning, codec } = options;
   if (codec !== undefined) {
     checkFunction('codec.encode', codec?.encode);
     checkFunction('codec.decode', codec.decode);
   }
   if (logger !== undefined) checkFunction('logger.warn', logger?.warn);
   if (onWarning !== undefined) checkFunction('onWarning', onWarning);
-  if (handleSignals !== undefined && typeof handleSignals !== 'boolean')
-    throw invalid(`handleSignals must be true or false, not ${shown(handleSignals)}`);
+  for (const name of ['handleSignals', 'hotReload'] as const)
+    if (options[name] !== undefined && typeof options[name] !== 'boolean')
+      throw invalid(`${name} must be true or false, not ${shown(options[name])}`);
 }

@@ -55,14 +55,39 @@ describe('streams in the sandbox', () => {
     expect(await orders.groups()).toMatchObject([{ lag: 1, error: expect.stringContaining('transaction') }]);
   });
 
-  it('deletes dead letters after 14 days, although no further event fails', async () => {
+  it('keeps dead letters, unless their stream has a keepMs', async () => {
     const box = openSandbox();
-    const orders = box.instance({ onWarning: () => {} }).stream('orders');
+    const shared = box.instance({ onWarning: () => {} });
+    const orders = shared.stream('orders', { keepMs: DAY });
     orders.consume('mail', () => Promise.reject(new Error('no address')), { attemptsMax: 1, whenPoisoned: 'skip' });
     await orders.append([{ key: 'ann', body: 1 }]);
-    await box.advance(13.9 * DAY);
+    await box.advance(15 * DAY);
     expect(await orders.deadLetters('mail').status()).toMatchObject({ events: 1 });
-    await box.advance(0.5 * DAY);
+    await shared.stream('orders/dead/mail', { keepMs: DAY }).read().next();
+    await box.advance(DAY);
     expect(await orders.deadLetters('mail').status()).toMatchObject({ events: 0 });
+  });
+
+  it('keeps the events of a stream without keepMs', async () => {
+    const box = openSandbox();
+    const orders = box.instance().stream('orders');
+    orders.consume('totals', () => {});
+    await orders.append([{ key: 'ann', body: 1 }]);
+    await box.advance(8 * DAY);
+    await orders.seek('totals', 'earliest');
+    expect(await orders.status()).toMatchObject({ events: 1 });
+  });
+
+  it('refuses to move a group back to events that have been deleted', async () => {
+    const box = openSandbox();
+    const orders = box.instance().stream('orders', { keepMs: DAY });
+    orders.consume('totals', () => {});
+    await orders.append([{ key: 'ann', body: 1 }]);
+    await box.advance(2 * DAY);
+    const refusal = { reason: 'trimmed', message: expect.stringContaining('seek to position 2') };
+    await expect(orders.seek('totals', 'earliest')).rejects.toMatchObject(refusal);
+    await expect(orders.seek('totals', new Date(0))).rejects.toMatchObject(refusal);
+    await orders.seek('totals', 2);
+    await orders.seek('new', 'earliest');
   });
 });

@@ -99,14 +99,13 @@ export const cron: Listing = {
 type Row = Omit<JobStatus, 'runs'> & Partial<JobStatus['runs'][number]> & { readonly isAbandoned?: true };
 
 function stateOf(row: Row): string | undefined {
-  const { interruptions, isAbandoned, isStalled, isPaused, isDuplicate } = row;
+  const { interruptions, isAbandoned, isStalled, isPaused } = row;
   // A requested run is stored as a retry without an attempt.
   const outcome = row.outcome === 'retrying' && row.attempts === 0 && !interruptions ? 'pending' : row.outcome;
   const states = [
     isAbandoned ? 'abandoned' : isStalled ? 'stalled' : outcome,
     interruptions && outcome !== 'done' && `interrupted ${interruptions}x`,
     isPaused && 'paused',
-    isDuplicate && 'declared twice',
   ];
   return states.filter(Boolean).join(', ') || undefined;
 }

@@ -116,14 +116,14 @@ export const FEATURE_CHECKS: readonly Check[] = [
   },
 ];
 
-function cronFinding({ name, runs, nextRunAt, isPaused, isStalled, isDuplicate }: JobStatus): Finding {
+function cronFinding({ name, runs, nextRunAt, isPaused, isStalled }: JobStatus): Finding {
   // A job that always fails is still failing while its next run is in progress.
   const last = runs.find(({ outcome, error }) => outcome === 'done' || error !== undefined);
   const hasFailed = last !== undefined && last.outcome !== 'done';
   const fault = !isPaused && (isStalled ? 'Stalled' : hasFailed && 'The last run failed');
   const isOverdue = runs[0]?.outcome !== 'running' && Date.now() - Number(nextRunAt) > LATE_MS;
   const outcome = last === undefined ? 'No finished run yet' : hasFailed ? last.error! : 'The last run succeeded';
-  const warning = isDuplicate ? 'Declared twice' : isOverdue && `Overdue ${LATE}`;
+  const warning = isOverdue && `Overdue ${LATE}`;
   return { name, to: { job: name }, state: isPaused ? 'Paused' : outcome, count: fault ? 1 : 0, fault, warning };
 }
 

@@ -7,13 +7,13 @@ import { orAborted } from '../../runtime/async/or-aborted.ts';
 import { settle } from '../../runtime/async/settled.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
+import { replacementOf } from '../../runtime/declarations.ts';
 import { checkFunction, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
 import { whileAwaited } from '../lock/scopes.ts';
 import { type InvalidationGroup, InvalidationGroups, type Member } from './invalidation/group.ts';
 import { Tombstones } from './invalidation/tombstones.ts';
 import { copyOfKey, recordName, textOfKey } from './key.ts';
 import { Loader } from './loader.ts';
-import { LoaderSources } from './loader-sources.ts';
 import { Fetch, type FetchRequest, type FetchScope } from './loading/fetch.ts';
 import { LoadLeases } from './loading/load-leases.ts';
 import { Lookups } from './loading/lookup.ts';
@@ -54,10 +54,14 @@ export class Cache<V> {
     const settings = settingsOf(context, name, options);
     const { freshMs, staleMs, staleIfErrorMs, entriesMax, report } = settings;
     const { env } = context;
-    context.state(LoaderSources).check(name, load);
+    const advice = "each would serve the other's values, so use another name";
+    const definition = context.declarations.define(
+      { subject: `cache ${name}`, identity: [load], allowsClosures: true, advice },
+      load,
+    );
     const leases = new LoadLeases(context, settings);
     this.name = name;
-    this.#loader = new Loader(context, settings, load);
+    this.#loader = new Loader(context, settings, (key, call) => (replacementOf(definition) ?? load)(key, call));
     this.#writer = new Writer(context, settings, leases);
     this.#tombstones = new Tombstones(context, settings);
     const refill = new Refill(context, settings, this.#loader, leases, this.#writer);

@@ -52,8 +52,6 @@ export interface Declaration {
   readonly historyMax: number;
   /** An attempt that takes longer counts as stalled. Undefined means the default for the schedule. */
   readonly stallMs?: number | undefined;
-  /** That instance declared the name more than once. */
-  readonly isDuplicate?: true | undefined;
 }
 
 export interface JobRecord {
@@ -104,8 +102,8 @@ export function declare(found: JobRecord | undefined, rules: JobRules, now: numb
   return JSON.stringify(record.declared) === JSON.stringify(declared) ? record : { ...record, declared };
 }
 
-function declarationOf({ missed, attemptsMax, historyMax, stallMs, isDuplicate }: JobRules): Declaration {
-  return { missed, attemptsMax, historyMax, stallMs, isDuplicate };
+function declarationOf({ missed, attemptsMax, historyMax, stallMs }: JobRules): Declaration {
+  return { missed, attemptsMax, historyMax, stallMs };
 }
 
 /** When there is next something to do, which may be in the past. Undefined if nothing is pending. */

@@ -85,14 +85,13 @@ test('a run that is handed over at close does not make the next one missed', () 
     expect(job!.runs.slice(-3).map(({ outcome }) => outcome)).toEqual(['done', 'done', 'done']);
   }));
 
-test('warns about two concurrent schedules for one job, but not about consecutive ones', async () => {
-  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
+test('refuses two concurrent schedules for one job, but not consecutive ones', async () => {
   await using shared = memory();
-  await (await shared.cron('x', { everyMs: 1e9 }, () => {})).stop();
-  await shared.cron('x', { everyMs: 2e9 }, () => {});
-  expect(warn).not.toHaveBeenCalled();
-  await shared.cron('x', { everyMs: 3e9 }, () => {});
-  expect(warn.mock.calls[0]?.[0]).toContain('two schedules');
+  const work = (): void => {};
+  await (await shared.cron('x', { everyMs: 1e9 }, work)).stop();
+  await shared.cron('x', { everyMs: 2e9 }, work);
+  await expect(shared.cron('x', { everyMs: 3e9 }, work)).rejects.toThrow('hotReload');
+  expect(await shared.cronJobs()).toHaveLength(1);
 });
 
 test.each([8000, 8500, 15_000, 22_000, 40_000, 50_000])(
@@ -147,12 +146,13 @@ test('a run whose lease is lost before it starts uses no attempt', () =>
   }));
 
 test('a time that passes during an outage is caught up, even after an instance with another schedule has come and gone', () =>
-  simulated(async (shared, env, { records }) => {
+  simulated(async (shared, env, backend) => {
+    const { records } = backend;
     const hourMs = 60 * everyMs;
     await sleep(env, hourMs - (env.clock.wall() % hourMs) + 5 * everyMs);
     const work = vi.fn();
     await shared.cron('x', { everyMs: hourMs }, work);
-    await (await shared.cron('x', { everyMs: hourMs / 2 }, work)).stop();
+    await (await new Coordinator(backend, env).cron('x', { everyMs: hourMs / 2 }, work)).stop();
     await sleep(env, 50 * everyMs);
     const away = vi.spyOn(records, 'get').mockRejectedValue(new EngineError('unavailable', 'away'));
     await sleep(env, 10 * everyMs);

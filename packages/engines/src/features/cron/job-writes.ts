@@ -2,7 +2,6 @@
 import { type Instant, offAbort, onAbort } from '@quorate/patterns/base';
 import { retry } from '../../runtime/async/retry.ts';
 import { sleepUnlessAborted } from '../../runtime/async/time.ts';
-import { Declarations } from '../../runtime/declarations.ts';
 import { isDenied, isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
@@ -28,13 +27,10 @@ const DENIALS_MAX = 150;
 
 /** Stores the job's schedule and options, retrying until the coordinator closes. Returns the server's time. */
 export function registerJob<Tx>(job: JobDefinition<Tx>): Promise<number> {
-  const { context, name, store } = job;
+  const { context, store } = job;
   const write = async (): Promise<number> => {
     const now = await store.now();
-    await store.update((record) => {
-      const isDuplicate = context.state(Declarations).isDuplicate('job', name) || undefined;
-      return declare(record, { ...job.rules, isDuplicate }, now);
-    });
+    await store.update((record) => declare(record, job.rules, now));
     return now;
   };
   const { closing } = context.shutdown;

@@ -1,8 +1,6 @@
-import { onAbort } from '@quorate/patterns/base';
 import { Coalescer } from '../../runtime/async/coalescer.ts';
 import { orAborted } from '../../runtime/async/or-aborted.ts';
 import type { Context } from '../../runtime/context.ts';
-import { Declarations } from '../../runtime/declarations.ts';
 import { checkFunction, checkName } from '../../runtime/validation/arguments.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import { calendarOf } from './calendar.ts';
@@ -49,13 +47,10 @@ export class Job<Tx = never> implements AsyncDisposable {
     checkName(name);
     const calendar = await calendarOf(options, context.warnings);
     const job = new JobDefinition(context, name, calendar, options, work);
-    const declarations = context.state(Declarations);
-    const declaration = declarations.add('job', name, [work, calendar.text]);
-    onAbort(job.stopped, { handleEvent: () => declaration[Symbol.dispose]() });
-    if (declarations.isDuplicate('job', name)) {
-      const message = `job ${name} is declared twice in this process, so each run calls only one of the handlers, and two schedules may skip runs: stop the first, or use different names`;
-      declarations.reportDuplicate('job', name, message);
-    }
+    context.declarations.start(
+      { subject: `cron job ${name}`, identity: [work, calendar.text], advice: 'stop the first, or use another name' },
+      () => ({ stopping: job.stopped, stop: () => job.stop() }),
+    );
     try {
       const since = await orAborted(registerJob(job), context.shutdown.closed);
       job.rules = { ...job.rules, since };

@@ -25,8 +25,6 @@ export interface JobStatus {
   readonly isPaused?: true;
   /** Set if the current attempt has been running for longer than `warnAfterMs`. */
   readonly isStalled?: true;
-  /** Set if the process that declared the job last declared its name twice. */
-  readonly isDuplicate?: true;
 }
 
 export async function listJobs(
@@ -58,6 +56,5 @@ function statusOf(record: JobRecord, rules: JobRules, now: number): Omit<JobStat
     ...(nextRunAt !== undefined && { nextRunAt: new Date(nextRunAt) }),
     ...(record.isPaused && { isPaused: true }),
     ...(isStalled && { isStalled }),
-    ...(rules.isDuplicate && { isDuplicate: true }),
   };
 }

@@ -2,7 +2,6 @@ import { offAbort, onAbort } from '@quorate/patterns/base';
 import type { OutboxMessage, OutboxStore } from '../../ports/outbox-store.ts';
 import { PendingSet } from '../../runtime/async/pending-set.ts';
 import type { Context } from '../../runtime/context.ts';
-import { Declarations } from '../../runtime/declarations.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
@@ -181,11 +180,18 @@ export class Outbox<Tx = never, M = unknown> {
         leases.delete(lease);
       }
     };
-    const declaration = this.#declareRelay(deliver, signal);
     const stop = new AbortController();
     const forward = { handleEvent: () => stop.abort(signal?.reason) };
     if (signal?.aborted === true) forward.handleEvent();
-    else onAbort(signal, forward);
+    context.declarations.start(
+      {
+        subject: `the relay of outbox ${name}`,
+        identity: [deliver],
+        advice: 'each message goes to only one relay, so use one outbox per receiver',
+      },
+      () => ({ stopping: stop.signal, stop: () => stop.abort(new EngineError('closed', 'the relay was replaced')) }),
+    );
+    onAbort(signal, forward);
     const participation = shutdown.join({
       drain: () => stop.abort(shutdown.draining.reason),
       running: { jobsMs: leases },
@@ -199,31 +205,13 @@ export class Outbox<Tx = never, M = unknown> {
     } finally {
       offAbort(signal, forward);
       participation[Symbol.dispose]();
-      declaration[Symbol.dispose]();
+      stop.abort();
     }
     // The application may close its database client next, which other work still needs during the grace periods.
     if (shutdown.phase === 'draining' && signal?.aborted !== true)
       await new Promise((resolve) => onAbort(shutdown.closing, { handleEvent: () => resolve(undefined) }));
     // A loop that calls this again after the shutdown must not starve the event loop.
     if (shutdown.closing.aborted) await shutdown.throttleRefusal();
-  }
-
-  /** Reports a second relay with another function. One whose signal has aborted no longer counts while it drains. */
-  #declareRelay(deliver: Deliver<M>, signal: AbortSignal | undefined): Disposable {
-    const declarations = this.#context.state(Declarations);
-    const declaration = declarations.add('outbox', this.name, [deliver]);
-    if (signal?.aborted !== true && declarations.isDuplicate('outbox', this.name)) {
-      const message = `outbox ${this.name} has two relays in this process, and each message goes to only one of them: use one outbox per receiver`;
-      declarations.reportDuplicate('outbox', this.name, message);
-    }
-    const listener = {
-      handleEvent(): void {
-        offAbort(signal, listener);
-        declaration[Symbol.dispose]();
-      },
-    };
-    onAbort(signal, listener);
-    return { [Symbol.dispose]: listener.handleEvent };
   }
 
   /**

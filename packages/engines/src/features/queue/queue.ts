@@ -269,7 +269,15 @@ export class Queue<D = unknown, R = unknown, Tx = never, Own extends Tx = Tx, In
       handler,
       settings,
     } as WorkerConfig<Tx>;
-    const worker = outsideAll(() => new Worker({ ...config, asyncContext: new OwnContext() }));
+    const begin = (): Worker<Tx> => outsideAll(() => new Worker({ ...config, asyncContext: new OwnContext() }));
+    const declaration = {
+      subject: `the worker of queue ${this.name}`,
+      identity: [handler.run],
+      allowsClosures: true,
+      advice: 'each job goes to only one handler, so stop the first worker, or use another queue',
+    };
+    // A workflow declares its workers itself.
+    const worker = handler.kind === 'outcome' ? begin() : context.declarations.start(declaration, begin);
     return stopOnAbort(context, signal, worker);
   }
 

@@ -95,6 +95,7 @@ export class Worker<Tx> implements QueueWorker {
   readonly #shared: WorkerState;
   readonly #hooks: Hooks<Tx>;
   readonly #retention: Retention;
+  readonly #stopping = new AbortController();
   readonly #stopped = new AbortController();
   /** `#done` follows when the hooks have ended too. */
   readonly #jobsDone: Promise<void>;
@@ -148,6 +149,7 @@ export class Worker<Tx> implements QueueWorker {
     const end = async (): Promise<void> => {
       this.#phase = 'stopped';
       this.#jobs.clear();
+      this.#stopping.abort();
       this.#stopped.abort();
       this.#jobsWatch?.[Symbol.dispose]();
       this.#retentionWatch?.[Symbol.dispose]();
@@ -157,6 +159,10 @@ export class Worker<Tx> implements QueueWorker {
     };
     this.#jobsDone = this.#loop();
     this.#done = this.#jobsDone.then(end, (error: unknown) => end().then(() => Promise.reject(error)));
+  }
+
+  get stopping(): AbortSignal {
+    return this.#stopping.signal;
   }
 
   stop(): Promise<void> {
@@ -178,6 +184,7 @@ export class Worker<Tx> implements QueueWorker {
 
   #drain(): void {
     if (this.#phase === 'working') this.#phase = 'draining';
+    this.#stopping.abort();
     this.#jobs.returnPrefetched();
     this.#pause.wake();
   }

@@ -59,7 +59,7 @@ async function runToEnd<Tx, I, R>(
     // It is unknown whether the attempts of earlier runners used `once`.
     for (const entry of entries)
       if (entry.kind === 'started') findings.onceKeys.add(`${log}/${entry.step}/${entry.direction}/${entry.attempt}`);
-    const needsJournal = !(await storeResult(slot, id, end));
+    const needsJournal = !(await storeResult(slot, id, end, (entries[0] as BegunEntry<I>).inputDigest));
     await retain(slot, id, { onceKeys: [...findings.onceKeys], by: (entries[0] as Claim).by }, needsJournal);
   }
   await journal.delete(keys.open(slot.number, id));

@@ -30,6 +30,8 @@ export interface Claim {
 export interface BegunEntry<I> extends StepList {
   readonly kind: 'begun';
   readonly input: I;
+  /** Identifies the input. Older versions omitted it. */
+  readonly inputDigest?: string | undefined;
   /** See {@link Claim}. */
   readonly by: string;
   /** The writer's wall-clock time, for inspection only. Older versions omitted it. */

@@ -11,7 +11,7 @@ import { sweepDelayMs, sweepExpired } from './retention.ts';
 import type { SagaDefinition } from './saga-definition.ts';
 import type { SagaSlots } from './slots.ts';
 
-const hasRecords = ({ records }: DueAnswer): boolean => records?.length !== 0;
+export const hasRecords = ({ records }: DueAnswer): boolean => records?.length !== 0;
 
 export class SagaRecovery<Tx, I, R> {
   readonly #definition: SagaDefinition<Tx, I, R>;

@@ -2,10 +2,11 @@
 
 import type { SagaEnd, SagaRecord } from '@quorate/patterns/transactions';
 import { isTooLarge } from '../../runtime/errors/classify.ts';
+import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import type { HeldSlot } from './held-slot.ts';
-import { decode, encode, readJournal } from './journal.ts';
+import { type BegunEntry, decode, encode, readJournal } from './journal.ts';
 import type { SagaDefinition } from './saga-definition.ts';
 import { errorAt, withHiddenError } from './saga-errors.ts';
 
@@ -35,15 +36,17 @@ export async function storeResult<Tx, I, R>(
   slot: HeldSlot<Tx, I, R>,
   id: string,
   end: SagaResult<R>,
+  inputDigest: string | undefined,
 ): Promise<boolean> {
   const [journal, key] = [slot.journal, slot.definition.keys.ended(id)];
-  if (end.kind !== 'completed') return journal.create(key, { ...end, errorDetails: end.errorDetails }).then(() => true);
+  if (end.kind !== 'completed')
+    return journal.create(key, { ...end, errorDetails: end.errorDetails, inputDigest }).then(() => true);
   const results = [...end.results].map(([name, value]) => (value === undefined ? [name] : [name, value]));
   try {
-    if (await journal.create(key, { ...end, results })) return true;
+    if (await journal.create(key, { ...end, results, inputDigest })) return true;
   } catch (error) {
     if (!isTooLarge(error, encode(results).length)) throw error;
-    await journal.create(key, { kind: end.kind });
+    await journal.create(key, { kind: end.kind, inputDigest });
   }
   // An earlier runner may have written either form.
   const stored = await journal.get<StoredResult<R>>(key);
@@ -63,16 +66,46 @@ export async function storeStuck<Tx, I, R>(slot: HeldSlot<Tx, I, R>, id: string,
   }
 }
 
-/** Returns the result of a saga without a lease. Undefined if it is running or unknown. */
+/** A call of `run()` whose id belongs to a saga with another input. It has had no effect. */
+export class OtherInputError extends EngineError {
+  constructor(name: string, id: string) {
+    super('mismatch', `saga ${id} of ${name} was started with another input: use a new id for each saga`);
+  }
+}
+
+/** Throws an {@link OtherInputError} if saga `id` is unfinished, and was started with another input. */
+export async function checkInput<Tx, I, R>(
+  { context, keys, name }: SagaDefinition<Tx, I, R>,
+  id: string,
+  digest: string,
+): Promise<void> {
+  const { env, backend } = context;
+  const [first] = await withTimeouts(env, backend.logs).read(keys.log(id), 0n, 1);
+  if (first === undefined || (decode<BegunEntry<I>>(first).inputDigest ?? digest) === digest) return;
+  // A late caller may briefly create a journal for a saga that has ended. The result then decides.
+  if ((await withTimeouts(env, backend.records).get(keys.ended(id))) === undefined) throw new OtherInputError(name, id);
+}
+
+/**
+ * Returns the result of a saga without a lease. Undefined if it is running or unknown.
+ *
+ * @param digest That of the caller's input. If the saga had another, this throws an {@link OtherInputError}.
+ */
 export async function findResult<Tx, I, R>(
   definition: SagaDefinition<Tx, I, R>,
   id: string,
+  digest?: string,
 ): Promise<SagaResult<R> | undefined> {
   const { context, keys } = definition;
   const records = withTimeouts(context.env, context.backend.records);
   const stored = await records.get(keys.ended(id));
-  if (stored === undefined) return (await records.get(keys.stuck(id))) && findStuck(definition, id);
-  const end = decode<StoredResult<R>>(stored.value);
+  if (stored === undefined) {
+    if ((await records.get(keys.stuck(id))) === undefined) return undefined;
+    if (digest !== undefined) await checkInput(definition, id, digest);
+    return findStuck(definition, id);
+  }
+  const { inputDigest = digest, ...end } = decode<StoredResult<R> & { readonly inputDigest?: string }>(stored.value);
+  if (digest !== undefined && inputDigest !== digest) throw new OtherInputError(definition.name, id);
   if (end.kind !== 'completed') return withHiddenError(end, end.errorDetails);
   const results =
     end.results ??

@@ -1,7 +1,5 @@
-import { LruMap } from '@quorate/patterns/resilience';
 import type { Context } from '../../runtime/context.ts';
-import { Declarations, isSameIdentity } from '../../runtime/declarations.ts';
-import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
+import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import type { ConcurrencyLimiter } from '../../runtime/limiter/concurrency-limiter.ts';
 import { checkAbove, checkName, clampDuration } from '../../runtime/validation/arguments.ts';
@@ -29,17 +27,11 @@ export interface SagaOptions<Tx = never, I = unknown, R = unknown> {
    * Default 10 minutes.
    */
   readonly warnAfterMs?: number;
+  /** Whether this process resumes the sagas of crashed instances without a call of `recover()`. Default true. */
+  readonly autoRecover?: boolean;
 }
 
 const KEEP_MS = 30 * 24 * 3_600_000;
-const DEFINITIONS_MAX = 1000;
-
-/** The step functions that a coordinator saw last for each name and version. A definition has no end to wait for. */
-class KnownDefinitions extends LruMap<readonly unknown[]> {
-  constructor() {
-    super(DEFINITIONS_MAX);
-  }
-}
 
 /** A saga was started with steps that this program lacks. Continuing with others would skip or repeat some. */
 export class UnknownStepsError extends EngineError {
@@ -66,6 +58,8 @@ export class SagaDefinition<Tx, I, R> {
   /** For all requests about single sagas, since thousands may start at once. */
   readonly limiter: ConcurrencyLimiter;
   readonly reporter: SagaReporter;
+  /** Returns the definition that `hotReload` has put in the place of this one. */
+  replacement: () => SagaDefinition<Tx, I, R> | undefined = () => undefined;
   readonly #versions: Map<number, readonly Step<Tx, I, R>[]>;
 
   constructor(context: Context<Tx>, name: string, steps: readonly Step<Tx, I, R>[], options: SagaOptions<Tx, I, R>) {
@@ -73,6 +67,8 @@ export class SagaDefinition<Tx, I, R> {
     this.context = context;
     this.name = checkSagaName(name);
     checkAbove('version', version, 0);
+    if (![undefined, true, false].includes(options.autoRecover))
+      throw invalid(`autoRecover must be true or false, not ${shown(options.autoRecover)}`);
     this.keepMs = clampDuration(checkAbove('keepMs', keepMs, 0));
     this.warnAfterMs = warnAfterMs === undefined ? undefined : checkAbove('warnAfterMs', warnAfterMs, 0);
     this.#versions = new Map(Object.entries(before).map(([number, each]) => [Number(number), each]));
@@ -87,7 +83,6 @@ export class SagaDefinition<Tx, I, R> {
     this.lockOptions = ttlMs === undefined ? {} : { ttlMs };
     this.limiter = context.limiters.background('saga');
     this.reporter = new SagaReporter(context, name, this.warnAfterMs);
-    this.#reportIfDuplicate(steps);
   }
 
   /** The lock of the recovery leader. Only instances with the same steps compete, because others may lack a version. */
@@ -104,20 +99,10 @@ export class SagaDefinition<Tx, I, R> {
 
   /** Returns the steps that saga `id` started with, or throws an {@link UnknownStepsError}. */
   stepsOf(id: string, started: StepList): readonly Step<Tx, I, R>[] {
-    const steps = this.#versions.get(started.version);
+    const steps = (this.replacement() ?? this).#versions.get(started.version);
     const isSame = steps?.length === started.steps.length && steps.every(({ name }, i) => name === started.steps[i]);
     if (!isSame) throw new UnknownStepsError(this.name, id, started);
     return steps;
-  }
-
-  #reportIfDuplicate(steps: readonly Step<Tx, I, R>[]): void {
-    const { context, name, current } = this;
-    const [known, key] = [context.state(KnownDefinitions), `${name}/${current.version}`];
-    const [earlier, identity] = [known.get(key), steps.flatMap((step) => [step.name, step.run, step.compensate])];
-    known.set(key, identity);
-    if (earlier === undefined || isSameIdentity(earlier, identity)) return;
-    const message = `version ${current.version} of saga ${name} is defined twice in this process with different steps, so a saga may resume with the wrong ones: define it once, or use different names`;
-    context.state(Declarations).reportDuplicate('saga', name, message);
   }
 }
 

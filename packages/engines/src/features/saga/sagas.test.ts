@@ -16,7 +16,7 @@ describe('sagas', () => {
   });
 
   test('return the same result for the same id, also to concurrent callers', () =>
-    simulated(async (shared, env) => {
+    simulated(async (shared, env, backend) => {
       let count = 0;
       const sagas = shared.sagas('count', [
         {
@@ -27,9 +27,9 @@ describe('sagas', () => {
           },
         },
       ]);
-      const other = shared.sagas('count', [{ name: 'add', run: () => 'twice' }]);
-      const ends = await Promise.all([sagas.run('1', 'a'), sagas.run('1', 'b'), other.run('1', 'c')]);
-      expect([...ends, await sagas.run('1', 'd')].map(shown)).toEqual(Array(4).fill([['add', 'a 1']]));
+      const other = new Coordinator(backend, env).sagas('count', [{ name: 'add', run: () => 'twice' }]);
+      const ends = await Promise.all([sagas.run('1', 'a'), sagas.run('1', 'a'), other.run('1', 'a')]);
+      expect([...ends, await sagas.run('1', 'a')].map(shown)).toEqual(Array(4).fill([['add', 'a 1']]));
     }));
 
   test('hide changes that the caller or a step makes to the input or results from later steps', () =>

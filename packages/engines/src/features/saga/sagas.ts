@@ -5,16 +5,19 @@ import { readEach } from '../../runtime/async/read-each.ts';
 import { backoff } from '../../runtime/async/retry.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
+import { type Definition, replacementOf } from '../../runtime/declarations.ts';
 import { isTooLarge, isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { checkAbove, checkJson, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
-import { whileAwaited } from '../lock/scopes.ts';
+import { digestOfValue } from '../../runtime/values/compare.ts';
+import { outsideAll, whileAwaited } from '../lock/scopes.ts';
+import { recoverByDefault } from './default-recovery.ts';
 import type { BegunEntry, Claim } from './journal.ts';
 import { planFor } from './plan.ts';
 import { SagaRecovery } from './recovery.ts';
-import { findResult, findStuck, type SagaResult } from './results.ts';
+import { checkInput, findResult, findStuck, OtherInputError, type SagaResult } from './results.ts';
 import { checkSagaId, SagaDefinition, type SagaOptions } from './saga-definition.ts';
 import { SagaSlots } from './slots.ts';
 import type { Step } from './steps.ts';
@@ -65,10 +68,15 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   readonly #context: Context<Tx>;
   readonly #definition: SagaDefinition<Tx, I, R>;
   readonly #slots: SagaSlots<Tx, I, R>;
-  /** Concurrent calls of `run` with one id share their attempt to start it. */
-  readonly #starts = new Map<string, Promise<SagaResult<R> | undefined>>();
+  readonly #declared: Definition<Sagas<Tx, I, R>>;
+  /** Concurrent calls of `run` with one id and input share their attempt to start it. */
+  readonly #starts = new Map<
+    string,
+    { readonly digest: string; readonly result: Promise<SagaResult<R> | undefined> }
+  >();
   /** Where the saga was stuck for each verdict whose call has failed. A repeated call concerns the same step. */
   readonly #unconfirmed = new LruMap<StuckAt>(UNCONFIRMED_MAX);
+  #recoversByDefault = true;
 
   /** @internal */
   constructor(context: Context<Tx>, name: string, steps: readonly Step<Tx, I, R>[], options: SagaOptions<Tx, I, R>) {
@@ -76,31 +84,57 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     this.name = name;
     this.#context = context;
     this.#slots = new SagaSlots(this.#definition);
+    this.#declared = context.declarations.define(
+      {
+        subject: `version ${this.#definition.current.version} of saga ${name}`,
+        identity: steps.flatMap((step) => [step.name, step.run, step.compensate]),
+        advice: 'a saga could resume with the wrong steps, so define it once, or use another name or version',
+      },
+      this,
+    );
+    this.#definition.replacement = () => {
+      const latest = replacementOf(this.#declared);
+      return latest === undefined ? undefined : latest.#definition;
+    };
+    const isWanted = (): boolean => this.#recoversByDefault && this.#declared.successor === undefined;
+    if (this.#declared.value === this && options.autoRecover !== false)
+      void outsideAll(() => recoverByDefault(this.#definition, this.#slots, isWanted));
   }
 
   /**
    * Starts the saga `id` unless it exists, and returns its result, which is the same for all callers. If this process
-   * crashes, an instance that calls `recover()` resumes it. Steps and callers receive `input` and the results after a
+   * crashes, another instance resumes it. Steps and callers receive `input` and the results after a
    * JSON round trip, so a `Date` becomes a string.
+   *
+   * Rejects with `mismatch` if the saga was started with another input.
    *
    * `signal` and `close()` stop the wait, not the saga. After `close()`, this rejects with `closed` and `outcome:
    * 'unknown'`.
    */
   async run(id: string, input: I, options: SagaRunOptions = {}): Promise<SagaResult<R>> {
+    const replacement = replacementOf(this.#declared);
+    if (replacement !== undefined) return replacement.run(id, input, options);
     checkKnown('sagas.run', options, RUN_OPTIONS);
     const { signal } = options;
     checkSagaId(this.name, id);
     // Take a copy now, because the caller may modify its object later.
     const json = input === undefined ? undefined : checkJson('input', input);
     const copy = (json === undefined ? undefined : JSON.parse(json)) as I;
+    const digest = digestOfValue([copy]);
     const { closing, closed } = this.#context.shutdown;
     const wasClosing = closing.aborted;
     let mayHaveStarted = false;
     const findOrStart = async (): Promise<SagaResult<R> | undefined> => {
-      const finding = this.#definition.limiter.run(() => findResult(this.#definition, id));
+      const finding = this.#definition.limiter.run(() => findResult(this.#definition, id, digest));
       const found = await orAborted(wasClosing ? finding : orAborted(finding, closed), signal);
       mayHaveStarted = !wasClosing;
-      return found ?? orAborted(this.#start(id, copy), signal);
+      const result = found ?? (await orAborted(this.#start(id, copy, digest), signal));
+      if (result === undefined)
+        await orAborted(
+          this.#definition.limiter.run(() => checkInput(this.#definition, id, digest)),
+          signal,
+        );
+      return result;
     };
     try {
       return await whileAwaited(() => this.#poll(findOrStart, signal));
@@ -111,14 +145,15 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   }
 
   /**
-   * Keeps resuming the sagas of crashed instances and those that an operator has retried. It also deletes old results
-   * that the backend does not expire. Call it in every instance. Resolves when `signal` aborts or the coordinator is
-   * closed, and rejects only on permanent errors.
+   * Resumes the sagas of crashed instances and those that an operator has retried, sooner than the default check every
+   * 15 seconds, which it ends. It keeps the process alive, and deletes old results that the backend does not expire.
+   * Resolves when `signal` aborts or the coordinator is closed, and rejects only on permanent errors.
    */
   async recover(options: RecoverOptions = {}): Promise<void> {
     checkKnown('sagas.recover', options, RECOVER_OPTIONS);
     const { signal, pollMs = 5000 } = options;
     checkAbove('pollMs', pollMs, 0);
+    this.#declared.value.#recoversByDefault = false;
     this.#slots.captureAsyncContext();
     try {
       await new SagaRecovery(this.#definition, this.#slots, pollMs).run(signal);
@@ -232,22 +267,22 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   }
 
   /** Starts and runs a saga. Returns undefined if it exists already, or another process has taken it over. */
-  #start(id: string, input: I): Promise<SagaResult<R> | undefined> {
+  async #start(id: string, input: I, digest: string): Promise<SagaResult<R> | undefined> {
+    const earlier = this.#starts.get(id);
+    if (earlier !== undefined) return earlier.digest === digest ? earlier.result : undefined;
     const createAndRun = async (worker: SagaWorker<Tx, I, R>): Promise<SagaResult<R> | undefined> => {
       // `create` waits for a saga with this id that is running in the slot.
-      const isNew = await orAborted(worker.create(id, input), this.#context.shutdown.closed);
+      const isNew = await orAborted(worker.create(id, input, digest), this.#context.shutdown.closed);
       return isNew ? this.#runIn(worker, id) : undefined;
     };
-    const start =
-      this.#starts.get(id) ??
-      this.#slots
-        .withWorker(createAndRun)
-        .catch((error: unknown) =>
-          error instanceof EngineError && error.code === 'lease-lost' ? undefined : Promise.reject(error),
-        )
-        .finally(() => this.#starts.delete(id));
-    this.#starts.set(id, start);
-    return start;
+    const result = this.#slots
+      .withWorker(createAndRun)
+      .catch((error: unknown) =>
+        error instanceof EngineError && error.code === 'lease-lost' ? undefined : Promise.reject(error),
+      )
+      .finally(() => this.#starts.delete(id));
+    this.#starts.set(id, { digest, result });
+    return result;
   }
 
   /** The caller stops waiting when `close()` has finished, because a step may ignore its signal. */
@@ -258,7 +293,8 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
 
 /** `not-applied` describes only the last request. A caller who believed it of the saga would place its order twice. */
 function withUnknownOutcome(id: string, error: unknown, inputBytes: number = 0): unknown {
-  if (!(error instanceof EngineError) || error.outcome !== 'not-applied') return error;
+  if (!(error instanceof EngineError) || error.outcome !== 'not-applied' || error instanceof OtherInputError)
+    return error;
   const { code, reason, message, retryable } = error;
   const isRetryUseless = isTooLarge(error, inputBytes);
   const advice = `saga ${id} may still continue${isRetryUseless ? ' if it has started' : '; call run() again with the same id'}`;

@@ -24,7 +24,7 @@ test.each([
     for (const spy of spies) spy.mockRestore();
     await sleep(env, 10_000);
     expect([await hit, await shared.openSagas()]).toMatchObject(['refused', [{ id: 'long' }]]);
-    expect([await sagas.run('hit', 0), await long]).toMatchObject([{ kind: 'completed' }, { kind: 'completed' }]);
+    expect([await sagas.run('hit', 1000), await long]).toMatchObject([{ kind: 'completed' }, { kind: 'completed' }]);
   }),
 );
 

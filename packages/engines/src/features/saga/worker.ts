@@ -67,8 +67,8 @@ export class SagaWorker<Tx, I, R> implements HeldSlot<Tx, I, R> {
   }
 
   /** Records a new saga. Returns false if one with this id exists. */
-  create(id: string, input: I): Promise<boolean> {
-    return this.#open(id, () => this.#create(id, input));
+  create(id: string, input: I, inputDigest: string): Promise<boolean> {
+    return this.#open(id, () => this.#create(id, input, inputDigest));
   }
 
   /** Moves a stuck saga to this slot. See {@link SagaJournal.reopen}. */
@@ -117,7 +117,7 @@ export class SagaWorker<Tx, I, R> implements HeldSlot<Tx, I, R> {
     return opening;
   }
 
-  async #create(id: string, input: I): Promise<boolean> {
+  async #create(id: string, input: I, inputDigest: string): Promise<boolean> {
     const { journal } = this;
     const { context, keys, current, warnAfterMs, limiter } = this.definition;
     const { env, backend } = context;
@@ -125,7 +125,15 @@ export class SagaWorker<Tx, I, R> implements HeldSlot<Tx, I, R> {
     if ((await limiter.run(() => withTimeouts(env, backend.logs).read(log, 0n, 1))).length > 0) return false;
     // The `open` record comes first, so that every saga with a journal can be found after a crash.
     const { by = randomId(env) } = await journal.claim(this.#openKey(id));
-    const begun: BegunEntry<I> = { kind: 'begun', input, by, at: env.clock.wall(), warnAfterMs, ...current };
+    const begun: BegunEntry<I> = {
+      kind: 'begun',
+      input,
+      inputDigest,
+      by,
+      at: env.clock.wall(),
+      warnAfterMs,
+      ...current,
+    };
     const isAppended = await journal.append(log, 0, begun);
     // The saga may have ended, and its journal been deleted, since the caller looked for a result.
     const hasEnded = isAppended && (await journal.get(keys.ended(id))) !== undefined;

@@ -34,12 +34,23 @@ export async function join<Tx>(log: Log<Tx>, name: string, from: StreamStart): P
 export async function seek<Tx>(log: Log<Tx>, name: string, to: StreamStart): Promise<void> {
   await log.open();
   await log.loadLatest();
-  await log.changeHeader((snapshot) => withGroup(log, snapshot, name, to));
+  await log.changeHeader((snapshot) => {
+    if (snapshot.group(name) !== undefined) checkNotTrimmed(log.name, snapshot.header.value, to);
+    return withGroup(log, snapshot, name, to);
+  });
   // A transaction checks only its cursor, so the claims of the former epoch end with these writes.
   await changeCursors(log, name, (cursor, snapshot) => {
     const stored = snapshot.record<Cursor>(cursor.set, cursor.slot).value;
     return stored?.epoch === cursor.value.epoch ? undefined : cursor.value;
   });
+}
+
+/** A view that is rebuilt from the remaining events would be wrong, without any sign of it. */
+function checkNotTrimmed(stream: string, { trimmed, trimmedMs = -Infinity }: Header, to: StreamStart): void {
+  const missesEvents = to === 'earliest' ? trimmed > 0 : typeof to === 'object' && to.getTime() <= trimmedMs;
+  if (!missesEvents) return;
+  const message = `retention has deleted the events of stream ${stream} up to position ${trimmed}: to replay only those that are left, seek to position ${trimmed + 1}`;
+  throw new EngineError('refused', message, { reason: 'trimmed' });
 }
 
 export async function removeGroup<Tx>(log: Log<Tx>, name: string): Promise<boolean> {
@@ -119,7 +130,7 @@ async function offsetsBefore<Tx>(log: Log<Tx>, snapshot: Snapshot, to: StreamSta
   const { offsets, head } = snapshot.state;
   if (to === 'earliest') return floors;
   if (to === 'latest') return offsets;
-  if (typeof to === 'number' && to <= trimmed) throw trimmedError(log.name, `position ${to}`);
+  if (typeof to === 'number' && to <= trimmed) throw trimmedError(log.name, `position ${to}`, trimmed + 1);
   if (typeof to === 'number' && to > head + 1)
     throw invalid(`stream ${log.name} ends at position ${head}, so a group cannot continue at ${to}`);
   const isBefore = ({ position, timeMs }: StoredStreamEvent): boolean =>

@@ -30,7 +30,7 @@ export interface StreamOptions<In = unknown, E = In> {
   readonly partitions?: number | undefined;
   /**
    * Events that every group has passed are deleted after this many milliseconds. At least a minute, or `Infinity`. The
-   * value is stored with the stream. Default: the stream's, or seven days.
+   * value is stored with the stream. Default: the stream's, or `Infinity` for a new one.
    */
   readonly keepMs?: number | undefined;
   /** A hard limit: older events are deleted even if a group has not read them. Stored like `keepMs`. Default none. */

@@ -174,7 +174,15 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
     context.shutdown.closing.throwIfAborted();
     const { log, upkeep, appender } = this.#handle;
     const config = { log, upkeep, group, schema: this.#schema, handler, settings } as ConsumerConfig<Tx>;
-    const consumer = outsideAll(() => new Consumer({ ...config, asyncContext: new OwnContext() }));
+    const consumer = context.declarations.start(
+      {
+        subject: `group ${JSON.stringify(group)} of stream ${this.name}`,
+        identity: [handler.run],
+        allowsClosures: true,
+        advice: 'each event goes to only one handler of a group, so stop the first consumer, or use another group',
+      },
+      () => outsideAll(() => new Consumer({ ...config, asyncContext: new OwnContext() })),
+    );
     // Otherwise an append that follows this call would usually be stored before the group, which would never get it.
     if (settings.from === 'latest') appender.waitFor(consumer.started);
     return stopOnAbort(context, options.signal, consumer);
@@ -230,7 +238,8 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
 
   /**
    * Moves a group, and creates it if necessary. With a position, that event is the next one. Batches that are running
-   * can no longer commit once this has resolved.
+   * can no longer commit once this has resolved. Moving an existing group to `earliest` or a time is refused with the
+   * reason `trimmed` if retention has deleted events that it would have read.
    */
   async seek(group: string, to: StreamStart): Promise<void> {
     return seek(this.#handle.log, checkShortName(group, 'group'), checkStart('the target of seek()', to));
@@ -265,8 +274,8 @@ export class Stream<E = unknown, Tx = never, Own extends Tx = Tx, In = E> {
   }
 
   /**
-   * Returns the dead letters of a group, as a stream named `<stream>/dead/<group>` that keeps them for 14 days. Each
-   * has the `id`, `key` and unvalidated `body` of the original, and a `failure`.
+   * Returns the dead letters of a group, as a stream named `<stream>/dead/<group>` that keeps them. Each has
+   * the `id`, `key` and unvalidated `body` of the original, and a `failure`.
    */
   deadLetters(group: string): Stream<In, Tx, Own> {
     const handles = this.#context.state(Handles<Tx>);

@@ -25,7 +25,6 @@ const NAMED: readonly OperationKind[] = [
   'actor.commit',
   'job.stall',
   'saga.stall',
-  'name.duplicate',
 ];
 
 /** Operations whose failures are used in alerts. */

@@ -24,8 +24,6 @@ export interface OperationDetails {
   'job.stall': { readonly scheduledAt: Date; readonly attempt: number };
   /** The part of a saga step or compensation that exceeds `warnAfterMs`. */
   'saga.stall': { readonly step: string; readonly direction: 'forward' | 'back'; readonly key: string };
-  /** A second, different declaration of a job, outbox relay or saga on one coordinator. It fails immediately. */
-  'name.duplicate': { readonly feature: 'job' | 'outbox' | 'saga' };
   /** One attempt to deliver an outbox message. */
   'outbox.deliver': { readonly id: string; readonly key: string; readonly attempt: number };
   /** Adding `count` jobs to a queue. What a `start` subscriber writes into `traceContext` is stored with them. */
@@ -139,7 +137,6 @@ export const OPERATION_KINDS: readonly OperationKind[] = [
   'actor.commit',
   'job.stall',
   'saga.stall',
-  'name.duplicate',
 ];
 
 /** Both type arguments are the same, because versions of `@types/node` differ in their order. */

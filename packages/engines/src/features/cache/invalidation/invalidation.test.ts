@@ -85,7 +85,7 @@ test.each([
       return times(100, () => each.cache('c', () => '', options).invalidate('k'));
     });
     expect(put.mock.calls.filter(([name]) => name === 'cache/c/k').length).toBeLessThanOrEqual(writesMax);
-    expect(await shared.cache('c', () => 'new', options).get('k')).toBe('new');
+    expect(await new Coordinator(backend, env).cache('c', () => 'new', options).get('k')).toBe('new');
   }),
 );
 

@@ -56,10 +56,12 @@ describe('a cache with a failing loader', () => {
     (staleIfErrorMs, expected) =>
       withInstances(6, async (env, ...instances) => {
         const options = { freshMs: 100, staleIfErrorMs, loadMs: 2000 };
-        await instances[0]!.shared.cache('a', () => 'old', options).get('x');
-        await sleep(env, 300);
         let loads = 0;
-        const load = (): Promise<string> => new Promise(() => loads++);
+        let hangs = false;
+        const load = async (): Promise<string> => (hangs ? new Promise(() => loads++) : 'old');
+        await instances[0]!.shared.cache('a', load, options).get('x');
+        await sleep(env, 300);
+        hangs = true;
         const got = instances.map(({ shared }) =>
           shared
             .cache('a', load, options)

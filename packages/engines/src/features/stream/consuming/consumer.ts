@@ -111,11 +111,16 @@ export class Consumer<Tx> implements StreamConsumer {
     this.#done = this.#loop().finally(() => {
       for (const batch of this.#batches.values()) batch.abandon();
       this.#onStarted();
+      this.#draining.abort();
       stopped.abort();
       this.#watch?.[Symbol.dispose]();
       consumers.delete(this);
       context.holdings.delete(holding);
     });
+  }
+
+  get stopping(): AbortSignal {
+    return this.#draining.signal;
   }
 
   stop(): Promise<void> {

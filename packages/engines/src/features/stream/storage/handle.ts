@@ -13,7 +13,6 @@ export interface Handle<Tx> {
 }
 
 const REMEMBERED_MAX = 1000;
-const KEEP_DEAD_MS = 14 * 86_400_000;
 
 /** Lets an application call `shared.stream()` for every request, and still merge its appends and keep their order. */
 export class Handles<Tx> {
@@ -39,6 +38,6 @@ export class Handles<Tx> {
 
   /** The stream that receives the dead letters of a group. */
   deadLetters({ name, settings }: Log<Tx>, group: string): Handle<Tx> {
-    return this.of(deadLettersOf(name, group), { keepMs: KEEP_DEAD_MS, timeoutMs: settings.timeoutMs });
+    return this.of(deadLettersOf(name, group), { timeoutMs: settings.timeoutMs });
   }
 }

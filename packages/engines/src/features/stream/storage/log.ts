@@ -142,7 +142,8 @@ export class Log<Tx> {
   }
 }
 
-export function trimmedError(stream: string, what: string): EngineError {
-  const message = `retention has deleted ${what} from stream ${stream}: continue at the earliest event that is kept`;
+export function trimmedError(stream: string, what: string, earliest?: number): EngineError {
+  const where = earliest === undefined ? '' : `, at position ${earliest}`;
+  const message = `retention has deleted ${what} from stream ${stream}: continue at the earliest event that is kept${where}`;
   return new EngineError('refused', message, { reason: 'trimmed' });
 }

@@ -15,7 +15,7 @@ import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import { readableError, type Values } from '../../../runtime/values/values.ts';
 import { asciiJson } from '../events.ts';
 
-export const FORMAT = 1;
+export const FORMAT = 2;
 export const HEADER = 'header';
 export const cursorsOf = (group: string): string => `cursors/${group}`;
 export const renewalsOf = (group: string): string => `renewals/${group}`;
@@ -27,7 +27,9 @@ export interface Header {
   readonly keepMaxMs?: number | undefined;
   /** The events up to this position count as deleted. The last of them may still exist. */
   readonly trimmed: number;
-  /** The same as an offset for each partition. */
+  /** The time of the last deleted event. Missing if it was deleted in format 1. */
+  readonly trimmedMs?: number | undefined;
+  /** `trimmed` as an offset for each partition. */
   readonly floors: readonly number[];
   readonly groups: readonly Group[];
 }
@@ -114,7 +116,7 @@ export class Snapshot {
     const value = stored.value ?? { format: FORMAT, trimmed: 0, floors: state.offsets.map(() => 0), groups: [] };
     if (value.format > FORMAT)
       throw new EngineError('unsupported', `stream ${stream} was written by a newer release of Quorate: upgrade`);
-    this.header = { ...stored, value };
+    this.header = { ...stored, value: value.format === 1 ? fromFormat1(stream, value) : value };
   }
 
   record<T>(set: string, slot: number): Versioned<T | undefined> {
@@ -142,6 +144,15 @@ export class Snapshot {
   isBehind({ slot, value }: Versioned<Cursor>): boolean {
     return value.offset < this.header.value.floors[slot]!;
   }
+}
+
+/**
+ * In format 1, a stream without `keepMs` kept its events for seven days, and continues to do so. The `keepMs` of dead
+ * letters was not the application's choice, and no longer applies.
+ */
+function fromFormat1(stream: string, header: Header): Header {
+  const keepMs = stream.includes('/dead/') ? undefined : (header.keepMs ?? 7 * 86_400_000);
+  return { ...header, format: FORMAT, keepMs };
 }
 
 /** Replaces a record unless it has changed. Versions are random, because a failover or a deletion resets a counter. */

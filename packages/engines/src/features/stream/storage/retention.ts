@@ -3,12 +3,10 @@ import { STREAM_PAGE_MAX, type StoredStreamEvent } from '../../../ports/stream-s
 import type { Log } from './log.ts';
 import { cursorsOf, type Snapshot, writeOf } from './records.ts';
 
-export const KEEP_DEFAULT_MS: number = 7 * 86_400_000;
-
 /** Trims one page. Returns the milliseconds until the next call can trim more, unless a group moves before that. */
 export async function trimPage<Tx>(log: Log<Tx>): Promise<number> {
   const { header, state } = await log.load();
-  const { trimmed, groups, keepMs = KEEP_DEFAULT_MS, keepMaxMs = Infinity } = header.value;
+  const { trimmed, groups, keepMs = Infinity, keepMaxMs = Infinity } = header.value;
   const trim = (through: number): Promise<void> => log.request((store) => store.trim(log.name, through));
   const ends = await log.read({ after: Math.max(0, trimmed - 1), limit: 2, sizeMax: 0 });
   // The process that changed the header may have crashed before it deleted the events.
@@ -20,15 +18,17 @@ export async function trimPage<Tx>(log: Log<Tx>): Promise<number> {
 
   const passed = passedOffsets(await log.load(groups.map(({ name }) => cursorsOf(name))));
   const floors = [...header.value.floors];
-  let through = trimmed;
+  let last: StoredStreamEvent | undefined;
   for (const event of await log.read({ after: trimmed, limit: STREAM_PAGE_MAX, sizeMax: 0 })) {
     const limitMs = event.offset <= passed[event.partition]! ? Math.min(keepMs, keepMaxMs) : keepMaxMs;
     if (ageOf(event) < limitMs) break;
-    [through, floors[event.partition]] = [event.position, event.offset];
+    last = event;
+    floors[event.partition] = event.offset;
   }
-  if (through === trimmed) return keepMaxMs - ageOf(oldest!);
-  const [isApplied] = await log.swap([writeOf(log.context.env, header, { ...header.value, trimmed: through, floors })]);
-  if (isApplied) await trim(through);
+  if (last === undefined) return keepMaxMs - ageOf(oldest!);
+  const next = { ...header.value, trimmed: last.position, trimmedMs: last.timeMs, floors };
+  const [isApplied] = await log.swap([writeOf(log.context.env, header, next)]);
+  if (isApplied) await trim(last.position);
   return 0;
 }
 

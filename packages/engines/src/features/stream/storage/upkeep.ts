@@ -11,7 +11,7 @@ import { trimPage } from './retention.ts';
 const INTERVAL_MS = 10_000;
 /** Other processes move groups and change the retention, so a result is trusted for only this long. */
 const IDLE_MAX_MS = 3_600_000;
-/** Dead letters are kept for days, so a few hours more do not matter. */
+/** Dead letters that have a `keepMs` are kept for days, so a few hours more do not matter. */
 const DEAD_LETTERS_INTERVAL_MS = 6 * 3_600_000;
 
 /** The requests of a coordinator's streams that `close()` waits for. */

@@ -1,6 +1,7 @@
 /** The worker of a workflow: a queue worker whose jobs are runs. */
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
+import type { Running } from '../../../runtime/declarations.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { stopOnAbort } from '../../../runtime/stop-signal.ts';
 import { checkKnown, type Names } from '../../../runtime/validation/arguments.ts';
@@ -24,6 +25,18 @@ const NEWER_FORMAT_DELAY_MS = 30_000;
 
 export function startWorker(definition: Definition, store: RunStore, options: WorkflowWorkOptions): QueueWorker {
   checkKnown('workflow.work', options, OPTIONS);
+  const { context, name, version, functions } = definition;
+  const declaration = {
+    subject: `version ${version} of workflow ${name}`,
+    identity: [functions.get(version)],
+    allowsClosures: true,
+    advice: 'stop the first worker, or use another name or version',
+  };
+  const worker = context.declarations.start(declaration, () => runWorker(definition, store, options));
+  return stopOnAbort(context, options.signal, worker);
+}
+
+function runWorker(definition: Definition, store: RunStore, options: WorkflowWorkOptions): QueueWorker & Running {
   const { context, name } = definition;
   const { concurrentMax, ttlMs = 10_000, pollMs, keepMs } = options;
   const draining = new AbortController();
@@ -76,5 +89,5 @@ export function startWorker(definition: Definition, store: RunStore, options: Wo
       await stop();
     }
   };
-  return stopOnAbort(context, options.signal, { stop, stopWhenEmpty, [Symbol.asyncDispose]: stop });
+  return { stopping: draining.signal, stop, stopWhenEmpty, [Symbol.asyncDispose]: stop };
 }
