@@ -211,12 +211,12 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
 
   /** Lists every cron job that any instance has declared, with its schedule, next run and recent runs. */
   async cronJobs(options?: ListOptions): Promise<readonly JobStatus[]> {
-    return listJobs(this.#context.env, this.backend, timeOfList('cronJobs', options));
+    return listJobs(this.#context, timeOfList('cronJobs', options));
   }
 
   /**
-   * Runs `fn` once per key across all instances. Later calls return the stored result. Every caller receives it after a
-   * JSON round trip, so a `Date` becomes a string. If `fn` rejects, nothing is stored and the next call runs it again.
+   * Runs `fn` once per key across all instances. Later calls return the stored result. Every caller, also the first,
+   * receives the stored copy. If `fn` rejects, nothing is stored and the next call runs it again.
    *
    * On a backend with transactions, writes through `tx` commit atomically with the result. On others, the work runs
    * again if the process crashes before the result is stored.
@@ -227,9 +227,9 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * @example
    * const orderId = await shared.once(`order/${requestId}`, (tx) => insertOrder(tx, order));
    */
-  async once<T>(key: string, fn: (tx: Tx) => T | Promise<T>, options: OnceOptions<Tx> = {}): Promise<T> {
+  async once<T>(key: string, fn: (tx: Tx) => T | Promise<T>, options: OnceOptions<Tx> = {}): Promise<StoredValue<T>> {
     checkOptions('once', options);
-    return once(this.#context, key, fn, options);
+    return once(this.#context, key, fn, options) as Promise<StoredValue<T>>;
   }
 
   /**
@@ -257,9 +257,9 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
    * const rates = shared.cache('rates', (currency) => fetchRate(currency), { freshMs: 60_000 });
    * const rate = await rates.get('EUR');
    */
-  cache<V>(name: string, load: CacheLoader<V>, options: CacheOptions): Cache<V> {
+  cache<V>(name: string, load: CacheLoader<V>, options: CacheOptions): Cache<StoredValue<V>> {
     checkOptions('cache', options);
-    return new Cache(this.#context, name, load, options);
+    return new Cache(this.#context, name, load as CacheLoader<StoredValue<V>>, options);
   }
 
   /**
@@ -291,7 +291,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
   }
 
   /**
-   * Registers this instance for service discovery until it deregisters or exits. `value` is any JSON value.
+   * Registers this instance for service discovery until it deregisters or exits. `value` is any value that can be stored.
    *
    * @example
    * await shared.register('api', { url: 'http://10.0.0.7:3000' });
@@ -441,7 +441,7 @@ export class Coordinator<Tx = never> implements AsyncDisposable {
 
   /** Lists the sagas that are running or stuck, optionally only those defined under `name`. */
   async openSagas(name?: string, options?: SagaListOptions): Promise<readonly SagaStatus[]> {
-    return listSagas(this.#context.env, this.backend, name === undefined ? undefined : checkName(name), options);
+    return listSagas(this.#context, name === undefined ? undefined : checkName(name), options);
   }
 
   /**

@@ -17,7 +17,7 @@ import type { StoredInput, StoredValue } from '../runtime/values/stored.ts';
  */
 export interface TypedCoordinator<Tx, Own extends Tx> extends Coordinator<Tx> {
   /** See {@link Coordinator.once}. */
-  once<T>(key: string, fn: (tx: Own) => T | Promise<T>, options?: OnceOptions<Tx>): Promise<T>;
+  once<T>(key: string, fn: (tx: Own) => T | Promise<T>, options?: OnceOptions<Tx>): Promise<StoredValue<T>>;
   /** See {@link Coordinator.transaction}. */
   transaction<T>(work: (tx: Own) => T | Promise<T>): Promise<T>;
   /** See {@link Coordinator.queue}. */

@@ -87,8 +87,12 @@ export interface OutboxStore<Tx> {
     why: string,
     under: Fence,
   ): Promise<boolean> | Promise<void>;
-  /** Lists the dead letters by position, without the messages that they block. */
-  parked(outbox: string, limit: number): Promise<readonly AsideMessage[]>;
+  /**
+   * Lists the dead letters by position, without the messages that they block.
+   *
+   * @param sizeMax The list ends before its bodies exceed this many bytes, but never before the first.
+   */
+  parked(outbox: string, limit: number, sizeMax?: number): Promise<readonly AsideMessage[]>;
   /** Lists the outboxes that contain messages, sorted by name. */
   list?(): Promise<readonly OutboxStatus[]>;
   /** Unblocks a key. Its dead letters are requeued in order, or deleted if `drops` is set. Returns their number. */

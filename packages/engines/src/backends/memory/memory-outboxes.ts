@@ -76,10 +76,12 @@ export class MemoryOutboxes implements OutboxStore<never> {
     return true;
   }
 
-  async parked(outbox: string, limit: number): Promise<readonly AsideMessage[]> {
+  async parked(outbox: string, limit: number, sizeMax: number = Infinity): Promise<readonly AsideMessage[]> {
     const entries = [...this.#outbox(outbox).parked.values()].flatMap((parked) => parked.entries);
     const aside = entries.sort((a, b) => a.position - b.position).map(({ message }) => this.#aside.get(message.id));
-    return aside.filter((each) => each !== undefined).slice(0, limit);
+    const letters = aside.filter((each) => each !== undefined).slice(0, limit);
+    const sizes = letters.map(({ body }) => body.length);
+    return letters.slice(0, countFitting(sizes, sizeMax));
   }
 
   async list(): Promise<readonly OutboxStatus[]> {

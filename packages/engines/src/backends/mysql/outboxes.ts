@@ -16,7 +16,7 @@ import type {
   OutboxStatus,
   OutboxStore,
 } from '../../ports/outbox-store.ts';
-import { cutAt } from '../../ports/outbox-store.ts';
+import { countFitting, cutAt } from '../../ports/outbox-store.ts';
 import type { Transactions } from '../../ports/transactions.ts';
 import { readFitting } from './bounded-read.ts';
 import { repeatOnConflict } from './client.ts';
@@ -229,10 +229,15 @@ from ${tables.outbox} group by name order by name ${ALL}`;
     }));
   }
 
-  async parked(outbox: string, limit: number): Promise<readonly AsideMessage[]> {
+  async parked(outbox: string, limit: number, sizeMax: number = Infinity): Promise<readonly AsideMessage[]> {
     const { tables, query } = this.#parts;
-    const parked = `select id, word, body, why, holds from ${tables.outbox} where name = ? and why is not null order by pos limit ?`;
-    const { rows } = await query(parked, [bytes(outbox), Math.ceil(limit)]);
+    const parked = `from ${tables.outbox} where name = ? and why is not null order by pos limit ?`;
+    const sizes = await query(`select length(body) as size ${parked}`, [bytes(outbox), Math.ceil(limit)]);
+    const count = countFitting(
+      sizes.rows.map((row) => Number(row['size'])),
+      sizeMax,
+    );
+    const { rows } = await query(`select id, word, body, why, holds ${parked}`, [bytes(outbox), count]);
     return rows.map((row) => ({ ...messageOf(row), why: String(row['why']), holdsKey: Number(row['holds']) === 1 }));
   }
 

@@ -52,6 +52,7 @@ export class PostgresOutboxes implements OutboxStore<PostgresClient> {
   readonly #remove: string;
   readonly #park: string;
   readonly #parked: string;
+  readonly #parkedSizes: string;
   readonly #unpark: string;
   readonly #list: string;
 
@@ -110,6 +111,7 @@ where ${lockTimeout} and name = $1 and why is null and pos = any (array(select o
 select exists (select from held) as may, exists (select from parked) as found, (select has from turn) as turn`;
     this.#parked = `select id, key, body::text as body, why, holds from ${outbox}
 where name = $1 and why is not null order by pos limit $2::bigint`;
+    this.#parkedSizes = `select octet_length(body) as size from (${this.#parked}) as parked`;
     this.#list = `select name, count(*) filter (where why is null)::int as waiting, count(why)::int as parked,
   ${MICROSECONDS('min(sent_at)')} as since
 from ${outbox} group by name order by name`;
@@ -207,8 +209,9 @@ select count(*)::int as count from aside`;
     return row['found'] === true;
   }
 
-  async parked(outbox: string, limit: number): Promise<readonly AsideMessage[]> {
-    const rows = await this.#query(this.#parked, [outbox, Math.ceil(limit)]);
+  async parked(outbox: string, limit: number, sizeMax: number = Infinity): Promise<readonly AsideMessage[]> {
+    const sizes = (await this.#query(this.#parkedSizes, [outbox, Math.ceil(limit)])).map((row) => Number(row['size']));
+    const rows = await this.#query(this.#parked, [outbox, countFitting(sizes, sizeMax)]);
     return rows.map((row) => ({ ...messageOf(row), why: row['why'] as string, holdsKey: row['holds'] === true }));
   }
 

@@ -103,8 +103,7 @@ export class Admin {
 
   /** Returns the input and history of an unfinished saga. Returns undefined if it has ended or does not exist. */
   async inspectSaga(name: string, id: string, options?: AdminOptions): Promise<SagaDetails | undefined> {
-    const { env, backend } = this.#context;
-    return inspectSaga(env, backend, checkName(name), checkName(id, 'id'), timeoutOf('inspectSaga', options));
+    return inspectSaga(this.#context, checkName(name), checkName(id, 'id'), timeoutOf('inspectSaga', options));
   }
 
   async #job(name: string, timeoutMs: number): Promise<ControlledJob> {

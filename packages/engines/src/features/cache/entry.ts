@@ -4,7 +4,8 @@ import { fieldOf, reasonOf } from '@quorate/patterns/base';
 import type { StoredRecord } from '../../ports/backend.ts';
 import { nameOf, truncate } from '../../runtime/errors/engine-error.ts';
 import { type ErrorDetails, errorFromDetails } from '../../runtime/errors/error-details.ts';
-import { restore, type TypedJson, typesOf } from './value-types.ts';
+import type { Values } from '../../runtime/values/values.ts';
+import { restore, type TypedJson } from './earlier-types.ts';
 
 /** The stored format. Do not rename its fields. Earlier versions omit most of the optional ones. */
 export interface Entry<V> {
@@ -34,16 +35,28 @@ export interface Failure {
   readonly message: string;
 }
 
-export const bytesOfEntry = (entry: Entry<unknown>): Uint8Array =>
-  new TextEncoder().encode(JSON.stringify({ ...entry, types: typesOf(entry.value) }));
+const VALUE_FIELDS = ['value', 'failure', 'errorDetails'];
 
-/** A record that is not a valid entry, such as one edited by hand, counts as having no value. */
-export function entryIn<V>({ value }: StoredRecord): Entry<V> {
+export const bytesOfEntry = (values: Values, entry: Entry<unknown>): Uint8Array =>
+  new TextEncoder().encode(JSON.stringify(values.pack(entry, VALUE_FIELDS)));
+
+/** Returns an entry without decoding its value or its error. One that is not valid counts as having no value. */
+export function headerIn({ value }: StoredRecord): Omit<Entry<unknown>, 'value' | 'failure' | 'errorDetails'> {
   try {
-    const stored = JSON.parse(new TextDecoder().decode(value)) as Entry<V> & TypedJson;
-    return { ...stored, value: restore(stored) as V };
+    return { ...JSON.parse(new TextDecoder().decode(value)) };
   } catch {
-    return { value: undefined as V, at: 0, attempt: '', isForgotten: true };
+    return { at: 0, attempt: '', isForgotten: true };
+  }
+}
+
+/** An entry that cannot be decoded counts as having no value, so that it is loaded again. */
+export function entryIn<V>(values: Values, stored: StoredRecord): Entry<V> {
+  const header = headerIn(stored);
+  try {
+    const { types, ...entry } = values.unpack(header as Entry<V> & TypedJson, VALUE_FIELDS);
+    return { ...entry, value: restore({ value: entry.value, types }) as V };
+  } catch {
+    return { value: undefined as V, at: 0, attempt: header.attempt, isForgotten: true };
   }
 }
 

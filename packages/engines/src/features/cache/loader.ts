@@ -5,9 +5,10 @@ import type { Context } from '../../runtime/context.ts';
 import { awaitOutcome } from '../../runtime/handlers/outcome.ts';
 import { stateOf } from '../../runtime/process/shared-state.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
+import { storedCopy } from '../../runtime/values/format.ts';
+import { RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
 import type { CacheLoader } from './options.ts';
 import type { CacheSettings } from './settings.ts';
-import { storedCopy } from './value-types.ts';
 
 const FILL = new Operation('cache.fill');
 /** Passing a failure on takes a moment. A caller that arrives during it gets that failure like the others. */
@@ -63,13 +64,7 @@ export class Loader<V> {
   }
 
   #copyOf(key: string, value: V): V {
-    const what = `the value loaded for ${key}`;
-    return storedCopy(what, value, (path, className) => {
-      const where = path === '' ? what : `${path.replace(/^\./, '')} in ${what}`;
-      const advice = className === 'Response' ? 'throw unless it is ok, and return its json()' : 'return plain data';
-      const message = `${where} is a ${className}, of which the cache keeps only the JSON form: ${advice}`;
-      this.#context.warnings.once('QUORATE_JSON', message, { key: `cache value ${this.#settings.name}` });
-    });
+    return storedCopy(`the value loaded for ${key}`, value, { maxBytes: RECORD_MAX_BYTES, dropsMethods: true }) as V;
   }
 
   async #withTimeout(key: string, onClose: (() => void) | undefined): Promise<V> {

@@ -1,6 +1,6 @@
-import { expect, test, vi } from 'vitest';
+import { expect, expectTypeOf, test } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
-import { Coordinator } from '../../coordinator.ts';
+import { WITHOUT_CODEC } from '../../runtime/values/values.ts';
 import { entryIn } from './entry.ts';
 import { withInstances } from './instances.fixture.ts';
 
@@ -21,24 +21,23 @@ test.each([row, () => new Date(1), () => undefined, () => null])('every instance
   }),
 );
 
-test('an instance of a class is plain data on the loading instance too, with one warning', () =>
-  simulated(async (_shared, env, backend) => {
+test('an instance of a class is plain data on the loading instance too, and its type says so', () =>
+  simulated(async (shared) => {
     class Price {
       cents = 300;
       format(): void {}
     }
-    const onWarning = vi.fn();
-    const cache = new Coordinator(backend, env, undefined, { onWarning }).cache('c', () => [new Price()], {
+    const cache = shared.cache('c', () => [new Price()], {
       freshMs: 9,
     });
     expect([await cache.get('a'), await cache.get('b')]).toStrictEqual([[{ cents: 300 }], [{ cents: 300 }]]);
-    expect(onWarning.mock.calls).toMatchObject([[{ message: expect.stringContaining('is a Price') }]]);
+    expectTypeOf(await cache.get('a')).toEqualTypeOf<{ cents: number }[]>();
   }));
 
 test.each([
   ['{"value":{"at":"1970-01-01T00:00:00.005Z"},"at":0,"attempt":"a"}', '1970-01-01T00:00:00.005Z'],
   ['{"value":{"at":"1970-01-01T00:00:00.005Z"},"at":0,"attempt":"a","types":{"at":["Date"]}}', new Date(5)],
   ['{"value":{"at":1},"at":0,"attempt":"a","types":{"at":["a future type"],"__proto__":{"x":["Date"]}}}', 1],
-])('the stored entry %s is readable', (text, at) => {
-  expect(entryIn({ value: new TextEncoder().encode(text), revision: 1n }).value).toEqual({ at });
+])('the entry %s of an earlier release is readable', (text, at) => {
+  expect(entryIn(WITHOUT_CODEC, { value: new TextEncoder().encode(text), revision: 1n }).value).toEqual({ at });
 });

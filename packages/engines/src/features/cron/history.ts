@@ -1,4 +1,5 @@
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
+import { readableError, readableText } from '../../runtime/values/values.ts';
 import type { JobOutcome, JobRecord, StoredRun } from './job-record.ts';
 
 /** One scheduled run of a job and its outcome. */
@@ -41,7 +42,7 @@ export function toJobRun(run: StoredRun): JobRun {
     attempts,
     ...(interruptions !== undefined && { interruptions }),
     outcome,
-    ...(error !== undefined && { error }),
-    ...(errorDetails !== undefined && { errorDetails }),
+    ...(error !== undefined && { error: readableText(error) }),
+    ...(errorDetails !== undefined && { errorDetails: readableError(errorDetails) }),
   };
 }

@@ -306,7 +306,3 @@ const isSameSchedule = (a: string, b: string): boolean => normalized(a) === norm
 function replace(record: JobRecord, run: StoredRun, replacement: StoredRun): JobRecord {
   return { ...record, runs: record.runs.map((each) => (each === run ? replacement : each)) };
 }
-
-export const encodeRecord = (record: JobRecord): Uint8Array => new TextEncoder().encode(JSON.stringify(record));
-
-export const decodeRecord = (value: Uint8Array): JobRecord => JSON.parse(new TextDecoder().decode(value)) as JobRecord;

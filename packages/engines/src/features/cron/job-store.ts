@@ -3,7 +3,8 @@ import { retry } from '../../runtime/async/retry.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
 import { isOutage, isTooLarge, LARGE_BYTES } from '../../runtime/errors/classify.ts';
-import { decodeRecord, encodeRecord, JOB_PREFIX, type JobRecord } from './job-record.ts';
+import { JOB_PREFIX, type JobRecord } from './job-record.ts';
+import { decodeRecord, encodeRecord } from './record-format.ts';
 
 export interface Snapshot {
   readonly record: JobRecord | undefined;
@@ -42,7 +43,7 @@ export class JobStore {
       const message = `the record of job ${this.#name} has disappeared, so the job restarts as new and unpaused, and missed runs are skipped: call runNow() if one is needed`;
       warnings.emit('QUORATE_JOB', message);
     }
-    return { record: stored && decodeRecord(stored.value), revision: stored?.revision ?? 0n };
+    return { record: stored && decodeRecord(this.#context.values, stored.value), revision: stored?.revision ?? 0n };
   }
 
   /**
@@ -74,7 +75,7 @@ export class JobStore {
   /** If the record is too large for the backend, drops the older half of its history. Otherwise it would never run. */
   async #write(record: JobRecord, revision: bigint, fence: Fence | undefined): Promise<boolean> {
     const { backend, env } = this.#context;
-    const bytes = encodeRecord(record);
+    const bytes = encodeRecord(this.#context.values, record);
     try {
       const put = () => backend.records.put(JOB_PREFIX + this.#name, bytes, revision, fence);
       return (await this.#request('writing', put)).stored;

@@ -1,11 +1,11 @@
-import type { Backend } from '../../ports/backend.ts';
 import { readEach } from '../../runtime/async/read-each.ts';
-import type { EngineEnv } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { type ScheduleOptions, scheduleOf } from '../cron/calendar.ts';
 import { historyOf, type JobRun } from '../cron/history.ts';
-import { decodeRecord, dueAt, JOB_PREFIX, type JobRecord, type JobRules } from '../cron/job-record.ts';
+import { dueAt, JOB_PREFIX, type JobRecord, type JobRules } from '../cron/job-record.ts';
 import { defaultStallMs } from '../cron/options.ts';
+import { decodeRecord } from '../cron/record-format.ts';
 import { StoredRules } from '../cron/stored-rules.ts';
 
 /** A job as listed by `shared.cronJobs()`. */
@@ -28,8 +28,7 @@ export interface JobStatus {
 }
 
 export async function listJobs(
-  env: EngineEnv,
-  backend: Backend<never>,
+  { env, backend, values }: Context<unknown>,
   timeoutMs?: number,
 ): Promise<readonly JobStatus[]> {
   const records = withTimeouts(env, backend.records, timeoutMs);
@@ -39,7 +38,7 @@ export async function listJobs(
     const stored = await records.get(key);
     // Some tools create empty keys to represent folders.
     if (stored === undefined || stored.value.length === 0) return undefined;
-    const record = decodeRecord(stored.value);
+    const record = decodeRecord(values, stored.value);
     return { name, ...statusOf(record, await rules.of(record), env.clock.wall()) };
   });
 }

@@ -1,7 +1,7 @@
 import type { SagaRecord } from '@quorate/patterns/transactions';
-import type { Backend, RecordStore } from '../../ports/backend.ts';
+import type { RecordStore } from '../../ports/backend.ts';
 import { readEach } from '../../runtime/async/read-each.ts';
-import type { EngineEnv } from '../../runtime/async/time.ts';
+import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
@@ -80,8 +80,7 @@ const UNFINISHED_KEY = /^saga\/([^/]*)\/(?:open\/\d+\/(.*)|stuck\/(.*))$/s;
 type Entry = SagaRecord<unknown, unknown> & { readonly at?: number };
 
 export async function listSagas(
-  env: EngineEnv,
-  backend: Backend<never>,
+  { env, backend, values }: Context<unknown>,
   only?: string,
   options: SagaListOptions = {},
 ): Promise<readonly SagaStatus[]> {
@@ -106,7 +105,9 @@ export async function listSagas(
   const found = [...ids.values()];
   if (limit !== undefined) found.sort((a, b) => Number(b.isStuck) - Number(a.isStuck));
   return readEach(found.slice(0, limit), async ({ name, id }) => {
-    const journal = await readJournal((from, limit) => logs.read(`saga/${name}/log/${id}`, from, limit));
+    const journal = await readJournal(values, 'inspect', (from, limit) =>
+      logs.read(`saga/${name}/log/${id}`, from, limit),
+    );
     // It has ended since it was listed, or its process crashed before writing the first entry.
     if (journal.length === 0) return undefined;
     return { name, id, ...progressOf(journal, env.clock.wall()) };
@@ -114,14 +115,15 @@ export async function listSagas(
 }
 
 export async function inspectSaga(
-  env: EngineEnv,
-  backend: Backend<unknown>,
+  { env, backend, values }: Context<unknown>,
   name: string,
   id: string,
   timeoutMs: number,
 ): Promise<SagaDetails | undefined> {
   const logs = withTimeouts(env, backend.logs, timeoutMs);
-  const journal = await readJournal((from, limit) => logs.read(new SagaKeys(name).log(id), from, limit));
+  const journal = await readJournal(values, 'inspect', (from, limit) =>
+    logs.read(new SagaKeys(name).log(id), from, limit),
+  );
   const [begun] = journal;
   if (begun?.kind !== 'begun') return undefined;
   return { name, id, ...progressOf(journal, env.clock.wall()), input: begun.input, events: journal.flatMap(eventsOf) };

@@ -1,10 +1,12 @@
 /** The callback of one `once()` call: how far it got, and what that means for the caller. */
-import { fieldOf, reasonOf } from '@quorate/patterns/base';
+import { fieldOf } from '@quorate/patterns/base';
 import type { Context } from '../../runtime/context.ts';
 import { isQuorateError } from '../../runtime/errors/classify.ts';
 import { EngineError, messageOf } from '../../runtime/errors/engine-error.ts';
 import { awaitOutcome } from '../../runtime/handlers/outcome.ts';
-import { warnOfLoss } from '../../runtime/validation/json.ts';
+import { serialise } from '../../runtime/values/format.ts';
+import { RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
+import { isCodecFailure } from '../../runtime/values/values.ts';
 import type { Completion } from './store-result.ts';
 
 /** Stored in place of a result that cannot be stored. It is not valid JSON, so no result can equal it. */
@@ -24,7 +26,7 @@ export class Callback<Tx, T> {
     this.#fn = fn;
   }
 
-  /** Rejects only if the callback fails. A result that JSON cannot represent still counts as completed work. */
+  /** Rejects only if the callback fails. A result that cannot be stored still counts as completed work. */
   run(tx: Tx): Promise<Completion> {
     const run = async (): Promise<Completion> => ({
       reply: this.serialise(await awaitOutcome(this.#context.env, 'the callback of once()', await this.#fn(tx))),
@@ -41,10 +43,10 @@ export class Callback<Tx, T> {
    * @param refusal The backend's refusal of that result.
    */
   resultOf(reply: string, outcome: 'applied' | 'unknown' = 'applied', refusal?: unknown): T {
-    if (reply !== UNSTORABLE) return (reply === '' ? undefined : JSON.parse(reply)) as T;
+    if (reply !== UNSTORABLE) return this.#decode(reply) as T;
     const problem = this.#serialisationError ?? refusal;
     if (problem !== undefined) throw notStored(problem, outcome);
-    const message = `${this.#key} completed, but its result could not be stored: it was too large or not JSON-serialisable`;
+    const message = `${this.#key} completed, but its result could not be stored: it was too large, or not a storable value`;
     throw new EngineError('refused', message, { outcome: 'applied' });
   }
 
@@ -63,16 +65,22 @@ export class Callback<Tx, T> {
 
   /** Returns the reply to store for a result. */
   serialise(result: unknown): string {
-    const { warnings, backend } = this.#context;
+    if (result === undefined) return '';
+    const what = `the result of ${this.#key}`;
     try {
-      // JSON.stringify() returns undefined for undefined.
-      const text = JSON.stringify(result) ?? '';
-      warnOfLoss(warnings, backend, `the result of ${this.#key}`, result, text);
-      return text;
-    } catch (cause) {
-      const message = `the result of ${this.#key} cannot be stored, because it is not JSON-serialisable: ${reasonOf(cause)}`;
-      this.#serialisationError = new EngineError('invalid-argument', message, { cause });
+      return this.#context.values.seal(serialise(what, result, { maxBytes: RECORD_MAX_BYTES, dropsMethods: true }));
+    } catch (error) {
+      this.#serialisationError = error as EngineError;
       return UNSTORABLE;
+    }
+  }
+
+  #decode(reply: string): unknown {
+    try {
+      return reply === '' ? undefined : this.#context.values.decode(reply);
+    } catch (cause) {
+      // The work has been done, although this caller cannot read its result.
+      throw isCodecFailure(cause) ? notStored(cause) : cause;
     }
   }
 }

@@ -23,8 +23,8 @@ export async function storeError(
   error: unknown,
 ): Promise<void> {
   const [records, name] = [recordsOf(context), prefixOf(outbox, key) + id];
-  const value = new TextEncoder().encode(JSON.stringify(errorDetailsOf(error)));
   try {
+    const value = new TextEncoder().encode(context.values.seal(JSON.stringify(errorDetailsOf(error))));
     const { stored, revision } = await records.put(name, value, 0n);
     if (!stored) await records.put(name, value, revision);
   } catch {}
@@ -39,7 +39,7 @@ export async function withErrors<T extends MessageId>(
   const records = recordsOf(context, timeoutMs);
   return readEach(letters, async (letter) => {
     const stored = await records.get(prefixOf(outbox, letter.key) + letter.id);
-    const errorDetails = stored && parseErrorDetails(new TextDecoder().decode(stored.value));
+    const errorDetails = stored && parseErrorDetails(context.values.inspect(new TextDecoder().decode(stored.value)));
     return { ...letter, ...(errorDetails && { errorDetails }) };
   }).catch(() => letters);
 }

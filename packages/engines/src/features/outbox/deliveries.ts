@@ -7,6 +7,7 @@ import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import type { HandlerRun, Invoke } from '../../runtime/handlers/handlers.ts';
 import { awaitOutcome } from '../../runtime/handlers/outcome.ts';
 import { Operation } from '../../runtime/tracing/operation.ts';
+import { isCodecFailure, type Values } from '../../runtime/values/values.ts';
 import type { Delivery } from './delivery.ts';
 import type { RelayConfig } from './relay-config.ts';
 import type { RelayWarnings } from './relay-warnings.ts';
@@ -86,7 +87,10 @@ export class Deliveries<Tx, M> {
     let result: Result = { kind: 'delivered', position };
     let thrown: unknown;
     try {
-      await this.#call({ id, key, body: bodyOf(body) as M, position, attempt, signal: controller.signal }, invoke);
+      await this.#call(
+        { id, key, body: bodyOf(context.values, body) as M, position, attempt, signal: controller.signal },
+        invoke,
+      );
       this.#successes += 1;
     } catch (error) {
       thrown = error;
@@ -118,10 +122,11 @@ export class Deliveries<Tx, M> {
 }
 
 /** A body that a manual edit has corrupted fails permanently. */
-function bodyOf(text: string): unknown {
+function bodyOf(values: Values, text: string): unknown {
   try {
-    return JSON.parse(text);
-  } catch {
+    return values.decode(text);
+  } catch (error) {
+    if (isCodecFailure(error)) throw error;
     throw invalid('the message body is not valid JSON: fix the row, then call redrive()');
   }
 }

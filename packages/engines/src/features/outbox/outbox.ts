@@ -10,13 +10,14 @@ import {
   checkAbove,
   checkFrom,
   checkFunction,
-  checkJson,
   checkKnown,
   checkName,
   knownOptions,
   type Names,
   warnOfIgnored,
 } from '../../runtime/validation/arguments.ts';
+import { BATCH_MAX_BYTES, BatchSize } from '../../runtime/values/size.ts';
+import type { Values } from '../../runtime/values/values.ts';
 import { Election } from '../lock/election.ts';
 import { Lock } from '../lock/lock.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
@@ -113,7 +114,7 @@ export class Outbox<Tx = never, M = unknown> {
 
   /**
    * Writes messages in `tx`. Call it after the transaction's other writes, so that messages have the order of the
-   * changes that they describe.
+   * changes that they describe. Their bodies may total 16 MiB.
    */
   async send(tx: TxOf<Tx>, ...messages: readonly Message<M>[]): Promise<void> {
     const written = this.#stored(messages);
@@ -129,12 +130,16 @@ export class Outbox<Tx = never, M = unknown> {
   }
 
   #stored(messages: readonly Message<M>[]): OutboxMessage[] {
+    const { env, values } = this.#context;
+    const size = new BatchSize('the bodies of one send()');
     return messages.map((message) => {
       if (Array.isArray(message)) throw invalid('send() does not take an array: call send(tx, ...messages)');
       const { key, body, ...unknown } = message ?? {};
       if (body !== undefined && Object.keys(unknown).length > 0)
         warnOfIgnored(this.#context.warnings, unknown, 'a message has only key and body');
-      return { id: randomId(this.#context.env), key: checkName(key, 'key'), body: checkJson('body', body) };
+      const text = values.encode('body', body, BATCH_MAX_BYTES);
+      size.add(text);
+      return { id: randomId(env), key: checkName(key, 'key'), body: text };
     });
   }
 
@@ -216,7 +221,7 @@ export class Outbox<Tx = never, M = unknown> {
 
   /**
    * Lists the dead letters, oldest first. Messages requeued by `redrive()` or `drop()` count as sent at that time. A
-   * body that is not valid JSON, after a manual edit, is returned as a string.
+   * body that is not valid JSON, after a manual edit, is returned as a string. The list ends early at 16 MiB.
    */
   async deadLetters(options: DeadLetterOptions = {}): Promise<readonly DeadLetter<M>[]> {
     checkKnown('outbox.deadLetters', options, DEAD_LETTER_OPTIONS);
@@ -226,9 +231,15 @@ export class Outbox<Tx = never, M = unknown> {
     const found = await withTimeouts(this.#context.env, this.#store as OutboxStore<never>, timeoutMs).parked(
       this.name,
       limit,
+      BATCH_MAX_BYTES,
     );
     const letters = await withErrors(this.#context, this.name, found, timeoutMs);
-    return letters.map((each) => ({ ...each, body: parsedOrText(each.body) as M }));
+    const { values } = this.#context;
+    return letters.map((each) => ({
+      ...each,
+      why: values.inspectText(each.why),
+      body: bodyOrText(values, each.body) as M,
+    }));
   }
 
   /**
@@ -250,9 +261,9 @@ function isMessage(tx: unknown): boolean {
   return typeof key === 'string' && body !== undefined;
 }
 
-function parsedOrText(body: string): unknown {
+function bodyOrText(values: Values, body: string): unknown {
   try {
-    return JSON.parse(body);
+    return values.inspect(body);
   } catch {
     return body;
   }

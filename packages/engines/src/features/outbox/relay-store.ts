@@ -79,12 +79,12 @@ export class RelayStore<Tx> {
 
   /** Returns whether the message was still in the table. `key` is its key, if that is known. */
   deadLetter({ position, holdsKey, why }: Effect<'park'>, key: string | undefined): Promise<boolean | undefined> {
-    const { store, name } = this.#config;
+    const { context, store, name } = this.#config;
     return this.#tryRequest('dead-lettering in', async () => {
       // Unblocking a key gives all its rows new positions. Delivered ones would then look new to the receiver.
       const delivered = holdsKey ? this.#delivered.filter((each) => key === undefined || each.key === key) : [];
       if (delivered.length > 0) await this.#delete(delivered);
-      return (await store.park(name, position, holdsKey, why, this.#lease)) !== false;
+      return (await store.park(name, position, holdsKey, context.values.encodeText(why), this.#lease)) !== false;
     });
   }
 

@@ -11,7 +11,7 @@ test('bad input is refused, and nothing is half-added', () =>
     circular.push(circular);
     const calls = [
       () => queue.add(undefined),
-      () => queue.add(1n),
+      () => queue.add(Symbol()),
       () => queue.add('x'.repeat(2 ** 20)),
       () => queue.add(1, { delay: 5 } as never),
       () => queue.add(1, { priority: 1.5 }),

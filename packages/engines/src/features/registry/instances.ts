@@ -7,6 +7,8 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import type { StopOptions } from '../../runtime/stop-signal.ts';
 import { boundOption, checkAbove } from '../../runtime/validation/arguments.ts';
+import { isSameValue } from '../../runtime/values/compare.ts';
+import type { Values } from '../../runtime/values/values.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import { notify, pollChanges, untilClosed } from './polling.ts';
 import { checkService, heartbeatsOf, registeredIn, valuesOf } from './registration.ts';
@@ -59,6 +61,7 @@ export class Instances<V> implements AsyncDisposable {
   readonly service: string;
   readonly #env: EngineEnv;
   readonly #records: RecordStore;
+  readonly #values: Values;
   readonly #onChange: InstancesOptions<V>['onChange'];
   readonly #pollMs: number;
   readonly #closing = new AbortController();
@@ -98,6 +101,7 @@ export class Instances<V> implements AsyncDisposable {
   private constructor(context: Context<unknown>, service: string, options: InstancesOptions<V>) {
     this.service = checkService(service);
     this.#env = context.env;
+    this.#values = context.values;
     this.#records = withTimeouts(context.env, context.backend.records);
     this.#onChange = untilClosed(boundOption(options, 'onChange'), this.#closing.signal, context.shutdown.closing);
     this.#pollMs = checkAbove('pollMs', options.pollMs ?? 1000, 0);
@@ -200,12 +204,12 @@ export class Instances<V> implements AsyncDisposable {
   /** Reads a changed value. The change also counts as a heartbeat. */
   async #read(id: string, revision: bigint, now: Instant): Promise<void> {
     const stored = await this.#records.get(valuesOf(this.service) + id);
-    const registered = stored && registeredIn<V>(stored);
+    const registered = stored && registeredIn<V>(this.#values, stored);
     // It was deleted meanwhile, or edited by hand.
     if (registered === undefined) return;
     const { value, ttlMs } = registered;
     const before = this.#seen.get(id);
-    const isSame = before !== undefined && JSON.stringify(before.instance.value) === JSON.stringify(value);
+    const isSame = before !== undefined && isSameValue(before.instance.value, value);
     const instance = isSame ? before.instance : { id, value };
     this.#seen.set(id, { instance, revision, ttlMs, heartbeat: before?.heartbeat ?? -1n });
     if (isSame && before.ttlMs === ttlMs) return this.#step('renew', id, now);

@@ -26,7 +26,10 @@ export function pingRegistry<Tx>({ env, backend }: Context<Tx>, service: string)
 }
 
 /** Reads the records of all services once. It writes nothing. */
-export async function listRegistered<Tx>({ env, backend }: Context<Tx>, timeoutMs?: number): Promise<RegistryEntry[]> {
+export async function listRegistered<Tx>(
+  { env, backend, values }: Context<Tx>,
+  timeoutMs?: number,
+): Promise<RegistryEntry[]> {
   const records = withTimeouts(env, backend.records, timeoutMs);
   const keys = (await records.list(INSTANCES)).map(({ key }) => key).filter((key) => VALUE_KEY.test(key));
   // An instance acquires its lease before it writes its record, so the leases are read second.
@@ -35,7 +38,7 @@ export async function listRegistered<Tx>({ env, backend }: Context<Tx>, timeoutM
     new Set((await heldLocks(env, backend as never, INSTANCES, timeoutMs)).map(({ name }) => name));
   const read = async (key: string): Promise<RegistryEntry[]> => {
     const stored = await records.get(key);
-    const registered = stored && registeredIn(stored);
+    const registered = stored && registeredIn(values, stored);
     if (registered === undefined) return [];
     const [, service, id] = VALUE_KEY.exec(key)!;
     const lease =

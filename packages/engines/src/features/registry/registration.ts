@@ -8,7 +8,10 @@ import { EngineError, invalid } from '../../runtime/errors/engine-error.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { randomId } from '../../runtime/random-id.ts';
 import type { StopOptions } from '../../runtime/stop-signal.ts';
-import { checkJson, checkName } from '../../runtime/validation/arguments.ts';
+import { checkName } from '../../runtime/validation/arguments.ts';
+import { deserialise, serialise } from '../../runtime/values/format.ts';
+import { RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
+import type { Values } from '../../runtime/values/values.ts';
 import { Election } from '../lock/election.ts';
 import { holderOf } from '../lock/holder.ts';
 import { Lock } from '../lock/lock.ts';
@@ -31,9 +34,13 @@ export interface Registered<V> {
 }
 
 /** Decodes a value record. One that the Consul gateway marked as permanent has no lease, and an infinite `ttlMs`. */
-export function registeredIn<V>({ value }: StoredRecord): Registered<V> | undefined {
+export function registeredIn<V>(values: Values, { value }: StoredRecord): Registered<V> | undefined {
   try {
-    const found = JSON.parse(new TextDecoder().decode(value)) as Registered<V> & { readonly permanent?: boolean };
+    const found = values.unpack<Registered<V> & { readonly permanent?: boolean }>(
+      JSON.parse(new TextDecoder().decode(value)),
+      ['value'],
+      'inspect',
+    );
     if (found.ttlMs > 0) return found;
     return found.permanent === true ? { value: found.value, ttlMs: Number.POSITIVE_INFINITY } : undefined;
   } catch {
@@ -150,7 +157,7 @@ export class Registration<V> implements AsyncDisposable {
     this.id = id === undefined ? randomId(context.env) : checkName(id, 'id');
     this.#isIdGiven = id !== undefined;
     checkName(`${service}/${this.id}`, 'the service name and id together');
-    this.#value = checkJson('value', value);
+    this.#value = serialise('value', value, { maxBytes: RECORD_MAX_BYTES });
     this.#context = context;
     this.#ttlMs = ttlOn(context.backend, ttlMs);
   }
@@ -160,7 +167,7 @@ export class Registration<V> implements AsyncDisposable {
    * emitted and the previous value stays.
    */
   update(value: V): void {
-    this.#value = checkJson('value', value);
+    this.#value = serialise('value', value, { maxBytes: RECORD_MAX_BYTES });
     this.#change.abort();
   }
 
@@ -260,7 +267,11 @@ export class Registration<V> implements AsyncDisposable {
     const records = withTimeouts(env, backend.records);
     const [value, heartbeat] = [valuesOf, heartbeatsOf].map((keysOf) => new OwnRecord(keysOf(this.service) + this.id));
     const write = (text: string): Promise<boolean> =>
-      value!.write(records, term, { value: JSON.parse(text), ttlMs: this.#ttlMs } satisfies Registered<V>);
+      value!.write(
+        records,
+        term,
+        this.#context.values.pack<Registered<unknown>>({ value: deserialise(text), ttlMs: this.#ttlMs }, ['value']),
+      );
     const heartbeatMs = this.#ttlMs * HEARTBEAT_FRACTION;
     // The backend may keep a lease that this process considers lost: etcd restarts every TTL when it starts. No other
     // instance can get the id until then, so heartbeats continue for as long as the backend accepts them.

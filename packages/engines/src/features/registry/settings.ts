@@ -6,8 +6,12 @@ import type { Context } from '../../runtime/context.ts';
 import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import type { StopOptions } from '../../runtime/stop-signal.ts';
-import { boundOption, checkAbove, checkJson, checkName } from '../../runtime/validation/arguments.ts';
-import { lossIn, partOf } from '../../runtime/validation/json.ts';
+import { boundOption, checkAbove, checkName } from '../../runtime/validation/arguments.ts';
+import { ACCEPTED, deserialise, serialise, storedCopy } from '../../runtime/values/format.ts';
+import { kindOf as tagOf } from '../../runtime/values/normalise.ts';
+import { RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
+import { toJsonText } from '../../runtime/values/to-json.ts';
+import type { Values } from '../../runtime/values/values.ts';
 import type { Warnings } from '../../runtime/warnings.ts';
 import { outsideAll } from '../lock/scopes.ts';
 import { notify, pollChanges, untilClosed } from './polling.ts';
@@ -41,6 +45,7 @@ export class Settings<T extends object> implements AsyncDisposable {
   readonly #env: EngineEnv;
   readonly #records: RecordStore;
   readonly #warnings: Warnings;
+  readonly #format: Values;
   readonly #defaults: T;
   readonly #onChange: SettingsOptions<T>['onChange'];
   readonly #closing = new AbortController();
@@ -75,6 +80,7 @@ export class Settings<T extends object> implements AsyncDisposable {
     checkObject('the defaults', defaults);
     this.#env = context.env;
     this.#warnings = context.warnings;
+    this.#format = context.values;
     this.#records = withTimeouts(context.env, context.backend.records);
     this.#defaults = copyOf({ ...defaults });
     this.#onChange = untilClosed(boundOption(options, 'onChange'), this.#closing.signal, context.shutdown.closing);
@@ -108,7 +114,7 @@ export class Settings<T extends object> implements AsyncDisposable {
       // Also read before the first attempt: a manual edit may have kept the revision.
       await this.#poll();
       // Keep what others have set, including settings that only a newer version of the application knows.
-      const text = JSON.stringify({ ...this.#changed, ...changes });
+      const text = this.#format.seal(serialise('the settings', { ...this.#changed, ...changes }, ACCEPTED));
       const known = this.#revision;
       const { stored, revision } = await this.#records.put(this.#key, new TextEncoder().encode(text), known);
       if (stored) return this.#apply(text, revision, known);
@@ -152,7 +158,7 @@ export class Settings<T extends object> implements AsyncDisposable {
     // Ignore a response that was overtaken. Any other counts, even with a lower revision: the record may have been
     // deleted, or a backup restored.
     if (known !== this.#revision && revision <= this.#revision) return;
-    const changed = changedIn(this.#warnings, this.name, text);
+    const changed = changedIn(this.#warnings, this.name, this.#format.unseal(text));
     this.#text = text;
     this.#changed = changed;
     this.#revision = revision;
@@ -161,7 +167,7 @@ export class Settings<T extends object> implements AsyncDisposable {
       return [setting, value !== undefined && hasTypeOf(value, defaultValue) ? value : defaultValue];
     });
     const values = copyOf(Object.fromEntries(entries) as T);
-    if (JSON.stringify(values) === JSON.stringify(this.#values)) return;
+    if (toJsonText(values) === toJsonText(this.#values)) return;
     this.#values = Object.freeze(values);
     notify(this.#onChange, this.#values);
   }
@@ -175,19 +181,17 @@ export class Settings<T extends object> implements AsyncDisposable {
     if (value === undefined) return undefined;
     if (!hasTypeOf(value, defaultValue))
       throw invalid(`${setting} must be ${kindOf(defaultValue)}, like its default, not ${shown(value)}`);
-    const read: unknown = JSON.parse(checkJson(setting, value));
+    const read = storedCopy(setting, value, { maxBytes: RECORD_MAX_BYTES });
     if (!hasTypeOf(read, defaultValue))
       throw invalid(`${setting} cannot be ${shown(value)}: other instances would read ${shown(read)}`);
-    const nonFinite = partOf(value, (part) => typeof part === 'number' && !Number.isFinite(part));
-    if (nonFinite !== undefined)
-      throw invalid(`${setting}${nonFinite.path} cannot be ${nonFinite.part}: other instances would read null`);
+    if (Number.isNaN(read)) throw invalid(`${setting} must be a number, not NaN`);
     return read;
   }
 }
 
 function changedIn(warnings: Warnings, name: string, text: string): Changed {
   try {
-    const found: unknown = JSON.parse(text);
+    const found: unknown = deserialise(text);
     return typeof found === 'object' && found !== null ? (found as Changed) : {};
   } catch {
     // The record was edited by hand.
@@ -206,9 +210,8 @@ function copyOf<V>(value: V): V {
 
 function checkObject(what: string, value: unknown): void {
   if (!isObject(value)) throw invalid(`${what} must be an object with a value for each setting, not ${shown(value)}`);
-  const loss =
-    Object.keys(value as object).length === 0 ? lossIn(`the value passed as ${what}`, value, '{}') : undefined;
-  if (loss !== undefined) throw invalid(loss);
+  if (tagOf(value) !== 'Object' && Object.keys(value as object).length === 0)
+    throw invalid(`${what} must be an object with a value for each setting, not a ${tagOf(value)}`);
 }
 
 const isObject = (value: unknown): boolean => typeof value === 'object' && value !== null && !Array.isArray(value);
@@ -221,5 +224,6 @@ function kindOf(value: unknown): string {
   if (value === null) return 'null';
   if (value === undefined) return 'undefined (a default of null allows any value)';
   if (Array.isArray(value)) return 'an array';
-  return typeof value === 'object' ? 'an object' : `a ${typeof value}`;
+  if (typeof value !== 'object') return `a ${typeof value}`;
+  return tagOf(value) === 'Object' ? 'an object' : `a ${tagOf(value)}`;
 }

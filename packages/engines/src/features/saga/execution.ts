@@ -5,6 +5,7 @@ import { backoffSeconds } from '../../runtime/async/retry.ts';
 import { sleepUnlessAborted } from '../../runtime/async/time.ts';
 import { isTooLarge, requestedDelayMs } from '../../runtime/errors/classify.ts';
 import { errorDetailsOf } from '../../runtime/errors/error-details.ts';
+import type { Values } from '../../runtime/values/values.ts';
 import { ActiveSagas } from './active-sagas.ts';
 import type { HeldSlot } from './held-slot.ts';
 import { type BegunEntry, type Claim, encode } from './journal.ts';
@@ -112,7 +113,7 @@ async function runSteps<Tx, I, R>(
       if (entry.kind !== 'started') endTurn();
       if (isAppended) return true;
     } catch (error) {
-      await journal.append(log, position, withoutOversizedResult(entry, error));
+      await journal.append(log, position, withoutOversizedResult(definition.context.values, entry, error));
       mustReread = true;
     }
     // If the position is not taken, as when a failover has lost the last entries, no other runner has the saga.
@@ -158,12 +159,12 @@ function withFailure<I, R>(entry: SagaRecord<I, R>, error: unknown): SagaRecord<
 }
 
 /**
- * Treats a result that is too large for the backend like one that is not JSON: the step has had its effect, and another
+ * Treats a result that is too large for the backend like one that cannot be stored: the step has had its effect, and another
  * attempt would fail in the same way. Rethrows any other error.
  */
-function withoutOversizedResult<I, R>(entry: SagaRecord<I, R>, error: unknown): SagaRecord<I, R> {
+function withoutOversizedResult<I, R>(values: Values, entry: SagaRecord<I, R>, error: unknown): SagaRecord<I, R> {
   const hasResult = entry.kind === 'done' && entry.direction === 'forward';
-  if (!(hasResult && isTooLarge(error, encode(entry).length))) throw error;
+  if (!(hasResult && isTooLarge(error, encode(values, entry).length))) throw error;
   const { step, direction } = entry;
   const why = `the result of step ${step} cannot be stored: ${error.message}`;
   return { kind: 'unknown', step, direction, isFinal: true, why };

@@ -10,6 +10,7 @@ import { DENIED_MS, isDenied, isTransient } from '../../runtime/errors/classify.
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import type { ConcurrencyLimiter } from '../../runtime/limiter/concurrency-limiter.ts';
 import { randomId } from '../../runtime/random-id.ts';
+import { type Reading, readableError, readableText, type Values } from '../../runtime/values/values.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 
 /** The version and the step names that a saga started with. */
@@ -44,17 +45,31 @@ const RETRY_MS = 100;
 const TIMEOUT_MAX_MS = 5 * REQUEST_TIMEOUT_MS;
 const ENTRIES_PER_READ = 200;
 
-export const encode = (value: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(value));
-export const decode = <T>(bytes: Uint8Array): T => JSON.parse(new TextDecoder().decode(bytes)) as T;
+/** The fields of entries and records that contain data of the application, or would confirm a guess about it. */
+const VALUE_FIELDS = ['input', 'inputDigest', 'result', 'results', 'why', 'errorDetails'];
+
+export const encode = (values: Values, record: object): Uint8Array =>
+  new TextEncoder().encode(JSON.stringify(values.pack(record, VALUE_FIELDS)));
+
+export function decode<T>(values: Values, bytes: Uint8Array, reading: Reading = 'decode'): T {
+  const stored = JSON.parse(new TextDecoder().decode(bytes));
+  const record = values.unpack(stored, VALUE_FIELDS, reading);
+  if (record === stored) return record;
+  if (record.why !== undefined) record.why = readableText(record.why);
+  if (record.errorDetails !== undefined) record.errorDetails = readableError(record.errorDetails);
+  return record;
+}
 
 /** Reads a whole journal, page by page. */
 export async function readJournal<I, R>(
+  values: Values,
+  reading: Reading,
   readPage: (from: bigint, limit: number) => Promise<readonly Uint8Array[]>,
 ): Promise<readonly SagaRecord<I, R>[]> {
   const entries: SagaRecord<I, R>[] = [];
   for (;;) {
     const page = await readPage(BigInt(entries.length), ENTRIES_PER_READ);
-    for (const entry of page) entries.push(decode(entry));
+    for (const entry of page) entries.push(decode(values, entry, reading));
     if (page.length < ENTRIES_PER_READ) return entries;
   }
 }
@@ -75,7 +90,9 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
 
   read(log: string): Promise<readonly SagaRecord<I, R>[]> {
     const { logs } = this.#context.backend;
-    return readJournal((from, limit) => this.#request(`reading ${log}`, () => logs.read(log, from, limit)));
+    return readJournal(this.#context.values, 'decode', (from, limit) =>
+      this.#request(`reading ${log}`, () => logs.read(log, from, limit)),
+    );
   }
 
   async append(log: string, position: number, record: (SagaRecord<I, R> & Claim) | BegunEntry<I>): Promise<boolean> {
@@ -84,7 +101,11 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
     // After the holder was asked to stop, a step in progress may still record its outcome, but no step starts.
     if (isStart) this.#lease.signal.throwIfAborted();
     // The nonce tells this entry from an equal one of another runner. `at` is for inspection. Readers need neither.
-    const entry = encode({ ...record, ...(isStart && { at: env.clock.wall() }), nonce: randomId(env) });
+    const entry = encode(this.#context.values, {
+      ...record,
+      ...(isStart && { at: env.clock.wall() }),
+      nonce: randomId(env),
+    });
     const write = async (): Promise<boolean> => {
       if (await backend.logs.append(log, BigInt(position), entry, this.#lease)) return true;
       // The entry at that position may be this one, if a response was lost or a proxy repeated the request.
@@ -106,7 +127,7 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
   /** An empty record counts as absent, because some tools create empty keys to represent folders. */
   async get<T>(key: string): Promise<T | undefined> {
     const stored = await this.getStored(key);
-    return stored?.value.length ? decode<T>(stored.value) : undefined;
+    return stored?.value.length ? decode<T>(this.#context.values, stored.value) : undefined;
   }
 
   /** Returns the keys that start with `prefix`, without it. */
@@ -116,9 +137,9 @@ export class SagaJournal<Tx, I, R> implements SagaLog<I, R> {
   }
 
   /** Returns false if the record exists. */
-  async create(key: string, value: unknown): Promise<boolean> {
+  async create(key: string, value: object): Promise<boolean> {
     const { records } = this.#context.backend;
-    const bytes = encode(value);
+    const bytes = encode(this.#context.values, value);
     return (await this.#request(`writing ${key}`, () => records.put(key, bytes, 0n, this.#lease), bytes.length)).stored;
   }
 

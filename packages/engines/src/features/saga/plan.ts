@@ -3,8 +3,8 @@ import { fieldOf, reasonOf } from '@quorate/patterns/base';
 import type { SagaCall, SagaDirection, SagaPlan, SagaScope } from '@quorate/patterns/transactions';
 import { isPermanent, isQuorateError } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { jsonOf, warnOfLoss } from '../../runtime/validation/json.ts';
-import type { Warnings } from '../../runtime/warnings.ts';
+import { cloneValue, storedCopy } from '../../runtime/values/format.ts';
+import { RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
 import type { LockHandle } from '../lock/lock-handle.ts';
 import type { StepList } from './journal.ts';
 import type { SagaDefinition } from './saga-definition.ts';
@@ -24,7 +24,7 @@ export function planFor<Tx, I, R>(
     reporter.observe(id, step.name, direction, call, async () => {
       const result = await outcomeOf(new StepAttempt(context, lease, call.key, findings), definition.name, work);
       // The result of a compensation is not stored.
-      return direction === 'back' ? (undefined as T) : storable(context.warnings, step, result);
+      return direction === 'back' ? (undefined as T) : storable(step, result);
     });
   return planOf(definition.stepsOf(id, started), {
     run: (step, scope, call) => attempt(step, 'forward', call, (tools) => step.run(copy(scope), { ...call, ...tools })),
@@ -36,7 +36,7 @@ export function planFor<Tx, I, R>(
 type Work<Tx, T> = (tools: StepTools<Tx>) => T | Promise<T>;
 
 /** A step's changes to its scope are not journalled, so later steps would see them only if there was no crash. */
-const copy = <I, R>(scope: SagaScope<I, R>): SagaScope<I, R> => structuredClone(scope);
+const copy = <I, R>(scope: SagaScope<I, R>): SagaScope<I, R> => cloneValue(scope);
 
 /** Runs an attempt, and makes sure that the kernel draws the right conclusion from its error. */
 async function outcomeOf<Tx, T>(attempt: StepAttempt<Tx>, saga: string, work: Work<Tx, T>): Promise<T> {
@@ -67,14 +67,13 @@ function asErrorOfWholeStep(error: unknown): unknown {
   return Object.assign(new Error(reasonOf(error), { cause: error }), details);
 }
 
-/** Passes a result through JSON, so that later steps and callers see the same value with and without a crash. */
-function storable<T>(warnings: Warnings, step: { readonly name: string }, result: T): T {
+/** Returns a result as it will be stored, so that later steps and callers see the same value with and without a crash. */
+function storable<T>(step: { readonly name: string }, result: T): T {
   try {
-    if (result === undefined) return result;
-    const what = `the result of step ${step.name}`;
-    const text = jsonOf(what, result);
-    warnOfLoss(warnings, step, what, result, text);
-    return JSON.parse(text) as T;
+    return storedCopy(`the result of step ${step.name}`, result, {
+      maxBytes: RECORD_MAX_BYTES,
+      dropsMethods: true,
+    }) as T;
   } catch (cause) {
     // The step has had its effect, and another attempt would fail in the same way.
     throw new EngineError('invalid-argument', (cause as Error).message, { cause, outcome: 'unknown' });

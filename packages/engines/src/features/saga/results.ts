@@ -5,6 +5,7 @@ import { isTooLarge } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
+import type { Reading } from '../../runtime/values/values.ts';
 import type { HeldSlot } from './held-slot.ts';
 import { type BegunEntry, decode, encode, readJournal } from './journal.ts';
 import type { SagaDefinition } from './saga-definition.ts';
@@ -45,7 +46,7 @@ export async function storeResult<Tx, I, R>(
   try {
     if (await journal.create(key, { ...end, results, inputDigest })) return true;
   } catch (error) {
-    if (!isTooLarge(error, encode(results).length)) throw error;
+    if (!isTooLarge(error, encode(slot.definition.context.values, { results }).length)) throw error;
     await journal.create(key, { kind: end.kind, inputDigest });
   }
   // An earlier runner may have written either form.
@@ -62,7 +63,7 @@ export async function storeStuck<Tx, I, R>(slot: HeldSlot<Tx, I, R>, id: string,
     const last = (await journal.read(keys.log(id))).at(-1);
     const stuck = last?.kind === 'stuck' ? last : undefined;
     if (indexed?.step === stuck?.step && indexed?.direction === stuck?.direction) return;
-    await (indexed === undefined ? journal.create(keys.stuck(id), stuck) : journal.delete(keys.stuck(id)));
+    await (indexed === undefined ? journal.create(keys.stuck(id), stuck!) : journal.delete(keys.stuck(id)));
   }
 }
 
@@ -81,7 +82,7 @@ export async function checkInput<Tx, I, R>(
 ): Promise<void> {
   const { env, backend } = context;
   const [first] = await withTimeouts(env, backend.logs).read(keys.log(id), 0n, 1);
-  if (first === undefined || (decode<BegunEntry<I>>(first).inputDigest ?? digest) === digest) return;
+  if (first === undefined || (decode<BegunEntry<I>>(context.values, first).inputDigest ?? digest) === digest) return;
   // A late caller may briefly create a journal for a saga that has ended. The result then decides.
   if ((await withTimeouts(env, backend.records).get(keys.ended(id))) === undefined) throw new OtherInputError(name, id);
 }
@@ -104,12 +105,12 @@ export async function findResult<Tx, I, R>(
     if (digest !== undefined) await checkInput(definition, id, digest);
     return findStuck(definition, id);
   }
-  const { inputDigest = digest, ...end } = decode<StoredResult<R> & { readonly inputDigest?: string }>(stored.value);
+  const { inputDigest = digest, ...end } = decode<StoredResult<R> & { readonly inputDigest?: string }>(context.values, stored.value);
   if (digest !== undefined && inputDigest !== digest) throw new OtherInputError(definition.name, id);
   if (end.kind !== 'completed') return withHiddenError(end, end.errorDetails);
   const results =
     end.results ??
-    (await journalOf(definition, id)).flatMap((entry) =>
+    (await journalOf(definition, id, 'decode')).flatMap((entry) =>
       entry.kind === 'done' && entry.direction === 'forward' ? [[entry.step, entry.result] as const] : [],
     );
   return { ...end, results: new Map(results.map(([step, result]) => [step, result as R])) };
@@ -120,7 +121,7 @@ export async function findStuck<Tx, I, R>(
   definition: SagaDefinition<Tx, I, R>,
   id: string,
 ): Promise<Stuck | undefined> {
-  const entries = await journalOf(definition, id);
+  const entries = await journalOf(definition, id, 'inspect');
   const last = entries.at(-1);
   if (last?.kind !== 'stuck') return undefined;
   const stuck: Stuck = { kind: 'stuck', step: last.step, direction: last.direction, why: last.why };
@@ -130,7 +131,8 @@ export async function findStuck<Tx, I, R>(
 function journalOf<Tx, I, R>(
   { context, keys }: SagaDefinition<Tx, I, R>,
   id: string,
+  reading: Reading,
 ): Promise<readonly SagaRecord<I, R>[]> {
   const logs = withTimeouts(context.env, context.backend.logs);
-  return readJournal((from, limit) => logs.read(keys.log(id), from, limit));
+  return readJournal(context.values, reading, (from, limit) => logs.read(keys.log(id), from, limit));
 }

@@ -21,7 +21,9 @@ export async function resumeStuckSaga<Tx>(
   const keys = new SagaKeys(checkSagaName(name));
   checkSagaId(name, id);
   const log = keys.log(id);
-  const entries = await readJournal((from, limit) => withTimeouts(env, backend.logs, timeoutMs).read(log, from, limit));
+  const entries = await readJournal(context.values, 'inspect', (from, limit) =>
+    withTimeouts(env, backend.logs, timeoutMs).read(log, from, limit),
+  );
   if (entries.length === 0 && (await withTimeouts(env, backend.records, timeoutMs).get(keys.ended(id))) === undefined)
     throw new EngineError('invalid-argument', `there is no saga ${id} of ${name}`, { reason: 'not-found' });
   if (entries.at(-1)?.kind !== 'stuck') return false;

@@ -8,9 +8,8 @@ import type { Context } from '../../runtime/context.ts';
 import { type Definition, replacementOf } from '../../runtime/declarations.ts';
 import { isTooLarge, isTransient } from '../../runtime/errors/classify.ts';
 import { EngineError } from '../../runtime/errors/engine-error.ts';
-import { fingerprintOf } from '../../runtime/fingerprint.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
-import { checkAbove, checkJson, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import { checkAbove, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
 import { digestOfValue } from '../../runtime/values/compare.ts';
 import { outsideAll, whileAwaited } from '../lock/scopes.ts';
 import { recoverByDefault } from './default-recovery.ts';
@@ -23,6 +22,8 @@ import { SagaSlots } from './slots.ts';
 import type { Step } from './steps.ts';
 import { checkStuckAt, checkVerdict, isStuckAt, type StepVerdict, type StuckAt, type StuckSaga } from './verdict.ts';
 import type { SagaWorker } from './worker.ts';
+import { deserialise, serialise } from '../../runtime/values/format.ts';
+import { RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
 
 export type { SagaOptions } from './saga-definition.ts';
 export type { StepVerdict, StuckSaga } from './verdict.ts';
@@ -103,8 +104,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
 
   /**
    * Starts the saga `id` unless it exists, and returns its result, which is the same for all callers. If this process
-   * crashes, another instance resumes it. Steps and callers receive `input` and the results after a
-   * JSON round trip, so a `Date` becomes a string.
+   * crashes, another instance resumes it. Steps and callers receive `input` and the results as stored copies.
    *
    * Rejects with `mismatch` if the saga was started with another input.
    *
@@ -118,8 +118,8 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
     const { signal } = options;
     checkSagaId(this.name, id);
     // Take a copy now, because the caller may modify its object later.
-    const json = input === undefined ? undefined : checkJson('input', input);
-    const copy = (json === undefined ? undefined : JSON.parse(json)) as I;
+    const json = input === undefined ? undefined : serialise('input', input, { maxBytes: RECORD_MAX_BYTES });
+    const copy = (json === undefined ? undefined : deserialise(json)) as I;
     const digest = digestOfValue([copy]);
     const { closing, closed } = this.#context.shutdown;
     const wasClosing = closing.aborted;
@@ -183,7 +183,7 @@ export class Sagas<Tx = never, I = unknown, R = unknown> {
   async retry(id: string, verdict?: StepVerdict<R>): Promise<SagaResult<R>> {
     checkSagaId(this.name, id);
     if (verdict !== undefined) checkVerdict(verdict);
-    const fingerprint = verdict && fingerprintOf([id, verdict]);
+    const fingerprint = verdict && digestOfValue([id, verdict]);
     const { result, deferred } = await this.#slots.withWorker((worker) =>
       this.#resume(worker, id, verdict, fingerprint),
     );

@@ -1,6 +1,7 @@
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
-import { checkJson } from '../../runtime/validation/arguments.ts';
+import { serialise } from '../../runtime/values/format.ts';
+import { RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
 
 /** A saga that needs manual intervention. */
 export interface StuckSaga {
@@ -40,7 +41,7 @@ export function checkVerdict(verdict: StepVerdict<unknown>): void {
     throw invalid(`verdict.kind must be 'applied' or 'not-applied', not ${shown(kind)}`);
   const { result, why } = rest as { readonly result?: unknown; readonly why?: unknown };
   if (kind === 'not-applied' && typeof why !== 'string') throw invalid(`why must be a string, not ${shown(why)}`);
-  if (result !== undefined) checkJson('result', result);
+  if (result !== undefined) serialise('result', result, { maxBytes: RECORD_MAX_BYTES });
 }
 
 /** A verdict about a step that does not exist would silently never apply. `steps` are those of this saga. */

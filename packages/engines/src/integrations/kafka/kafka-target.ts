@@ -7,6 +7,7 @@ import { kafkaHash } from '@quorate/patterns/partitioning';
 import type { Deliver } from '../../features/outbox/delivery.ts';
 import { EngineError, invalid, messageOf, shown } from '../../runtime/errors/engine-error.ts';
 import { checkKnown, type Names } from '../../runtime/validation/arguments.ts';
+import { toJsonText } from '../../runtime/values/to-json.ts';
 
 const OPTIONS: Names<KafkaTargetOptions> = { topic: true };
 
@@ -79,7 +80,7 @@ export function kafkaTarget<M = unknown>(
       'an idempotent KafkaJS producer loses messages when a response is lost: create the producer without that option',
     );
   return async ({ id, key, body, position }) => {
-    const message = { key, value: JSON.stringify(body), headers: { id, position: String(position) } };
+    const message = { key, value: toJsonText(body), headers: { id, position: String(position) } };
     try {
       if ('sendBatch' in producer) expectWritten(await producer.send({ topic, messages: [message], acks: ACKS_ALL }));
       else {

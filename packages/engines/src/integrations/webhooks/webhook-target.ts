@@ -7,6 +7,7 @@ import { EngineError, invalid, shownAddress } from '../../runtime/errors/engine-
 import { discardBody } from '../../runtime/handlers/outcome.ts';
 import { processEnv } from '../../runtime/process/process-env.ts';
 import { checkFunction, checkKnown, type Names, warnOfIgnored } from '../../runtime/validation/arguments.ts';
+import { toJsonText } from '../../runtime/values/to-json.ts';
 import { Warnings } from '../../runtime/warnings.ts';
 
 /** The destination of a webhook. */
@@ -62,7 +63,7 @@ export function webhookTarget<M = unknown>(
     const { url: given, keys, fetch } = checkReceiver(typeof to === 'function' ? await to(delivery) : to);
     const { url, login } = withoutLogin(given);
     const timestamp = String(Math.floor(processEnv().clock.wall() / 1000));
-    const text = JSON.stringify(body);
+    const text = toJsonText(body);
     const headers = {
       ...login,
       'content-type': 'application/json',

@@ -4,7 +4,6 @@
 import { objectionToNames } from '@quorate/patterns/base';
 import { invalid, shown } from '../errors/engine-error.ts';
 import type { Warnings } from '../warnings.ts';
-import { jsonOf, lossIn } from './json.ts';
 
 /** Small enough for the key limits of PostgreSQL, ZooKeeper and Consul. */
 export const NAME_MAX_BYTES = 512;
@@ -113,12 +112,4 @@ export function warnIfMisread(warnings: Warnings, name: string, given: unknown, 
 export function warnOfIgnored(warnings: Warnings, given: unknown, advice: string): void {
   if (typeof given !== 'object' || given === null) return;
   warnings.once('QUORATE_OPTIONS', `${Object.keys(given).join(', ')}: ignored, because ${advice}`);
-}
-
-/** Serialises a value. Throws for `undefined`, and if JSON would lose the contents of any part. */
-export function checkJson(what: string, value: unknown): string {
-  const text = jsonOf(what, value);
-  const loss = lossIn(what, value, text);
-  if (loss !== undefined) throw invalid(loss);
-  return text;
 }

@@ -1,6 +1,6 @@
 /** Compares values by content. Stored texts cannot be compared, because a codec may encode one value in many ways. */
 import { fingerprintOf } from '../fingerprint.ts';
-import { storedCopy } from './format.ts';
+import { ACCEPTED, storedCopy } from './format.ts';
 import { kindOf } from './normalise.ts';
 
 /**
@@ -12,7 +12,7 @@ export const isSameValue = (a: unknown, b: unknown): boolean => canonicalOf(a) =
 /** Returns a SHA-256 digest that is equal for two values exactly if `isSameValue` is true. It may be stored. */
 export const digestOfValue = (value: unknown): string => fingerprintOf([canonicalOf(value)]);
 
-const RULES = { maxBytes: Number.POSITIVE_INFINITY, dropsMethods: true };
+const RULES = { ...ACCEPTED, dropsMethods: true };
 
 const canonicalOf = (value: unknown): string => textOf(storedCopy('the value', value, RULES));
 

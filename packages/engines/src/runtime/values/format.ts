@@ -7,7 +7,7 @@ import { stringify, unflatten } from 'devalue';
 import { EngineError, invalid } from '../errors/engine-error.ts';
 import { type ErrorDetails, errorFromDetails } from '../errors/error-details.ts';
 import { Normaliser, StoredError, type ValueRules } from './normalise.ts';
-import { isPlainJson } from './plain-json.ts';
+import { DEPTH_MAX, isPlainJson } from './plain-json.ts';
 import { checkSize } from './size.ts';
 
 /** It has exactly one of these fields. */
@@ -62,7 +62,7 @@ export function serialise(what: string, value: unknown, rules: ValueRules): stri
 }
 
 function textOf(what: string, value: unknown, rules: ValueRules): string {
-  if (isPlainJson(value, rules.maxBytes)) {
+  if (isPlainJson(value, rules.maxBytes, rules.depthMax)) {
     const text = JSON.stringify(value);
     // `JSON.rawJSON()` can imitate the mark.
     if (!isEnvelope(text)) return text;
@@ -85,3 +85,9 @@ export const deserialise = (text: string): unknown =>
 /** Returns a value as it will be after it has been stored. Throws like `serialise`, but accepts undefined. */
 export const storedCopy = (what: string, value: unknown, rules: ValueRules): unknown =>
   value === undefined ? undefined : deserialise(serialise(what, value, rules));
+
+/** For a value that has been accepted before. A record adds levels to it, and earlier releases had no limit. */
+export const ACCEPTED: ValueRules = { maxBytes: Number.POSITIVE_INFINITY, depthMax: 4 * DEPTH_MAX };
+
+/** Copies a value that has been accepted before. Unlike `structuredClone`, it keeps a `Buffer`. */
+export const cloneValue = <T>(value: T): T => storedCopy('a stored value', value, ACCEPTED) as T;

@@ -7,6 +7,7 @@ import { valueTooLarge } from './size.ts';
 
 export interface ValueRules {
   readonly maxBytes: number;
+  readonly depthMax?: number | undefined;
   /** Refuses an instance of the application's classes, instead of storing its fields or the result of `toJSON()`. */
   readonly refusesInstances?: boolean | undefined;
   /** Leaves out the functions in a plain object, instead of refusing them. For values whose type says so. */
@@ -54,7 +55,8 @@ export class Normaliser {
       return value;
     }
     if (this.#ancestors.has(value)) throw this.#refusal('a circular reference');
-    if (this.#ancestors.size === DEPTH_MAX) throw invalid(`${this.#what} is nested more than ${DEPTH_MAX} levels deep`);
+    const { depthMax = DEPTH_MAX } = this.#rules;
+    if (this.#ancestors.size === depthMax) throw invalid(`${this.#what} is nested more than ${depthMax} levels deep`);
     this.#ancestors.add(value);
     const copy = this.#copyObject(value);
     this.#ancestors.delete(value);

@@ -20,6 +20,9 @@ export function checkSize(what: string, text: string, maxBytes: number): string 
   return text;
 }
 
+/** The limit of values for which the backend's own limit is usually the lower one, such as a cached value. */
+export const RECORD_MAX_BYTES: number = 64 * 2 ** 20;
+/** The limit of the values in one atomic request, and of those in one page of a listing. */
 export const BATCH_MAX_BYTES: number = 16 * 2 ** 20;
 
 /** Adds up the values of one atomic request while they are serialised, so that it is refused before memory runs out. */

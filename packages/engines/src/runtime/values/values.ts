@@ -3,8 +3,18 @@ import { reasonOf } from '@quorate/patterns/base';
 import { EngineError, invalid, shown, truncate } from '../errors/engine-error.ts';
 import type { ErrorDetails } from '../errors/error-details.ts';
 import { type Codec, ENCODED_TEXT, EncodedValue } from './codec.ts';
-import { deserialise, type Envelope, envelopeIn, envelopeText, isEnvelope, reviveTyped, serialise } from './format.ts';
-import { DEPTH_MAX, isPlainJson } from './plain-json.ts';
+import {
+  ACCEPTED,
+  deserialise,
+  type Envelope,
+  envelopeIn,
+  envelopeText,
+  isEnvelope,
+  reviveTyped,
+  serialise,
+} from './format.ts';
+import type { ValueRules } from './normalise.ts';
+import { isPlainJson } from './plain-json.ts';
 import { checkSize } from './size.ts';
 
 /**
@@ -32,9 +42,8 @@ export class Values {
    * @param what The name of the value in error messages.
    */
   encode(what: string, value: unknown, maxBytes: number): string {
-    if (value instanceof EncodedValue) return checkSize(what, envelopeText({ encodedValue: value.encoded }), maxBytes);
-    const text = serialise(what, value, { maxBytes });
-    return this.#codec === undefined ? text : checkSize(`${what}, once encoded,`, this.seal(text), maxBytes);
+    const text = this.#textOf(what, value, { maxBytes });
+    return this.#codec === undefined ? text : checkSize(`${what}, once encoded,`, text, maxBytes);
   }
 
   /**
@@ -91,9 +100,9 @@ export class Values {
     let packed = record as Record<string, unknown>;
     for (const field of fields) {
       const value = packed[field];
-      // Earlier releases accepted deeper values, and a record with one must remain writable.
-      if (value === undefined || (this.#codec === undefined && isPlainJson(value, Infinity, 4 * DEPTH_MAX))) continue;
-      const text = this.encode(field, value, Infinity);
+      if (value === undefined) continue;
+      if (this.#codec === undefined && isPlainJson(value, ACCEPTED.maxBytes, ACCEPTED.depthMax)) continue;
+      const text = this.#textOf(field, value, ACCEPTED);
       if (isEnvelope(text)) packed = { ...packed, [field]: undefined, [`$${field}`]: envelopeIn(text) };
     }
     return packed as T;
@@ -121,6 +130,17 @@ export class Values {
     }
   }
 
+  /** The inverse of `seal`. Throws like `decode`. */
+  unseal(text: string): string {
+    const encoded = isEnvelope(text) ? envelopeIn(text).encodedValue : undefined;
+    return encoded === undefined ? text : this.#decoded(encoded, checkedJson);
+  }
+
+  #textOf(what: string, value: unknown, rules: ValueRules): string {
+    if (value instanceof EncodedValue) return envelopeText({ encodedValue: value.encoded });
+    return this.seal(serialise(what, value, rules));
+  }
+
   #open({ typedValue, encodedValue, refusedValue }: Envelope, reading: Reading): unknown {
     if (typedValue !== undefined) return reviveTyped(typedValue);
     if (refusedValue !== undefined) {
@@ -128,14 +148,20 @@ export class Values {
       const message = `the work has completed, but its result was not stored: ${this.inspectText(refusedValue.message)}`;
       throw new EngineError('invalid-argument', message, { reason: refusedValue.reason, outcome: 'applied' });
     }
-    if (this.#codec === undefined) {
-      if (reading === 'inspect') return new EncodedValue(encodedValue!);
-      throw undecodable('a stored value is encoded: pass the codec that stored it to the backend function');
-    }
     try {
-      return deserialise(checkText('decode', this.#codec.decode(encodedValue!)));
+      return this.#decoded(encodedValue!, deserialise);
+    } catch (error) {
+      if (reading === 'decode') throw error;
+      return new EncodedValue(encodedValue!);
+    }
+  }
+
+  #decoded<T>(encoded: string, parse: (text: string) => T): T {
+    if (this.#codec === undefined)
+      throw undecodable('a stored value is encoded: pass the codec that stored it to the backend function');
+    try {
+      return parse(checkText('decode', this.#codec.decode(encoded)));
     } catch (cause) {
-      if (reading === 'inspect') return new EncodedValue(encodedValue!);
       // A parser's message would quote the decoded text.
       if (cause instanceof SyntaxError) throw undecodable('the codec did not return the text that it had encoded');
       throw undecodable(`the codec failed to decode a stored value: ${reasonOf(cause)}`, cause);
@@ -155,6 +181,11 @@ const undecodable = (message: string, cause?: unknown): EngineError =>
 
 export const isCodecFailure = (error: unknown): error is EngineError =>
   error instanceof EngineError && (error.reason === 'undecodable' || error.reason === 'unencodable');
+
+function checkedJson(text: string): string {
+  JSON.parse(text);
+  return text;
+}
 
 function checkText(method: keyof Codec, text: unknown): string {
   if (typeof text === 'string') return text;

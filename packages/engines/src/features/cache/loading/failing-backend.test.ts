@@ -4,6 +4,7 @@ import { PortLink } from '../../../conformance/index.ts';
 import { Coordinator } from '../../../coordinator.ts';
 import { sleep } from '../../../runtime/async/time.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { WITHOUT_CODEC } from '../../../runtime/values/values.ts';
 import { bytesOfEntry } from '../entry.ts';
 import { withInstances } from '../instances.fixture.ts';
 
@@ -45,7 +46,11 @@ test('a stale value from another instance stands in if the local load fails', ()
       .cache('c', load, { freshMs: 200, staleIfErrorMs: 60_000, loadMs: 1000, onError() {} })
       .get('k');
     await sleep(env, 900);
-    await records.put('cache/c/k', bytesOfEntry({ value: 'old', at: env.clock.wall() - 2500, attempt: '' }), 0n);
+    await records.put(
+      'cache/c/k',
+      bytesOfEntry(WITHOUT_CODEC, { value: 'old', at: env.clock.wall() - 2500, attempt: '' }),
+      0n,
+    );
     expect(await given).toBe('old');
     expect(load).toHaveBeenCalledOnce();
   }));

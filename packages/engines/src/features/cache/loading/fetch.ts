@@ -121,11 +121,11 @@ export class Fetch<V> {
   }
 
   #interpret(stored: StoredRecord | undefined): Found<V> {
-    const { env, serverClock } = this.#scope.context;
+    const { env, serverClock, values } = this.#scope.context;
     const { freshMs, staleMs, staleIfErrorMs } = this.#scope.settings;
     const local = this.#local;
     const now = serverClock.now();
-    const record = stored && entryIn<V>(stored);
+    const record = stored && entryIn<V>(values, stored);
     const entry = record?.isForgotten === true ? undefined : record;
     // A value from the future was written before the server's clock was set back.
     const hasNoAge = entry === undefined || (entry.attempt === this.#released && entry.at > now);

@@ -3,7 +3,7 @@ import type { AcquireResult, StoredRecord } from '../../../ports/backend.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { ConcurrencyLimiter } from '../../../runtime/limiter/concurrency-limiter.ts';
-import { entryIn } from '../entry.ts';
+import { headerIn } from '../entry.ts';
 import { BACKEND_TIMEOUT_MS, type CacheSettings, LOADER_RETRY_MS } from '../settings.ts';
 import type { LoadLeases } from './load-leases.ts';
 
@@ -92,7 +92,7 @@ export class Lookups {
 
   #isNotDue(stored: StoredRecord | undefined, { staleRevision }: LookupRequest): boolean {
     if (stored === undefined || !this.#leases.goesByAge) return false;
-    const { at, failedAt, isFailing, isForgotten } = entryIn(stored);
+    const { at, failedAt, isFailing, isForgotten } = headerIn(stored);
     const now = this.#context.serverClock.now();
     if (failedAt !== undefined) return Math.abs(now - failedAt) < LOADER_RETRY_MS;
     return !isFailing && !isForgotten && stored.revision !== staleRevision && now - at <= this.#settings.freshMs;

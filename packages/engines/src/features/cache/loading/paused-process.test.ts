@@ -4,6 +4,7 @@ import { simulated } from '../../../api/simulated.fixture.ts';
 import { memory } from '../../../backends/memory/index.ts';
 import { Coordinator } from '../../../coordinator.ts';
 import { type EngineEnv, sleep } from '../../../runtime/async/time.ts';
+import { WITHOUT_CODEC } from '../../../runtime/values/values.ts';
 import { bytesOfEntry } from '../entry.ts';
 
 const options = { freshMs: 2000, staleMs: 2000, onError() {} };
@@ -94,7 +95,11 @@ test.each([
     const acquire = vi.spyOn(leases, 'acquire').mockResolvedValue({ kind: 'busy', retryAfterMs: 100 });
     const given = shared.cache('c', () => 'new', { freshMs: 1000, staleIfErrorMs }).get('k');
     await sleep(env, 500);
-    await records.put('cache/c/k', bytesOfEntry({ value: 'old', at: env.clock.wall(), attempt: 'a', ...kept }), 0n);
+    await records.put(
+      'cache/c/k',
+      bytesOfEntry(WITHOUT_CODEC, { value: 'old', at: env.clock.wall(), attempt: 'a', ...kept }),
+      0n,
+    );
     freeze(25_000);
     await sleep(env, 500);
     acquire.mockRestore();

@@ -7,7 +7,8 @@ import type { Context } from '../../../runtime/context.ts';
 import { withTimeouts } from '../../../runtime/intercept.ts';
 import type { ConcurrencyLimiter } from '../../../runtime/limiter/concurrency-limiter.ts';
 import { randomId } from '../../../runtime/random-id.ts';
-import { bytesOfEntry, type Entry, entryIn } from '../entry.ts';
+import { WITHOUT_CODEC } from '../../../runtime/values/values.ts';
+import { bytesOfEntry, type Entry, entryIn, headerIn } from '../entry.ts';
 import { BACKEND_TIMEOUT_MS, type CacheSettings, LOADER_RETRY_MS } from '../settings.ts';
 import type { LoadLease, LoadLeases } from './load-leases.ts';
 
@@ -34,10 +35,10 @@ export class Writer {
   async remove(name: string): Promise<void> {
     let stored = await this.#records.get(name);
     for (let attempts = 1; !(await this.#tryRemove(name, stored)); attempts++) {
-      const previousWriter = stored && entryIn(stored).attempt;
+      const previousWriter = stored && headerIn(stored).attempt;
       if (attempts >= IMMEDIATE_ATTEMPTS) await sleep(this.#context.env, CONFLICT_DELAY_MS);
       stored = await this.#records.get(name);
-      const entry = stored && entryIn(stored);
+      const entry = stored && entryIn(this.#context.values, stored);
       // Another instance has invalidated the key since this call began.
       if (entry?.isForgotten === true && entry.failure === undefined && entry.attempt !== previousWriter) return;
     }
@@ -49,14 +50,14 @@ export class Writer {
     const { loadMs, usefulMs } = this.#settings;
     const attempt = randomId(this.#context.env);
     const revision = stored?.revision ?? 0n;
-    if (stored !== undefined) await leases.release(name, entryIn(stored).attempt);
+    if (stored !== undefined) await leases.release(name, headerIn(stored).attempt);
     try {
       const isLoading = (await leases.acquire(name, attempt, leases.briefTtlMs)).kind === 'busy';
       if (!isLoading) return (await records.put(name, undefined, revision)).stored;
       await extendExpiry(records, name, revision, usefulMs);
       // The loading instance removes this marker, unless it crashes. The expiry may also hit the next value.
       const expiryMs = Math.max(2 * loadMs, usefulMs);
-      const marker = bytesOfEntry({ value: null, at: 0, attempt, isForgotten: true });
+      const marker = bytesOfEntry(WITHOUT_CODEC, { value: null, at: 0, attempt, isForgotten: true });
       const result = await records.put(name, marker, revision, undefined, expiryMs);
       if (result.stored && !result.ttlApplied) await records.expire?.(name, expiryMs);
       return result.stored;
@@ -73,14 +74,21 @@ export class Writer {
     const { name } = lease;
     const { freshMs, staleMs, loadMs, usefulMs } = this.#settings;
     const records = this.#records;
-    const now = this.#context.serverClock.now();
+    const { serverClock, values } = this.#context;
+    const now = serverClock.now();
     const expiryMs = Math.max(2 * loadMs, entry.isFailing === true ? Math.ceil(entry.at + freshMs + staleMs - now) : 0);
     await extendExpiry(records, name, ifRevision, usefulMs);
     // This fails if the key was invalidated meanwhile, and the other instances then need to see that instead.
-    let result = await records.put(name, bytesOfEntry(entry), ifRevision, lease, expiryMs);
+    let result = await records.put(name, bytesOfEntry(values, entry), ifRevision, lease, expiryMs);
     // The record may also have expired during the load.
     if (result.revision === 0n)
-      result = await records.put(name, bytesOfEntry({ ...entry, value: null, isForgotten: true }), 0n, lease, expiryMs);
+      result = await records.put(
+        name,
+        bytesOfEntry(values, { ...entry, value: null, isForgotten: true }),
+        0n,
+        lease,
+        expiryMs,
+      );
     // Do this while the lease excludes other loads, or it might hit the next value.
     if (!result.stored || !result.ttlApplied) await records.expire?.(name, expiryMs);
     await this.#leases.finish(lease, LOADER_RETRY_MS);
@@ -100,8 +108,7 @@ export class Writer {
     const { freshMs, usefulMs, report } = this.#settings;
     const freshUntil = env.clock.monotonic() + freshMs - Math.max(0, serverClock.now() - entry.at);
     const isFailing = entry.isFailing === true;
-    const bytes = bytesOfEntry(entry);
-    const store = async (): Promise<bigint | undefined> => {
+    const store = async (bytes: Uint8Array): Promise<bigint | undefined> => {
       const result = await this.#put(lease, bytes, isFailing, ifRevision);
       if (result === undefined) return undefined;
       // A lease that outlasts its value would keep every instance waiting.
@@ -111,7 +118,8 @@ export class Writer {
       return result.revision;
     };
     try {
-      return await shutdown.track(this.#limiter.run(store));
+      const bytes = bytesOfEntry(this.#context.values, entry);
+      return await shutdown.track(this.#limiter.run(() => store(bytes)));
     } catch (error) {
       report(key, error);
       void this.#leases.abandon(lease);
@@ -133,7 +141,7 @@ export class Writer {
     while (!result.stored) {
       const stored = await records.get(name);
       // A stale value is not written back once its record is gone.
-      if (stored === undefined ? isFailing : entryIn(stored).isForgotten === true) {
+      if (stored === undefined ? isFailing : headerIn(stored).isForgotten === true) {
         if (stored !== undefined) await records.put(name, undefined, stored.revision, lease);
         await this.#leases.release(name, attempt);
         return undefined;

@@ -16,6 +16,7 @@ import type { IdempotencyOptions } from './options.ts';
 import { IN_PROGRESS, INTERRUPTED, INVALID_KEY, OTHER_CREDENTIALS, OTHER_REQUEST } from './problems.ts';
 import type { Upload } from './request-body/uploads.ts';
 import { forAcceptEncoding } from './response/codings.ts';
+import { withCodec } from './response/encoded-claim.ts';
 import { type HeaderList, type HttpResponse, withPreset } from './response/http-response.ts';
 import { replayOf, type StoredResponse, storedForm } from './response/stored-response.ts';
 
@@ -96,7 +97,7 @@ async function admitWithKey<Tx>(
   const isIdentified = options.sender !== undefined || layer.hasSender;
   const caller = isIdentified ? undefined : fingerprintOf([name, ...(request.credentials ?? [undefined, undefined])]);
   try {
-    const claim = await claimName(shared, name, request, options);
+    const claim = withCodec(shared.context.values, await claimName(shared, name, request, options));
     if (typeof claim === 'string') return { response: await replay(replayOf(claim), request, caller) };
     layers.push(layer);
     return {
