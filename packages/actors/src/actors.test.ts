@@ -1,8 +1,9 @@
-import { sleep } from '@quorate/engines/internal';
+import { sleep, WITHOUT_CODEC } from '@quorate/engines/internal';
 import { memory } from '@quorate/engines/memory';
 import { describe, expect, expectTypeOf, test } from 'vitest';
 import { decodeDirectory } from './directory/directory.ts';
-import { decodeRecord, handlerOf } from './host/record.ts';
+import { handlerOf } from './host/record.ts';
+import { decodeRecord } from './host/rows.ts';
 import { type ActorsOptions, defineActor, inspectActors, startActors } from './index.ts';
 import { counter, latch, NOT_APPLIED, next, one, times, two } from './simulation/counter.fixture.ts';
 import { Fleet } from './simulation/fleet.fixture.ts';
@@ -240,7 +241,7 @@ describe('life cycle', () => {
   test('stored data in format 1 opens', () => {
     const row =
       '{"format":1,"version":2,"state":{"items":["t\\u00e9"]},"alarms":[{"name":"expire","position":"000mxj4k0w000000000001","dueAt":1800000000000,"failures":0}],"outbox":[{"to":"store/1","method":"ship","args":"[1]","position":"000mxj4k0w000000000002","dueAt":1800000001000,"attempts":0}],"receipts":[{"caller":"0f","floor":3,"until":1800000090000,"outcomes":[[3,"=1"]]}]}';
-    expect(decodeRecord('cart/ann', row)).toMatchObject({
+    expect(decodeRecord(WITHOUT_CODEC, 'decode', 'cart/ann', row)).toMatchObject({
       state: { version: 2, json: '{"items":["t\\u00e9"]}' },
       alarms: [{ name: 'expire' }],
       outbox: [{ to: 'store/1' }],
@@ -248,7 +249,7 @@ describe('life cycle', () => {
     });
     const later =
       '{"format":1,"alarms":[{"name":"release#7","id":"7","args":"[\\"ann\\",\\"7\\"]","position":"000mxj4k0w000000000001","dueAt":1800000000000,"failures":1,"error":"no"}],"receipts":[{"caller":"0f","floor":3,"until":1800000090000,"last":4,"outcomes":[]}]}';
-    const { alarms, receipts } = decodeRecord('concert/friday', later);
+    const { alarms, receipts } = decodeRecord(WITHOUT_CODEC, 'decode', 'concert/friday', later);
     expect([alarms.map(handlerOf), receipts[0]!.last]).toEqual([['release'], 4]);
     const directory =
       '{"format":1,"secret":"s","members":[{"id":"m","node":7,"address":{"host":"a","port":1},"status":"active","leaseMs":10000,"types":{"cart":1}}],"shards":[[0,1800000000000,-1]]}';

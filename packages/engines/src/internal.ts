@@ -37,4 +37,8 @@ export {
   knownOptions,
   type Names,
 } from './runtime/validation/arguments.ts';
+export { deserialise, envelopeIn, envelopeText, isEnvelope, serialise } from './runtime/values/format.ts';
+export { BATCH_MAX_BYTES, byteLength } from './runtime/values/size.ts';
+export { toJsonText } from './runtime/values/to-json.ts';
+export { type Reading, readableError, readableText, type Values, WITHOUT_CODEC } from './runtime/values/values.ts';
 export { Warnings, WarningThrottle } from './runtime/warnings.ts';

@@ -2,7 +2,7 @@ import type { Coordinator } from '@quorate/engines';
 import { attach, checkAbove, checkKnown, invalid, shown } from '@quorate/engines/internal';
 import type { AnyActor } from '../api/definition.ts';
 import { checkGroup } from '../api/options.ts';
-import { decodeRecord } from '../host/record.ts';
+import { decodeRecord } from '../host/rows.ts';
 import { actorKey, actorOfRow, deferredKey, NAME } from '../runtime/keys.ts';
 import type { CommandStep } from './command-record.ts';
 import {
@@ -119,7 +119,7 @@ async function* summaries(group: StoredGroup, prefix: string): AsyncGenerator<Ac
     while (remaining.length > 0) {
       const actors = remaining.splice(0, ROWS_PER_LOAD);
       for (const [index, row] of (await group.load(actors)).entries()) {
-        const record = decodeRecord(actors[index]!, row);
+        const record = decodeRecord(group.values, 'inspect', actors[index]!, row);
         if (!isEmpty(record)) yield summaryOf(group, actors[index]!, record);
       }
     }

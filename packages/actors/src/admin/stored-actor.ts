@@ -1,9 +1,11 @@
 /** What inspection shows of an actor, and how it is read from the actor's rows. */
 import type { ErrorDetails } from '@quorate/engines';
-import { type ActorRecord, type Alarm, decodeRecord, firstMessages, handlerOf, type SideRow } from '../host/record.ts';
+import { BATCH_MAX_BYTES, readableError, readableText } from '@quorate/engines/internal';
+import { type ActorRecord, type Alarm, firstMessages, handlerOf, type SideRow } from '../host/record.ts';
+import { decodeRecord, decodeSideRow } from '../host/rows.ts';
 import { deferredKey, idOf, messageId, senderKey, typeOf } from '../runtime/keys.ts';
 import type { SentMessage } from '../runtime/messages.ts';
-import { deserialise, deserialiseArguments, sizeInBytes } from '../runtime/values.ts';
+import { deserialiseArguments, sizeInBytes } from '../runtime/values.ts';
 import type { StoredGroup } from './stored-group.ts';
 
 /** Identifies an actor. */
@@ -77,13 +79,13 @@ export interface ActorDetails extends ActorSummary {
   readonly state: unknown;
   /** Its alarms, the earliest first. */
   readonly alarms: readonly ActorAlarm[];
-  /** The undelivered messages that it has sent, in order, and then up to 1,000 that it has received and deferred. */
+  /** The undelivered messages that it has sent, in order, and then those that it has deferred, up to 1,000 or 16 MiB. */
   readonly messages: readonly ActorMessage[];
 }
 
 const DEFERRED_MAX = 1000;
-/** Rows may be large. */
-export const ROWS_PER_LOAD = 50;
+/** A row may have several times `valueBytesMax`, which may be 4 MiB. */
+export const ROWS_PER_LOAD = 8;
 
 const addressOf = (actor: string): ActorAddress => ({ type: typeOf(actor), id: idOf(actor) });
 
@@ -101,11 +103,11 @@ export const summaryOf = (group: StoredGroup, actor: string, { state, alarms, ou
 });
 
 export async function readDetails(group: StoredGroup, actor: string): Promise<ActorDetails | undefined> {
-  const record = decodeRecord(actor, (await group.load([actor]))[0]);
+  const record = decodeRecord(group.values, 'inspect', actor, (await group.load([actor]))[0]);
   const messages = (await Promise.all([outgoing(group, actor, record), deferred(group, actor)])).flat();
   if (isEmpty(record) && messages.length === 0) return undefined;
   const alarms = record.alarms.toSorted((a, b) => a.dueAt - b.dueAt).map(alarmOf);
-  return { ...summaryOf(group, actor, record), state: deserialise(record.state?.json ?? ''), alarms, messages };
+  return { ...summaryOf(group, actor, record), state: group.values.inspect(record.state?.json), alarms, messages };
 }
 
 /** Yields the keys of the messages that an actor has deferred. */
@@ -115,14 +117,17 @@ export async function* deferredKeys(group: StoredGroup, actor: string): AsyncGen
 
 const failuresOf = (source: Alarm | SideRow | undefined): ActorFailures => ({
   failures: source?.failures ?? 0,
-  error: source?.error,
-  errorDetails: source?.errorDetails,
+  error: readableText(source?.error),
+  errorDetails: source?.errorDetails && readableError(source.errorDetails),
 });
+
+/** Arguments that cannot be decoded are shown as one `EncodedValue`. */
+const argumentsIn = (args: unknown): unknown[] => (typeof args === 'string' ? deserialiseArguments(args) : [args]);
 
 const alarmOf = (alarm: Alarm): ActorAlarm => ({
   name: handlerOf(alarm),
   id: alarm.id,
-  argument: deserialiseArguments(alarm.args ?? '[]')[0],
+  argument: argumentsIn(alarm.args ?? '[]')[0],
   runAt: new Date(alarm.dueAt),
   ...failuresOf(alarm),
 });
@@ -132,7 +137,7 @@ const envelopeOf = (sender: string, receiver: string, { method, args, position }
   from: addressOf(sender),
   to: addressOf(receiver),
   method,
-  args: deserialiseArguments(args),
+  args: argumentsIn(args),
 });
 
 /** The receivers know which messages have failed, and which they have handled without the sender hearing of it. */
@@ -155,17 +160,22 @@ async function outgoing(group: StoredGroup, actor: string, { outbox }: ActorReco
 
 async function deferred(group: StoredGroup, actor: string): Promise<ActorMessage[]> {
   const { value: keys = [] } = await deferredKeys(group, actor).next();
-  return (await loadSideRows(group, (keys as string[]).slice(0, DEFERRED_MAX))).flatMap((row): ActorMessage[] => {
+  const rows = await loadSideRows(group, (keys as string[]).slice(0, DEFERRED_MAX));
+  return rows.flatMap((row): ActorMessage[] => {
     if (row?.deferred === undefined) return [];
     const envelope = envelopeOf(row.deferred.sender, actor, row.deferred);
     return [{ ...envelope, status: 'deferred', retryAt: new Date(row.until), ...failuresOf(row) }];
   });
 }
 
+/** Stops early once it has read 16 MiB. */
 async function loadSideRows(group: StoredGroup, keys: readonly string[]): Promise<(SideRow | undefined)[]> {
   const rows: (SideRow | undefined)[] = [];
-  for (let start = 0; start < keys.length; start += ROWS_PER_LOAD)
-    for (const row of await group.load(keys.slice(start, start + ROWS_PER_LOAD)))
-      rows.push(row === undefined ? undefined : JSON.parse(row));
+  let length = 0;
+  for (let start = 0; start < keys.length && length < BATCH_MAX_BYTES; start += ROWS_PER_LOAD)
+    for (const row of await group.load(keys.slice(start, start + ROWS_PER_LOAD))) {
+      length += row?.length ?? 0;
+      rows.push(row === undefined ? undefined : decodeSideRow(group.values, 'inspect', row));
+    }
   return rows;
 }

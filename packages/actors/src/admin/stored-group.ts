@@ -1,5 +1,6 @@
 /** An operator's access to the records and rows of one group. It needs none of the actors' code. */
 import { type ActorStore, EngineError } from '@quorate/engines';
+import type { Values } from '@quorate/engines/internal';
 import { type Context, isTransient, randomId, withTimeout } from '@quorate/engines/internal';
 import { sleep } from '@quorate/env/async';
 import { partitionOf } from '@quorate/patterns/partitioning';
@@ -45,6 +46,10 @@ export class StoredGroup {
     this.#store = storeOf(context);
     this.#name = name;
     this.#timeoutMs = timeoutMs;
+  }
+
+  get values(): Values {
+    return this.#context.values;
   }
 
   get canList(): boolean {

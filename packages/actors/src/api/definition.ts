@@ -21,7 +21,7 @@ export type AlarmTime = { readonly delayMs: number } | { readonly runAt: Date | 
 export type AlarmOptions = AlarmTime & {
   /** Distinguishes alarms that share a handler, which receives it as its third argument. Up to 256 characters. */
   readonly id?: string | undefined;
-  /** A plain JSON value, which the handler receives as its second argument. */
+  /** A value that the handler receives as its second argument. */
   readonly argument?: unknown;
 };
 
@@ -73,7 +73,7 @@ type Handlers<Self> = Readonly<Record<string, (self: Self, ...args: any[]) => un
 
 /** The second argument of {@link defineActor}. */
 export interface ActorSpec<State, Calls, Reads, Alarm extends string> {
-  /** Returns the state of an actor that has none stored. States, arguments and results must be plain JSON values. */
+  /** Returns the state of an actor that has none stored. States, arguments and results cannot contain instances of classes. */
   readonly state: () => State;
   /** Methods that may change the actor. An actor runs one of them at a time, including its awaits. */
   readonly calls: Calls & Handlers<ActorSelf<NoInfer<State>, NoInfer<Alarm>>>;

@@ -60,7 +60,7 @@ export class Stubs {
 
   #subscribe(target: Target, method: string, values: readonly unknown[]): AsyncGenerator<unknown, void> {
     this.#closing.throwIfAborted();
-    const args = serialiseArguments(values, this.#scope.settings.valueBytesMax, () => `the arguments of ${method}()`);
+    const args = serialiseArguments(values, this.#scope.settings.valueBytesMax, `the arguments of ${method}()`);
     const request: ReadRequest = { kind: 'read', actor: target.actor, method, args };
     return this.#subscriptions.subscribe(request, this.#timeoutOf(target), target.options?.signal);
   }
@@ -97,7 +97,7 @@ export class Stubs {
     // The next owner runs the handler again, and must not have its calls undone by this run's cleanup.
     if (abandoned?.phase === 'ended') throw abandoned.lostError();
     if (outer === undefined) this.#closing.throwIfAborted();
-    const args = serialiseArguments(values, settings.valueBytesMax, () => `the arguments of ${method}()`);
+    const args = serialiseArguments(values, settings.valueBytesMax, `the arguments of ${method}()`);
     let request: Outgoing;
     if (method in type.reads) request = { kind: 'read', actor, method, args, trace };
     else {

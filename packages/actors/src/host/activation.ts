@@ -6,18 +6,10 @@
  * that finish during one commit share the next.
  */
 import { type ActorWrite, EngineError } from '@quorate/engines';
+import type { Values } from '@quorate/engines/internal';
 import type { CallId, Outcome, Response } from '../runtime/messages.ts';
-import { toAscii } from '../runtime/values.ts';
-import {
-  type ActorRecord,
-  decodeRecord,
-  dueTimeOf,
-  encodeRecord,
-  NONE,
-  type OutboxMessage,
-  type SideRow,
-  type StoredState,
-} from './record.ts';
+import { type ActorRecord, dueTimeOf, NONE, type OutboxMessage, type SideRow, type StoredState } from './record.ts';
+import { decodeRecord, encodeRecord, encodeSideRow } from './rows.ts';
 import type { OwnedShard } from './shards.ts';
 import { withoutExpired } from './turns/receipts.ts';
 import { UnsavedOutcomes } from './turns/unsaved-outcomes.ts';
@@ -29,6 +21,7 @@ export type Waiter = (failure: Response | undefined) => void;
 interface Changes {
   readonly waiters: Waiter[];
   sideRows: Map<string, ActorWrite> | undefined;
+  codecFailure?: unknown;
 }
 
 interface Snapshot extends Changes {
@@ -60,13 +53,15 @@ export class Activation {
   /** The turn in progress, if its handler is awaiting something. */
   waitingTurn: { abandon(): void } | undefined;
   unsavedOutcomes: UnsavedOutcomes | undefined;
+  readonly #values: Values;
   #stateCommits = 0;
   #dueAt: number | undefined;
   #unsaved: Changes | undefined;
   #committing: Snapshot | undefined;
   #failure: Response | undefined;
 
-  constructor(key: string, number: number, shard: OwnedShard) {
+  constructor(values: Values, key: string, number: number, shard: OwnedShard) {
+    this.#values = values;
     this.key = key;
     this.number = number;
     this.name = `${key}#${number}`;
@@ -93,7 +88,7 @@ export class Activation {
 
   /** Throws if the row cannot be decoded. */
   loaded(row: string | undefined): void {
-    this.record = decodeRecord(this.key, row);
+    this.record = decodeRecord(this.#values, 'decode', this.key, row);
     this.committedState = this.record.state;
     this.committedOutbox = this.record.outbox;
     this.sizeBytes = row?.length ?? 0;
@@ -125,7 +120,17 @@ export class Activation {
     const unsaved = this.#unsaved!;
     unsaved.sideRows ??= new Map();
     const { previousDueAt } = unsaved.sideRows.get(key) ?? { previousDueAt: previous?.until };
-    unsaved.sideRows.set(key, { key, value: row && toAscii(JSON.stringify(row)), dueAt: row?.until, previousDueAt });
+    try {
+      unsaved.sideRows.set(key, {
+        key,
+        value: row && encodeSideRow(this.#values, row),
+        dueAt: row?.until,
+        previousDueAt,
+      });
+    } catch (error) {
+      // The turn has changed the record, which must not be committed without this row.
+      unsaved.codecFailure = error;
+    }
   }
 
   /** The latest write to a side row, if it is not committed yet. */
@@ -140,12 +145,18 @@ export class Activation {
     else changes.waiters.push(waiter);
   }
 
-  /** Starts a commit of the unsaved changes. The previous one must have ended. */
+  /** Starts a commit of the unsaved changes. The previous one must have ended. Throws if the codec fails. */
   snapshot(now: number): ActorWrite[] {
     const { record } = this;
-    const { waiters, sideRows } = this.#unsaved!;
+    const { waiters, sideRows, codecFailure } = this.#unsaved!;
+    if (codecFailure !== undefined) throw codecFailure;
     record.receipts = withoutExpired(record.receipts, now);
-    const write = { key: this.key, value: encodeRecord(record), dueAt: dueTimeOf(record), previousDueAt: this.#dueAt };
+    const write = {
+      key: this.key,
+      value: encodeRecord(this.#values, record),
+      dueAt: dueTimeOf(record),
+      previousDueAt: this.#dueAt,
+    };
     this.#committing = { waiters, sideRows, state: record.state, outbox: record.outbox, write };
     this.#unsaved = undefined;
     return sideRows === undefined ? [write] : [write, ...sideRows.values()];

@@ -83,12 +83,18 @@ export class Committer {
       if (activation.phase === 'ended' || this.#busy.has(activation.shard)) continue;
       const shard = byShard.get(activation.shard) ?? { writes: 0, bytes: 0 };
       if (shard.writes + activation.writeCount > writesMax || shard.bytes >= SHARD_BYTES_MAX) continue;
-      const writes = activation.snapshot(now);
+      this.#changed.delete(activation);
+      let writes: readonly ActorWrite[];
+      try {
+        writes = activation.snapshot(now);
+      } catch (error) {
+        this.#events.refused(activation, error);
+        continue;
+      }
       const bytes = writes.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
       byShard.set(activation.shard, { writes: shard.writes + writes.length, bytes: shard.bytes + bytes });
       total.writes += writes.length;
       total.bytes += bytes;
-      this.#changed.delete(activation);
       batch.push({ activation, writes });
     }
     return batch;

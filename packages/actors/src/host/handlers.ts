@@ -156,6 +156,6 @@ function awaitHandler(options: RunOptions, invocation: Invocation, result: Promi
 function finish({ scope, kind, call, hasCaller }: RunOptions, invocation: Invocation, result: unknown): Run {
   invocation.end();
   checkOutcome(scope.env, 'the handler', result);
-  const json = hasCaller ? serialise(result, scope.settings.valueBytesMax, () => `the result of ${call.method}()`) : '';
+  const json = hasCaller ? serialise(result, scope.settings.valueBytesMax, `the result of ${call.method}()`) : '';
   return { outcome: success(json), effects: kind === 'reads' ? undefined : invocation.effects() };
 }

@@ -182,7 +182,7 @@ export class Host {
         return this.#owner.renew(effect.id);
       case 'activate':
         return this.#activate(
-          new Activation(effect.actor, effect.activation, this.shards.get(effect.fence.partition)!),
+          new Activation(this.#scope.values, effect.actor, effect.activation, this.shards.get(effect.fence.partition)!),
         );
       case 'deliver':
         return this.#deliver(this.#find(effect), effect.message, effect.deadline);

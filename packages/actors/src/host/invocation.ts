@@ -138,7 +138,7 @@ export class Invocation {
     const { id, argument } = options;
     const others = this.#alarmsWithout(handler, id);
     const values = id !== undefined ? [argument, id] : argument !== undefined ? [argument] : undefined;
-    const args = values && serialiseArguments(values, valueBytesMax, () => `the argument of the alarm ${handler}`);
+    const args = values && serialiseArguments(values, valueBytesMax, `the argument of the alarm ${handler}`);
     if (others.length >= ALARMS_MAX || (args !== undefined && !fits(others, args, valueBytesMax))) {
       const message = `${activation.key} has ${others.length} alarms, and no room for another: the limits are ${ALARMS_MAX} alarms, and valueBytesMax for their ids and arguments`;
       throw new EngineError('refused', message, { reason: 'too-large' });
@@ -157,7 +157,7 @@ export class Invocation {
     const { scope, activation } = this.options;
     const { valueBytesMax } = scope.settings;
     this.#expectWritable('send()');
-    const args = serialiseArguments(values, valueBytesMax, () => `the arguments of ${method}()`);
+    const args = serialiseArguments(values, valueBytesMax, `the arguments of ${method}()`);
     if (this.#outbox.length >= OUTBOX_MAX || !fits(this.#outbox, args, valueBytesMax)) {
       const message = `${activation.key} has ${this.#outbox.length} undelivered messages, and no room for another`;
       throw new EngineError('unavailable', message, { reason: 'overloaded', outcome: 'not-applied' });
@@ -209,7 +209,7 @@ export class Invocation {
   #serialiseState(): string {
     const { scope, activation } = this.options;
     if (this.#state === undefined) throw invalid(`the state of ${activation.key} is undefined: use null`);
-    return serialise(this.#state, scope.settings.valueBytesMax, () => `the state of ${activation.key}`);
+    return serialise(this.#state, scope.settings.valueBytesMax, `the state of ${activation.key}`);
   }
 
   #expectWritable(member: string): void {

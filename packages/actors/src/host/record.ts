@@ -1,7 +1,6 @@
 /** The stored form of an actor: one row with its state, alarms, outgoing messages and receipts. */
-import { EngineError, type ErrorDetails } from '@quorate/engines';
+import type { ErrorDetails } from '@quorate/engines';
 import type { Origin, SentMessage } from '../runtime/messages.ts';
-import { toAscii } from '../runtime/values.ts';
 import type { CallerReceipts } from './turns/receipts.ts';
 
 export interface StoredState {
@@ -67,26 +66,7 @@ export interface SideRow extends LastFailure {
   readonly inner?: { readonly attempt: Origin['attempt']; readonly hasEffects: boolean } | undefined;
 }
 
-const FORMAT = 1;
 export const NONE: readonly never[] = [];
-
-/** Returns undefined if there is nothing to store. */
-export function encodeRecord({ state, alarms, outbox, receipts }: ActorRecord): string | undefined {
-  let fields = state === undefined ? '' : `,"version":${state.version},"state":${state.json}`;
-  if (alarms.length > 0) fields += `,"alarms":${toAscii(JSON.stringify(alarms))}`;
-  if (outbox.length > 0)
-    fields += `,"outbox":${toAscii(JSON.stringify(outbox.map((each) => ({ ...each, isReady: undefined }))))}`;
-  if (receipts.length > 0) fields += `,"receipts":${JSON.stringify(receipts)}`;
-  return fields === '' ? undefined : `{"format":${FORMAT}${fields}}`;
-}
-
-export function decodeRecord(actor: string, row: string | undefined): ActorRecord {
-  if (row === undefined) return { state: undefined, alarms: NONE, outbox: NONE, receipts: NONE };
-  const { format, version, state, alarms = NONE, outbox = NONE, receipts = NONE } = JSON.parse(row);
-  if (format !== FORMAT)
-    throw new EngineError('unsupported', `${actor} is stored in format ${format}: upgrade Quorate`);
-  return { state: version && { version, json: toAscii(JSON.stringify(state)) }, alarms, outbox, receipts };
-}
 
 export const handlerOf = ({ name, id }: Alarm): string => (id === undefined ? name : name.slice(0, -id.length - 1));
 

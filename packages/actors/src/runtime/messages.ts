@@ -1,9 +1,9 @@
 /** The requests that an actor's owner handles, and its responses. They cross the network as JSON. */
 
+import type { ErrorDetails } from '@quorate/engines';
 import { EngineError, type EngineErrorCode, type EngineErrorReason } from '@quorate/engines';
 import { errorDetailsOf, errorFromDetails, parseErrorDetails } from '@quorate/engines/internal';
 import type { CallChain } from '@quorate/patterns/actors';
-import { fieldOf, reasonOf } from '@quorate/patterns/base';
 import { deserialise, toAscii } from './values.ts';
 
 export type TraceContext = Readonly<Record<string, string>>;
@@ -128,34 +128,11 @@ export type Response =
 
 export type Respond = (response: Response) => void;
 
-interface ErrorFields {
-  readonly name: string;
-  readonly message: string;
-  readonly [field: string]: unknown;
-}
-
-const TEXT_MAX = 2000;
-const FIELDS_MAX = 20;
-
 export const success = (json: string): Outcome => `=${json}`;
 
 export const isSuccess = (outcome: Outcome): boolean => outcome.startsWith('=');
 
-/** Keeps the error's details, and its own fields that are strings, numbers or booleans. */
-export function failure(error: unknown): Outcome {
-  const fields: Record<string, unknown> = {};
-  const own = error instanceof Error ? Object.keys(error).slice(0, FIELDS_MAX) : [];
-  for (const name of ['name', 'message', ...own]) {
-    const value = fieldOf(error, name);
-    if (typeof value === 'string') fields[name] = value.slice(0, TEXT_MAX);
-    else if (typeof value === 'number' || typeof value === 'boolean') fields[name] = value;
-  }
-  fields['message'] ??= reasonOf(error).slice(0, TEXT_MAX);
-  // An older caller copies every field to its error. Under any other name, this one would be enumerable there, and
-  // could reach an HTTP client.
-  fields['stack'] = JSON.stringify(errorDetailsOf(error));
-  return `!${toAscii(JSON.stringify(fields))}`;
-}
+export const failure = (error: unknown): Outcome => `!${toAscii(JSON.stringify(errorDetailsOf(error)))}`;
 
 export const done = (outcome: Outcome): Response => ({ kind: 'done', outcome });
 
@@ -169,19 +146,25 @@ export const resultOf = (outcome: Outcome): unknown => deserialise(outcome.slice
 
 /** Rebuilds the error of a failure for the caller. `applied` describes the caller's call, not one that it made. */
 export function errorOf(outcome: Outcome, applied: 'not-applied' | 'unknown'): Error {
-  const { name, message, stack, ...fields } = resultOf(outcome) as ErrorFields;
-  const details = parseErrorDetails(stack);
-  const error = details === undefined ? new Error(message) : errorFromDetails({ ...details, message });
-  if (name !== 'EngineError')
-    return Object.assign(error, name && { name: details?.name ?? name }, fields, { outcome: applied });
-  const { retryAfterMs } = fields;
-  const engineError = new EngineError(fields['code'] as EngineErrorCode, message, {
-    reason: fields['reason'] as EngineErrorReason | undefined,
-    retryable: fields['retryable'] === true,
+  const details = detailsIn(outcome);
+  const error = errorFromDetails(details);
+  if (details.name !== 'EngineError') return Object.assign(error, { outcome: applied });
+  const { reason, retryable, retryAfterMs } = details.fields ?? {};
+  const engineError = new EngineError(details.code as EngineErrorCode, details.message, {
+    reason: reason as EngineErrorReason | undefined,
+    retryable: retryable === true,
     outcome: applied,
     cause: error.cause,
     ...(typeof retryAfterMs === 'number' && { retryAfterMs }),
   });
-  if (details?.stack !== undefined) engineError.stack = details.stack;
+  if (details.stack !== undefined) engineError.stack = details.stack;
   return engineError;
+}
+
+/** Earlier releases stored the error's own fields side by side, and the JSON of its details as `stack`. */
+function detailsIn(outcome: Outcome): ErrorDetails {
+  const stored = resultOf(outcome) as ErrorDetails;
+  const details = errorDetailsOf(stored);
+  const earlier = parseErrorDetails(stored.stack);
+  return earlier === undefined ? details : { ...details, ...earlier };
 }

@@ -1,4 +1,5 @@
 import { type ActorStore, EngineError, type RecordStore, type WarningCode } from '@quorate/engines';
+import type { Values } from '@quorate/engines/internal';
 import {
   type Context,
   type Handlers,
@@ -37,6 +38,7 @@ export interface Scope {
   readonly store: ActorStore;
   readonly records: RecordStore;
   readonly waitLoop: WaitLoop;
+  readonly values: Values;
   /** Whether the backend lives in this process. */
   readonly isInProcess: boolean;
   /** Set in a test's sandbox, where `settings.leaseMs` is longer than the `ttlMs` that the application has set. */
@@ -95,6 +97,7 @@ export function createScope(context: Context<unknown>, given: Settings, stopped:
     stopped,
     now: () => Math.floor(serverClock.now()),
     waitLoop: context.waitLoop,
+    values: context.values,
     isInProcess: backend.isInProcess === true,
     afterCrash:
       crashDetector && ((expire) => crashDetector.expireAfterCrash(given.leaseMs, ({ records }) => expire(records))),

@@ -1,4 +1,5 @@
 import type { DeadLetter } from '@quorate/engines';
+import { toJsonText } from '@quorate/engines/internal';
 import { conflict, notFound, required, type Section, type Shared } from '../section.ts';
 import type { Action, Params, Table, View } from '../views.ts';
 import { pageOf } from './paging.ts';
@@ -64,7 +65,7 @@ async function outboxesTable(shared: Shared, params: Params): Promise<Table> {
 }
 
 function deadLettersTable(outbox: string, letters: readonly DeadLetter[], params: Params): Table {
-  const { items, footer } = pageOf(letters, params, ({ id, key, why, body }) => [id, key, why, JSON.stringify(body)]);
+  const { items, footer } = pageOf(letters, params, ({ id, key, why, body }) => [id, key, why, toJsonText(body)]);
   return {
     kind: 'table',
     title: letters.length < DEAD_LETTERS_MAX ? 'Dead letters' : `The oldest ${DEAD_LETTERS_MAX} dead letters`,

@@ -114,7 +114,7 @@ async function streamView(stream: Stream, status: StreamStatus, params: Params):
 async function latestTable(stream: Stream, status: StreamStatus): Promise<Table> {
   const rows: Row[] = [];
   const after = status.events > LATEST_MAX ? status.position - LATEST_MAX : undefined;
-  for await (const { id, position, time: at, key, body, failure } of stream.read({ after })) {
+  for await (const { id, position, time: at, key, body, failure } of stream.inspect({ after })) {
     const cells = [
       count(position),
       time(at),

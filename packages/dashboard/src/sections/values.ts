@@ -1,6 +1,6 @@
 /** Builds the values that views consist of. */
 import type { ErrorDetails } from '@quorate/engines';
-import { formatErrorDetails } from '@quorate/engines/internal';
+import { formatErrorDetails, toJsonText } from '@quorate/engines/internal';
 import type { Badge, Block, Link, Params, Tone, Value } from '../views.ts';
 
 /** The length of a payload or an error in a table. */
@@ -30,7 +30,7 @@ export const errorExcerpt = (text: string | undefined): Value =>
   text === undefined ? null : { kind: 'error', text: shortened(text) };
 
 export const jsonExcerpt = (value: unknown): Value =>
-  value === undefined ? null : { kind: 'code', text: shortened(JSON.stringify(value)) };
+  value === undefined ? null : { kind: 'code', text: shortened(toJsonText(value)) };
 
 /** Shows the stack and the causes, if they were recorded. */
 export const errorBlock = (title: string, text: string | undefined, details?: ErrorDetails): Block[] =>
@@ -41,13 +41,13 @@ export const jsonBlock = (title: string, value: unknown): Block[] =>
 
 /** Indentation grows with the square of the depth, so deeply nested values stay on one line. */
 function indented(value: unknown): string {
-  const compact = JSON.stringify(value);
+  const compact = toJsonText(value);
   let [depth, depthMax] = [0, 0];
   for (const [bracket] of compact.matchAll(/[[\]{}]/g)) {
     depth += bracket === '[' || bracket === '{' ? 1 : -1;
     depthMax = Math.max(depthMax, depth);
   }
-  return depthMax > 32 ? compact : JSON.stringify(value, undefined, 2);
+  return depthMax > 32 ? compact : toJsonText(value, 2);
 }
 
 /** Formats a count with its noun: `1 job`, `1,200 jobs`. */

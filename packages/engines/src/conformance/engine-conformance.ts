@@ -22,6 +22,7 @@ import { streamCases } from './streams.ts';
 import type { EngineCase } from './subject.ts';
 import { syncTransactionCases } from './sync-transactions.ts';
 import { workflowCases } from './workflows.ts';
+import { valueCases } from './values.ts';
 
 /**
  * The cases of each capability, and under `core` those for the required members. On a backend that lacks a capability,
@@ -41,6 +42,7 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...jobCases,
     ...listCases,
     ...dueCases,
+    ...valueCases.core,
   ],
   expiry: expiryCases,
   'rate-limits': limitCases,
@@ -50,11 +52,10 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...queueFailureCases,
     ...queueManagementCases,
     ...queueCases,
-    ...queueOperationCases,
-  ],
-  workflows: workflowCases,
-  streams: streamCases,
-  outboxes: outboxCases,
+    ...queueOperationCases, ...valueCases.queues],
+  workflows: [...workflowCases, ...valueCases.workflows],
+  streams: [...streamCases, ...valueCases.streams],
+  outboxes: [...outboxCases, ...valueCases.outboxes],
   actors: actorStoreCases,
   kv: kvCases,
   guard: guardCases,

@@ -1,5 +1,5 @@
 import type { Client } from '@quorate/cluster/client';
-import type { Coordinator } from '@quorate/engines';
+import { type Codec, type Coordinator, EngineError } from '@quorate/engines';
 import { type QuorateOptions, quorate } from '@quorate/engines/quorate';
 
 interface ClientOptions {
@@ -17,6 +17,13 @@ export interface NodeSharedOptions extends ClientOptions, QuorateOptions {}
 interface Opened {
   readonly client: Client;
   readonly shared: Coordinator;
+  readonly codec: Codec | undefined;
+}
+
+/** Later options are ignored, but ignoring a codec would store plain text. */
+function sharedOf(opened: Opened, { codec }: QuorateOptions): Coordinator {
+  if (codec === undefined || codec === opened.codec) return opened.shared;
+  throw new EngineError('invalid-argument', 'node.shared() was first called without this codec: pass it to that call');
 }
 
 /** The one coordinator of an embedded node. It has its own client, so that bulk requests cannot delay renewals. */
@@ -31,12 +38,12 @@ export class NodeCoordinator {
 
   /** Concurrent calls each wait with their own signal, and the first to connect wins. */
   async get({ signal, user, password, ...options }: NodeSharedOptions = {}): Promise<Coordinator> {
-    if (this.#opened !== undefined) return this.#opened.shared;
+    if (this.#opened !== undefined) return sharedOf(this.#opened, options);
     const client = await this.#connect({ signal, ...(user !== undefined && { user, password }) });
     try {
-      this.#opened ??= { client, shared: quorate(client, options) };
+      this.#opened ??= { client, shared: quorate(client, options), codec: options.codec };
       if (this.#isClosed) await this.close();
-      return this.#opened.shared;
+      return sharedOf(this.#opened, options);
     } finally {
       if (this.#opened?.client !== client) await client.close();
     }

@@ -14,6 +14,7 @@ import type { Handlers, Run } from '../handlers.ts';
 import type { Effects, StubFactory } from '../invocation.ts';
 import type { Loader } from '../loader.ts';
 import type { LastFailure, SideRow } from '../record.ts';
+import { decodeSideRow } from '../rows.ts';
 
 export interface TurnServices {
   readonly scope: Scope;
@@ -111,7 +112,7 @@ export class Turn {
     const { value } = activation.pendingWrite(key) ?? {
       value: await this.#services.loader.load(activation.shard.shard, key),
     };
-    return value === undefined ? undefined : JSON.parse(value);
+    return value === undefined ? undefined : decodeSideRow(this.scope.values, 'decode', value);
   }
 
   setSideRow(key: string, row: SideRow | undefined, previous: SideRow | undefined): void {

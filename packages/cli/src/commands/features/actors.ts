@@ -1,5 +1,6 @@
 import { type ActorAdmin, type ActorDetails, type ActorSummary, actorAdmin, inspectActors } from '@quorate/actors';
 import type { Coordinator, ListOptions } from '@quorate/engines';
+import { toJsonText } from '@quorate/engines/internal';
 import { type Command, Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { wholeNumber } from '../support/arguments.ts';
@@ -15,13 +16,13 @@ const missing = (type: string, id: string): Error =>
   new Error(`the actor ${type}/${id} has nothing stored; quorate actors list ${type} lists those that have`);
 
 function describe({ type, id, shard, version, sizeBytes, state, alarms, messages }: ActorDetails): string {
-  const stateText = JSON.stringify(state, undefined, 2)?.split('\n').map(withoutControls).join('\n');
+  const stateText = toJsonText(state, 2)?.split('\n').map(withoutControls).join('\n');
   const alarmTable = listed(['ALARM', 'ID', 'RUNS AT', 'ARGUMENT', 'FAILURES', 'ERROR'], alarms, (alarm) => {
-    return [alarm.name, alarm.id, alarm.runAt, JSON.stringify(alarm.argument), alarm.failures, alarm.error];
+    return [alarm.name, alarm.id, alarm.runAt, toJsonText(alarm.argument), alarm.failures, alarm.error];
   });
   const messageTable = listed(['MESSAGE', 'STATUS', 'FROM', 'TO', 'CALL', 'FAILURES', 'ERROR'], messages, (message) => {
     const [from, to] = [message.from, message.to].map((address) => `${address.type}/${address.id}`);
-    const call = `${message.method}(${JSON.stringify(message.args).slice(1, -1)})`;
+    const call = `${message.method}(${toJsonText(message.args).slice(1, -1)})`;
     return [message.id, message.status, from, to, call, message.failures, message.error];
   });
   return [

@@ -1,5 +1,6 @@
 /** What the commands on an application's backend share: their flags, the connection, and their output. */
 import type { Coordinator, ListOptions } from '@quorate/engines';
+import { toJsonText } from '@quorate/engines/internal';
 import { Command, type Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { columns } from '../support/columns.ts';
@@ -100,9 +101,6 @@ function shown(cell: Cell): string {
 
 export const tableOf = ({ rows }: Listed): string => columns(rows.map((row) => row.map(shown)));
 
-const jsonOf = (value: unknown): string =>
-  JSON.stringify(value, (_key, each) => (typeof each === 'bigint' ? String(each) : each));
-
 async function within<T>(seconds: number, work: () => Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
@@ -127,7 +125,7 @@ async function execute(work: Work, url: URL, flags: EngineFlags): Promise<void> 
       const time = { timeoutMs: timeoutMs + 100 };
       const run = (): ReturnType<Work['run']> => work.run(engine.shared, time);
       const { text, objects } = await (work.isLong === true ? run() : within(flags.timeout, run));
-      if (flags.json) for (const one of objects) print(jsonOf(one));
+      if (flags.json) for (const one of objects) print(toJsonText(one));
       else process.stdout.write(text);
     } finally {
       void Promise.allSettled([engine.close()]);

@@ -1,5 +1,5 @@
 import type { Coordinator, ListOptions, Queue, QueueBulkOptions, QueueJobInfo } from '@quorate/engines';
-import { formatErrorDetails } from '@quorate/engines/internal';
+import { formatErrorDetails, toJsonText } from '@quorate/engines/internal';
 import { InvalidArgumentError, Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { wholeNumber } from '../support/arguments.ts';
@@ -71,7 +71,7 @@ function describe({ log, errors, errorDetails: _, ...job }: QueueJobInfo): strin
   const fields = Object.entries(job).filter(([, value]) => value !== undefined);
   const textOf = (name: string, value: unknown): string => {
     if (value instanceof Date) return value.toISOString();
-    return ['data', 'result', 'progress'].includes(name) ? JSON.stringify(value) : String(value);
+    return ['data', 'result', 'progress'].includes(name) ? toJsonText(value) : String(value);
   };
   const section = (title: string, lines: readonly string[]): string =>
     lines.length === 0 ? '' : `\n${title}\n${lines.map((line) => `  ${withoutControls(line)}\n`).join('')}`;

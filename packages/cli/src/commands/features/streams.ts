@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import type { Coordinator, ListOptions, Stream, StreamEvent, StreamStart, StreamStatus } from '@quorate/engines';
+import { toJsonText } from '@quorate/engines/internal';
 import { Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { wholeNumber } from '../support/arguments.ts';
@@ -37,7 +38,7 @@ function startOf(text: string): StreamStart {
 }
 
 function lineOf({ position, time, key, body, failure }: StreamEvent): string {
-  const fields = [String(position), time.toISOString(), key, JSON.stringify(body), ...(failure ? [failure.error] : [])];
+  const fields = [String(position), time.toISOString(), key, toJsonText(body), ...(failure ? [failure.error] : [])];
   return fields.map(withoutControls).join('  ');
 }
 
@@ -52,10 +53,9 @@ const tail: Action = {
     const interrupted = new AbortController();
     process.once('SIGINT', () => interrupted.abort());
     const after = limit < status.events ? status.position - limit : undefined;
-    for await (const event of stream.read({ after, follow, signal: interrupted.signal })) {
+    for await (const event of stream.inspect({ after, follow, signal: interrupted.signal })) {
       if (!follow && event.position > status.position) break;
-      if (!process.stdout.write(`${json ? JSON.stringify(event) : lineOf(event)}\n`))
-        await once(process.stdout, 'drain');
+      if (!process.stdout.write(`${json ? toJsonText(event) : lineOf(event)}\n`)) await once(process.stdout, 'drain');
     }
     return { message: '', object: {}, objects: [] };
   },

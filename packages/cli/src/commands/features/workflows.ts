@@ -1,5 +1,5 @@
 import type { Coordinator, ListOptions, WorkflowRunInfo, WorkflowRunSummary, WorkflowRuns } from '@quorate/engines';
-import { formatErrorDetails } from '@quorate/engines/internal';
+import { formatErrorDetails, toJsonText } from '@quorate/engines/internal';
 import { Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { wholeNumber } from '../support/arguments.ts';
@@ -61,8 +61,8 @@ function describe(run: WorkflowRunInfo): string {
     started: run.startedAt.toISOString(),
     'cancellation requested': run.cancelledAt?.toISOString(),
     finished: run.finishedAt?.toISOString(),
-    input: JSON.stringify(run.input),
-    result: JSON.stringify(run.result),
+    input: toJsonText(run.input),
+    result: toJsonText(run.result),
     error: run.error,
     note: run.isTruncated ? 'the journal is too large to be shown in full' : undefined,
   }).flatMap(([name, text]) => (text === undefined ? [] : [[name, text]]));
@@ -71,7 +71,7 @@ function describe(run: WorkflowRunInfo): string {
     run.steps,
     (step) => {
       const { child, state, failures, result } = step;
-      const outcome = state === 'done' ? JSON.stringify(result) : failures.at(-1)?.error.message;
+      const outcome = state === 'done' ? toJsonText(result) : failures.at(-1)?.error.message;
       const detail = [child && `${child.workflow} ${child.id}`, excerpt(outcome)].filter((part) => part !== undefined);
       return [
         step.startedAt,
@@ -87,7 +87,7 @@ function describe(run: WorkflowRunInfo): string {
   const signals = listed(['SENT', 'SIGNAL NOT YET RECEIVED', 'VALUE'], run.signals, (signal) => [
     signal.sentAt,
     signal.name,
-    excerpt(JSON.stringify(signal.value)),
+    excerpt(toJsonText(signal.value)),
   ]);
   const stack = run.errorDetails?.stack === undefined ? [] : formatErrorDetails(run.errorDetails).split('\n');
   const tables = [steps, signals].filter(({ objects }) => objects.length > 0).map(tableOf);

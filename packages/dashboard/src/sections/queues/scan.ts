@@ -1,4 +1,5 @@
 import type { Queue, QueueJobInfo, QueueJobState } from '@quorate/engines';
+import { toJsonText } from '@quorate/engines/internal';
 
 /** A payload can have a mebibyte, so the first request is small and shows how large they are. */
 const FIRST_REQUEST_JOBS = 5;
@@ -33,10 +34,10 @@ export async function scan(
   let [read, characters] = [0, 0];
   for (let limit = Math.min(FIRST_REQUEST_JOBS, jobsMax); ; ) {
     const { jobs, next } = await queue.list(state, { limit, cursor, valueMaxBytes });
-    const batch = jobs.map((job) => ({ ...job, json: JSON.stringify(job.data) ?? '' }));
+    const batch = jobs.map((job) => ({ ...job, json: toJsonText(job.data) ?? '' }));
     read += batch.length;
     for (const { json, result, log, errors } of batch)
-      characters += json.length + JSON.stringify([result, log, errors]).length;
+      characters += json.length + toJsonText([result, log, errors]).length;
     const affordable = Math.floor(((SCAN_CHARACTERS_MAX - characters) * Math.max(1, read)) / Math.max(1, characters));
     limit = Math.min(4 * limit, REQUEST_JOBS_MAX, jobsMax - read, affordable);
     cursor = next;

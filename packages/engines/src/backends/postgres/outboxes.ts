@@ -13,7 +13,7 @@ import type {
   OutboxStatus,
   OutboxStore,
 } from '../../ports/outbox-store.ts';
-import { cutAt } from '../../ports/outbox-store.ts';
+import { countFitting as countWithin, cutAt } from '../../ports/outbox-store.ts';
 import { EngineError, leaseLost } from '../../runtime/errors/engine-error.ts';
 import { countFitting } from './bounded-read.ts';
 import type { PostgresClient, Query, Row } from './client.ts';
@@ -211,7 +211,7 @@ select count(*)::int as count from aside`;
 
   async parked(outbox: string, limit: number, sizeMax: number = Infinity): Promise<readonly AsideMessage[]> {
     const sizes = (await this.#query(this.#parkedSizes, [outbox, Math.ceil(limit)])).map((row) => Number(row['size']));
-    const rows = await this.#query(this.#parked, [outbox, countFitting(sizes, sizeMax)]);
+    const rows = await this.#query(this.#parked, [outbox, countWithin(sizes, sizeMax)]);
     return rows.map((row) => ({ ...messageOf(row), why: row['why'] as string, holdsKey: row['holds'] === true }));
   }
 

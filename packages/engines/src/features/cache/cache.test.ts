@@ -362,8 +362,8 @@ describe('a cache', () => {
     expect(() => shared.cache('a', 1 as never, { freshMs: 1 })).toThrow('load must be a function');
     expect(() => shared.cache('a', () => 1, { freshMs: 1, staleMs: -1 })).toThrow('staleMs must be a number >= 0');
     expect(() => shared.cache('a', () => 1, { freshMs: 1, entriesMax: 0 })).toThrow('entriesMax must be an integer');
-    await expect(shared.cache('a', () => 1n, { freshMs: 1 }).get('x')).rejects.toThrow(
-      'the value loaded for x must be',
+    await expect(shared.cache('a', () => Symbol(), { freshMs: 1 }).get('x')).rejects.toThrow(
+      'the value loaded for x is a symbol',
     );
   });
 });

@@ -5,8 +5,10 @@ import { MemoryBackend } from '../../backends/memory/index.ts';
 import { Coordinator } from '../../coordinator.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import { observe } from '../../runtime/tracing/observe.ts';
+import { WITHOUT_CODEC } from '../../runtime/values/values.ts';
 import type { Job, JobHandler, JobOptions } from './job.ts';
-import { encodeRecord, JOB_PREFIX } from './job-record.ts';
+import { JOB_PREFIX } from './job-record.ts';
+import { encodeRecord } from './record-format.ts';
 
 /** Runs `work` in one simulated process with an in-memory backend. */
 async function simulated(work: (shared: Coordinator, env: Env, engine: MemoryBackend) => Promise<void>): Promise<void> {
@@ -40,7 +42,7 @@ describe('a job', () => {
       const orphan = { scheduledAt: 0, startedAt: 0, attempts: 1, outcome: 'running', token: '999' } as const;
       await engine.records.put(
         `${JOB_PREFIX}j`,
-        encodeRecord({ schedule: '', doneUntil: 0, runs: [orphan], isPaused: true }),
+        encodeRecord(WITHOUT_CODEC, { schedule: '', doneUntil: 0, runs: [orphan], isPaused: true }),
         0n,
       );
       let runs = 0;

@@ -6,10 +6,10 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 import type { Claim } from './claims.ts';
 
 describe('completed work is not repeated', () => {
-  test('if its result is not JSON', () =>
+  test('if its result cannot be stored', () =>
     simulated(async (shared) => {
       let charges = 0;
-      const charge = (): Promise<bigint> => shared.once('charge 7', () => BigInt(++charges));
+      const charge = (): Promise<unknown> => shared.once('charge 7', () => Symbol(++charges));
       await expect(charge()).rejects.toMatchObject({ code: 'invalid-argument', outcome: 'applied' });
       await expect(charge()).rejects.toMatchObject({
         code: 'refused',

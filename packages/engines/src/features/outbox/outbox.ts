@@ -16,7 +16,7 @@ import {
   type Names,
   warnOfIgnored,
 } from '../../runtime/validation/arguments.ts';
-import { BATCH_MAX_BYTES, BatchSize } from '../../runtime/values/size.ts';
+import { BATCH_MAX_BYTES, BatchSize, RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
 import type { Values } from '../../runtime/values/values.ts';
 import { Election } from '../lock/election.ts';
 import { Lock } from '../lock/lock.ts';
@@ -114,7 +114,7 @@ export class Outbox<Tx = never, M = unknown> {
 
   /**
    * Writes messages in `tx`. Call it after the transaction's other writes, so that messages have the order of the
-   * changes that they describe. Their bodies may total 16 MiB.
+   * changes that they describe. Their bodies may total 64 MiB.
    */
   async send(tx: TxOf<Tx>, ...messages: readonly Message<M>[]): Promise<void> {
     const written = this.#stored(messages);
@@ -131,13 +131,13 @@ export class Outbox<Tx = never, M = unknown> {
 
   #stored(messages: readonly Message<M>[]): OutboxMessage[] {
     const { env, values } = this.#context;
-    const size = new BatchSize('the bodies of one send()');
+    const size = new BatchSize('the bodies of one send()', RECORD_MAX_BYTES);
     return messages.map((message) => {
       if (Array.isArray(message)) throw invalid('send() does not take an array: call send(tx, ...messages)');
       const { key, body, ...unknown } = message ?? {};
       if (body !== undefined && Object.keys(unknown).length > 0)
         warnOfIgnored(this.#context.warnings, unknown, 'a message has only key and body');
-      const text = values.encode('body', body, BATCH_MAX_BYTES);
+      const text = values.encode('body', body, RECORD_MAX_BYTES);
       size.add(text);
       return { id: randomId(env), key: checkName(key, 'key'), body: text };
     });

@@ -185,9 +185,7 @@ describe('settings', () => {
     const set = (changes: object): Promise<void> => shop.set(changes);
     await expect(set({ colour: 'blue' })).rejects.toThrow('no setting "colour" in shop (did you mean "color"?)');
     await expect(set({ color: 7 })).rejects.toThrow('color must be a string, like its default, not 7');
-    await expect(set({ discount: Number.NaN })).rejects.toThrow(
-      'discount cannot be NaN: other instances would read null',
-    );
+    await expect(set({ discount: Number.NaN })).rejects.toThrow('discount must be a number, not NaN');
     await expect(set([])).rejects.toThrow('the changes must be an object');
     await expect(shared.settings('shop', null as never)).rejects.toThrow('the defaults must be an object');
     await shared.close();
@@ -315,7 +313,7 @@ describe('the registry', () => {
   test('refuses invalid arguments by name', async () => {
     const shared = memory();
     await expect(shared.register('a/b', 1)).rejects.toThrow('service must not contain "/"');
-    await expect(shared.register('a', 1n)).rejects.toThrow('value must be JSON-serialisable');
+    await expect(shared.register('a', Symbol())).rejects.toThrow('value is a symbol');
     await expect(shared.register('a', 1, { ttlMs: 0 })).rejects.toThrow('ttlMs must be a number > 0');
     await expect(shared.instances('a', { pollMs: -1 })).rejects.toThrow('pollMs must be a number > 0');
     await expect(shared.register('a', 1, { id: 7 as never })).rejects.toThrow('id must be a string, not 7');

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
 import { simulated } from '../../api/simulated.fixture.ts';
 
-test('a Date in the input or a result is a string on the first run, after a resume, and for every caller', () =>
+test('a Date in the input or a result is a Date on the first run, after a resume, and for every caller', () =>
   simulated(async (shared) => {
     const date = new Date(0);
     const seen: unknown[] = [];
@@ -19,12 +19,12 @@ test('a Date in the input or a result is a string on the first run, after a resu
     await sagas.retry('1');
     const ends = [await sagas.retry('1', { kind: 'applied', result: date }), await sagas.run('1', { at: date })];
     for (const end of ends) if (end.kind === 'completed') seen.push(...end.results.values());
-    expect(seen).toEqual(Array(8).fill(date.toISOString()));
+    expect(seen).toEqual(Array(8).fill(date));
   }));
 
 test('a step whose result cannot be stored runs once, and is compensated', () =>
   simulated(async (shared) => {
-    const [run, compensate] = [vi.fn(() => 1n), vi.fn()];
+    const [run, compensate] = [vi.fn(() => Symbol()), vi.fn()];
     const { kind } = await shared.sagas('orders', [{ name: 'pay', run, compensate }]).run('1', {});
     expect([kind, run.mock.calls.length, compensate.mock.calls.length]).toEqual(['compensated', 1, 1]);
   }));

@@ -285,7 +285,7 @@ describe('sagas', () => {
       for (const [verdict, message] of [
         [{ kind: 'not applied', why: 'no card' }, "verdict.kind must be 'applied' or 'not-applied'"],
         [{ kind: 'not-applied' }, 'why must be a string, not undefined'],
-        [{ kind: 'applied', result: 1n }, 'result must be JSON-serialisable'],
+        [{ kind: 'applied', result: Symbol() }, 'result is a symbol'],
       ] as const)
         await expect(sagas.retry('1', verdict as never)).rejects.toThrow(message);
       expect([stuck.kind, await sagas.run('1', 'x')]).toEqual(['stuck', stuck]);
@@ -410,13 +410,13 @@ describe('sagas', () => {
     }),
   );
 
-  test('reject results that are not JSON, and invalid arguments', async () => {
+  test('reject results that cannot be stored, and invalid arguments', async () => {
     const end = await simulated((shared) =>
-      shared.sagas('big', [{ name: 'count', run: () => 1n, compensate: () => {} }]).run('1', 0),
+      shared.sagas('big', [{ name: 'count', run: () => Symbol(), compensate: () => {} }]).run('1', 0),
     );
     expect(end).toMatchObject({
       kind: 'compensated',
-      why: expect.stringContaining('the result of step count must be'),
+      why: expect.stringContaining('the result of step count is a symbol'),
     });
     const shared = memory();
     expect(() => shared.sagas('a/b', [])).toThrow('name must not contain "/"');

@@ -28,16 +28,19 @@ export const BATCH_MAX_BYTES: number = 16 * 2 ** 20;
 /** Adds up the values of one atomic request while they are serialised, so that it is refused before memory runs out. */
 export class BatchSize {
   readonly #what: string;
+  readonly #maxBytes: number;
   #sizeBytes = 0;
 
   /** @param what The values, such as `the payloads of one addMany()`. */
-  constructor(what: string) {
+  constructor(what: string, maxBytes: number = BATCH_MAX_BYTES) {
     this.#what = what;
+    this.#maxBytes = maxBytes;
   }
 
-  /** Throws `too-large` as soon as the total exceeds 16 MiB. */
+  /** Throws `too-large` as soon as the total exceeds the limit. */
   add(text: string): void {
     this.#sizeBytes += byteLength(text);
-    if (this.#sizeBytes > BATCH_MAX_BYTES) throw tooLarge(`${this.#what} must total at most 16 MiB: split it`);
+    if (this.#sizeBytes > this.#maxBytes)
+      throw tooLarge(`${this.#what} must total at most ${this.#maxBytes / 2 ** 20} MiB: split it`);
   }
 }
