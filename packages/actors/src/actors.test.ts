@@ -264,10 +264,8 @@ describe('misuse', () => {
     const circular: { self?: unknown } = {};
     circular.self = circular;
     const values = {
-      map: new Map(),
-      date: new Date(0),
-      nan: Number.NaN,
-      big: 1n,
+      instance: new (class Cart {})(),
+      symbol: Symbol(),
       circular,
       large: 'x'.repeat(300_000),
     };
@@ -290,8 +288,8 @@ describe('misuse', () => {
       await expect(a.run((actors) => actors.box('x').give(name))).rejects.toMatchObject(expected);
       await expect(a.run((actors) => actors.box('x').take(values[name]))).rejects.toMatchObject(expected);
     }
-    await expect(a.run((actors) => actors.box('x').store('map'))).rejects.toThrow(
-      'list[0] in the state of box/x is an instance of Map',
+    await expect(a.run((actors) => actors.box('x').store('instance'))).rejects.toThrow(
+      'list[0] in the state of box/x is an instance of Cart',
     );
     expect(await a.run((actors) => actors.box('x').size())).toBe(0);
   });

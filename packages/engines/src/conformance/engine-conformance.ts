@@ -21,8 +21,8 @@ import { storeCases } from './stores.ts';
 import { streamCases } from './streams.ts';
 import type { EngineCase } from './subject.ts';
 import { syncTransactionCases } from './sync-transactions.ts';
-import { workflowCases } from './workflows.ts';
 import { valueCases } from './values.ts';
+import { workflowCases } from './workflows.ts';
 
 /**
  * The cases of each capability, and under `core` those for the required members. On a backend that lacks a capability,
@@ -52,7 +52,9 @@ export const capabilityConformance: Readonly<Record<'core' | Capability, readonl
     ...queueFailureCases,
     ...queueManagementCases,
     ...queueCases,
-    ...queueOperationCases, ...valueCases.queues],
+    ...queueOperationCases,
+    ...valueCases.queues,
+  ],
   workflows: [...workflowCases, ...valueCases.workflows],
   streams: [...streamCases, ...valueCases.streams],
   outboxes: [...outboxCases, ...valueCases.outboxes],

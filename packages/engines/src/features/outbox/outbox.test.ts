@@ -159,7 +159,7 @@ describe('an outbox', () => {
     const shared = memory();
     const outbox = shared.outbox();
     await expect(outbox.send(undefined, { key: 'a', body: () => {} })).rejects.toThrow('body is a function');
-    await expect(outbox.send(undefined, { key: 'a', body: 1n })).rejects.toThrow('body is a function');
+    await expect(outbox.send(undefined, { key: 'a', body: Symbol() })).rejects.toThrow('body is a symbol');
     await expect(outbox.send(undefined, { key: 'a\0', body: 1 })).rejects.toThrow('key must not contain');
     await expect(outbox.relay('http://x' as never)).rejects.toThrow('deliver must be a function');
     await expect(outbox.relay(() => {}, { runMaxMs: 0 })).rejects.toThrow('runMaxMs must be a number > 0');

@@ -426,7 +426,7 @@ describe('sagas', () => {
     const unnamed = shared.sagas('a', []);
     for (const call of [unnamed.run(undefined as never, 1), unnamed.retry(undefined as never)])
       await expect(call).rejects.toThrow('id must be a string, not undefined');
-    await expect(shared.sagas('a', []).run('1', 1n)).rejects.toThrow('input must be JSON-serialisable');
+    await expect(shared.sagas('a', []).run('1', Symbol())).rejects.toThrow('input is a symbol');
   });
 });
 
