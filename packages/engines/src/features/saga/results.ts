@@ -105,7 +105,10 @@ export async function findResult<Tx, I, R>(
     if (digest !== undefined) await checkInput(definition, id, digest);
     return findStuck(definition, id);
   }
-  const { inputDigest = digest, ...end } = decode<StoredResult<R> & { readonly inputDigest?: string }>(context.values, stored.value);
+  const { inputDigest = digest, ...end } = decode<StoredResult<R> & { readonly inputDigest?: string }>(
+    context.values,
+    stored.value,
+  );
   if (digest !== undefined && inputDigest !== digest) throw new OtherInputError(definition.name, id);
   if (end.kind !== 'completed') return withHiddenError(end, end.errorDetails);
   const results =

@@ -11,6 +11,8 @@ import { EngineError } from '../../runtime/errors/engine-error.ts';
 import { withTimeouts } from '../../runtime/intercept.ts';
 import { checkAbove, checkKnown, type Names } from '../../runtime/validation/arguments.ts';
 import { digestOfValue } from '../../runtime/values/compare.ts';
+import { deserialise, serialise } from '../../runtime/values/format.ts';
+import { RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
 import { outsideAll, whileAwaited } from '../lock/scopes.ts';
 import { recoverByDefault } from './default-recovery.ts';
 import type { BegunEntry, Claim } from './journal.ts';
@@ -22,8 +24,6 @@ import { SagaSlots } from './slots.ts';
 import type { Step } from './steps.ts';
 import { checkStuckAt, checkVerdict, isStuckAt, type StepVerdict, type StuckAt, type StuckSaga } from './verdict.ts';
 import type { SagaWorker } from './worker.ts';
-import { deserialise, serialise } from '../../runtime/values/format.ts';
-import { RECORD_MAX_BYTES } from '../../runtime/values/size.ts';
 
 export type { SagaOptions } from './saga-definition.ts';
 export type { StepVerdict, StuckSaga } from './verdict.ts';
