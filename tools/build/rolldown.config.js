@@ -2,6 +2,7 @@
  * The bundles that Quorate ships. All of them are made from the compiler's output in `packages/NAME/dist`, which is
  * the code that the tests run. docs/decisions/0007-one-package.md explains the layout.
  */
+import { readFileSync } from 'node:fs';
 import { isAbsolute, join, relative } from 'node:path';
 import { rolldown } from 'rolldown';
 import { dts } from 'rolldown-plugin-dts';
@@ -33,8 +34,18 @@ const CHUNK_PER_ENTRY = ['engines', 'services', 'actors', 'adapters', 'gateways'
  */
 const SMALL_CHUNK_BYTES = 24_000;
 
-/** Whether an import names a third-party package or a built-in module. @param {string} id */
-const isForeign = (id) => !isAbsolute(id) && !/^(\.|@quorate\/)/.test(id);
+const { dependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+
+/** What `@redis/client` loads only for features that the command does not use. */
+const OPTIONAL_IMPORTS = ['@node-rs/xxhash', '@opentelemetry/api'];
+
+/**
+ * Whether an import names a built-in module, or a third-party package that is not inlined. `@exodus/bytes` has only ES
+ * modules, which the CommonJS files could not load in Jest.
+ *
+ * @param {string} id
+ */
+const isForeign = (id) => !isAbsolute(id) && !/^(\.|@quorate\/|@exodus\/bytes\/)/.test(id);
 
 /** Maps output names to compiled files. @param {'.js' | '.d.ts'} extension @returns {Record<string, string>} */
 const entryPoints = (extension) => ({
@@ -55,8 +66,8 @@ export async function command() {
   const input = {
     input: join(ROOT, 'packages/cli/dist/main.js'),
     platform: 'node',
-    // The certificate library is inlined. As a dependency it would add some twenty packages to every installation.
-    external: (id) => /^(bcryptjs|commander|croner)$/.test(id),
+    // The other libraries are inlined. As dependencies they would add some thirty packages to every installation.
+    external: (id) => id in dependencies || OPTIONAL_IMPORTS.includes(id),
     preserveEntrySignatures: 'allow-extension',
   };
   const output = { dir: join(COMPILED, 'cli'), comments: false, keepNames: true, chunkFileNames: '[name].js' };
@@ -119,7 +130,7 @@ export async function library() {
     platform: 'node',
     external: isForeign,
     preserveEntrySignatures: 'allow-extension',
-    plugins: [fileUrls()],
+    plugins: [fileUrls(), licenseFile()],
     output: [
       { ...common, format: 'esm', chunkFileNames: 'chunks/[name].js', plugins: [pureInitializers()] },
       {
@@ -191,6 +202,7 @@ async function eagerModules() {
 /** Returns the name of a module's chunk, or null to let Rolldown choose. @param {string} id */
 function chunkOf(id) {
   const [top, name, , folder, file] = relative(ROOT, id).split(/[\\/]/);
+  if (top === 'node_modules') return 'env-node';
   if (top !== 'packages' || name === undefined || CHUNK_PER_ENTRY.includes(name)) return null;
   return file !== undefined && CHUNK_PER_FOLDER.includes(name) ? `${name}-${folder}` : name;
 }

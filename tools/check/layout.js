@@ -161,6 +161,9 @@ export const IN_ONE_FILE = {
   'packages/lab/src/histories/': 'bundled into histories.js and histories-worker.js by tools/lab/main.js',
   'packages/cli/src/certificates/make.ts':
     'is bundled with its library into the command, by tools/build/rolldown.config.js',
+  'packages/cli/src/commands/support/columns.ts': 'is bundled with its library into the command',
+  'packages/cli/src/transfer/redis-connection.ts': 'is bundled with its library into the command',
+  'packages/env/src/node/text-encoding.ts': 'is bundled with its library, which Jest could not load as an ES module',
   'packages/lab/src/page/': 'bundled into index.js by tools/lab/main.js',
   'packages/lab/src/learn/': 'bundled into learn.js and transfer-worker.js by tools/lab/main.js',
   'packages/lab/src/parts/': "bundled into the pages' shared chunk by tools/lab/main.js",

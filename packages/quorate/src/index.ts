@@ -120,7 +120,7 @@ export {
 } from '@quorate/in-process';
 export type { ClientTls, ConnectOptions } from './client/connect-options.ts';
 export { txn } from './client/txn.ts';
-export type { NodeSettings } from './config/settings.ts';
+export type { NodeSettings } from './config/node-settings.ts';
 export { connect, startNode } from './entry/lazy.ts';
 export type { Sharing } from './node/shared-data.ts';
 export type { RunningNode, StartNodeSettings } from './node/start-node.ts';

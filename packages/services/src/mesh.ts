@@ -3,7 +3,7 @@ import type { Coordinator } from '@quorate/engines';
 import { attach, checkFunction, checkKnown, stopOnAbort } from '@quorate/engines/internal';
 import { onAbort } from '@quorate/patterns/base';
 import type { Route } from './balancer/balancer.ts';
-import { formatMetrics } from './balancer/metrics.ts';
+import { meshMetrics } from './balancer/metrics.ts';
 import { ServiceDirectory } from './balancer/service-directory.ts';
 import { ServiceAgent } from './client/agent.ts';
 import { Dialer } from './client/dialer.ts';
@@ -170,7 +170,7 @@ export class Mesh implements AsyncDisposable {
 
   /** Returns the metrics of this process's requests, in Prometheus's text format. */
   metrics(): string {
-    return formatMetrics(this.#directory.services);
+    return meshMetrics(this.#directory.services);
   }
 
   /**

@@ -120,7 +120,7 @@ function checkedAuthority(certFile: string, keyFile: string): Holder {
 }
 
 function textIn(file: string): string {
-  return readable(file, () => decodeText(readFileSync(file), { latin1Fallback: true }));
+  return readable(file, () => decodeText(readFileSync(file)));
 }
 
 function readable<T>(file: string, read: () => T): T {

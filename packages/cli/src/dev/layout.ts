@@ -5,7 +5,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { createNodeEnv, decodeText } from '@quorate/env/node';
-import type { NodeSettings } from 'quorate/internal/config/settings';
+import type { NodeSettings } from 'quorate/internal/config/node-settings';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 
 export interface DevOptions {

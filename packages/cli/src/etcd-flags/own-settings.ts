@@ -1,4 +1,5 @@
-import { type NodeSettings, variableName } from 'quorate/internal/config/settings';
+import { type NodeSettings } from 'quorate/internal/config/node-settings';
+import { variableName } from '../config/load-settings.ts';
 
 /** Settings for which etcd has no flag. */
 const KEYS: readonly (keyof NodeSettings)[] = ['auditLog', 'connectionsMax'];

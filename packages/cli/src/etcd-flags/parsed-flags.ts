@@ -1,3 +1,4 @@
+import { parseDuration } from '@quorate/env';
 import { hintFor } from '@quorate/patterns/base';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { ETCD_FLAGS, ETCD_SWITCHES } from './table.ts';
@@ -5,7 +6,6 @@ import { ETCD_FLAGS, ETCD_SWITCHES } from './table.ts';
 /** Boolean values, as Go parses them. */
 const ON = /^(1|t|true)$/i;
 const OFF = /^(0|f|false)$/i;
-const UNITS_MS: Readonly<Record<string, number>> = { h: 3_600_000, m: 60_000, s: 1000, ms: 1 };
 
 /**
  * The etcd flags given on the command line or in `ETCD_*` variables. Each value records its origin for error messages.
@@ -57,9 +57,9 @@ export class ParsedFlags {
   durationMs(name: string): number | undefined {
     const value = this.text(name);
     if (value === undefined) return undefined;
-    if (!/^(0|(\d{1,6}(\.\d+)?(h|ms|m|s))+)$/.test(value)) throw this.invalid(name, 'a duration like 5s or 1m30s');
-    const parts = [...value.matchAll(/([\d.]+)(h|ms|m|s)/g)];
-    return parts.reduce((sum, [, count, unit]) => sum + Number(count) * UNITS_MS[unit!]!, 0);
+    const ms = parseDuration(value);
+    if (ms === undefined) throw this.invalid(name, 'a duration like 5s or 1m30s');
+    return ms;
   }
 
   invalid(name: string, expected: string): SettingsError {

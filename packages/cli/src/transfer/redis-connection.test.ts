@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { type AddressInfo, createServer, Socket } from 'node:net';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { RedisConnection } from './redis-connection.ts';
 
@@ -21,15 +21,14 @@ test('times out if the server ignores the TLS handshake', async () => {
 
 test('times out if the server stops responding to a command, but not while idle', async () => {
   const address = await listening((socket) => socket.once('data', () => socket.write('+PONG\r\n')).resume());
-  const { setTimeout: own } = Socket.prototype;
-  const shorter = vi.spyOn(Socket.prototype, 'setTimeout').mockImplementation(function (this: Socket) {
-    return own.call(this, 20);
-  });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
   using connection = await RedisConnection.open(`redis://${address}`, { signal, timeoutMs: 60_000 });
-  shorter.mockRestore();
-  await new Promise((resolve) => setTimeout(resolve, 100));
+  vi.advanceTimersByTime(100_000);
   const asked = connection.ask('DBSIZE');
+  vi.advanceTimersByTime(59_000);
   expect(await Promise.race([asked, 'open'])).toBe('open');
+  vi.advanceTimersByTime(1000);
   await expect(asked).rejects.toThrow('no answer within 60000 ms');
 });
 

@@ -1,9 +1,11 @@
-import { connect, isIP, type Socket } from 'node:net';
-import { type ConnectionOptions, connect as connectSecurely } from 'node:tls';
+import { isIP } from 'node:net';
+import type { ConnectionOptions } from 'node:tls';
+import { reasonOf } from '@quorate/patterns/base';
+import { createClient, ErrorReply, RESP_TYPES, SocketClosedUnexpectedlyError } from '@redis/client';
 import { readRedisAddress } from './redis-address.ts';
-import { RedisReplies, type RedisReply } from './redis-replies.ts';
 
 export type Argument = string | number | Buffer;
+export type RedisReply = Buffer | string | number | null | Error | readonly RedisReply[];
 
 interface Login {
   readonly user: string;
@@ -17,11 +19,6 @@ interface Opening {
   readonly login?: Login | undefined;
   /** If set, TLS is used regardless of the URL's scheme. */
   readonly tls?: ConnectionOptions | undefined;
-}
-
-interface Waiter {
-  resolve(reply: RedisReply): void;
-  reject(reason: Error): void;
 }
 
 /** Minimum timeout for replies. A server sends nothing while it processes a large key. */
@@ -41,71 +38,78 @@ export class RedisReplyError extends Error {
 export const hasCode = (error: unknown, code: string): boolean =>
   error instanceof RedisReplyError && error.code === code;
 
-/** A minimal Redis client. Commands issued in the same tick are pipelined. */
+/** The part of the library's client that a copy uses. */
+interface Client {
+  connect(): Promise<unknown>;
+  sendCommand(command: readonly (string | Buffer)[]): Promise<unknown>;
+}
+
+/** One connection that never reconnects, returns strings as bytes, and names its server in errors. */
 export class RedisConnection implements Disposable {
   readonly database: string;
   readonly #name: string;
-  readonly #socket: Socket;
-  readonly #waiters: Waiter[] = [];
-  #pieces: Buffer[] = [];
-  #failure: Error | undefined;
+  readonly #client: Client;
+  /** Destroys the socket, also while it is connecting. */
+  readonly #closing = new AbortController();
+  #failure: string | undefined;
+  #pending = 0;
+  /** Restarted by each reply, so that only a silent server times out, and not a long pipeline. */
+  #silence: NodeJS.Timeout | undefined;
 
-  private constructor(name: string, database: string, socket: Socket) {
+  private constructor(url: URL, database: string, tls: ConnectionOptions | undefined) {
     this.database = database;
-    this.#name = name;
-    this.#socket = socket;
-    const replies = new RedisReplies();
-    socket.on('data', (chunk: Buffer) => {
-      try {
-        for (const reply of replies.push(chunk)) {
-          const waiter = this.#waiters.shift();
-          if (reply instanceof Error) waiter?.reject(new RedisReplyError(name, reply.message));
-          else waiter?.resolve(reply);
-        }
-      } catch (error) {
-        socket.destroy(error as Error);
-      }
+    this.#name = `${url.protocol}//${url.host}`;
+    const host = url.hostname.replace(/^\[(.*)\]$/, '$1') || '127.0.0.1';
+    const { signal } = this.#closing;
+    const socket = {
+      host,
+      port: Number(url.port || 6379),
+      signal,
+      connectTimeout: 0,
+      reconnectStrategy: false,
+    } as const;
+    const named = isIP(host) === 0 ? { servername: host } : {};
+    this.#client = createClient({
+      RESP: 2,
+      disableClientInfo: true,
+      socket: tls === undefined ? socket : { ...socket, ...named, ...tls, tls: true },
+      commandOptions: { timeout: 0, typeMapping: { [RESP_TYPES.BLOB_STRING]: Buffer } },
+    }).on('error', (error: unknown) => {
+      this.#close(error instanceof SocketClosedUnexpectedlyError ? 'the connection was closed' : reasonOf(error));
     });
-    socket.on('error', (error) => this.#fail(error.message));
-    socket.on('close', () => this.#fail('the connection was closed'));
   }
 
   /** Connects to `redis://user:password@host:port/database`, or `rediss://` for TLS. */
   static async open(address: string, { signal, login, tls, timeoutMs }: Opening): Promise<RedisConnection> {
     const { url, database, words } = readRedisAddress(address);
-    const { hostname, port } = url;
-    const at = { host: hostname.replace(/^\[(.*)\]$/, '$1') || '127.0.0.1', port: Number(port || 6379) };
     const isSecure = url.protocol === 'rediss:' || tls !== undefined;
-    const named = isIP(at.host) === 0 ? { servername: at.host } : {};
-    const socket = isSecure ? connectSecurely({ ...at, ...named, ...tls }) : connect(at);
-    const connection = new RedisConnection(`${url.protocol}//${url.host}`, database, socket);
-    signal.addEventListener('abort', () => socket.destroy(), { once: true });
+    const connection = new RedisConnection(url, database, isSecure ? (tls ?? {}) : undefined);
+    signal.addEventListener('abort', () => connection[Symbol.dispose](), { once: true });
     const silence = `no answer within ${timeoutMs} ms${isSecure ? ': does the server use TLS?' : ''}`;
-    const timer = setTimeout(() => socket.destroy(new Error(silence)), timeoutMs);
+    const timer = setTimeout(() => connection.#close(silence), timeoutMs);
     try {
       await connection.#begin(words, login);
-      connection.#endAtSilence(Math.max(timeoutMs, SILENT_MS));
+      connection.#closeAtSilence(Math.max(timeoutMs, SILENT_MS));
       return connection;
     } catch (error) {
       // An open socket would keep the process alive.
-      socket.destroy();
+      connection[Symbol.dispose]();
       if (url.username === '' || words.length > 0 || !hasCode(error, 'NOAUTH')) throw error;
-      // redis-cli reads `redis://word@host` as a password, but most other clients, and this one, read it as a user
-      // name.
+      // redis-cli reads `redis://word@host` as a password, but most other clients read it as a user name.
       throw new Error(`${(error as Error).message} Put a colon before the password: redis://:password@host`);
     } finally {
       clearTimeout(timer);
     }
   }
 
-  #endAtSilence(ms: number): void {
-    this.#socket.setTimeout(ms).on('timeout', () => {
-      if (this.#waiters.length > 0)
-        this.#socket.destroy(new Error(`no answer within ${ms} ms: pass a longer --timeout`));
-    });
+  #closeAtSilence(ms: number): void {
+    this.#silence = setTimeout(() => {
+      if (this.#pending > 0) this.#close(`no answer within ${ms} ms: pass a longer --timeout`);
+    }, ms).unref();
   }
 
   async #begin(words: readonly string[], login: Login | undefined): Promise<void> {
+    await this.#client.connect().catch((error: unknown) => Promise.reject(this.#named(error)));
     if (login !== undefined) await this.ask('AUTH', login.user, login.password);
     else if (words.length > 0) await this.ask('AUTH', ...words);
     if (this.database !== '0') await this.ask('SELECT', this.database);
@@ -117,31 +121,31 @@ export class RedisConnection implements Disposable {
   }
 
   /** Sends a command. Rejects with `RedisReplyError` if the server replies with an error. */
-  ask(...command: readonly Argument[]): Promise<RedisReply> {
-    if (this.#failure !== undefined) return Promise.reject(this.#failure);
-    if (this.#pieces.length === 0) queueMicrotask(() => this.#flush());
-    this.#pieces.push(Buffer.from(`*${command.length}\r\n`));
-    for (const argument of command) {
-      const bytes = typeof argument === 'object' ? argument : Buffer.from(String(argument));
-      this.#pieces.push(Buffer.from(`$${bytes.length}\r\n`), bytes, END);
+  async ask(...command: readonly Argument[]): Promise<RedisReply> {
+    if (this.#pending++ === 0) this.#silence?.refresh();
+    try {
+      const words = command.map((word) => (typeof word === 'number' ? String(word) : word));
+      return (await this.#client.sendCommand(words)) as RedisReply;
+    } catch (error) {
+      throw this.#named(error);
+    } finally {
+      this.#pending--;
+      this.#silence?.refresh();
     }
-    return new Promise((resolve, reject) => this.#waiters.push({ resolve, reject }));
   }
 
   [Symbol.dispose](): void {
-    this.#socket.destroy();
+    this.#close('the connection was closed');
   }
 
-  #flush(): void {
-    const pieces = this.#pieces;
-    this.#pieces = [];
-    this.#socket.write(Buffer.concat(pieces));
+  #close(reason: string): void {
+    this.#failure ??= reason;
+    clearTimeout(this.#silence);
+    this.#closing.abort();
   }
 
-  #fail(reason: string): void {
-    this.#failure ??= new Error(`${this.#name}: ${reason}`);
-    for (const waiter of this.#waiters.splice(0)) waiter.reject(this.#failure);
+  #named(error: unknown): Error {
+    if (error instanceof ErrorReply) return new RedisReplyError(this.#name, error.message);
+    return new Error(`${this.#name}: ${this.#failure ?? reasonOf(error)}`);
   }
 }
-
-const END = Buffer.from('\r\n');

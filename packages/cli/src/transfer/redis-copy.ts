@@ -3,9 +3,8 @@
 import { setMaxListeners } from 'node:events';
 import { retryReason } from '@quorate/cluster/core';
 import { reasonOf } from '@quorate/patterns/base';
-import { CONSISTENT_PREFIXES } from 'quorate/internal/config/settings';
-import { type Argument, hasCode, type RedisConnection } from './redis-connection.ts';
-import type { RedisReply } from './redis-replies.ts';
+import { CONSISTENT_PREFIXES } from 'quorate/internal/config/setting-table';
+import { type Argument, hasCode, type RedisConnection, type RedisReply } from './redis-connection.ts';
 import { withRetries } from './retry.ts';
 
 const KEYS_AT_ONCE = 100;

@@ -34,7 +34,7 @@ export function uriForMysql2({ href, searchParams }: URL): string {
   if (requested === undefined || (own !== null && !own.startsWith('{'))) return uri;
   const textOf = (what: string, words: RegExp): string | undefined => {
     const file = pairs.find((pair) => says(pair, words))?.[1];
-    return file && read(`${what} ${file}`, () => decodeText(readFileSync(file), { latin1Fallback: true }));
+    return file && read(`${what} ${file}`, () => decodeText(readFileSync(file)));
   };
   const key = textOf('the key', KEY);
   const ssl = {

@@ -68,7 +68,7 @@ export async function readMaterial(
 /** PEM is ASCII, but the comments around its blocks can be in any encoding. */
 function pemText(bytes: Uint8Array): string {
   try {
-    return decodeText(bytes, { latin1Fallback: true });
+    return decodeText(bytes);
   } catch (error) {
     // For a binary format such as DER, the later checks explain that PEM is expected.
     const text = Buffer.from(bytes).toString('latin1');

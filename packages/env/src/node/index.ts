@@ -16,4 +16,4 @@ export { createNodeEnv, type NodeEnv, type NodeEnvOptions } from './node-env.ts'
 export { dialSecurely } from './secure-dial.ts';
 export { callerOf, SecurePort, type SecurePortOptions, secureServer } from './secure-port.ts';
 export { makeSharedKey, SharedKeyError, type SharedKeyOptions, SharedKeys } from './shared-keys.ts';
-export { type DecodeTextOptions, decodeText, TextEncodingError } from './text-encoding.ts';
+export { checkDecoded, decodeText, TextEncodingError } from './text-encoding.ts';

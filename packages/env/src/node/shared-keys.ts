@@ -211,7 +211,7 @@ async function textOf({ keys = [], file }: SharedKeyOptions, flag?: number): Pro
   if (file === undefined) return keys.join('\n');
   try {
     // Keys are ASCII, but comments can be in any encoding.
-    return decodeText(await readFile(file, { flag }), { latin1Fallback: true });
+    return decodeText(await readFile(file, { flag }));
   } catch (cause) {
     throw new SharedKeyError(`cannot read the key file: ${(cause as Error).message}`, { cause });
   }

@@ -1,9 +1,9 @@
 /** Consul's HTTP API without the HTTP server: authentication, routing and errors. It runs in simulation as it is. */
 import { type Audit, type Core, CoreError, isAuthError } from '@quorate/cluster/core';
+import type { Metric } from '@quorate/env';
 import type { ProbePolicy } from '../discovery/checks/probe-policy.ts';
 import { NodeDrain } from '../discovery/node-drain.ts';
 import type { DiscoveryEnv, RegistryView } from '../discovery/registry-view.ts';
-import type { Metric } from '../http/metrics.ts';
 import { authenticate } from './access.ts';
 import { agentRoutes } from './api/agent.ts';
 import { catalogRoutes } from './api/catalog.ts';

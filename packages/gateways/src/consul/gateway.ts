@@ -2,11 +2,11 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Core } from '@quorate/cluster/core';
+import type { Metric } from '@quorate/env';
 import { type Address, ConnectionLimiter, FIRST_CLIENTS } from '@quorate/env';
 import { type Credentials, callerOf, hasDescriptorFor } from '@quorate/env/node';
 import type { DiscoveryEnv, RegistryView } from '../discovery/registry-view.ts';
 import { IDLE_TIMEOUT_MS, TCP_KEEP_ALIVE } from '../http/idle.ts';
-import type { Metric } from '../http/metrics.ts';
 import { rateLimitedWarning } from '../http/rate-limited-warning.ts';
 import { secure } from '../http/secure.ts';
 import { checkSites, guard, Sites } from '../http/sites.ts';

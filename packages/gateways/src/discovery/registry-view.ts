@@ -6,7 +6,7 @@
  */
 import { toText } from '@quorate/cluster/client';
 import type { Core, KeyValue, WatchEvent } from '@quorate/cluster/core';
-import type { Env } from '@quorate/env';
+import type { Env, Metric } from '@quorate/env';
 import { Instant } from '@quorate/patterns/base';
 import {
   decodeInstanceRecord,
@@ -15,7 +15,6 @@ import {
   type InstanceRecordName,
   instanceStatus,
 } from '@quorate/patterns/discovery';
-import type { Metric } from '../http/metrics.ts';
 import { InstanceTable, type RegistryEntry, type Topic } from './instance-table.ts';
 import { INSTANCE_KEYS, siblingOf } from './keys.ts';
 import { PrefixFeed } from './prefix-feed.ts';

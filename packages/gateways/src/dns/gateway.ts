@@ -1,8 +1,8 @@
 /** The DNS port: an authoritative server for the zone `consul`, over UDP and TCP. It never recurses. */
 import type { Core } from '@quorate/cluster/core';
+import type { Metric } from '@quorate/env';
 import { type Address, type Connection, ConnectionLimiter, type Env, FIRST_CLIENTS, NetError } from '@quorate/env';
 import type { DiscoveryEnv } from '../discovery/registry-view.ts';
-import type { Metric } from '../http/metrics.ts';
 import { DnsResponder, type DnsResponderOptions } from './responder.ts';
 import { TcpSession } from './tcp-session.ts';
 

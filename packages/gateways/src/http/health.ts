@@ -1,6 +1,6 @@
 /** Presents a node's health as a probe response and as metrics. */
 import { type Core, coreHealthOf, type HealthProblem, type StoreHealth } from '@quorate/cluster/core';
-import type { Metric } from './metrics.ts';
+import type { Metric } from '@quorate/env';
 
 export function storesOf(core: Pick<Core, 'node' | 'status' | 'isCurrent'>): readonly StoreHealth[] {
   return core.node?.health().stores ?? [coreHealthOf(core.status, core.isCurrent)];

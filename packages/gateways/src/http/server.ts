@@ -3,13 +3,12 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Audit, Core } from '@quorate/cluster/core';
-import { ConnectionLimiter, type Log } from '@quorate/env';
+import { ConnectionLimiter, formatMetrics, type Log, type Metric } from '@quorate/env';
 import { type Credentials, hasDescriptorFor } from '@quorate/env/node';
 import { answerProbe } from '../etcd/http1/probes.ts';
 import { healthMetrics, messagesOf, storesOf } from './health.ts';
 import { IDLE_TIMEOUT_MS, TCP_KEEP_ALIVE } from './idle.ts';
 import { type LiveOptions, LivePages } from './live/live-pages.ts';
-import { formatMetrics, type Metric } from './metrics.ts';
 import { rateLimitedWarning } from './rate-limited-warning.ts';
 import { secure } from './secure.ts';
 import { checkSites, guard, Sites } from './sites.ts';

@@ -1,5 +1,5 @@
 import type { Core, CoreStatus, StoreHealth } from '@quorate/cluster/core';
-import { histogramMetric, type Metric } from './metrics.ts';
+import { histogramMetric, type Metric } from '@quorate/env';
 
 /** The response of `/status`, which `quorate status` displays. */
 export interface NodeStatus {

@@ -1,6 +1,6 @@
 /** Reads a user name and password from command-line flags and environment variables. */
 import { readFileSync } from 'node:fs';
-import { decodeText } from '@quorate/env/node';
+import { checkDecoded, decodeText } from '@quorate/env/node';
 import { SettingsError } from '../config/settings-error.ts';
 
 export interface LoginFlags {
@@ -41,7 +41,7 @@ export function passwordIn(file: string | number, description: string = 'passwor
   let password: string;
   try {
     // Editors append a newline, which is not part of the password.
-    password = decodeText(readFileSync(file)).replace(/\r?\n$/, '');
+    password = checkDecoded(decodeText(readFileSync(file))).replace(/\r?\n$/, '');
   } catch (cause) {
     throw new SettingsError(`cannot read the ${description} file: ${(cause as Error).message}`);
   }

@@ -1,7 +1,7 @@
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os';
 import { findAddress, isLoopback } from '@quorate/cluster/client';
 import type { Env } from '@quorate/env';
-import type { NodeSettings } from './settings.ts';
+import type { NodeSettings } from './node-settings.ts';
 
 type HostSettings = Pick<NodeSettings, 'name' | 'host' | 'advertise' | 'initialCluster' | 'join'>;
 

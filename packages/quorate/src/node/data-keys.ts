@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Log } from '@quorate/env';
 import { SharedKeys } from '@quorate/env/node';
-import type { NodeSettings } from '../config/settings.ts';
+import type { NodeSettings } from '../config/node-settings.ts';
 import { SettingsError } from '../config/settings-error.ts';
 
 /** The name under which `quorate certs` stores the data key next to the certificates. */

@@ -1,6 +1,6 @@
 /** Prometheus metrics for shared data. */
 import type { DataMetrics } from '@quorate/cluster/store';
-import type { Metric } from '@quorate/gateways/http';
+import type { Metric } from '@quorate/env';
 
 const METRICS: Readonly<Record<keyof DataMetrics, readonly [name: string, type: Metric['type'], help: string]>> = {
   members: ['members', 'gauge', 'Processes that share data as seen by this process, including itself.'],

@@ -1,7 +1,7 @@
 /** Prometheus metrics for the transactional key-value store. A node without replicas has none. */
 import type { NodeRanges } from '@quorate/cluster/node';
 import type { ReplicaSummary } from '@quorate/cluster/ranges';
-import type { Metric } from '@quorate/gateways/http';
+import type { Metric } from '@quorate/env';
 
 export function rangeMetrics(ranges: NodeRanges): readonly Metric[] {
   const counters = ranges.counters();

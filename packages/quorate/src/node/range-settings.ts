@@ -1,6 +1,6 @@
 import type { RangesConfig } from '@quorate/cluster/ranges';
 import { readClockBoundFile } from '@quorate/env/node';
-import type { NodeSettings } from '../config/settings.ts';
+import type { NodeSettings } from '../config/node-settings.ts';
 import { SettingsError } from '../config/settings-error.ts';
 import { lmdbOpener } from './lmdb-engine.ts';
 

@@ -2,13 +2,12 @@
 import { networkInterfaces } from 'node:os';
 import { formatAddress } from '@quorate/cluster/client';
 import type { Audit, Core } from '@quorate/cluster/core';
-import type { Env } from '@quorate/env';
+import type { Env, Metric } from '@quorate/env';
 import type { Credentials } from '@quorate/env/node';
 import { startConsulGateway } from '@quorate/gateways/consul';
 import { HealthChecks, ProbePolicy, RegistryView, resolveHost } from '@quorate/gateways/discovery';
 import { startDnsGateway } from '@quorate/gateways/dns';
-import type { Metric } from '@quorate/gateways/http';
-import type { NodeSettings } from '../config/settings.ts';
+import type { NodeSettings } from '../config/node-settings.ts';
 
 export interface Discovery {
   readonly addresses: { consul?: string; dns?: string };

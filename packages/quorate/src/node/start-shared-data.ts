@@ -7,7 +7,7 @@ import { CRDT_DIRECTORY } from '@quorate/cluster/node';
 import { DataClient, DataNode, StoreDisk } from '@quorate/cluster/store';
 import type { NodeEnv } from '@quorate/env/node';
 import type { LiveData } from '@quorate/gateways/http';
-import type { NodeSettings } from '../config/settings.ts';
+import type { NodeSettings } from '../config/node-settings.ts';
 import { SettingsError } from '../config/settings-error.ts';
 import { tlsOptionsOf } from '../config/tls-settings.ts';
 import { realDirectory } from '../data-dir/real-directory.ts';

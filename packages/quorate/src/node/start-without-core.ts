@@ -7,7 +7,7 @@ import { type Address, type Env, NetError } from '@quorate/env';
 import { createNodeEnv, type NodeEnv, type SharedKeys } from '@quorate/env/node';
 import { objectionToNames } from '@quorate/patterns/base';
 import { isWildcard, reachableHost, warnOfNoAddress } from '../config/advertised-host.ts';
-import type { NodeSettings } from '../config/settings.ts';
+import type { NodeSettings } from '../config/node-settings.ts';
 import { SettingsError } from '../config/settings-error.ts';
 import { AbandonedSlots } from '../data-dir/abandoned-slots.ts';
 import { realDirectory } from '../data-dir/real-directory.ts';

@@ -1,18 +1,16 @@
 /** Formats a mesh's counters in Prometheus's text format. */
+import { formatMetrics, type Metric } from '@quorate/env';
 import type { KnownService } from './known-service.ts';
 import { LATENCY_BUCKETS_MS } from './service-counters.ts';
 
-type Sample = readonly [suffix: string, labels: string, value: number];
+type Sample = Metric['samples'][number];
 
-interface Family {
-  readonly name: string;
-  readonly type: 'counter' | 'gauge' | 'histogram';
-  readonly help: string;
+interface Family extends Omit<Metric, 'samples'> {
   readonly samples: (service: KnownService) => readonly Sample[];
 }
 
 const labelled = (label: string, values: Readonly<Record<string, number>>): Sample[] =>
-  Object.entries(values).map(([name, value]) => ['', `,${label}="${name}"`, value]);
+  Object.entries(values).map(([name, value]) => ({ labels: { [label]: name }, value }));
 
 const FAMILIES: readonly Family[] = [
   {
@@ -29,16 +27,17 @@ const FAMILIES: readonly Family[] = [
       let count = 0;
       const buckets = LATENCY_BUCKETS_MS.map((boundMs, at): Sample => {
         count += counters.latencies[at]!;
-        return ['_bucket', `,le="${Number.isFinite(boundMs) ? boundMs / 1000 : '+Inf'}"`, count];
+        const le = Number.isFinite(boundMs) ? String(boundMs / 1000) : '+Inf';
+        return { suffix: '_bucket', labels: { le }, value: count };
       });
-      return [...buckets, ['_sum', '', counters.latencySumMs / 1000], ['_count', '', count]];
+      return [...buckets, { suffix: '_sum', value: counters.latencySumMs / 1000 }, { suffix: '_count', value: count }];
     },
   },
   {
     name: 'quorate_mesh_retries_total',
     type: 'counter',
     help: 'Attempts that followed a failed one.',
-    samples: ({ counters }) => [['', '', counters.retries]],
+    samples: ({ counters }) => [{ value: counters.retries }],
   },
   {
     name: 'quorate_mesh_refusals_total',
@@ -50,13 +49,13 @@ const FAMILIES: readonly Family[] = [
     name: 'quorate_mesh_ejections_total',
     type: 'counter',
     help: 'Ejections of failing instances.',
-    samples: ({ counters }) => [['', '', counters.ejections]],
+    samples: ({ counters }) => [{ value: counters.ejections }],
   },
   {
     name: 'quorate_mesh_ejected_instances',
     type: 'gauge',
     help: 'Instances that are ejected now.',
-    samples: ({ ejected }) => [['', '', ejected]],
+    samples: ({ ejected }) => [{ value: ejected }],
   },
   {
     name: 'quorate_mesh_instances',
@@ -70,17 +69,10 @@ const FAMILIES: readonly Family[] = [
   },
 ];
 
-const escaped = (value: string): string => value.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n');
-
-export function formatMetrics(services: readonly KnownService[]): string {
-  const lines = FAMILIES.flatMap(({ name, type, help, samples }) => [
-    `# HELP ${name} ${help}`,
-    `# TYPE ${name} ${type}`,
-    ...services.flatMap((service) =>
-      samples(service).map(
-        ([suffix, labels, value]) => `${name}${suffix}{service="${escaped(service.name)}"${labels}} ${value}`,
-      ),
-    ),
-  ]);
-  return `${lines.join('\n')}\n`;
+export function meshMetrics(services: readonly KnownService[]): string {
+  const samplesOf = (family: Family): Sample[] =>
+    services.flatMap((service) =>
+      family.samples(service).map((sample) => ({ ...sample, labels: { service: service.name, ...sample.labels } })),
+    );
+  return formatMetrics(FAMILIES.map((family) => ({ ...family, samples: samplesOf(family) })));
 }

@@ -5,8 +5,8 @@ import { type SnapshotSummary, summarizeSnapshot } from '@quorate/cluster/core/m
 import { restoreDataDirectory } from '@quorate/cluster/node';
 import { createNodeEnv } from '@quorate/env/node';
 import { Command, Option } from 'commander';
-import { loadSettings } from 'quorate/internal/config/settings';
 import { saveSnapshotFile } from 'quorate/internal/node/snapshot-file';
+import { loadSettings } from '../../config/load-settings.ts';
 import { formatBytes } from '../cluster/status.ts';
 import { explainedInterrupt, withProgress } from '../support/terminal.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';

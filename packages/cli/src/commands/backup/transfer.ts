@@ -9,7 +9,6 @@ import { type CopiedUsers, copyUsers } from '../../transfer/users.ts';
 import { formatBytes } from '../cluster/status.ts';
 import { Progress } from '../support/terminal.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
-import { importRedis } from './import-redis.ts';
 
 const SHOW_MS = 200;
 /** The Redis port of the first node of `quorate dev`. */
@@ -90,7 +89,7 @@ async function fromRedis(flags: TransferFlags): Promise<number> {
   const interrupted = new AbortController();
   process.once('SIGINT', () => interrupted.abort());
   try {
-    print(await importRedis({ ...flags, fromRedis, toRedis }, interrupted.signal));
+    print(await (await import('./import-redis.ts')).importRedis({ ...flags, fromRedis, toRedis }, interrupted.signal));
     return 0;
   } catch (error) {
     if (!interrupted.signal.aborted) throw error;

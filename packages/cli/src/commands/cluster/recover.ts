@@ -5,9 +5,9 @@ import { type RecoveryReport, recoverDataDirectory } from '@quorate/cluster/node
 import type { RangesRecovery } from '@quorate/cluster/ranges';
 import { createNodeEnv } from '@quorate/env/node';
 import { Command } from 'commander';
-import { loadSettings } from 'quorate/internal/config/settings';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { lmdbOpener } from 'quorate/internal/node/lmdb-engine';
+import { loadSettings } from '../../config/load-settings.ts';
 import { formatEncodedKey } from '../kv/notation.ts';
 import { pluralize } from '../support/pluralize.ts';
 import { explainedInterrupt, withSeconds } from '../support/terminal.ts';

@@ -37,7 +37,7 @@ export function engineTlsOf(flags: ClientTlsFlags): BackendTls | undefined {
 function textOf(flag: string, path: string): string {
   let text: string;
   try {
-    text = decodeText(readFileSync(path), { latin1Fallback: true });
+    text = decodeText(readFileSync(path));
   } catch (error) {
     if (error instanceof TextEncodingError)
       throw new SettingsError(`${flag}: ${path} has no certificate or key in PEM format: ${error.message}`);

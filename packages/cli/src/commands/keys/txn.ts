@@ -2,7 +2,7 @@
 import { createInterface } from 'node:readline/promises';
 import { buffer } from 'node:stream/consumers';
 import { type Compare, type Transaction, type TxnOperation, type TxnResponse, toText } from '@quorate/cluster/client';
-import { decodeText } from '@quorate/env/node';
+import { checkDecoded, decodeText } from '@quorate/env/node';
 import type { Command } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
@@ -82,7 +82,7 @@ async function readParts(): Promise<string> {
 
 async function readPipedParts(): Promise<string> {
   try {
-    return decodeText(await buffer(process.stdin))
+    return checkDecoded(decodeText(await buffer(process.stdin)))
       .replace(/\r\n?/g, '\n')
       .replace(/\n$/, '');
   } catch (cause) {

@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { settingTable } from 'quorate/internal/config/settings';
+import { settingTable } from 'quorate/internal/config/setting-table';
 import { runDev } from '../../dev/run-dev.ts';
 import { wholeNumber } from '../support/arguments.ts';
 import { withExamples } from '../support/with-client.ts';

@@ -1,10 +1,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { settingTable, variableName } from 'quorate/internal/config/settings';
+import { settingTable } from 'quorate/internal/config/setting-table';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { type StartNodeSettings, startWith } from 'quorate/internal/node/start-node';
 import { version } from 'quorate/internal/version';
+import { variableName } from '../../config/load-settings.ts';
 import { ownSettings } from '../../etcd-flags/own-settings.ts';
 import { ParsedFlags } from '../../etcd-flags/parsed-flags.ts';
 import { ETCD_FLAGS } from '../../etcd-flags/table.ts';

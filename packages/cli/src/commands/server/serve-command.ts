@@ -1,5 +1,6 @@
 import { Command, Option } from 'commander';
-import { flagName, settingKeys, settingTable } from 'quorate/internal/config/settings';
+import { settingKeys, settingTable } from 'quorate/internal/config/setting-table';
+import { flagName } from '../../config/load-settings.ts';
 import { exitSoon, runServe } from './serve.ts';
 
 export function serveCommand(): Command {

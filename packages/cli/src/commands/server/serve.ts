@@ -1,12 +1,8 @@
-import {
-  loadSettings,
-  misspeltVariables,
-  type NodeSettings,
-  portKeys,
-  type SettingSources,
-} from 'quorate/internal/config/settings';
+import { type NodeSettings } from 'quorate/internal/config/node-settings';
+import { portKeys } from 'quorate/internal/config/setting-table';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { pagesFrom, type RunningNode, startNode } from 'quorate/internal/node/start-node';
+import { loadSettings, misspeltVariables, type SettingSources } from '../../config/load-settings.ts';
 import type { ServeMessage } from '../../dev/supervised-process.ts';
 import { withRemedy } from '../support/remedies.ts';
 import { onStopSignal } from '../support/stop-signals.ts';

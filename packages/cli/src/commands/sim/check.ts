@@ -126,7 +126,7 @@ function misuse(
 }
 
 /** The checkers only compare values, so any single-byte encoding gives the same verdict. */
-const load = async (file: string): Promise<string> => decodeText(await readFile(file), { latin1Fallback: true });
+const load = async (file: string): Promise<string> => decodeText(await readFile(file));
 
 async function checkFile(file: string, model: ModelName, timeoutSeconds: number): Promise<Checked> {
   try {

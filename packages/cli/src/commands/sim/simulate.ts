@@ -1,11 +1,13 @@
 /** `quorate sim core`: runs many seeds, and reports violations with a command to reproduce them. */
 import { readFile, writeFile } from 'node:fs/promises';
+import { decodeText } from '@quorate/env/node';
 import {
   aimedShape,
   describeShape,
   drawShape,
   type LaidOut,
   profileOf,
+  readScenario,
   runSeed,
   type SeedOptions,
   type SeedResult,
@@ -20,9 +22,8 @@ import {
   parseFaults,
 } from '@quorate/sim/nemesis';
 import { formatSeed, parseSeed } from '@quorate/sim/random';
-import { decodeJsonFile } from 'quorate/internal/config/lenient-json';
 import { SettingsError } from 'quorate/internal/config/settings-error';
-import { parseScenario } from './parse-scenario.ts';
+import { parseJsonFile } from '../../config/json-file.ts';
 import { labCommandFor } from './replay-command.ts';
 import { type Ran, runHere, runSeeds } from './seed-pool.ts';
 
@@ -113,9 +114,11 @@ function withUsers(laidOut: LaidOut, users: number): LaidOut {
   return { ...laidOut, scenario: { ...scenario, shape: { users, ...scenario?.shape } } };
 }
 
+const parseScenario = (text: string) => readScenario(parseJsonFile(text).value);
+
 async function understand<T>(file: string, parse: (text: string) => T): Promise<T> {
   try {
-    return parse(decodeJsonFile(await readFile(file)));
+    return parse(decodeText(await readFile(file)));
   } catch (cause) {
     throw new SettingsError(`${file}: ${(cause as Error).message}`, { cause });
   }

@@ -1,7 +1,7 @@
 /** Parsers for option values. Each returns the parsed value, or throws an error that says what was expected. */
 import { leaseIdOf } from '@quorate/cluster/client';
 import { InvalidArgumentError } from 'commander';
-import { isAddress } from 'quorate/internal/config/settings';
+import { isAddress } from 'quorate/internal/config/setting-values';
 
 const SECONDS_MAX = 86_400;
 

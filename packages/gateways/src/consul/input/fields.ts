@@ -1,8 +1,9 @@
 /**
  * Reads the JSON objects of request bodies as Consul does: names ignore case and underscores, and null means absent.
  */
+
+import { parseDuration } from '@quorate/env';
 import { ApiError } from '../exchange.ts';
-import { parseDuration } from './duration.ts';
 
 const normalName = (name: string): string => name.toLowerCase().replaceAll('_', '');
 const isObject = (value: unknown): value is object =>

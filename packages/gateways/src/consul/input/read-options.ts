@@ -1,5 +1,5 @@
 /** The query parameters that all reads share. */
-import { parseDuration } from './duration.ts';
+import { parseDuration } from '@quorate/env';
 import { badRequest } from './fields.ts';
 
 export interface ReadOptions {

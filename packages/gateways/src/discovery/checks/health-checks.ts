@@ -9,9 +9,9 @@
 
 import { toBytes } from '@quorate/cluster/client';
 import type { Core } from '@quorate/cluster/core';
+import type { Metric } from '@quorate/env';
 import { repeat } from '@quorate/env/async';
 import { type Instant, reasonOf } from '@quorate/patterns/base';
-import type { Metric } from '../../http/metrics.ts';
 import { CHECKER_KEY } from '../keys.ts';
 import { isAt } from '../record-writes.ts';
 import type { DiscoveryEnv, RegistryView } from '../registry-view.ts';

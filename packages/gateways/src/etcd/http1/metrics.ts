@@ -1,6 +1,6 @@
 import { readdirSync } from 'node:fs';
 import type { Core } from '@quorate/cluster/core';
-import { formatMetrics, histogramMetric, type Metric } from '../../http/metrics.ts';
+import { formatMetrics, histogramMetric, type Metric } from '@quorate/env';
 import type { Method } from '../grpc/method.ts';
 import type { GrpcServerOptions } from '../grpc/server-options.ts';
 import { etcdMemberId } from '../protobuf/ids.ts';

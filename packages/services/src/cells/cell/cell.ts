@@ -2,7 +2,7 @@ import type { IncomingMessage } from 'node:http';
 import type { Duplex } from 'node:stream';
 import type { EngineEnv, WarningOptions } from '@quorate/engines';
 import { checkKnown, invalid, messageOf, type Names, processEnv, shown, Warnings } from '@quorate/engines/internal';
-import { metric, type Sample } from '../metrics.ts';
+import { formatMetrics } from '@quorate/env';
 import type { CellStore } from '../ownership/cell-store.ts';
 import { NO_TENANT, problem, refusalResponse, TENANT_HEADER } from '../protocol.ts';
 import { respondOnSocket } from '../respond.ts';
@@ -122,8 +122,9 @@ export class Cell<Tx> {
 
   /** Returns the metrics of this process, in Prometheus's text format. */
   metrics(): string {
-    const samples = Object.entries(this.#gatekeeper.refusals).map(([reason, count]): Sample => [{ reason }, count]);
-    return metric('quorate_cell_refusals_total', 'counter', 'Requests and transactions refused, by reason.', samples);
+    const samples = Object.entries(this.#gatekeeper.refusals).map(([reason, value]) => ({ labels: { reason }, value }));
+    const help = 'Requests and transactions refused, by reason.';
+    return formatMetrics([{ name: 'quorate_cell_refusals_total', type: 'counter', help, samples }]);
   }
 }
 

@@ -1,7 +1,7 @@
 import type { ListOptions } from '@quorate/engines';
 import { attach, checkAbove, checkKnown, withTimeouts } from '@quorate/engines/internal';
+import { formatMetrics, type Metric } from '@quorate/env';
 import { bucketOfUnit, keyOf, type MoveRecord, type MoveStep } from '@quorate/patterns/cells';
-import { metric, type Sample } from '../metrics.ts';
 import type { DeclaredCell } from './layout.ts';
 import { type AnyCoordinator, LAYOUTS, LayoutStore } from './layout-store.ts';
 
@@ -66,16 +66,21 @@ export async function statusOf(shared: AnyCoordinator, store: LayoutStore): Prom
 }
 
 export function statusMetrics({ name: set, cells, moves, isInterrupted }: CellSetStatus): string {
-  const perCell = (field: 'buckets' | 'pinnedTenants'): Sample[] =>
-    cells.map((cell) => [{ set, cell: cell.name }, cell[field]]);
-  return [
-    metric('quorate_cell_buckets', 'gauge', 'Buckets that the cell owns.', perCell('buckets')),
-    metric('quorate_cell_pinned_tenants', 'gauge', 'Tenants that are pinned to the cell.', perCell('pinnedTenants')),
-    metric('quorate_cell_moves', 'gauge', 'Unfinished moves.', [[{ set }, moves.length]]),
-    metric('quorate_cell_moves_interrupted', 'gauge', '1 if unfinished moves have no mover.', [
-      [{ set }, Number(isInterrupted)],
-    ]),
-  ].join('');
+  const gauge = (name: string, help: string, samples: Metric['samples']): Metric => ({
+    name,
+    type: 'gauge',
+    help,
+    samples,
+  });
+  const perCell = (field: 'buckets' | 'pinnedTenants'): Metric['samples'] =>
+    cells.map((cell) => ({ labels: { set, cell: cell.name }, value: cell[field] }));
+  const perSet = (value: number): Metric['samples'] => [{ labels: { set }, value }];
+  return formatMetrics([
+    gauge('quorate_cell_buckets', 'Buckets that the cell owns.', perCell('buckets')),
+    gauge('quorate_cell_pinned_tenants', 'Tenants that are pinned to the cell.', perCell('pinnedTenants')),
+    gauge('quorate_cell_moves', 'Unfinished moves.', perSet(moves.length)),
+    gauge('quorate_cell_moves_interrupted', '1 if unfinished moves have no mover.', perSet(Number(isInterrupted))),
+  ]);
 }
 
 /**

@@ -6,10 +6,10 @@
  */
 import type { EngineEnv } from '@quorate/engines';
 import { sleep } from '@quorate/engines/internal';
+import { formatMetrics, type Metric } from '@quorate/env';
 import type { Sending } from '@quorate/patterns/cells';
 import { Backoff } from '@quorate/patterns/resilience';
 import type { DeclaredCell } from '../control/layout.ts';
-import { metric, type Sample } from '../metrics.ts';
 import type { CellRefusal } from '../protocol.ts';
 import type { TableSource } from './table-source.ts';
 
@@ -107,18 +107,27 @@ export class Dispatcher {
     const { set } = this.#options;
     const { now, total, totalMs } = this.#held;
     const requests = [...this.#requests].flatMap(([cell, counts]) =>
-      Object.entries(counts).map(([outcome, count]): Sample => [{ set, cell, outcome }, count]),
+      Object.entries(counts).map(([outcome, value]) => ({ labels: { set, cell, outcome }, value })),
     );
-    const one = (name: string, type: 'counter' | 'gauge', help: string, value: number): string =>
-      metric(`quorate_cell_router_${name}`, type, help, [[{ set }, value]]);
-    return [
-      metric('quorate_cell_router_requests_total', 'counter', 'Requests, by their last cell and outcome.', requests),
+    const one = (name: string, type: 'counter' | 'gauge', help: string, value: number): Metric => ({
+      name: `quorate_cell_router_${name}`,
+      type,
+      help,
+      samples: [{ labels: { set }, value }],
+    });
+    return formatMetrics([
+      {
+        name: 'quorate_cell_router_requests_total',
+        type: 'counter',
+        help: 'Requests, by their last cell and outcome.',
+        samples: requests,
+      },
       one('held_requests', 'gauge', 'Requests that are held now.', now),
       one('holds_total', 'counter', 'Requests that were held or redirected.', total),
       one('hold_seconds_total', 'counter', 'The time for which they were held.', totalMs / 1000),
       one('epoch', 'gauge', 'The version of the routing table.', this.#source.routing.kernel.table.epoch),
       one('control_plane_up', 'gauge', '1 if the last read of the table succeeded.', Number(this.#source.isReachable)),
-    ].join('');
+    ]);
   }
 
   #count(cell: string, outcome: Outcome): void {

@@ -1,19 +1,13 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { serveCommand } from '@quorate/cli/commands/server/serve-command';
 import { ETCD_VERSION } from '@quorate/gateways/etcd';
+import { historyLimits } from 'quorate/internal/config/auto-compaction';
+import { settingKeys, settingTable } from 'quorate/internal/config/setting-table';
+import { settingsOf } from 'quorate/internal/config/settings';
 import { afterAll, describe, expect, test } from 'vitest';
-import { historyLimits } from './auto-compaction.ts';
-import {
-  flagName,
-  loadSettings,
-  misspeltVariables,
-  settingKeys,
-  settingsOf,
-  settingTable,
-  variableName,
-} from './settings.ts';
+import { serveCommand } from '../commands/server/serve-command.ts';
+import { flagName, loadSettings, misspeltVariables, variableName } from './load-settings.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-settings-'));
 afterAll(() => rmSync(directory, { recursive: true }));

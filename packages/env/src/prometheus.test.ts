@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { formatMetrics } from './metrics.ts';
+import { formatMetrics } from './prometheus.ts';
 
 test('help, labels and numbers follow the Prometheus text format', () => {
   const samples = [

@@ -1,4 +1,5 @@
-import type { Histogram } from '@quorate/env';
+/** Prometheus's text format. */
+import type { Histogram } from './histogram.ts';
 
 /** One Prometheus metric family, for text format 0.0.4. */
 export interface Metric {
