@@ -13,12 +13,17 @@ export function licensesOf(inputs) {
   );
   return [...new Set(folders)]
     .sort()
-    .map((folder) => {
-      const file = readdirSync(folder).find((name) => /^license/i.test(name));
-      if (file === undefined) throw new Error(`Cannot bundle ${folder}: it has no license file.`);
-      return `${folder.split('node_modules/').at(-1)}\n\n${readFileSync(`${folder}/${file}`, 'utf8')}`;
-    })
+    .map((folder) => `${folder.split('node_modules/').at(-1)}\n\n${licenseOf(folder)}`)
     .join('\n\n');
+}
+
+/** Returns a package's license file, or else the license and source that its manifest names. @param {string} folder */
+function licenseOf(folder) {
+  const file = readdirSync(folder).find((name) => /^license/i.test(name));
+  if (file !== undefined) return readFileSync(`${folder}/${file}`, 'utf8');
+  const { license, repository } = JSON.parse(readFileSync(`${folder}/package.json`, 'utf8'));
+  if (license === undefined) throw new Error(`Cannot bundle ${folder}: it has no license.`);
+  return `${license} license. The package has no license file; see ${repository.url}`;
 }
 
 /** Adds `licenses.txt` to a bundle. @returns {Plugin} */

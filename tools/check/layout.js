@@ -12,14 +12,14 @@ export const MAY_IMPORT = {
   'in-process': { code: ['patterns', 'env'], tests: ['sim'] },
   sim: { code: ['patterns', 'env'], tests: [] },
   cluster: { code: ['patterns', 'env'], tests: ['sim'] },
-  gateways: { code: ['patterns', 'env', 'cluster'], tests: ['sim'] },
+  gateways: { code: ['patterns', 'env', 'cluster'], tests: ['sim', 'dashboard'] },
   engines: { code: ['patterns', 'env', 'in-process', 'cluster', 'gateways'], tests: ['sim'] },
   services: { code: ['patterns', 'env', 'in-process', 'engines'], tests: ['sim'] },
   actors: { code: ['patterns', 'env', 'in-process', 'engines', 'cluster'], tests: ['sim'] },
   adapters: { code: ['patterns'], tests: [] },
   scenarios: { code: ['patterns', 'env', 'sim', 'cluster'], tests: [] },
   lab: { code: ['patterns', 'env', 'sim', 'cluster', 'scenarios'], tests: [] },
-  dashboard: { code: ['patterns', 'cluster', 'gateways', 'engines', 'services', 'actors', 'lab'], tests: ['env'] },
+  dashboard: { code: ['patterns', 'env', 'cluster', 'gateways', 'engines', 'services', 'actors', 'lab'], tests: ['sim'] },
   quorate: {
     code: [
       'patterns',

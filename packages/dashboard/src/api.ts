@@ -1,5 +1,5 @@
 import type { Client } from '@quorate/cluster/client';
-import { clusterReader } from '@quorate/gateways/internal';
+import { clusterReader } from './cluster/api/cluster-reader.ts';
 import type { ClusterStatus } from './cluster/status.ts';
 import { HttpError, notFound, required, type Section, type Shared } from './section.ts';
 import { allSections } from './sections/all.ts';

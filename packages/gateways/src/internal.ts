@@ -1,5 +1,7 @@
-/** What the dashboard shares with the HTTP port. Not part of the public API. */
-export type { BackupStatus } from './http/live/backups.ts';
-export { clusterReader } from './http/live/cluster-reader.ts';
-export type { LocksPage, LockView } from './http/live/locks-page.ts';
-export type { RangeRow, RangesPage } from './http/live/ranges-page.ts';
+/** What the dashboard's cluster API uses of the gateways. */
+export { INSTANCE_KEYS, prefixRange } from './discovery/keys.ts';
+export { LiveCalls } from './http/etcd-calls.ts';
+export { storesOf } from './http/health.ts';
+export { Sites } from './http/sites.ts';
+export { nodeStatus } from './http/status.ts';
+export { queryOf } from './http/target.ts';

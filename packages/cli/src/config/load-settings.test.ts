@@ -111,7 +111,7 @@ describe('an invalid setting is rejected with its name, its source and what was 
       '{\n  "port": 7410,\n  "logLevel": "wran"\n}',
       /, line 3, column 15: .* got "wran" \(did you mean "warn"\?\)/,
     ],
-    [{}, {}, '{\n  "port": 7410\n  "httpPort": 7411\n}', /file .*json, line 3, column 3: expected a comma or }/],
+    [{}, {}, '{\n  "port": 7410\n  "httpPort": 7411\n}', /file .*json, line 3, column 3: comma expected/],
     [{}, { QUORATE_READS: 'dirty' }, undefined, /QUORATE_READS: expected one of index, lease, got "dirty"/],
     [{}, {}, '{"electionTimeoutMs": -1}', /"electionTimeoutMs" in .*: expected a whole number above 0, got -1/],
     [{}, {}, '{"prot": 1}', /unknown "prot" in .*valid names are name, dataDir/],

@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { quorate } from '@quorate/engines/quorate';
-import type { DashboardVisit, LiveDashboard } from '@quorate/gateways/http';
+import type { DashboardVisit, LiveDashboard } from './api/live-pages.ts';
 import { DashboardApi } from '../api.ts';
 import { handlerOf } from '../http/frameworks.ts';
 import { Router } from '../http/router.ts';

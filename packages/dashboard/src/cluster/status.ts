@@ -1,6 +1,6 @@
 /** The status of a cluster, for the server and the page alike. */
-import type { MemberView as Member, ClusterStatus as Members } from '@quorate/gateways/http';
-import type { BackupStatus } from '@quorate/gateways/internal';
+import type { MemberView as Member, ClusterStatus as Members } from './api/cluster-view.ts';
+import type { BackupStatus } from './api/backups.ts';
 
 export type { Member };
 

@@ -2,18 +2,23 @@
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import type { Audit, Core } from '@quorate/cluster/core';
+import type { Core } from '@quorate/cluster/core';
 import { ConnectionLimiter, formatMetrics, type Log, type Metric } from '@quorate/env';
 import { type Credentials, hasDescriptorFor } from '@quorate/env/node';
 import { answerProbe } from '../etcd/http1/probes.ts';
 import { healthMetrics, messagesOf, storesOf } from './health.ts';
 import { IDLE_TIMEOUT_MS, TCP_KEEP_ALIVE } from './idle.ts';
-import { type LiveOptions, LivePages } from './live/live-pages.ts';
 import { rateLimitedWarning } from './rate-limited-warning.ts';
 import { secure } from './secure.ts';
 import { checkSites, guard, Sites } from './sites.ts';
 import { coreMetrics, isAnnounced, measuredMetrics, nodeStatus } from './status.ts';
 import { pathOf } from './target.ts';
+
+/** Routes that are tried before the port's own. */
+export interface HttpRoutes extends AsyncDisposable {
+  /** Handles a request if it is for one of these routes. Returns false otherwise. */
+  answer(path: string, request: IncomingMessage, response: ServerResponse): boolean;
+}
 
 /** Options of {@link startHttpGateway}. */
 export interface HttpGatewayOptions {
@@ -33,16 +38,12 @@ export interface HttpGatewayOptions {
   readonly allowedSites?: readonly string[];
   /** The URL advertised to etcd clients. The node is not ready until the member list contains it. */
   readonly clientUrl?: string | undefined;
-  /** Enables the dashboard. Default: disabled. */
-  readonly live?: LiveOptions | undefined;
+  /** Further routes, such as the dashboard's. They are disposed when the port closes. */
+  readonly routes?: HttpRoutes | undefined;
   /** Enables TLS. Clients must present a certificate, except for health probes. */
   readonly credentials?: Credentials | undefined;
   /** With TLS, serves `/metrics` to clients that present no certificate. Default: false. */
   readonly publicMetrics?: boolean | undefined;
-  /** Whether connections between nodes use TLS. Default: false. */
-  readonly hasSecurePeers?: boolean | undefined;
-  /** Receives changes made through the dashboard, and failed logins. */
-  readonly audit?: Audit | undefined;
   /** The maximum number of concurrent connections. Default: 10,000. */
   readonly connectionsMax?: number | undefined;
 }
@@ -151,13 +152,13 @@ function refusal(error: NodeJS.ErrnoException): string {
 /** Starts a node's HTTP port. Rejects with an error that names the address if it cannot be bound. */
 export async function startHttpGateway(core: Core, options: HttpGatewayOptions): Promise<HttpGateway> {
   checkSites(options.allowedSites);
-  const live = options.live === undefined ? undefined : new LivePages(core, options.live, options);
+  const { routes } = options;
   const publicPaths = options.publicMetrics === true ? ['/metrics'] : [];
   let sites: Sites;
   const server = createServer(TCP_KEEP_ALIVE, (request, response) => {
     const refuse = (status: number, reason: string): void => send(request, response, text(`${reason}\n`, status));
     if (guard(sites, request, response, refuse, publicPaths)) return;
-    if (live?.answer(pathOf(request.url ?? '/'), request, response) !== true) answer(request, response, core, options);
+    if (routes?.answer(pathOf(request.url ?? '/'), request, response) !== true) answer(request, response, core, options);
   });
   const places = new ConnectionLimiter(options.connectionsMax);
   const warn = rateLimitedWarning(options.log);
@@ -190,7 +191,7 @@ export async function startHttpGateway(core: Core, options: HttpGatewayOptions):
       const closed = new Promise<void>((resolve) => server.close(() => resolve()));
       server.closeAllConnections();
       secured?.[Symbol.dispose]();
-      await live?.[Symbol.asyncDispose]();
+      await routes?.[Symbol.asyncDispose]();
       await closed;
     },
   };

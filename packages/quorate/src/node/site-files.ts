@@ -1,7 +1,7 @@
 /** Loads the static files of the lab, which `quorate lab` and every node's HTTP port serve. */
 import { readdir, readFile } from 'node:fs/promises';
 import { extname } from 'node:path';
-import type { SiteFile } from '@quorate/gateways/http';
+import type { SiteFile } from '@quorate/dashboard/cluster-api';
 import { SITE, SITE_POLICY } from '@quorate/lab';
 
 const TYPES: Readonly<Record<string, string>> = {

@@ -14,6 +14,7 @@ import type { Coordinator } from '@quorate/engines';
 import { type Env, NetError } from '@quorate/env';
 import { Credentials, createNodeEnv } from '@quorate/env/node';
 import { startEtcdGateway } from '@quorate/gateways/etcd';
+import { LivePages } from '@quorate/dashboard/cluster-api';
 import { isSite, startHttpGateway } from '@quorate/gateways/http';
 import { startKvConnectGateway } from '@quorate/gateways/kv-connect';
 import { startRedisGateway } from '@quorate/gateways/redis';
@@ -221,7 +222,11 @@ export async function startWith(given: StartNodeSettings, listeners: Listeners |
     const sites = [...allowedSites, formatAddress({ host: found, port })].filter(isSite);
     const { connectionsMax, etcdVersion } = settings;
     const gateway = {
-      ...{ log: env.log, allowedSites: sites, clientUrl: clientUrls[0], connectionsMax, audit },
+      log: env.log,
+ allowedSites: sites,
+ clientUrl: clientUrls[0],
+ connectionsMax,
+ audit,
       hasSecurePeers: isSecure,
     };
     const ownOf = (isSecure: boolean) => (isSecure ? (listenerTls ?? credentials) : undefined);
@@ -240,7 +245,7 @@ export async function startWith(given: StartNodeSettings, listeners: Listeners |
         ...httpListener,
         credentials: own,
         publicMetrics: settings.publicMetrics,
-        live,
+        routes: live && new LivePages(node.core, live, gateway),
         metrics,
       });
       started.push(http);

@@ -6,7 +6,7 @@ import type { Core } from '@quorate/cluster/core';
 import { CRDT_DIRECTORY } from '@quorate/cluster/node';
 import { DataClient, DataNode, StoreDisk } from '@quorate/cluster/store';
 import type { NodeEnv } from '@quorate/env/node';
-import type { LiveData } from '@quorate/gateways/http';
+import type { LiveData } from '@quorate/dashboard/cluster-api';
 import type { NodeSettings } from '../config/node-settings.ts';
 import { SettingsError } from '../config/settings-error.ts';
 import { tlsOptionsOf } from '../config/tls-settings.ts';

@@ -89,7 +89,9 @@ async function fromRedis(flags: TransferFlags): Promise<number> {
   const interrupted = new AbortController();
   process.once('SIGINT', () => interrupted.abort());
   try {
-    print(await (await import('./import-redis.ts')).importRedis({ ...flags, fromRedis, toRedis }, interrupted.signal));
+    // Only this command loads the Redis client.
+    const { importRedis } = await import('./import-redis.ts');
+    print(await importRedis({ ...flags, fromRedis, toRedis }, interrupted.signal));
     return 0;
   } catch (error) {
     if (!interrupted.signal.aborted) throw error;

@@ -1,6 +1,6 @@
 /** `quorate check`: checks recorded histories for linearizability or for transaction anomalies. */
 import { readFile, writeFile } from 'node:fs/promises';
-import { decodeText } from '@quorate/env/node';
+import { checkDecoded, decodeText } from '@quorate/env/node';
 import {
   type CheckResult,
   checkHistory,
@@ -126,7 +126,7 @@ function misuse(
 }
 
 /** The checkers only compare values, so any single-byte encoding gives the same verdict. */
-const load = async (file: string): Promise<string> => decodeText(await readFile(file));
+const load = async (file: string): Promise<string> => checkDecoded(decodeText(await readFile(file)));
 
 async function checkFile(file: string, model: ModelName, timeoutSeconds: number): Promise<Checked> {
   try {

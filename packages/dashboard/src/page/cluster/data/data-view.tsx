@@ -1,4 +1,4 @@
-import type { DataProcess, DataStatus } from '@quorate/gateways/http';
+import type { DataProcess, DataStatus } from '../../../cluster/api/data-view.ts';
 import { Partitions } from '@quorate/lab/parts';
 import type { JSX } from 'preact';
 import { List, Polled } from '../list.tsx';

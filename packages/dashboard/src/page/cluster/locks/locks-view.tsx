@@ -1,4 +1,4 @@
-import type { LocksPage, LockView } from '@quorate/gateways/internal';
+import type { LocksPage, LockView } from '../../../cluster/api/locks-page.ts';
 import type { JSX } from 'preact';
 import { fromBase64, readable } from '../calls/key.ts';
 import { formatLeaseId, TimeToLive } from '../leases/lease-cells.tsx';

@@ -1,5 +1,5 @@
 import type { RangeNodeStatus } from '@quorate/cluster/ranges';
-import type { RangeRow, RangesPage } from '@quorate/gateways/internal';
+import type { RangeRow, RangesPage } from '../../../cluster/api/ranges-page.ts';
 import { countOf } from '@quorate/lab/parts';
 import type { JSX } from 'preact';
 import { ResponseError, read } from '../calls/calls.ts';

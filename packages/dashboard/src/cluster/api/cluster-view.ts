@@ -1,6 +1,6 @@
 /** Collects the status of all members on one node, because the dashboard may only call the node that serves it. */
 import type { Core, CoreStatus, MemberStatus, StopAdvice, StoreHealth } from '@quorate/cluster/core';
-import { nodeStatus } from '../status.ts';
+import { nodeStatus } from '@quorate/gateways/internal';
 import { StatusCache } from './status-cache.ts';
 
 /** The response of `/cluster`. */

@@ -2,19 +2,19 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Audit, Core } from '@quorate/cluster/core';
 import type { Log } from '@quorate/env';
-import { audited } from '../../etcd/audit/audited.ts';
-import type { Method } from '../../etcd/grpc/method.ts';
-import type { GrpcServerOptions } from '../../etcd/grpc/server-options.ts';
-import { serveJson } from '../../etcd/http1/json-gateway.ts';
-import { JSON_ROUTES } from '../../etcd/http1/routes.ts';
-import { MethodsByCaller } from '../../etcd/methods-by-caller.ts';
-import { Headers } from '../../etcd/services/call-support.ts';
-import { clusterService } from '../../etcd/services/cluster.ts';
-import { kvService } from '../../etcd/services/kv.ts';
-import { leaseService } from '../../etcd/services/lease.ts';
-import { maintenanceService } from '../../etcd/services/maintenance.ts';
-import { watchService } from '../../etcd/services/watch.ts';
-import { toGrpcError } from '../../etcd/translate/errors.ts';
+import { audited } from '../etcd/audit/audited.ts';
+import type { Method } from '../etcd/grpc/method.ts';
+import type { GrpcServerOptions } from '../etcd/grpc/server-options.ts';
+import { serveJson } from '../etcd/http1/json-gateway.ts';
+import { JSON_ROUTES } from '../etcd/http1/routes.ts';
+import { MethodsByCaller } from '../etcd/methods-by-caller.ts';
+import { Headers } from '../etcd/services/call-support.ts';
+import { clusterService } from '../etcd/services/cluster.ts';
+import { kvService } from '../etcd/services/kv.ts';
+import { leaseService } from '../etcd/services/lease.ts';
+import { maintenanceService } from '../etcd/services/maintenance.ts';
+import { watchService } from '../etcd/services/watch.ts';
+import { toGrpcError } from '../etcd/translate/errors.ts';
 
 /** The read-only calls. Every other call is treated as a write. */
 const READS: ReadonlySet<string> = new Set([

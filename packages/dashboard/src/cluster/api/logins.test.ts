@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { type CoreNode, startCoreNode } from '@quorate/cluster/node';
 import { createNodeEnv } from '@quorate/env/node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type HttpGateway, startHttpGateway } from '../server.ts';
+import { LivePages } from './live-pages.ts';
+import { type HttpGateway, startHttpGateway } from '@quorate/gateways/http';
 
 const log = { debug() {}, info() {}, warn() {}, error() {} };
 const env = createNodeEnv({ log: { level: 'error' } });
@@ -29,7 +30,7 @@ beforeAll(async () => {
     ...listen,
     log,
     hasSecurePeers: true,
-    live: { env, ranges: node.ranges, file: async () => undefined },
+    routes: new LivePages(node.core, { env, ranges: node.ranges, file: async () => undefined }, { log: env.log }),
   });
   url = `http://127.0.0.1:${gateway.address.port}`;
   const users = node.core.users!;

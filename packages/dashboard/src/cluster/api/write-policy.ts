@@ -1,6 +1,6 @@
 /** Decides which requests to the HTTP port may change the cluster. */
 import type { IncomingMessage } from 'node:http';
-import { Sites } from '../sites.ts';
+import { Sites } from '@quorate/gateways/internal';
 
 const LOOPBACK = /^(?:::1|(?:::ffff:)?127(?:\.\d{1,3}){3})$/;
 /** Headers that proxies add. With a proxy, the remote address does not identify the client. */

@@ -4,7 +4,7 @@ import type { ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { type Core, CoreError } from '@quorate/cluster/core';
-import { storesOf } from '../health.ts';
+import { storesOf } from '@quorate/gateways/internal';
 
 export interface BackupStatus {
   readonly sentBytes: number;
