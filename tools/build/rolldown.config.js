@@ -40,12 +40,12 @@ const { dependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'ut
 const OPTIONAL_IMPORTS = ['@node-rs/xxhash', '@opentelemetry/api'];
 
 /**
- * Whether an import names a built-in module, or a third-party package that is not inlined. `@exodus/bytes` has only ES
- * modules, which the CommonJS files could not load in Jest.
+ * Whether an import names a built-in module, or a third-party package that is not inlined. `@exodus/bytes` and
+ * `devalue` have only ES modules, which the CommonJS files could not load in Jest.
  *
  * @param {string} id
  */
-const isForeign = (id) => !isAbsolute(id) && !/^(\.|@quorate\/|@exodus\/bytes\/)/.test(id);
+const isForeign = (id) => !isAbsolute(id) && !/^(\.|@quorate\/|@exodus\/bytes\/|devalue$)/.test(id);
 
 /** Maps output names to compiled files. @param {'.js' | '.d.ts'} extension @returns {Record<string, string>} */
 const entryPoints = (extension) => ({
@@ -202,7 +202,7 @@ async function eagerModules() {
 /** Returns the name of a module's chunk, or null to let Rolldown choose. @param {string} id */
 function chunkOf(id) {
   const [top, name, , folder, file] = relative(ROOT, id).split(/[\\/]/);
-  if (top === 'node_modules') return 'env-node';
+  if (name === '@exodus') return 'env-node';
   if (top !== 'packages' || name === undefined || CHUNK_PER_ENTRY.includes(name)) return null;
   return file !== undefined && CHUNK_PER_FOLDER.includes(name) ? `${name}-${folder}` : name;
 }

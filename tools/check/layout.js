@@ -19,7 +19,10 @@ export const MAY_IMPORT = {
   adapters: { code: ['patterns'], tests: [] },
   scenarios: { code: ['patterns', 'env', 'sim', 'cluster'], tests: [] },
   lab: { code: ['patterns', 'env', 'sim', 'cluster', 'scenarios'], tests: [] },
-  dashboard: { code: ['patterns', 'env', 'cluster', 'gateways', 'engines', 'services', 'actors', 'lab'], tests: ['sim'] },
+  dashboard: {
+    code: ['patterns', 'env', 'cluster', 'gateways', 'engines', 'services', 'actors', 'lab'],
+    tests: ['sim'],
+  },
   quorate: {
     code: [
       'patterns',
@@ -163,6 +166,7 @@ export const IN_ONE_FILE = {
     'is bundled with its library into the command, by tools/build/rolldown.config.js',
   'packages/cli/src/commands/support/columns.ts': 'is bundled with its library into the command',
   'packages/cli/src/transfer/redis-connection.ts': 'is bundled with its library into the command',
+  'packages/engines/src/runtime/values/': 'is bundled with its library, which Jest could not load as an ES module',
   'packages/env/src/node/text-encoding.ts': 'is bundled with its library, which Jest could not load as an ES module',
   'packages/lab/src/page/': 'bundled into index.js by tools/lab/main.js',
   'packages/lab/src/learn/': 'bundled into learn.js and transfer-worker.js by tools/lab/main.js',

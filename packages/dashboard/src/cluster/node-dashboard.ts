@@ -1,10 +1,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { quorate } from '@quorate/engines/quorate';
-import type { DashboardVisit, LiveDashboard } from './api/live-pages.ts';
 import { DashboardApi } from '../api.ts';
 import { handlerOf } from '../http/frameworks.ts';
 import { Router } from '../http/router.ts';
 import type { Shared } from '../section.ts';
+import type { DashboardVisit, LiveDashboard } from './api/live-pages.ts';
 import { coreClient } from './core-client.ts';
 
 /** Longer than the timeout of a view, so that no request loses its coordinator. */

@@ -1,6 +1,7 @@
 /** The status of a cluster, for the server and the page alike. */
-import type { MemberView as Member, ClusterStatus as Members } from './api/cluster-view.ts';
+
 import type { BackupStatus } from './api/backups.ts';
+import type { MemberView as Member, ClusterStatus as Members } from './api/cluster-view.ts';
 
 export type { Member };
 

@@ -1,6 +1,6 @@
+import { LivePages } from '@quorate/dashboard/cluster-api';
 import { createNodeEnv } from '@quorate/env/node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { LivePages } from '@quorate/dashboard/cluster-api';
 import { FakeCore } from '../etcd/testing/fake-core.fixture.ts';
 import { type HttpGateway, startHttpGateway } from './server.ts';
 
@@ -13,7 +13,12 @@ let url: string;
 beforeAll(async () => {
   const file = async (name: string) =>
     name === 'live.html' ? { body: Buffer.from('<p>here'), headers: { 'content-type': 'text/html' } } : undefined;
-  gateway = await startHttpGateway(fake.core, { host: '127.0.0.1', port: 0, log, routes: new LivePages(fake.core, { env, file }, { log }) });
+  gateway = await startHttpGateway(fake.core, {
+    host: '127.0.0.1',
+    port: 0,
+    log,
+    routes: new LivePages(fake.core, { env, file }, { log }),
+  });
   url = `http://127.0.0.1:${gateway.address.port}`;
 });
 afterAll(async () => {

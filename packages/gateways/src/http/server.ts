@@ -158,7 +158,8 @@ export async function startHttpGateway(core: Core, options: HttpGatewayOptions):
   const server = createServer(TCP_KEEP_ALIVE, (request, response) => {
     const refuse = (status: number, reason: string): void => send(request, response, text(`${reason}\n`, status));
     if (guard(sites, request, response, refuse, publicPaths)) return;
-    if (routes?.answer(pathOf(request.url ?? '/'), request, response) !== true) answer(request, response, core, options);
+    if (routes?.answer(pathOf(request.url ?? '/'), request, response) !== true)
+      answer(request, response, core, options);
   });
   const places = new ConnectionLimiter(options.connectionsMax);
   const warn = rateLimitedWarning(options.log);

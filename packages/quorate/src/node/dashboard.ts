@@ -1,5 +1,5 @@
-import type { NodeEnv } from '@quorate/env/node';
 import type { LiveDashboard, LiveOptions, SiteFile } from '@quorate/dashboard/cluster-api';
+import type { NodeEnv } from '@quorate/env/node';
 import { CLUSTER_BACKUP, withFooter } from './snapshot-file.ts';
 
 interface Site {

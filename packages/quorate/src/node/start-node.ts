@@ -10,11 +10,11 @@ import {
 } from '@quorate/cluster/client';
 import { type CoreNode, logHealth, startCoreNode } from '@quorate/cluster/node';
 import type { DataNode } from '@quorate/cluster/store';
+import { LivePages } from '@quorate/dashboard/cluster-api';
 import type { Coordinator } from '@quorate/engines';
 import { type Env, NetError } from '@quorate/env';
 import { Credentials, createNodeEnv } from '@quorate/env/node';
 import { startEtcdGateway } from '@quorate/gateways/etcd';
-import { LivePages } from '@quorate/dashboard/cluster-api';
 import { isSite, startHttpGateway } from '@quorate/gateways/http';
 import { startKvConnectGateway } from '@quorate/gateways/kv-connect';
 import { startRedisGateway } from '@quorate/gateways/redis';
@@ -223,10 +223,10 @@ export async function startWith(given: StartNodeSettings, listeners: Listeners |
     const { connectionsMax, etcdVersion } = settings;
     const gateway = {
       log: env.log,
- allowedSites: sites,
- clientUrl: clientUrls[0],
- connectionsMax,
- audit,
+      allowedSites: sites,
+      clientUrl: clientUrls[0],
+      connectionsMax,
+      audit,
       hasSecurePeers: isSecure,
     };
     const ownOf = (isSecure: boolean) => (isSecure ? (listenerTls ?? credentials) : undefined);

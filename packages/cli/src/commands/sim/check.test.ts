@@ -44,18 +44,20 @@ describe('the exit status', () => {
     ]);
     expect([status, err]).toEqual([2, [expect.stringContaining('nothing to check')]]);
   });
-  test.each([[1, 'utf8'], [1, 'utf16le'], [2, 'latin1']] as const)(
-    'is %d when values in %s differ only in an accent',
-    async (status, encoding) => {
-      const path = join(directory, encoding);
-      writeFileSync(
-        path,
-        (encoding === 'utf16le' ? '\ufeff' : '') + '0 :invoke :write "é"\r\n0 :ok :write "é"\r\n0 :invoke :read nil\r\n0 :ok :read "è"\r\n',
-        encoding,
-      );
-      expect((await check([path])).status).toBe(status);
-    },
-  );
+  test.each([
+    [1, 'utf8'],
+    [1, 'utf16le'],
+    [2, 'latin1'],
+  ] as const)('is %d when values in %s differ only in an accent', async (status, encoding) => {
+    const path = join(directory, encoding);
+    writeFileSync(
+      path,
+      (encoding === 'utf16le' ? '\ufeff' : '') +
+        '0 :invoke :write "é"\r\n0 :ok :write "é"\r\n0 :invoke :read nil\r\n0 :ok :read "è"\r\n',
+      encoding,
+    );
+    expect((await check([path])).status).toBe(status);
+  });
   test('is 1 when a history is not linearizable, and the output names the operation', async () => {
     const { status, out } = await check([good, bad]);
     expect(status).toBe(1);

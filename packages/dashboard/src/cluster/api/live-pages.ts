@@ -5,9 +5,8 @@ import { type Audit, type AuditEntry, type Core, CoreError } from '@quorate/clus
 import { KvError } from '@quorate/cluster/kv';
 import type { NodeRanges } from '@quorate/cluster/node';
 import type { Log } from '@quorate/env';
-import { queryOf } from '@quorate/gateways/internal';
+import { LiveCalls, queryOf } from '@quorate/gateways/internal';
 import { type BackupKind, Backups, type ToFile } from './backups.ts';
-import { LiveCalls } from '@quorate/gateways/internal';
 import { type ClusterStatus, ClusterView } from './cluster-view.ts';
 import { DataView, type LiveData } from './data-view.ts';
 import { bodyOf } from './json-body.ts';

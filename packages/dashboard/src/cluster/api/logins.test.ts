@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type CoreNode, startCoreNode } from '@quorate/cluster/node';
 import { createNodeEnv } from '@quorate/env/node';
+import { type HttpGateway, startHttpGateway } from '@quorate/gateways/http';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { LivePages } from './live-pages.ts';
-import { type HttpGateway, startHttpGateway } from '@quorate/gateways/http';
 
 const log = { debug() {}, info() {}, warn() {}, error() {} };
 const env = createNodeEnv({ log: { level: 'error' } });
@@ -29,8 +29,11 @@ beforeAll(async () => {
   gateway = await startHttpGateway(node.core, {
     ...listen,
     log,
-    hasSecurePeers: true,
-    routes: new LivePages(node.core, { env, ranges: node.ranges, file: async () => undefined }, { log: env.log }),
+    routes: new LivePages(
+      node.core,
+      { env, ranges: node.ranges, file: async () => undefined },
+      { log, hasSecurePeers: true },
+    ),
   });
   url = `http://127.0.0.1:${gateway.address.port}`;
   const users = node.core.users!;

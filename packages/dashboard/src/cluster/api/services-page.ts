@@ -1,7 +1,7 @@
 /** The response of `/services`: the instances in the cluster's service registry, as the user may read them. */
 import type { Core } from '@quorate/cluster/core';
-import { decodeInstanceRecord, type InstanceStatus, instanceStatus } from '@quorate/patterns/discovery';
 import { INSTANCE_KEYS, prefixRange } from '@quorate/gateways/internal';
+import { decodeInstanceRecord, type InstanceStatus, instanceStatus } from '@quorate/patterns/discovery';
 
 /** An instance has up to two keys among the records: its own, and that of its heartbeat. */
 const KEYS_MAX = 4000;

@@ -1,6 +1,6 @@
-import type { DataProcess, DataStatus } from '../../../cluster/api/data-view.ts';
 import { Partitions } from '@quorate/lab/parts';
 import type { JSX } from 'preact';
+import type { DataProcess, DataStatus } from '../../../cluster/api/data-view.ts';
 import { List, Polled } from '../list.tsx';
 
 const STATES: Readonly<Record<DataProcess['state'], string>> = {

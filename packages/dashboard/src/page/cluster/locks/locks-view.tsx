@@ -1,5 +1,5 @@
-import type { LocksPage, LockView } from '../../../cluster/api/locks-page.ts';
 import type { JSX } from 'preact';
+import type { LocksPage, LockView } from '../../../cluster/api/locks-page.ts';
 import { fromBase64, readable } from '../calls/key.ts';
 import { formatLeaseId, TimeToLive } from '../leases/lease-cells.tsx';
 import { List, Polled } from '../list.tsx';

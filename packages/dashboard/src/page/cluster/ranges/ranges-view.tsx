@@ -1,7 +1,7 @@
 import type { RangeNodeStatus } from '@quorate/cluster/ranges';
-import type { RangeRow, RangesPage } from '../../../cluster/api/ranges-page.ts';
 import { countOf } from '@quorate/lab/parts';
 import type { JSX } from 'preact';
+import type { RangeRow, RangesPage } from '../../../cluster/api/ranges-page.ts';
 import { ResponseError, read } from '../calls/calls.ts';
 import { List, Polled } from '../list.tsx';
 import { formatBytes } from '../status/sizes.ts';
