@@ -1,4 +1,4 @@
-import { type NodeSettings } from 'quorate/internal/config/node-settings';
+import type { NodeSettings } from 'quorate/internal/config/node-settings';
 import { variableName } from '../config/load-settings.ts';
 
 /** Settings for which etcd has no flag. */

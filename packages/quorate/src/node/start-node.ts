@@ -23,7 +23,7 @@ import { loginFrom } from '../client/login.ts';
 import { reachableHost, warnOfNoAddress } from '../config/advertised-host.ts';
 import { historyLimits } from '../config/auto-compaction.ts';
 import type { Listeners } from '../config/listeners.ts';
-import { type NodeSettings } from '../config/node-settings.ts';
+import type { NodeSettings } from '../config/node-settings.ts';
 import { portKeys } from '../config/setting-table.ts';
 import { settingsOf } from '../config/settings.ts';
 import { SettingsError } from '../config/settings-error.ts';

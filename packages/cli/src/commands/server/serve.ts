@@ -1,4 +1,4 @@
-import { type NodeSettings } from 'quorate/internal/config/node-settings';
+import type { NodeSettings } from 'quorate/internal/config/node-settings';
 import { portKeys } from 'quorate/internal/config/setting-table';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { pagesFrom, type RunningNode, startNode } from 'quorate/internal/node/start-node';
