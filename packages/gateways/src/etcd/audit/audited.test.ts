@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { AuditEntry } from '@quorate/cluster/core';
 import { type CoreNode, startCoreNode } from '@quorate/cluster/node';
+import { LivePages } from '@quorate/dashboard/cluster-api';
 import { createNodeEnv } from '@quorate/env/node';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type HttpGateway, startHttpGateway } from '../../http/server.ts';
@@ -33,7 +34,8 @@ beforeAll(async () => {
   node = await startCoreNode(env, { name: 'n', dataDirectory: directory, listen, initialCluster, passwords });
   await (await node.client()).close();
   etcd = await startEtcdGateway(node.core, { ...listen, log, audit });
-  pages = await startHttpGateway(node.core, { ...listen, log, audit, live: { env, file: async () => undefined } });
+  const routes = new LivePages(node.core, { env, file: async () => undefined }, { log, audit });
+  pages = await startHttpGateway(node.core, { ...listen, log, routes });
 });
 afterAll(async () => {
   await etcd.close();

@@ -1,1 +1,22 @@
-export * from '@quorate/env/node';
+export {
+  type Caller,
+  CertificateError,
+  Credentials,
+  type CredentialsOwner,
+  createNodeEnv,
+  type LogFormat,
+  type LogLevel,
+  MD5,
+  type NodeEnv,
+  type NodeEnvOptions,
+  type NodeLogOptions,
+  type Pem,
+  type PemSources,
+  SHA1,
+  SHA256,
+  SharedKeyError,
+  type SharedKeyOptions,
+  SharedKeys,
+  type TlsOptions,
+  type TlsVersion,
+} from '@quorate/env/node';

@@ -1,1 +1,16 @@
-export * from '@quorate/patterns/base';
+export {
+  type Brand,
+  ByteReader,
+  BytesError,
+  ByteWriter,
+  clear,
+  Instant,
+  InvariantError,
+  type Kernel,
+  type KernelRun,
+  type KernelSubject,
+  type RandomNumber,
+  tryKernel,
+  unreachable,
+  WallTime,
+} from '@quorate/patterns/base';

@@ -1,1 +1,20 @@
-export * from '@quorate/patterns/sketches';
+export {
+  BloomFilter,
+  type BloomSize,
+  bloomRate,
+  bloomSize,
+  CountingBloomFilter,
+  type HeavyHitter,
+  QuotientFilter,
+  type QuotientFilterOptions,
+  type QuotientSize,
+  quotientRate,
+  quotientSize,
+  type SketchKey,
+  SpaceSaving,
+  SplitBlockBloomFilter,
+  spaceSavingCounters,
+  splitBlockBlocks,
+  splitBlockBlocksMin,
+  splitBlockRate,
+} from '@quorate/patterns/sketches';

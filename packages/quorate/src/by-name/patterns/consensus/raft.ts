@@ -1,1 +1,18 @@
-export * from '@quorate/patterns/consensus/raft';
+export {
+  type Configuration,
+  type Entry,
+  type HardState,
+  LostDataError,
+  NodeId,
+  Raft,
+  type RaftEffect,
+  type RaftInput,
+  type RaftMessage,
+  type RaftOptions,
+  type RaftRestart,
+  type RaftRole,
+  RaftRules,
+  type RaftStatus,
+  type RefusalReason,
+  type SnapshotMark,
+} from '@quorate/patterns/consensus/raft';
