@@ -37,7 +37,15 @@ describe('the installation', () => {
 
   test('consists of the package and its libraries', () => {
     const names = readdirSync(project.path('node_modules')).filter((name) => !name.startsWith('.'));
-    expect(names).toEqual(['@leichtgewicht', 'bcryptjs', 'commander', 'croner', 'devalue', 'dns-packet', 'quorate']);
+    expect(names).toEqual([
+      '@leichtgewicht',
+      'bcryptjs',
+      'commander',
+      'croner',
+      'dns-packet',
+      'jsonc-parser',
+      'quorate',
+    ]);
     expect(installed('package.json')).not.toContain('@quorate/');
   });
 
