@@ -45,7 +45,7 @@ export class OwnServer {
     await new Promise<void>((resolve, reject) => {
       const hear = (chunk: Buffer): void => {
         printed = (printed + String(chunk)).slice(-4000);
-        if (/ready (?:to accept|for) connections/i.test(printed)) resolve();
+        if (/ready (?:to accept|for) (?:read-only )?connections/i.test(printed)) resolve();
       };
       child.stdout!.on('data', hear);
       child.stderr!.on('data', hear);

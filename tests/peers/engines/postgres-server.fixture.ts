@@ -1,7 +1,8 @@
-import { execFileSync } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { chownSync, existsSync, readdirSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import pg from 'pg';
 import { foldersOnPath, OwnServer } from '../own-server.fixture.ts';
 
@@ -64,6 +65,18 @@ export class PostgresServer extends OwnServer {
       cwd: directory,
       stdio: ['ignore', 'ignore', 'pipe'],
     });
+    await server.begin();
+    return server;
+  }
+
+  /** Starts a standby that streams from `primary`. */
+  static async standby(programs: string, primary: { host: string; port: number }): Promise<PostgresServer> {
+    const server = new PostgresServer(await OwnServer.place('postgres'));
+    server.#programs = programs;
+    const { directory } = server;
+    const source = ['-h', primary.host, '-p', String(primary.port), '-U', 'postgres'];
+    const flags = ['-D', join(directory, 'data'), '--write-recovery-conf', '--no-sync', '--checkpoint=fast', ...source];
+    await promisify(execFile)(join(programs, 'pg_basebackup'), flags, { ...unprivileged(directory), cwd: directory });
     await server.begin();
     return server;
   }

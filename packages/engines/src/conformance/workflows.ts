@@ -1,66 +1,10 @@
 /** Cases for workflows: first those that call a `JournalStore` directly, then whole runs. */
-import type { JournalRead, JournalStore } from '../ports/journal-store.ts';
-import type { QueueClaim, QueueOutcome } from '../ports/queue-store.ts';
+import type { QueueOutcome } from '../ports/queue-store.ts';
 import { randomId } from '../runtime/random-id.ts';
 import { expectCode, expectEqual, expectThat } from './expect.ts';
-import { type QueueWorld, queueCase } from './queue-case.ts';
-import { COMPLETE, HOUR_MS, keyed, ManualWorker } from './queue-worker.ts';
-import { type EngineCase, hasOneWriter, withClients } from './subject.ts';
-
-/** Calls a `JournalStore` with values in the place of JSON text. */
-class Lists {
-  readonly #store: JournalStore<unknown>;
-  readonly #queue: string;
-
-  constructor({ client, queue }: QueueWorld) {
-    this.#store = client.shared.backend.queues as JournalStore<unknown>;
-    this.#queue = queue.name;
-  }
-
-  async append(...writes: [job: QueueClaim | undefined, position: number, value: unknown][]): Promise<unknown[]> {
-    const all = writes.map(([job, position, value]) => ({
-      id: job!.id,
-      claimId: job!.claimId,
-      position,
-      record: JSON.stringify(value),
-    }));
-    return (await this.#store.append(this.#queue, all, HOUR_MS)).map((length) => length ?? 'refused');
-  }
-
-  post(ids: readonly (string | undefined)[], value: unknown, isUrgent = false): Promise<readonly boolean[]> {
-    return this.#store.post(
-      this.#queue,
-      ids.map((id) => ({ id: id!, record: JSON.stringify(value), isUrgent })),
-    );
-  }
-
-  async read(id: string | undefined, list: JournalRead['list'], from = 0): Promise<unknown[]> {
-    const { records, complete } = await this.#store.load(this.#queue, [{ id: id!, list, from }]);
-    const values = records[0]!.map((record) => JSON.parse(record));
-    expectThat(complete === 1 || values.length > 0, 'an incomplete page is empty');
-    return complete === 1 ? values : [...values, ...(await this.read(id, list, from + values.length))];
-  }
-}
-
-function workflowCase(name: string, run: (world: QueueWorld) => Promise<void>): EngineCase {
-  return {
-    name: `workflow: ${name}`,
-    async run(subject) {
-      let isSupported = false;
-      await withClients(subject, 1, async ({ shared }) => {
-        isSupported = shared.backend.queues?.append !== undefined;
-        if (!isSupported)
-          await expectCode(async () => shared.workflow('x', async () => {}), 'unsupported', 'workflow()');
-      });
-      if (isSupported) await queueCase(name, run).run(subject);
-    },
-  };
-}
-
-const listCase = (
-  name: string,
-  run: (worker: ManualWorker, lists: Lists, world: QueueWorld) => Promise<void>,
-): EngineCase => workflowCase(name, (world) => run(new ManualWorker(world), new Lists(world), world));
+import { COMPLETE, HOUR_MS, keyed } from './queue-worker.ts';
+import { type EngineCase, hasOneWriter } from './subject.ts';
+import { listCase, workflowCase } from './workflow-case.ts';
 
 const suspend = (inboxSeen: number): QueueOutcome => ({
   kind: 'release',
@@ -108,7 +52,7 @@ export const workflowCases: readonly EngineCase[] = [
     await lists.post([after!.id], 1);
     const [again] = await worker.expect('after', 'the job that got a message');
     expectEqual(again!.attempt, 1, 'the attempt after a suspension');
-    await lists.post([later], 2, true);
+    await lists.post([later], 2, { isUrgent: true });
     await worker.expect('later', 'a new job after an urgent message');
     expectEqual(await lists.read(later, 'inbox'), [1, 2], 'the inbox');
   }),
@@ -135,7 +79,7 @@ export const workflowCases: readonly EngineCase[] = [
       expectEqual(jobs.length, 2, `the jobs that are awake in round ${round}`);
       const ids = jobs.map(({ id }) => id);
       const suspensions = jobs.map((job) => worker.settle(job, suspend(2 * round)));
-      await Promise.all([lists.post(ids, round), ...suspensions, lists.post(ids.toReversed(), round)]);
+      await Promise.all([lists.post(ids, round), ...suspensions, lists.post(ids.toReversed(), `${round}`)]);
       expectEqual((await lists.read(ids[0], 'inbox')).length, 2 * round + 2, 'the length of an inbox');
     }
   }),
@@ -154,7 +98,7 @@ export const workflowCases: readonly EngineCase[] = [
       expectEqual({ state, result }, { state: 'cancelled', result: 'why' }, 'an abandoned job');
       expectEqual(
         await lists.post([...ids, randomId(subject.env)], 2),
-        [false, false, true, false],
+        ['ended', 'ended', 'stuck', 'ended'],
         'the accepted messages',
       );
       expectEqual((await queue.get(dead!.id))?.state, 'dead', 'a dead letter after a message');

@@ -10,16 +10,50 @@ export interface JournalWrite {
   readonly position: number;
   /** JSON text of up to 800 KiB. */
   readonly record: string;
+  /**
+   * The last record that the writer has read from the inbox, exactly as `load` returned it. After a failover, another
+   * may be in its place. A store that never loses an acknowledged write need not check it.
+   */
+  readonly lastRead?: { readonly position: number; readonly record: string } | undefined;
+  /** Whether the inbox refuses signals from now on. Never set for `appendWithin`. */
+  readonly closesInbox?: boolean | undefined;
 }
+
+/** The signals in an {@link InboxWrite}. The store keeps their totals for each job. */
+export interface InboxSignals {
+  /** Their number. */
+  readonly count: number;
+  /** Their size. */
+  readonly sizeBytes: number;
+  /** The limit of the total number. */
+  readonly countMax: number;
+  /** The limit of the total size. */
+  readonly sizeMaxBytes: number;
+  /** Stores them even if the inbox is closed or the job has finished. */
+  readonly isLate: boolean;
+}
+
+/**
+ * What has become of an {@link InboxWrite}.
+ *
+ * - `stored`: the record is in the inbox.
+ * - `stuck`: likewise, and the job is a dead letter.
+ * - `ended`: the job does not exist, is completed or cancelled, or has closed its inbox to signals.
+ * - `full`: the signals would exceed a limit.
+ * - `locked`: another transaction has locked the job. Repeat the write, although it may have been stored.
+ */
+export type InboxResult = 'stored' | 'stuck' | 'ended' | 'full' | 'locked';
 
 /** One record for the inbox of a job. */
 export interface InboxWrite {
   /** The id of the job. */
   readonly id: string;
-  /** JSON text of up to 800 KiB. */
+  /** JSON text of up to 800 KiB. It differs from that of every concurrent write, so a store can recognise it. */
   readonly record: string;
   /** Whether it also ends the delay of a job that has never been claimed. */
   readonly isUrgent: boolean;
+  /** Set if the record consists of signals. */
+  readonly signals?: InboxSignals | undefined;
 }
 
 /** Asks for the records of one list, from a position to the end. */
@@ -42,15 +76,15 @@ export interface JournalPage {
 
 /**
  * The methods of a `QueueStore` that workflows need. Each job has a journal, which only the holder of its claim can
- * extend, and an inbox, which anyone can. Both are deleted with the job. A job occurs once at most in a write. Such
- * a job reports no progress, so a store may use that field.
+ * extend, and an inbox, which anyone can. Both are deleted with the job. A job occurs once at most in a write.
  *
- * A store with these methods must also honour `inboxSeen` and `isAbandoned` in a `QueueOutcome`.
+ * A store with these methods must also honour `follows`, `inboxSeen` and `isAbandoned` in a `QueueOutcome`.
  */
 export interface JournalStore<Tx = never> {
   /**
-   * Stores each record if its job is running under that claim and has not been cancelled, checked atomically. A
-   * position that is taken stays as it is, so the call can be repeated. The job's crashes start from 0 again.
+   * Stores each record if its job is running under that claim and has not been cancelled, the journal has the record
+   * before it, and the inbox has `lastRead`, all checked atomically. A position that is taken stays as it is, so the
+   * call can be repeated. The job's crashes start from 0 again.
    *
    * Returns for each write the length of the job's inbox, or undefined if the write was refused.
    *
@@ -66,9 +100,13 @@ export interface JournalStore<Tx = never> {
   appendWithin?(tx: Tx, queue: string, write: JournalWrite, idleMaxMs: number): Promise<boolean>;
   /**
    * Appends each record to the inbox of its job, and atomically ends the job's delay if it has been claimed before.
-   * Returns false for a job that does not exist, or is completed or cancelled.
+   * It does not wait for a locked job, which would delay the other writes.
    */
-  post(queue: string, writes: readonly InboxWrite[]): Promise<readonly boolean[]>;
+  post(queue: string, writes: readonly InboxWrite[]): Promise<readonly InboxResult[]>;
   /** Reads lists in order, until the page has a few megabytes. */
   load(queue: string, reads: readonly JournalRead[]): Promise<JournalPage>;
+  /** Returns the ids of the first unfinished jobs of an ordered key, in order. For backends with transactions. */
+  jobsOfKey?(queue: string, key: string, limit: number): Promise<readonly string[]>;
+  /** Returns the payload of a job that `tx` has just added, or found to exist. For backends with transactions. */
+  payloadWithin?(tx: Tx, queue: string, id: string): Promise<string | undefined>;
 }

@@ -93,7 +93,10 @@ export interface QueueClaim {
  * - `fail`: the job becomes a dead letter.
  * - `release`: the attempt does not count. The job keeps its key's slot. Without a delay it goes back to the front.
  */
-export type QueueOutcome =
+export type QueueOutcome = {
+  /** Set only for a {@link JournalStore}. */
+  readonly follows?: ListLengths | undefined;
+} & (
   | {
       readonly kind: 'complete';
       readonly result: string | undefined;
@@ -120,7 +123,16 @@ export type QueueOutcome =
       readonly dedupeKey?: string | undefined;
       /** The delay is ignored if the job's inbox has more records than this. Set only for a {@link JournalStore}. */
       readonly inboxSeen?: number | undefined;
-    };
+    }
+);
+
+/** The lists of a job as its worker knows them. A settlement is rejected unless it follows what is stored. */
+export interface ListLengths {
+  /** The journal must have at least this many records. It has fewer if a failover has lost some. */
+  readonly journal: number;
+  /** The inbox must have at most this many records. */
+  readonly inbox?: number | undefined;
+}
 
 /** The end of one claim. It has no effect unless the job is still running under that claim. */
 export type QueueSettlement = QueueClaim & QueueOutcome;

@@ -51,6 +51,8 @@ export interface SyncStores {
     complete(queue: string, claim: QueueClaim, result: string | undefined): boolean;
     /** Stores a record of a job's journal, like `appendWithin`. Required if the store has journals. */
     append?(queue: string, write: JournalWrite): boolean;
+    /** Returns the payload of a job, like `payloadWithin`. Required if the store has journals. */
+    payload?(queue: string, id: string): string | undefined;
   };
 }
 

@@ -38,6 +38,10 @@ export interface Job {
   readonly version?: number | undefined;
   /** Set if its id was derived from a name. */
   readonly named?: true | undefined;
+  /** The number and the size of the signals in its inbox, and whether that refuses further ones. */
+  readonly signals?: number | undefined;
+  readonly signalBytes?: number | undefined;
+  readonly closed?: true | undefined;
 }
 
 export const hex = (value: number, digits: number): string => value.toString(16).padStart(digits, '0');

@@ -1,38 +1,71 @@
 /** The rules of a job's journal and inbox. See `JournalStore`. */
-import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../ports/journal-store.ts';
+import type { InboxResult, InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../ports/journal-store.ts';
+import { type InboxState, inboxResultOf, isStored } from '../support/inbox-results.ts';
 import { pageOf } from '../support/journal-pages.ts';
 import type { Job } from './job.ts';
+import { rangeOf, turnPrefix } from './job-table.ts';
 import type { QueueModel } from './queue-model.ts';
 import { type Moment, scheduled } from './transitions.ts';
 
 /** Returns undefined if the write is refused, and the job itself if the position is taken. */
-export function appended(job: Job, { claimId, position }: JournalWrite): Job | undefined {
-  if (job.claim !== claimId || job.cancelling) return undefined;
-  return position < (job.journal ?? 0) ? job : { ...job, journal: position + 1, crashes: 0 };
+export function appended(job: Job, { claimId, position, lastRead, closesInbox }: JournalWrite): Job | undefined {
+  const length = job.journal ?? 0;
+  if (job.claim !== claimId || job.cancelling || position > length) return undefined;
+  if (lastRead !== undefined && lastRead.position >= (job.inbox ?? 0)) return undefined;
+  if (position < length) return job;
+  const next = { ...job, journal: position + 1, crashes: 0 };
+  return closesInbox ? { ...next, closed: true } : next;
 }
 
-export function posted(before: Job, { isUrgent }: InboxWrite, at: Moment): Job | undefined {
-  if (before.stage === 'completed' || before.stage === 'cancelled') return undefined;
-  const job = { ...before, inbox: (before.inbox ?? 0) + 1 };
+export const inboxStateOf = ({ stage, closed, signals = 0, signalBytes = 0 }: Job): InboxState => ({
+  stage,
+  isClosed: closed === true,
+  signals,
+  signalBytes,
+});
+
+/** Returns undefined if the write is refused. */
+export function posted(before: Job, write: InboxWrite, at: Moment): Job | undefined {
+  const state = inboxStateOf(before);
+  if (!isStored(inboxResultOf(state, write))) return undefined;
+  const { signals, isUrgent } = write;
+  const job = {
+    ...before,
+    inbox: (before.inbox ?? 0) + 1,
+    ...(signals && { signals: state.signals + signals.count, signalBytes: state.signalBytes + signals.sizeBytes }),
+  };
   return job.stage === 'delayed' && (isUrgent || job.started !== undefined) ? scheduled(job, at.now, at) : job;
 }
 
 /** Returns the job as it is afterwards, and whether the record is new. */
 export function append({ table }: QueueModel, write: JournalWrite): { job: Job; isNew: boolean } | undefined {
-  const before = table.get(write.id);
+  const { id, position, record, lastRead } = write;
+  const before = table.get(id);
   const job = before && appended(before, write);
-  if (job !== undefined && job !== before) {
+  if (job === undefined) return undefined;
+  if (lastRead !== undefined && table.record(id, 'inbox', lastRead.position) !== lastRead.record) return undefined;
+  if (job !== before) {
     table.put(job);
-    table.putRecord(job.id, 'journal', write.position, write.record);
+    table.putRecord(id, 'journal', position, record);
   }
-  return job && { job, isNew: job !== before };
+  return { job, isNew: job !== before };
 }
 
-export function post(model: QueueModel, write: InboxWrite): boolean {
-  const [job] = model.change(model.load([write.id]), (before, at) => posted(before, write, at));
+export function post(model: QueueModel, write: InboxWrite): InboxResult {
+  const found = model.load([write.id]);
+  const [job] = model.change(found, (before, at) => posted(before, write, at));
   if (job !== undefined) model.table.putRecord(job.id, 'inbox', job.inbox! - 1, write.record);
-  return job !== undefined;
+  return inboxResultOf(found[0] && inboxStateOf(found[0]), write);
 }
+
+export const jobsOfKey = ({ table }: QueueModel, key: string, limit: number): string[] =>
+  (['slot', 'line'] as const)
+    .flatMap((turn) => table.scan(rangeOf('turn', turnPrefix(turn, key)), limit))
+    .slice(0, limit)
+    .map(({ id }) => id);
+
+export const payload = ({ table }: QueueModel, id: string): string | undefined =>
+  table.get(id) && table.value(id, 'data');
 
 export function load({ table }: QueueModel, reads: readonly JournalRead[]): JournalPage {
   function* rows(): Generator<[number, string]> {

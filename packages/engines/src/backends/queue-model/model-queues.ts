@@ -1,4 +1,4 @@
-import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../ports/journal-store.ts';
+import type { InboxResult, InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../ports/journal-store.ts';
 import type {
   EndedJobState,
   NewQueueJob,
@@ -121,12 +121,20 @@ export abstract class ModelQueues<Tx = never> implements QueueStore<Tx> {
     );
   }
 
-  post(queue: string, writes: readonly InboxWrite[]): Promise<readonly boolean[]> {
+  post(queue: string, writes: readonly InboxWrite[]): Promise<readonly InboxResult[]> {
     return this.write(queue, (model) => writes.map((write) => journals.post(model, write)));
   }
 
   async load(queue: string, reads: readonly JournalRead[]): Promise<JournalPage> {
     return this.transact(queue, 'read', (model) => journals.load(model, reads));
+  }
+
+  async jobsOfKey(queue: string, key: string, limit: number): Promise<readonly string[]> {
+    return this.transact(queue, 'read', (model) => journals.jobsOfKey(model, key, limit));
+  }
+
+  async payloadWithin(tx: Tx, queue: string, id: string): Promise<string | undefined> {
+    return this.transact(queue, 'read', (model) => journals.payload(model, id), tx);
   }
 
   wakeups(queue: string, signal: AbortSignal): AsyncIterable<void> {

@@ -107,6 +107,9 @@ export function renewed(job: Job, claim: QueueClaim, ttlMs: number, { now }: Mom
 
 export function settled(before: Job, settlement: QueueSettlement, at: Moment): Job | undefined {
   if (before.claim !== settlement.claimId) return undefined;
+  const { follows } = settlement;
+  if (follows && ((before.journal ?? 0) < follows.journal || (before.inbox ?? 0) > (follows.inbox ?? Infinity)))
+    return undefined;
   const job: Job = {
     ...before,
     progress: settlement.progress ?? before.progress,

@@ -10,7 +10,7 @@ import { driverOf } from './driver/drivers.ts';
 import { checkFence, isHeld } from './leases.ts';
 import { appendToLog, readLog, removeLog, sqliteLogs } from './logs.ts';
 import { appendMessages } from './outboxes.ts';
-import { addJobs, appendRecord, completeJob } from './queues/queues.ts';
+import { addJobs, appendRecord, completeJob, payloadOf } from './queues/queues.ts';
 import { getRecord, putRecord, type Runner, removeIfOver, SqliteRecords } from './records.ts';
 import { appendEvents, swapRecord } from './streams.ts';
 
@@ -52,7 +52,12 @@ export class SqliteTransactions implements SyncTransactions<SqliteDatabase> {
       logs: { append: bound(appendToLog), read: bound(readLog), remove: bound(removeLog) },
       streams: { append: bound(appendEvents), swap: bound(swapRecord) },
       outboxes: { append: bound(appendMessages) },
-      queues: { add: bound(addJobs), complete: bound(completeJob), append: bound(appendRecord) },
+      queues: {
+        add: bound(addJobs),
+        complete: bound(completeJob),
+        append: bound(appendRecord),
+        payload: bound(payloadOf),
+      },
     };
   }
 

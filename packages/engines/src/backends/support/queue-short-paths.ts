@@ -12,4 +12,4 @@ export function isOnePlainJob(jobs: readonly NewQueueJob[]): boolean {
 export const isBareCompletion = (settlement: QueueSettlement): boolean =>
   settlement.kind === 'complete' &&
   settlement.isAbandoned !== true &&
-  (settlement.result ?? settlement.progress ?? settlement.options) === undefined;
+  (settlement.result ?? settlement.progress ?? settlement.options ?? settlement.follows) === undefined;

@@ -2,7 +2,13 @@
 
 import { WakeableWait } from '@quorate/env/async';
 import { type Instant, reasonOf } from '@quorate/patterns/base';
-import type { QueueClaimRequest, QueueExchange, QueueOutcome, QueueSettlement } from '../../ports/queue-store.ts';
+import type {
+  QueueClaim,
+  QueueClaimRequest,
+  QueueExchange,
+  QueueOutcome,
+  QueueSettlement,
+} from '../../ports/queue-store.ts';
 import { PendingSet } from '../../runtime/async/pending-set.ts';
 import { backoff, retry } from '../../runtime/async/retry.ts';
 import { withTimeout } from '../../runtime/async/time.ts';
@@ -258,9 +264,12 @@ export class Worker<Tx> implements QueueWorker {
     if (ended.length > 0 && response.hasKeptNone !== true) this.#cleanUpSoon();
     // A repeated settlement is also rejected if the first one was applied.
     if (!isRepeat) this.#warnOfRejected(ended, response.rejected);
+    const outdated = settlements.filter(({ id, follows }) => follows !== undefined && response.rejected.includes(id));
+    if (outdated.length > 0) await this.#release(outdated);
     const { jobs, dueInMs = Number.POSITIVE_INFINITY } = response;
     // Settlements can make jobs claimable that the same request did not see.
-    const mayHaveMore = jobs.length > 0 || ended.some(([, { kind }]) => kind !== 'complete') || claim === undefined;
+    const mayHaveMore =
+      jobs.length + outdated.length > 0 || ended.some(([, { kind }]) => kind !== 'complete') || claim === undefined;
     const isShort = ended.length === 0 && jobs.length > 0 && jobs.length < claim!.limit;
     if (isShort) this.#claimAt = Math.min(this.#claimAt, this.#now + RECHECK_MS);
     else if (mayHaveMore || (this.#emptying && ended.length > 0)) this.#claimAt = Number.NEGATIVE_INFINITY;
@@ -349,10 +358,19 @@ export class Worker<Tx> implements QueueWorker {
     const { context, name } = this.#config;
     const ids = new Set(rejected);
     const [late] =
-      ended.find(([each, { kind }]) => ids.has(each.job.id) && kind !== 'release' && !each.mayBeCompleted) ?? [];
+      ended.find(
+        ([each, { kind, follows }]) => ids.has(each.job.id) && kind !== 'release' && !follows && !each.mayBeCompleted,
+      ) ?? [];
     if (late === undefined) return;
     const message = `job ${late.id} of queue ${name} ended after its claim had expired, so it may run twice: raise ttlMs if handlers block the event loop`;
     context.warnings.emit('QUORATE_QUEUE', message);
+  }
+
+  /** A job whose outcome did not follow what is stored is still claimed. If this fails, its claim expires instead. */
+  async #release(claims: readonly QueueClaim[]): Promise<void> {
+    const { name, store } = this.#config;
+    const releases = claims.map(({ id, claimId }) => ({ id, claimId, kind: 'release', delayMs: 0 }) as const);
+    await this.#request(() => store.exchange(name, releases)).catch(() => {});
   }
 
   async #maintain(): Promise<void> {

@@ -5,6 +5,7 @@ import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { checkAbove, checkFunction, checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
 import { checkInteger, type QueueJobOptions, type QueueWorkOptions } from '../queue/options.ts';
 import type { WorkflowAttemptOptions, WorkflowFunction } from './scope.ts';
+import { DEFAULT_LIMITS } from './storage/format.ts';
 
 /** Options of `shared.workflow()`. */
 export interface WorkflowOptions<Tx = never> extends WorkflowAttemptOptions {
@@ -12,9 +13,12 @@ export interface WorkflowOptions<Tx = never> extends WorkflowAttemptOptions {
   readonly version?: number | undefined;
   /** The functions of earlier versions, by version number, for runs that started with them and have not finished. */
   readonly before?: Readonly<Record<number, WorkflowFunction<never, unknown, Tx>>> | undefined;
-  /** A run with more journal entries and signals than this is stuck. A warning comes at half. Default 25,000. */
+  /**
+   * A run with more journal entries than this is stuck. A warning comes at half. A run can be sent half as many signals.
+   * Default 25,000.
+   */
   readonly entriesMax?: number | undefined;
-  /** The same limit for their total size as JSON. Default 32 MiB. */
+  /** The same limits for their total size as JSON. Default 32 MiB. */
   readonly sizeMaxBytes?: number | undefined;
   /** The timeout of each request of `start()`, `signal()` and the other calls, in milliseconds. Default 5,000. */
   readonly timeoutMs?: number | undefined;
@@ -29,7 +33,7 @@ export interface WorkflowStartOptions<Tx = never>
 
 /** Options of {@link WorkflowRuns.signal}. */
 export interface WorkflowSignalOptions<Tx = never> {
-  /** A run receives only the first signal with this value, so that the sender can retry. */
+  /** A run receives only the first signal of a name with this key, so that the sender can retry. */
   readonly dedupeKey?: string | undefined;
   /** An open transaction of the application. A worker delivers the signal after it has committed. */
   readonly tx?: Tx | undefined;
@@ -92,8 +96,8 @@ export function definitionOf(
     version,
     functions,
     attempts: checkAttempts(options),
-    entriesMax: checkInteger('entriesMax', options.entriesMax ?? 25_000, 1),
-    sizeMaxBytes: checkInteger('sizeMaxBytes', options.sizeMaxBytes ?? 32 * 2 ** 20, 1),
+    entriesMax: checkInteger('entriesMax', options.entriesMax ?? DEFAULT_LIMITS.entriesMax, 1),
+    sizeMaxBytes: checkInteger('sizeMaxBytes', options.sizeMaxBytes ?? DEFAULT_LIMITS.sizeMaxBytes, 1),
   };
 }
 

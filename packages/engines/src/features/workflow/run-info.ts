@@ -2,8 +2,17 @@
 import { type WorkflowCallId, type WorkflowCallType, workflowCallKey } from '@quorate/patterns/transactions';
 import type { QueueJobState, StoredQueueJob } from '../../ports/queue-store.ts';
 import type { ErrorDetails } from '../../runtime/errors/error-details.ts';
+import { byteLength } from '../../runtime/values/size.ts';
 import type { Values } from '../../runtime/values/values.ts';
-import { type Entry, keyOf, type Message, outcomeOf, type RunFailure, runDataOf } from './storage/format.ts';
+import {
+  type Entry,
+  keyOf,
+  type Message,
+  messageKey,
+  outcomeOf,
+  type RunFailure,
+  runDataOf,
+} from './storage/format.ts';
 
 /**
  * The state of a run.
@@ -61,6 +70,8 @@ export interface WorkflowRunSummary<I = unknown, R = unknown> {
   readonly error: string | undefined;
   /** The class name, stack and causes of that error, if it has finished. */
   readonly errorDetails: ErrorDetails | undefined;
+  /** True if `input` and `result` are left out, because one of them exceeds the `valueMaxBytes` of `list()`. */
+  readonly isAbridged?: true;
 }
 
 /** One call in the timeline of a run. A step appears once an attempt has ended, or has run for a second or two. */
@@ -116,6 +127,21 @@ export function summaryOf<I, R>(values: Values, workflow: string, job: StoredQue
   };
 }
 
+export function abridged<I, R>(
+  summary: WorkflowRunSummary<I, R>,
+  job: StoredQueueJob,
+  valueMaxBytes: number,
+): WorkflowRunSummary<I, R> {
+  const exceeds = (text: string = ''): boolean => byteLength(text) > valueMaxBytes;
+  // The payload also has the id and the parent, so it is only an upper bound for the input.
+  const inputText = (): string | undefined => {
+    const { input, $input } = JSON.parse(job.data) ?? {};
+    return JSON.stringify($input ?? input);
+  };
+  const isLarge = (exceeds(job.data) && exceeds(inputText())) || (job.state === 'completed' && exceeds(job.result));
+  return isLarge ? { ...summary, input: undefined as I, result: undefined, isAbridged: true } : summary;
+}
+
 export function stateOf({ state, result }: Pick<StoredQueueJob, 'state' | 'result'>): WorkflowRunState {
   if (state === 'cancelled') return (JSON.parse(result ?? '{}') as Partial<RunFailure>).state ?? 'terminated';
   return (
@@ -160,7 +186,8 @@ export function timelineOf(
   if (JOB_STATES[state] === 'completed' || JOB_STATES[state] === 'cancelled') abandonOpen();
   const ids = new Set<string>();
   const signals = inbox.flatMap((message, position) => {
-    if (ids.size === ids.add(message.id).size || message.kind !== 'signal' || received.has(position)) return [];
+    if (ids.size === ids.add(messageKey(message)).size || message.kind !== 'signal' || received.has(position))
+      return [];
     return { name: message.name, value: message.value, sentAt: new Date(message.atMs) };
   });
   const cancel = inbox.find(({ kind }) => kind === 'cancel');

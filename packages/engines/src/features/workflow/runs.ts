@@ -1,9 +1,6 @@
 import type { StoredQueueJob } from '../../ports/queue-store.ts';
-import { retry } from '../../runtime/async/retry.ts';
-import { withTimeout } from '../../runtime/async/time.ts';
 import type { Context } from '../../runtime/context.ts';
-import { isTransient } from '../../runtime/errors/classify.ts';
-import { asUnknown, EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
+import { EngineError, invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { errorFromDetails } from '../../runtime/errors/error-details.ts';
 import { REQUEST_TIMEOUT_MS } from '../../runtime/intercept.ts';
 import { randomId } from '../../runtime/random-id.ts';
@@ -11,6 +8,7 @@ import { checkAbove, checkKnown, checkName } from '../../runtime/validation/argu
 import { checkInteger, type QueueListOptions, type QueueResultOptions } from '../queue/options.ts';
 import { checkWorkflowName, type WorkflowSignalOptions } from './options.ts';
 import {
+  abridged,
   JOB_STATES,
   stateOf,
   summaryOf,
@@ -24,21 +22,21 @@ import {
   type Entry,
   jobIdOf,
   type Message,
-  outcomeOf,
-  type RunData,
-  resultMessage,
+  type RunLimits,
+  type Signal,
   storable,
 } from './storage/format.ts';
 import { type RunStore, RunStores } from './storage/run-store.ts';
+import { terminate } from './terminate.ts';
 
-const SEND_ATTEMPTS = 3;
 /** `get()` reads this many characters of a journal, and as many of an inbox. */
 const READ_MAX_LENGTH = 64 * 2 ** 20;
 /** Failed, cancelled and terminated runs share an index, so a page of one kind may need several requests. */
 const PAGES_PER_LIST = 20;
+/** No further request is made for a page that has this many characters. Each may add 16 MiB. */
+const JOINED_MAX_LENGTH = 2 ** 20;
 /** The ids of children contain that of their parent, so they may be longer than those that `start()` accepts. */
 const ID_MAX_LENGTH = 65_536;
-const TERMINATIONS_AT_ONCE = 50;
 
 /**
  * Inspects and controls the runs of one workflow. It does not need the workflow's code. Get it from
@@ -50,21 +48,23 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
   /** @internal */
   protected readonly store: RunStore;
   readonly #context: Context<unknown>;
-  readonly #timeoutMs: number;
+  /** Undefined without the workflow's code. */
+  readonly #limits: RunLimits | undefined;
 
   /** @internal */
-  constructor(context: Context<unknown>, name: string, timeoutMs: number = REQUEST_TIMEOUT_MS) {
+  constructor(context: Context<unknown>, name: string, timeoutMs: number = REQUEST_TIMEOUT_MS, limits?: RunLimits) {
     this.name = checkWorkflowName(name);
     this.#context = context;
-    this.#timeoutMs = checkAbove('timeoutMs', timeoutMs, 0);
-    const stores = context.state(RunStores);
-    this.store = timeoutMs === REQUEST_TIMEOUT_MS ? stores.of(name) : stores.create(name, timeoutMs);
+    this.#limits = limits;
+    this.store = context.state(RunStores).of(name, checkAbove('timeoutMs', timeoutMs, 0));
   }
 
   /**
-   * Sends a value of up to 512 KiB to a run. It is kept until `wf.receive(name)` takes it, or the run ends. The
-   * default value is `true`. Rejects with `refused` and the reason `not-found` or `run-finished` if no run can receive
-   * it.
+   * Sends a value of up to 512 KiB to a run. It is kept until `wf.receive(name)` takes it. If the run ends first, `get()`
+   * still lists it. The default value is `true`.
+   *
+   * Rejects with `refused` and the reason `not-found` if there is no such run, `run-finished` once its function has
+   * ended, and `too-large` if it has been sent as many signals as its limits allow.
    *
    * @example
    * await orders.signal('order-7', 'payment', { amount: 20 }, { dedupeKey: webhook.id });
@@ -79,13 +79,25 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
     const { dedupeKey, tx } = options;
     const jobId = this.jobId(id);
     const message = this.#signalMessage(name, value, dedupeKey);
-    // A write to the inbox would lock the run until the commit, and with it the batches of its worker.
-    if (tx !== undefined) return void (await this.store.signalQueue.add({ id, message }, { tx, key: jobId }));
-    if (await this.#send(() => this.store.deliver(jobId, message))) return;
+    const { store } = this;
+    if (tx !== undefined) return void (await store.signalQueue.add({ id, message }, { tx, key: jobId }));
+    const result = await store.send(async (isRepeat) => {
+      const sent = await store.signal(jobId, message, this.#limits);
+      const mayBeKnown = (sent === 'ended' || sent === 'full') && (isRepeat || dedupeKey !== undefined);
+      return mayBeKnown && (await store.hasSignal(jobId, message)) ? 'stored' : sent;
+    });
+    if (result === 'full') {
+      const text = `${this.#describe(id)} cannot be sent more signals, which may use half of its entriesMax and sizeMaxBytes: raise these limits, or start a new run`;
+      throw new EngineError('refused', text, { reason: 'too-large' });
+    }
+    if (result !== 'ended') return;
     const job = await this.#job(id);
     if (job === undefined) throw this.notFound(id);
-    const text = `${this.#describe(id)} cannot receive a signal, because it is ${stateOf(job)}`;
-    throw new EngineError('refused', text, { reason: 'run-finished' });
+    const why =
+      job.state === 'completed' || job.state === 'cancelled' ? `it is ${stateOf(job)}` : 'its function has ended';
+    throw new EngineError('refused', `${this.#describe(id)} cannot receive a signal, because ${why}`, {
+      reason: 'run-finished',
+    });
   }
 
   /** @internal */
@@ -102,7 +114,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
     this.store.signalQueue.addWithin(tx, [{ data: { id, message }, key }]);
   }
 
-  #signalMessage(name: string, value: unknown, dedupeKey: string | undefined): Message {
+  #signalMessage(name: string, value: unknown, dedupeKey: string | undefined): Signal {
     return {
       kind: 'signal',
       id: dedupeKey === undefined ? randomId(this.#context.env) : `key ${checkName(dedupeKey, 'dedupeKey')}`,
@@ -160,89 +172,66 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
     return { ...summary, ...timelineOf(this.name, summary, journal.items, inbox.items), isTruncated };
   }
 
-  /** Lists the runs in a state. Finished runs come latest first. Pass `next` as the `cursor` of the following page. */
+  /**
+   * Lists the runs in a state. Finished runs come latest first. Pass `next` as the `cursor` of the following page.
+   * Large inputs and results make a page shorter.
+   */
   async list(
     state: WorkflowRunState,
     options: QueueListOptions = {},
   ): Promise<{ readonly runs: readonly WorkflowRunSummary<I, R>[]; readonly next: string | undefined }> {
     if (typeof state !== 'string' || !Object.hasOwn(JOB_STATES, state))
       throw invalid(`state must be one of ${Object.keys(JOB_STATES).join(', ')}, not ${shown(state)}`);
-    checkKnown('workflow.list', options, { limit: true, cursor: true });
+    checkKnown('workflow.list', options, { limit: true, cursor: true, valueMaxBytes: true });
     const limit = checkInteger('limit', options.limit ?? 100, 1, 1000);
+    const valueMaxBytes = checkInteger('valueMaxBytes', options.valueMaxBytes ?? Number.MAX_SAFE_INTEGER, 0);
     const { port, queue } = this.store;
     const runs: WorkflowRunSummary<I, R>[] = [];
     let next = options.cursor === undefined ? undefined : checkName(options.cursor, 'cursor');
+    let length = 0;
     for (let pages = 1; ; pages++) {
-      const page = await this.#request(() => port.list(queue, JOB_STATES[state], limit - runs.length, next));
-      for (const job of page.jobs)
-        if (stateOf(job) === state) runs.push(summaryOf(this.#context.values, this.name, job));
+      // The id and the state of a run are in its job's values, so the store must not leave those out.
+      const page = await this.store.call(() => port.list(queue, JOB_STATES[state], limit - runs.length, next));
+      for (const job of page.jobs) {
+        if (stateOf(job) !== state) continue;
+        runs.push(abridged(summaryOf(this.#context.values, this.name, job), job, valueMaxBytes));
+        length += job.data.length + (job.result?.length ?? 0);
+      }
       next = page.next;
-      const isEnough =
-        runs.length === limit || JOB_STATES[state] !== 'cancelled' || (pages >= PAGES_PER_LIST && runs.length > 0);
+      const isFull = runs.length === limit || length >= JOINED_MAX_LENGTH;
+      const isEnough = isFull || JOB_STATES[state] !== 'cancelled' || (pages >= PAGES_PER_LIST && runs.length > 0);
       if (next === undefined || isEnough) return { runs, next };
     }
   }
 
   /**
    * Asks a run to stop: its pending calls reject with an `AbortError`, its children are cancelled, and its
-   * compensations run. Returns false if it has finished or does not exist. A stuck run reacts once it is redriven.
+   * compensations run. Returns false if it has finished or does not exist.
+   *
+   * A stuck run is redriven, and the call waits for it for up to `timeoutMs`. If it gets stuck again, the call rejects
+   * with `refused` and the reason `run-stuck`. Then fix the cause, or call `terminate()`.
    */
   async cancel(id: string): Promise<boolean> {
-    const [jobId, message] = [this.jobId(id), cancelMessage(this.name, id, this.#nowMs)];
-    return this.#send(() => this.store.post(jobId, message));
+    const { store } = this;
+    const jobId = this.jobId(id);
+    const message = cancelMessage(this.name, id, this.#nowMs);
+    const result = await store.send((isRepeat) => store.cancel(jobId, message, isRepeat));
+    if (result !== 'stuck') return result !== 'ended';
+    await store.jobQueue.result(jobId, { waitMaxMs: store.timeoutMs }).catch(() => {});
+    const job = await this.#job(id);
+    if (job?.state !== 'dead') return true;
+    const { error } = summaryOf(this.#context.values, this.name, job);
+    const text = `${this.#describe(id)} cannot be cancelled while it is stuck: call terminate() to stop it without compensation, or fix the cause and redrive it, which then cancels it. The cause: ${error}`;
+    throw new EngineError('refused', text, { reason: 'run-stuck', outcome: 'applied' });
   }
 
   /**
-   * Stops a run and its children without compensation. It needs no worker, and works for stuck runs. Returns false if
-   * the run has finished or does not exist. If it rejects, call it again.
+   * Stops a run and its descendants without compensation. It needs no worker, and works for stuck runs. Returns false
+   * if the run has finished or does not exist. If it rejects, call it again.
    */
   async terminate(id: string): Promise<boolean> {
-    const { port, queue, jobQueue } = this.store;
-    const jobId = this.jobId(id);
-    const tell = (): Promise<boolean> =>
-      this.store.post(jobId, { kind: 'terminate', id: 'terminate', atMs: this.#nowMs });
-    let isChanged = false;
-    let job = await this.#job(id);
-    for (
-      ;
-      job !== undefined && outcomeOf(this.#context.values, this.name, id, job) === undefined && !isChanged;
-      job = await this.#job(id)
-    ) {
-      if (job.state === 'dead') {
-        // A dead letter cannot be cancelled. The message keeps a worker from running steps in the moment between.
-        await tell();
-        await this.#request(() => port.redrive(queue, [jobId]));
-      }
-      isChanged = (await this.#request(() => port.cancel(queue, [jobId]))) > 0;
-    }
-    if (job?.state === 'running') {
-      // It can record nothing more, but stays running until its worker has noticed, or its claim has expired.
-      await tell();
-      await jobQueue.result(jobId, { waitMaxMs: this.#timeoutMs }).catch(() => {});
-      job = await this.#job(id);
-    }
-    if (job === undefined || !(stateOf(job) === 'terminated' || job.state === 'running')) return false;
-    await this.#terminateRelatives(id, job);
-    return isChanged;
-  }
-
-  async #terminateRelatives(id: string, job: StoredQueueJob): Promise<void> {
-    const stores = this.#context.state(RunStores);
-    const { parent } = (JSON.parse(job.data) ?? {}) as Partial<RunData>;
-    if (parent !== undefined) {
-      const outcome = outcomeOf(this.#context.values, this.name, id, { ...job, state: 'cancelled' })!;
-      const message = resultMessage(parent.call, outcome, this.#nowMs);
-      await this.#send(() => stores.of(parent.workflow).post(jobIdOf(parent.workflow, parent.id), message));
-    }
-    const { items } = await this.store.readAll<Entry>(job.id, 'journal', Number.POSITIVE_INFINITY);
-    const { steps } = timelineOf(this.name, summaryOf(this.#context.values, this.name, job), items, []);
-    const children = steps.flatMap(({ child, finishedAt }) => (finishedAt === undefined && child) || []);
-    for (let start = 0; start < children.length; start += TERMINATIONS_AT_ONCE) {
-      const some = children.slice(start, start + TERMINATIONS_AT_ONCE);
-      await Promise.all(
-        some.map((child) => new WorkflowRuns(this.#context, child.workflow, this.#timeoutMs).terminate(child.id)),
-      );
-    }
+    this.jobId(id);
+    return terminate(this.store, id);
   }
 
   /** Lets a stuck run continue from where it stopped. Returns false if it is not stuck. */
@@ -274,27 +263,7 @@ export class WorkflowRuns<I = unknown, R = unknown, Tx = never> {
     return `run ${id} of workflow ${this.name}`;
   }
 
-  async #job(id: string): Promise<StoredQueueJob | undefined> {
-    const jobId = this.jobId(id);
-    return (await this.#context.limiters.calls('queue').run(() => this.store.jobs([jobId]))).get(jobId);
-  }
-
-  #request<T>(send: () => Promise<T>): Promise<T> {
-    const { env, limiters } = this.#context;
-    return limiters
-      .calls('queue')
-      .run(() => withTimeout(env, this.#timeoutMs, `request for workflow ${this.name}`, send));
-  }
-
-  /** A message can be repeated, because the run recognises its id. */
-  #send(post: () => Promise<boolean>): Promise<boolean> {
-    let maybeSent = false;
-    const retryIf = (error: unknown, failures: number): boolean => {
-      maybeSent ||= error instanceof EngineError && error.outcome === 'unknown';
-      return isTransient(error) && failures < SEND_ATTEMPTS;
-    };
-    return retry(this.#context.env, post, { delayMs: 100, retryIf }).catch((error: unknown) => {
-      throw maybeSent && error instanceof EngineError ? asUnknown(error) : error;
-    });
+  #job(id: string): Promise<StoredQueueJob | undefined> {
+    return this.store.job(this.jobId(id));
   }
 }

@@ -19,7 +19,7 @@ test('a run goes through steps, a signal, children and a sleep, and each step ru
     orders.work();
     shipping.work();
     await orders.start('7', ['lamp', 'a/b']);
-    await orders.start('7', ['ignored']);
+    await orders.start('7', ['lamp', 'a/b']);
     await pass(1000);
     await orders.signal('7', 'payment', { amount: 20 });
     await pass(2 * DAY);

@@ -15,7 +15,15 @@ import {
 import { mismatchOf, type WorkflowHistory, type WorkflowReplayReport } from './replay.ts';
 import { WorkflowRuns } from './runs.ts';
 import type { WorkflowFunction } from './scope.ts';
-import { type Entry, type RunData, runDataOf, runJob, storable } from './storage/format.ts';
+import {
+  type Entry,
+  type RunData,
+  type RunLimits,
+  runDataOf,
+  runJob,
+  storable,
+  storedLimits,
+} from './storage/format.ts';
 import { packItem } from './storage/records.ts';
 
 const RUN_OPTIONS: Names<Omit<WorkflowStartOptions, 'tx'>> = {
@@ -33,6 +41,8 @@ const RUN_OPTIONS: Names<Omit<WorkflowStartOptions, 'tx'>> = {
 export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns<I, R, Tx> {
   /** The version that new runs start with. */
   readonly version: number;
+  /** @internal */
+  readonly limits: RunLimits | undefined;
   readonly #definition: Definition;
 
   /** @internal */
@@ -48,32 +58,35 @@ export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns
       run as WorkflowFunction<I, unknown, unknown>,
       options as WorkflowOptions<unknown>,
     );
-    super(context, name, options.timeoutMs);
+    super(context, name, options.timeoutMs, definition);
     this.#definition = definition;
     this.version = definition.version;
+    this.limits = storedLimits(definition);
   }
 
   /**
    * Starts a run, unless one with this id exists. `input` is any value of up to 512 KiB. It resolves once the run
-   * is stored, and a worker then executes it.
+   * is stored, and a worker then executes it. Rejects with `mismatch` if the existing run has another input.
    *
    * @example
    * await orders.start(order.id, order);
    */
   async start(id: string, input: I, options: WorkflowStartOptions<Tx> = {}): Promise<void> {
     checkKnown('workflow.start', options, { ...RUN_OPTIONS, tx: true });
-    await this.store.jobQueue.addJobs([this.#newRun(id, input, options)], options.tx);
+    const [mismatch] = await this.store.start([this.#newRun(id, input, options)], options.tx);
+    if (mismatch !== undefined) throw mismatch;
   }
 
   /** @internal */
   startWithin(tx: unknown, id: string, input: I, options: Omit<WorkflowStartOptions, 'tx'>): void {
     checkKnown('within().start', options, RUN_OPTIONS);
-    this.store.jobQueue.addJobsWithin(tx, [this.#newRun(id, input, options)]);
+    const mismatch = this.store.startWithin(tx, this.#newRun(id, input, options));
+    if (mismatch !== undefined) throw mismatch;
   }
 
   #newRun(id: string, input: I, options: Omit<WorkflowStartOptions, 'tx'>): NewQueueJob {
     this.jobId(checkName(id, 'id'));
-    const data = { id, version: this.version, input: storable('the input', input) };
+    const data = { id, version: this.version, limits: this.limits, input: storable('the input', input) };
     return runJob(this.#definition.context, this.name, data, options);
   }
 
@@ -89,8 +102,7 @@ export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns
    * Returns the journal of a run, for {@link Workflow.replay}. Rejects with the reason `not-found` if there is none.
    */
   async history(id: string): Promise<WorkflowHistory> {
-    const jobId = this.jobId(id);
-    const job = (await this.store.jobs([jobId])).get(jobId);
+    const job = await this.store.job(this.jobId(id));
     if (job === undefined) throw this.notFound(id);
     return this.#historyOf(job);
   }
@@ -128,16 +140,14 @@ export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns
     const seen = new Set<string>();
     const states = ['delayed', 'waiting', 'running', 'dead'] as const;
     for (const state of [...states, ...states])
-      for await (const page of this.store.pages(state)) {
-        const fresh = page.filter(({ id }) => seen.size < seen.add(id).size);
-        yield* await Promise.all(fresh.map((job) => this.#historyOf(job)));
-      }
+      for await (const page of this.store.pages(state))
+        for (const job of page) if (seen.size < seen.add(job.id).size) yield await this.#historyOf(job);
   }
 
   async #historyOf(job: { readonly id: string; readonly data: string }): Promise<WorkflowHistory> {
     const { format, id, version, input } = runDataOf(this.#definition.context.values, job, 'decode') as RunData;
     const { items } = await this.store.readAll<Entry>(job.id, 'journal', Number.POSITIVE_INFINITY, 'decode');
-    const journal = items.map((entry) => packItem(WITHOUT_CODEC, entry));
+    const journal = items.filter(({ kind }) => kind !== 'running').map((entry) => packItem(WITHOUT_CODEC, entry));
     return WITHOUT_CODEC.pack({ format, id, version, input, journal }, ['input']);
   }
 }

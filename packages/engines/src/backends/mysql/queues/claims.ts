@@ -16,6 +16,7 @@ import { ALL, bytes, microseconds, NOW, SELECT_BY_KEYS } from '../expressions.ts
 import { bytesIn, inStatements } from '../statement-size.ts';
 import { lockTwins } from './duplicates.ts';
 import { byId, bySeq, GIVEN_MAX_BYTES, type Given, type JobTable, type Selection } from './job-table.ts';
+import { follows } from './journals.ts';
 import { CLAIMED, claimedOf } from './reading.ts';
 import { claimed, IS_QUEUED, renewed, SETTLED } from './transitions.ts';
 
@@ -28,6 +29,8 @@ const SETTLEMENT_COLUMNS = [
   'keeps_slot',
   'new_version',
   'inbox_seen',
+  'journal_length',
+  'inbox_length',
   'new_error',
   'request',
   'new_result',
@@ -81,6 +84,8 @@ export async function settle(
     Number(keepsSlot(each)),
     each.kind === 'release' ? (each.version ?? 0) : 0,
     each.kind === 'release' ? each.inboxSeen : undefined,
+    each.follows?.journal ?? 0,
+    each.follows?.inbox,
     // As JSON text, because UTF-8 cannot encode the lone surrogates that a message can contain.
     'error' in each ? JSON.stringify(each.error) : undefined,
     request,
@@ -88,7 +93,7 @@ export async function settle(
   ];
   const selection = (rows: Given['rows']): Selection => ({
     given: { by: 'id', columns: SETTLEMENT_COLUMNS, rows },
-    where: FENCED,
+    where: settlements.some((each) => each.follows !== undefined) ? `${FENCED} and ${follows(table)}` : FENCED,
   });
   const small: Given['rows'][number][] = [];
   let count = 0;

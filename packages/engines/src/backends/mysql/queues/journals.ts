@@ -1,26 +1,56 @@
 /**
  * Journals and inboxes in MySQL. Their records share one table, and a foreign key deletes them with their job.
  *
- * No statement can both insert a message and change its job. So the message goes first, and the job's `progress` is
- * then raised to the length of the inbox, which also wakes the job. Only then is the message acknowledged.
+ * No statement can both insert a message and change its job. So the message goes first, under the job's lock. The job's
+ * `inbox` is then raised to the new length, which also wakes the job. Only then is the message acknowledged.
  */
-import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
-import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import type { InboxResult, InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
+import { inboxResultOf, isStored } from '../../support/inbox-results.ts';
 import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX, pageOf } from '../../support/journal-pages.ts';
+import type { JobStage } from '../../support/queue-stages.ts';
+import type { Row } from '../client.ts';
 import { isDuplicateKey } from '../errors.ts';
 import { ALL, BY_KEY, bytes, INSERT, microseconds, NOW, SELECT_BY_KEYS } from '../expressions.ts';
 import { byId, GIVEN_MAX_BYTES, type Given, type JobTable, parametersOf, tableOf } from './job-table.ts';
-import { INBOX_LENGTH, POSTED } from './transitions.ts';
+import { HAS_SLOT, IN_LINE, POSTED } from './transitions.ts';
 
 const HELD = `stage = 'running' and claim_id = claim and not cancelling`;
-const IS_OPEN = `stage not in ('completed', 'cancelled')`;
-/** How often a post starts over because another process has taken one of its positions. */
-const CONFLICTS_MAX = 50;
+const ACCEPTS = `(is_late or (stage not in ('completed', 'cancelled') and not (inbox_closed and has_signals)))`;
+
+type List = JournalRead['list'];
+
+/** A column of one record of the current job, or null. */
+const recordAt = (table: JobTable, column: string, list: List, position: string, lock: string = ''): string =>
+  `(select ${column} from ${table.tables.queueList} stored_record ${BY_KEY}
+where stored_record.job = id and stored_record.list = '${list}' and stored_record.position = ${position} ${lock})`;
+
+const hasRecords = (table: JobTable, count: string): string =>
+  `(${count} = 0 or ${recordAt(table, '1', 'journal', `${count} - 1`)} is not null)`;
+
+/** The length of the inbox of the current job, including messages that are not acknowledged yet. */
+const inboxEnd = ({ tables }: JobTable): string =>
+  `ifnull((select position + 1 from ${tables.queueList} ${BY_KEY} where job = id and list = 'inbox' order by position desc limit 1), 0)`;
+
+/**
+ * Whether a settlement follows what is stored, by the columns `journal_length` and `inbox_length` of `given`. The
+ * locking read sees a message that was inserted while the statement waited for the job.
+ */
+export const follows = (table: JobTable): string =>
+  `${hasRecords(table, 'journal_length')}
+and (inbox_length is null or ${recordAt(table, '1', 'inbox', 'inbox_length', 'lock in share mode')} is null)`;
+
+const isLarge = (text: string = ''): boolean => Buffer.byteLength(text) > GIVEN_MAX_BYTES;
+
+/** A large item is alone in its part. Its text is then a constant, which unlike a value of `given` may have any size. */
+function inParts<T>(items: readonly T[], isAlone: (item: T) => boolean): T[][] {
+  const parts = [items.filter((item) => !isAlone(item)), ...items.filter(isAlone).map((item) => [item])];
+  return parts.filter((part) => part.length > 0);
+}
 
 const claimsOf = (writes: readonly JournalWrite[]): Given => ({
   by: 'id',
-  columns: ['claim'],
-  rows: writes.map(({ id, claimId }) => [id, claimId]),
+  columns: ['claim', 'new_position'],
+  rows: writes.map(({ id, claimId, position }) => [id, claimId, position]),
 });
 
 /** The locking read keeps the claim from passing to a worker that would read the journal before this commits. */
@@ -29,18 +59,23 @@ function insert(
   writes: readonly JournalWrite[],
   onDuplicate: string,
 ): Promise<{ readonly count: number }> {
-  // A single record is a constant, which unlike a value of `given` may have any size.
-  const constant = writes.length === 1 ? [bytes(writes[0]!.record)] : [];
-  const rows = writes.map(({ id, claimId, position, record }) => [
+  const only = writes.length === 1 ? writes[0] : undefined;
+  const rows = writes.map(({ id, claimId, position, record, lastRead }) => [
     id,
     claimId,
     position,
-    writes.length === 1 ? '' : record,
+    lastRead?.position ?? -1,
+    ...(only ? ['', ''] : [record, lastRead?.record ?? '']),
   ]);
-  const given: Given = { by: 'id', columns: ['claim', 'new_position', 'new_record'], rows };
+  const columns = ['claim', 'new_position', 'read_position', 'new_record', 'read_record'];
+  const given: Given = { by: 'id', columns, rows };
   const sql = `${INSERT} into ${table.tables.queueList} (job, list, position, record)
-select id, 'journal', new_position, ${writes.length === 1 ? '?' : 'new_record'} from ${table.joined(given)} and ${HELD} for update ${onDuplicate}`;
-  return table.query(sql, [...constant, ...table.parameters(given)]);
+select id, 'journal', new_position, ${only ? '?' : 'new_record'} from ${table.joined(given)} and ${HELD}
+and ${hasRecords(table, 'new_position')}
+and (read_position < 0 or ${recordAt(table, 'stored_record.record', 'inbox', 'read_position')} = ${only ? '?' : 'read_record'})
+for update ${onDuplicate}`;
+  const parameters = table.parameters(given);
+  return table.query(sql, only ? [bytes(only.record), ...parameters, bytes(only.lastRead?.record ?? '')] : parameters);
 }
 
 /** A job that is appending is often locked, and `extend` skips locked jobs. So this renews a claim that needs it. */
@@ -49,21 +84,23 @@ export async function append(
   writes: readonly JournalWrite[],
   ttlMs: number,
 ): Promise<(number | undefined)[]> {
-  const isLarge = ({ record }: JournalWrite): boolean => Buffer.byteLength(record) > GIVEN_MAX_BYTES;
-  for (const part of [writes.filter((write) => !isLarge(write)), ...writes.filter(isLarge).map((write) => [write])])
-    if (part.length > 0) await insert(table, part, 'on duplicate key update position = position');
+  for (const part of inParts(writes, ({ record, lastRead }) => isLarge(record) || isLarge(lastRead?.record)))
+    await insert(table, part, `on duplicate key update job = ${table.tables.queueList}.job`);
+  const isAccepted = `${HELD} and ${hasRecords(table, '(new_position + 1)')}`;
+  const closing = claimsOf(writes.filter(({ closesInbox }) => closesInbox));
+  await table.update({ given: closing, where: isAccepted }, { inbox_closed: '1' });
   // A claim never returns, so a job that is still held was held during the insert.
   const given = claimsOf(writes);
   const { rows } = await table.query(
-    `${SELECT_BY_KEYS} id, ${INBOX_LENGTH} as inbox, crashes > 0 or due_at < ${NOW} + ${microseconds(ttlMs / 2)} as is_due
-from ${table.joined(given)} and ${HELD} ${ALL}`,
+    `${SELECT_BY_KEYS} id, ${inboxEnd(table)} as inbox_end, crashes > 0 or due_at < ${NOW} + ${microseconds(ttlMs / 2)} as is_due
+from ${table.joined(given)} and ${isAccepted} ${ALL}`,
     table.parameters(given),
   );
   const held = new Map(rows.map((row) => [String(row['id']), row]));
   const due = writes.filter(({ id }) => Number(held.get(id)?.['is_due']) === 1);
   const renewed = { crashes: '0', due_at: `greatest(due_at, ${NOW} + ${microseconds(ttlMs)})` };
   await table.update({ given: claimsOf(due), where: HELD }, renewed);
-  return writes.map(({ id }) => (held.has(id) ? Number(held.get(id)!['inbox']) : undefined));
+  return writes.map(({ id }) => (held.has(id) ? Number(held.get(id)!['inbox_end']) : undefined));
 }
 
 export async function appendWithin(table: JobTable, write: JournalWrite): Promise<boolean> {
@@ -77,38 +114,125 @@ export async function appendWithin(table: JobTable, write: JournalWrite): Promis
   return true;
 }
 
-export async function post(table: JobTable, writes: readonly InboxWrite[]): Promise<boolean[]> {
-  const positions = await insertMessages(table, writes);
-  const rows = writes.flatMap(({ id, isUrgent }) =>
-    positions.has(id) ? [[id, positions.get(id)! + 1, Number(isUrgent)]] : [],
-  );
-  await table.update({ given: { by: 'id', columns: ['new_length', 'is_urgent'], rows }, where: IS_OPEN }, POSTED);
-  return writes.map(({ id }) => positions.has(id));
+/** A write that its inbox has room for, with the totals of the signals that the inbox then has. */
+interface Planned extends InboxWrite {
+  readonly position: number;
+  readonly signalCount: number;
+  readonly signalBytes: number;
 }
 
-/** Returns the position of the message of each job that can receive one. */
-async function insertMessages(table: JobTable, writes: readonly InboxWrite[]): Promise<Map<string, number>> {
-  const { queueList } = table.tables;
-  const given = byId(writes.map(({ id }) => id));
-  const last = `(select position from ${queueList} ${BY_KEY} where job = id and list = 'inbox' order by position desc limit 1)`;
-  for (let conflicts = 0; conflicts < CONFLICTS_MAX; conflicts++) {
-    const sql = `${SELECT_BY_KEYS} id, ifnull(${last} + 1, 0) as free from ${table.joined(given)} and ${IS_OPEN} ${ALL}`;
-    const found = (await table.query(sql, table.parameters(given))).rows;
-    const positions = new Map(found.map((row) => [String(row['id']), Number(row['free'])]));
-    const rows = writes.flatMap(({ id, record }) =>
-      positions.has(id) ? [[bytes(id), 'inbox', positions.get(id), bytes(record)]] : [],
-    );
-    try {
-      if (rows.length > 0)
-        await table.query(`${INSERT} into ${queueList} (job, list, position, record) values ?`, [rows]);
-      return positions;
-    } catch (error) {
-      if (!isDuplicateKey(error)) throw error;
-    }
+export async function post(table: JobTable, writes: readonly InboxWrite[]): Promise<InboxResult[]> {
+  const found = await readInboxes(table, writes);
+  const results = new Map<string, InboxResult>();
+  const planned: Planned[] = [];
+  for (const write of writes) {
+    const row = found.get(write.id);
+    const state = row && {
+      stage: String(row['stage']) as JobStage,
+      isClosed: Number(row['is_closed']) === 1,
+      signals: Number(row['signals']),
+      signalBytes: Number(row['size']),
+    };
+    const result = inboxResultOf(state, write);
+    results.set(write.id, result);
+    if (state === undefined || !isStored(result)) continue;
+    const signalCount = state.signals + (write.signals?.count ?? 0);
+    const signalBytes = state.signalBytes + (write.signals?.sizeBytes ?? 0);
+    planned.push({ ...write, position: Number(row!['free']), signalCount, signalBytes });
   }
-  throw new EngineError('unavailable', 'MySQL: other processes keep writing to the same inbox', {
-    reason: 'overloaded',
+  const inserted: Planned[] = [];
+  for (const part of inParts(planned, ({ record }) => isLarge(record)))
+    inserted.push(...(await insertMessages(table, part)));
+  const acknowledged = new Set(await acknowledge(table, inserted));
+  for (const write of planned) if (!acknowledged.has(write)) results.set(write.id, 'locked');
+  return writes.map(({ id }) => results.get(id)!);
+}
+
+/** Each message that is not acknowledged yet counts as a signal. */
+async function readInboxes(table: JobTable, writes: readonly InboxWrite[]): Promise<Map<string, Row>> {
+  const given = byId(writes.map(({ id }) => id));
+  const pending = (total: string): string =>
+    `(select ${total} from ${table.tables.queueList} ${BY_KEY} where job = id and list = 'inbox' and position >= inbox)`;
+  const end = inboxEnd(table);
+  const sql = `${SELECT_BY_KEYS} id, stage, inbox_closed + 0 as is_closed, ${end} as free,
+signal_count + ${end} - inbox as signals,
+signal_bytes + if(${end} > inbox, ${pending('sum(length(record))')}, 0) as size from ${table.joined(given)} ${ALL}`;
+  return new Map((await table.query(sql, table.parameters(given))).rows.map((row) => [String(row['id']), row]));
+}
+
+/** Returns those that it has inserted. The jobs of the others are locked, or have changed since they were read. */
+async function insertMessages(table: JobTable, writes: readonly Planned[]): Promise<readonly Planned[]> {
+  const only = writes.length === 1 ? writes[0] : undefined;
+  const rows = writes.map(({ id, position, record, signals }) => [
+    id,
+    position,
+    Number(signals !== undefined),
+    Number(signals?.isLate === true),
+    only ? '' : record,
+  ]);
+  const given: Given = { by: 'id', columns: ['new_position', 'has_signals', 'is_late', 'new_record'], rows };
+  const sql = `${INSERT} into ${table.tables.queueList} (job, list, position, record)
+select id, 'inbox', new_position, ${only ? '?' : 'new_record'} from ${table.joined(given)} and ${ACCEPTS} for update skip locked`;
+  const count = await table.query(sql, [...(only ? [bytes(only.record)] : []), ...table.parameters(given)]).then(
+    (reply) => reply.count,
+    (error: unknown) => (isDuplicateKey(error) ? 0 : Promise.reject(error)),
+  );
+  if (count === 0 || count === writes.length) return writes.slice(0, count);
+  return matching(
+    table,
+    writes,
+    given,
+    `${recordAt(table, 'stored_record.record', 'inbox', 'new_position')} = new_record`,
+  );
+}
+
+/** Returns those whose jobs know of them. It waits only for a job that has been locked since its insert. */
+async function acknowledge(table: JobTable, writes: readonly Planned[]): Promise<readonly Planned[]> {
+  const givenOf = (some: readonly Planned[]): Given => ({
+    by: 'id',
+    columns: ['new_length', 'is_urgent', 'new_count', 'new_bytes'],
+    rows: some.map((each) => [each.id, each.position + 1, Number(each.isUrgent), each.signalCount, each.signalBytes]),
   });
+  const set = {
+    ...POSTED,
+    signal_count: 'greatest(signal_count, new_count)',
+    signal_bytes: 'greatest(signal_bytes, new_bytes)',
+  };
+  const given = givenOf(writes);
+  if ((await table.update({ given, where: 'true', skipsLocked: true }, set)) === writes.length) return writes;
+  const skipped = await matching(table, writes, given, `inbox < new_length`);
+  const waits = await Promise.allSettled(
+    skipped.map((each) => table.update({ given: givenOf([each]), where: 'true' }, set)),
+  );
+  const failed = new Set(skipped.filter((_, index) => waits[index]!.status === 'rejected'));
+  return writes.filter((each) => !failed.has(each));
+}
+
+async function matching(table: JobTable, writes: readonly Planned[], given: Given, where: string): Promise<Planned[]> {
+  const { rows } = await table.query(
+    `${SELECT_BY_KEYS} id from ${table.joined(given)} and ${where} ${ALL}`,
+    table.parameters(given),
+  );
+  const ids = new Set(rows.map(({ id }) => String(id)));
+  return writes.filter(({ id }) => ids.has(id));
+}
+
+export async function jobsOfKey(table: JobTable, key: string, limit: number): Promise<string[]> {
+  const withTurn = (turn: number): string =>
+    `(select id, seq from ${table.tables.queueJob} force index (by_key) where queue = ? and job_key = ? and turn = ${turn} order by seq limit ${limit})`;
+  const sql = `select id from (${withTurn(HAS_SLOT)} union all ${withTurn(IN_LINE)}) jobs order by seq limit ${limit}`;
+  const { rows } = await table.query(sql, [table.queue, bytes(key), table.queue, bytes(key)]);
+  return rows.map(({ id }) => String(id));
+}
+
+/** Only a locking read sees a job that was added after the transaction's snapshot. */
+export async function payloadWithin(table: JobTable, id: string): Promise<string | undefined> {
+  const sql = `select data from ${table.tables.queueJob} force index (by_id) where id = ? and queue = ? limit 1`;
+  for (const lock of ['', ' lock in share mode']) {
+    const [row] = (await table.query(sql + lock, [bytes(id), table.queue])).rows;
+    if (row !== undefined) return String(row['data']);
+  }
+  return undefined;
 }
 
 /** It reads the sizes first, so that the records of a page are bounded. */

@@ -2,7 +2,7 @@
  * Job queues in MySQL and MariaDB. `transitions.ts` has the stored format, and `job-table.ts` the rules for locking.
  */
 
-import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
+import type { InboxResult, InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
 import type {
   EndedJobState,
   NewQueueJob,
@@ -109,7 +109,7 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
     return journals.appendWithin(this.#table(queue, queryWithin(tx)), write);
   }
 
-  async post(queue: string, writes: readonly InboxWrite[]): Promise<readonly boolean[]> {
+  async post(queue: string, writes: readonly InboxWrite[]): Promise<readonly InboxResult[]> {
     const posted = await journals.post(this.#table(queue), writes);
     this.#local.notify(queue);
     return posted;
@@ -117,6 +117,14 @@ export class MysqlQueues implements QueueStore<MysqlClient> {
 
   load(queue: string, reads: readonly JournalRead[]): Promise<JournalPage> {
     return journals.load(this.#table(queue, this.#workerQuery), reads);
+  }
+
+  jobsOfKey(queue: string, key: string, limit: number): Promise<readonly string[]> {
+    return journals.jobsOfKey(this.#table(queue, this.#workerQuery), key, limit);
+  }
+
+  async payloadWithin(tx: MysqlClient, queue: string, id: string): Promise<string | undefined> {
+    return journals.payloadWithin(this.#table(queue, queryWithin(tx)), id);
   }
 
   maintain(queue: string, retention: QueueRetention): Promise<boolean> {

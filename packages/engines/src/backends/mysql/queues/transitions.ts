@@ -62,9 +62,7 @@ const finished = (stage: string, slot: Assignments = SLOT_FREED): Assignments =>
 
 const REPORTED: Assignments = { progress: 'ifnull(new_progress, progress)', options: 'ifnull(new_options, options)' };
 
-/** The number of records in a job's inbox. See `journals.ts`. */
-export const INBOX_LENGTH = 'inbox';
-const HAS_UNSEEN = `if(inbox_seen is null, false, ${INBOX_LENGTH} > inbox_seen)`;
+const HAS_UNSEEN = 'if(inbox_seen is null, false, inbox > inbox_seen)';
 const SETTLED_VERSION = 'if(new_version > 0, new_version, version)';
 
 /** Reads the columns of a settlement from the table `given`. The caller adds the result. */
@@ -108,7 +106,7 @@ export const claimed = (ttlUs: number): Assignments => ({
 /** Reads the new length of the inbox, and whether the message is urgent, from the table `given`. */
 export const POSTED: Assignments = {
   ...choose(`stage = 'delayed' and (is_urgent or started_at is not null)`, scheduled(NOW), {}),
-  inbox: `greatest(${INBOX_LENGTH}, new_length)`,
+  inbox: 'greatest(inbox, new_length)',
 };
 
 export const PROMOTED: Assignments = scheduled('due_at');

@@ -10,6 +10,7 @@ import {
   CHANGED,
   FENCED,
   GIVEN,
+  hasRecords,
   hintsFor,
   IN_QUEUE,
   idleTimeout,
@@ -40,6 +41,8 @@ export type Settling = 'none' | 'completions' | 'deletions' | 'mixed';
 
 export interface ExchangeShape {
   readonly settling: Settling;
+  /** Whether a settlement has `follows`. */
+  readonly checksLists: boolean;
   readonly hasClaim: boolean;
   readonly runningMax: number | undefined;
   /** The versions to claim. That of a job without one is 0. */
@@ -104,7 +107,7 @@ export class ExchangeStatements {
   /** `$2` has the settlements. With a claim, `$3` is its id, `$4` its TTL, `$5` its limit and `$6` that of suspects. */
   exchange(shape: ExchangeShape): string {
     if (shape.floors !== undefined || shape.runningMax !== undefined) return this.#exchange(shape);
-    const key = `${shape.settling} ${shape.hasClaim} ${shape.passesSlots} ${shape.versions}`;
+    const key = `${shape.settling} ${shape.checksLists} ${shape.hasClaim} ${shape.passesSlots} ${shape.versions}`;
     if (!this.#exchanges.has(key)) this.#exchanges.set(key, this.#exchange(shape));
     return this.#exchanges.get(key)!;
   }
@@ -130,7 +133,7 @@ export class ExchangeStatements {
       passesSlots && `(select min(due_at) from inherited where due_at > ${NOW} or not exists (select from claimed))`,
     ];
     const parts = [
-      this.#settle(settling),
+      shape.checksLists ? this.#settleMixed(this.#follows()) : this.#settle(settling),
       passesSlots && this.#heirs(shape),
       hasClaim && this.#claim(shape),
       passesSlots && this.#inherit(),
@@ -164,7 +167,12 @@ select ${joined('id', 'settled')} as settled,
 )`;
   }
 
-  #settleMixed(): string {
+  #follows(): string {
+    const length = (list: string): string => `(${GIVEN} -> job.id -> 'follows' ->> '${list}')::int`;
+    return `and ${hasRecords(this.#tables, `coalesce(${length('journal')}, 0)`)} and (inbox > ${length('inbox')}) is not true`;
+  }
+
+  #settleMixed(condition: string = ''): string {
     return `settled as (
   update ${this.#tables.queueJob} job set (state, due_at, attempt, result, error, progress, options, version, keeps_slot) = (
     select next.state,
@@ -177,7 +185,7 @@ select ${joined('id', 'settled')} as settled,
       lateral (select case when seen is null then wanted when job.inbox > seen then 0 else wanted end as delay) unless_posted,
       lateral (select case when kind = 'complete' then 'completed' when job.cancelling or kind = 'abandon' then 'cancelled' when kind = 'fail' then 'dead'
         when (kind = 'retry' or (yields and delay > 0)) and job.key_limit > 1 then 'waiting-key' when delay > 0 then 'waiting-time' else 'waiting' end as state) next)
-  where ${FENCED} ${CHANGED}
+  where ${FENCED} ${condition} ${CHANGED}
 )`;
   }
 

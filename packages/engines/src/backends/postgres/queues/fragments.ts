@@ -54,8 +54,9 @@ export const dueAt = (delayMs: string, runAtMs: string): string =>
 export const ascii = (json: string | undefined): string | undefined =>
   json?.replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 
-/** The number of records in a job's inbox. See `journals.ts`. */
-export const INBOX_LENGTH = 'inbox';
+/** Whether the journal of the row `job` has at least `count` records. Unlike `exists`, it always uses the index. */
+export const hasRecords = ({ queueList }: Tables, count: string): string =>
+  `(${count} = 0 or (select true from ${queueList} where id = job.id and list = 'journal' and position = ${count} - 1))`;
 
 /** An expression that lowers the idle timeout of the current transaction. */
 export function idleTimeout(ms: number): string {

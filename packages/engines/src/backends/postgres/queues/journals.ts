@@ -1,17 +1,15 @@
 /**
  * Journals and inboxes in PostgreSQL. Their records share one table, and a foreign key deletes them with their job.
  *
- * The length of an inbox is kept in its job's `inbox`. It must be in that row, so that the row's lock orders a
- * message against the `release` that would otherwise sleep through it.
+ * The length of an inbox and the totals of its signals are in its job's row, so that the row's lock orders a message
+ * against the settlement that would otherwise miss it.
  */
-import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
+import type { InboxResult, InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
 import { PAGE_MAX_BYTES, PAGE_RECORDS_MAX, pageOf } from '../../support/journal-pages.ts';
 import type { Query } from '../client.ts';
 import type { Tables } from '../schema.ts';
-import { after, ascii, FENCED, IDS, IN_QUEUE, INBOX_LENGTH, idIn, idleTimeout, NOW } from './fragments.ts';
-import { HAS_SLOT } from './tables.ts';
-
-const IS_OPEN = `state not in ('completed', 'cancelled')`;
+import { after, ascii, FENCED, GIVEN, hasRecords, IN_QUEUE, idIn, idleTimeout, limit, NOW } from './fragments.ts';
+import { HAS_SLOT, TURN } from './tables.ts';
 
 const NEEDS_RENEWAL = `crashes > 0 or due_at < ${after('$2')} as renews`;
 const HELD = 'select (select json_object_agg(id, json_build_array(inbox, renews)) from held)::text as held';
@@ -39,9 +37,10 @@ export class PostgresJournals {
   /** A job that is appending is often locked, and `extend` skips locked jobs. So this renews a claim that needs it. */
   async append(queue: string, writes: readonly JournalWrite[], ttlMs: number): Promise<(number | undefined)[]> {
     const { worker, prepared } = this.#queries;
-    const [row] = await (writes.length === 1
-      ? prepared(`with ${this.#appendingOne()} ${HELD}`, [queue, ttlMs / 2, ...parametersOf(writes[0]!)])
-      : worker(`with ${this.#appendingMany()} ${HELD}`, [queue, ttlMs / 2, claimsOf(writes), recordsOf(writes)]));
+    const [first] = writes;
+    const [row] = await (writes.length === 1 && !first!.closesInbox
+      ? prepared(`with ${this.#appendingOne(first!)} ${HELD}`, [queue, ttlMs / 2, ...parametersOf(first!)])
+      : worker(`with ${this.#appendingMany(writes)} ${HELD}`, [queue, ttlMs / 2, checksOf(writes), recordsOf(writes)]));
     const held: Record<string, [inbox: number, renews: boolean]> = JSON.parse((row?.['held'] as string | null) ?? '{}');
     const due = writes.filter(({ id }) => held[id]?.[1] === true);
     if (due.length > 0) await worker(this.#renewing(), [queue, claimsOf(due), ttlMs]);
@@ -49,7 +48,7 @@ export class PostgresJournals {
   }
 
   async appendWithin(query: Query, queue: string, write: JournalWrite, idleMaxMs: number): Promise<boolean> {
-    const statement = `with ${this.#appendingOne()}, progressed as (
+    const statement = `with ${this.#appendingOne(write)}, progressed as (
   update ${this.#tables.queueJob} set crashes = 0 where ${idIn('held where renews')}
 ) select id, ${idleTimeout(idleMaxMs)} as timeout from stored`;
     return (await query(statement, [queue, 0, ...parametersOf(write)])).length > 0;
@@ -59,68 +58,101 @@ export class PostgresJournals {
   #appending(claims: string, rows: string): string {
     const { queueJob, queueList } = this.#tables;
     return `held as materialized (
-  select id, ${INBOX_LENGTH} as inbox, ${NEEDS_RENEWAL} from ${queueJob}
+  select id, inbox, ${NEEDS_RENEWAL} from ${queueJob} job
   where ${claims} and ${IN_QUEUE} and state = 'running' and not cancelling for no key update
 ), stored as (
   insert into ${queueList} (id, list, position, record) ${rows} on conflict do nothing returning id
 )`;
   }
 
-  #appendingOne(): string {
-    return this.#appending('id = $3 and claim_id = $4', `select id, 'journal', $5::int, $6::text from held`);
+  #appendingOne({ lastRead }: JournalWrite): string {
+    const conditions = ['id = $3 and claim_id = $4', hasRecords(this.#tables, '$5::int')];
+    if (lastRead !== undefined) conditions.push(this.#hasMessage('$7::int', '$8::text'));
+    return this.#appending(conditions.join(' and '), `select id, 'journal', $5::int, $6::text from held`);
   }
 
-  #appendingMany(): string {
-    const claims = '(select $3::text::jsonb)';
-    return this.#appending(
-      `id = any (array(select jsonb_object_keys(${claims}))) and claim_id = ${claims} -> id ->> 'claimId'`,
+  #appendingMany(writes: readonly JournalWrite[]): string {
+    const checks = '(select $3::text::jsonb)';
+    const field = (name: string): string => `(${checks} -> job.id ->> '${name}')`;
+    const conditions = [
+      `id = any (array(select jsonb_object_keys(${checks}))) and claim_id = ${field('claimId')}`,
+      hasRecords(this.#tables, `${field('position')}::int`),
+    ];
+    if (writes.some(({ lastRead }) => lastRead !== undefined))
+      conditions.push(`(${field('readAt')} is null or ${this.#hasMessage(`${field('readAt')}::int`, field('read'))})`);
+    const appending = this.#appending(
+      conditions.join(' and '),
       `select id, 'journal', position, record
   from json_to_recordset($4::text::json) as given (id text, position int, record text) where id in (select id from held)`,
     );
+    if (!writes.some(({ closesInbox }) => closesInbox)) return appending;
+    return `${appending}, closed as (
+  update ${this.#tables.queueJob} job set inbox_closed = true where ${idIn('held')} and ${field('closes')}::boolean
+)`;
+  }
+
+  #hasMessage(position: string, record: string): string {
+    return `(select record = ${record} from ${this.#tables.queueList} where id = job.id and list = 'inbox' and position = ${position})`;
   }
 
   #renewing(): string {
     return `update ${this.#tables.queueJob} set crashes = 0, due_at = greatest(due_at, ${after('$3')}) where ${FENCED}`;
   }
 
-  /**
-   * A statement that waited for one job while it held others could deadlock with a worker's exchange. So a batch skips
-   * the locked jobs, and each of those then gets a statement of its own.
-   */
-  async post(queue: string, writes: readonly InboxWrite[], onWake: () => void): Promise<boolean[]> {
-    const posted = new Set<string>();
-    const send = async (some: readonly InboxWrite[]): Promise<readonly InboxWrite[]> => {
-      const ids = (all: readonly InboxWrite[]): string => JSON.stringify(all.map(({ id }) => id));
-      const records = JSON.stringify(some.map(({ id, record }) => ({ id, record: ascii(record) })));
-      const urgent = ids(some.filter(({ isUrgent }) => isUrgent));
-      const rows = await this.#queries.application(this.#posting(some.length > 1), [queue, ids(some), records, urgent]);
-      for (const row of rows) if (row['posted'] === true) posted.add(row['id'] as string);
-      if (rows.some((row) => row['woken'] === true)) onWake();
-      const open = new Set(rows.map((row) => row['id']));
-      return some.filter(({ id }) => open.has(id) && !posted.has(id));
-    };
-    const locked = await send(writes);
-    if (writes.length > 1) for (const write of locked) await send([write]);
-    return writes.map(({ id }) => posted.has(id));
+  async post(queue: string, writes: readonly InboxWrite[], onWake: () => void): Promise<InboxResult[]> {
+    const terms = Object.fromEntries(writes.map(({ id, isUrgent, signals }) => [id, { isUrgent, ...signals }]));
+    const records = writes.map(({ id, record }) => ({ id, record: ascii(record) }));
+    const rows = await this.#queries.application(this.#posting(), [
+      queue,
+      JSON.stringify(terms),
+      JSON.stringify(records),
+    ]);
+    if (rows.some((row) => row['woken'] === true)) onWake();
+    const results = new Map(rows.map((row) => [row['id'], row['result'] as InboxResult]));
+    return writes.map(({ id }) => results.get(id) ?? 'ended');
   }
 
-  #posting(skipsLocked: boolean): string {
+  #posting(): string {
     const { queueJob, queueList, queueHint } = this.#tables;
-    const wakes = `state > 'waiting' and (started_at is not null or $4::text::jsonb @> to_jsonb(id))`;
+    const ids = `id = any (array(select jsonb_object_keys(${GIVEN}))) and ${IN_QUEUE}`;
+    const term = (name: string, type: string): string => `(${GIVEN} -> id ->> '${name}')::${type}`;
+    const count = `signal_count + coalesce(${term('count', 'int')}, 0)`;
+    const sizeBytes = `signal_bytes + coalesce(${term('sizeBytes', 'int')}, 0)`;
+    const wakes = `state > 'waiting' and (started_at is not null or ${term('isUrgent', 'boolean')})`;
     return `with locked as materialized (
-  select id from ${queueJob} where ${IDS} and ${IS_OPEN} for no key update ${skipsLocked ? 'skip locked' : ''}
+  select id, case
+    when (state in ('completed', 'cancelled') or (inbox_closed and ${term('count', 'int')} is not null))
+      and ${term('isLate', 'boolean')} is not true then 'ended'
+    when ${count} > ${term('countMax', 'bigint')} or ${sizeBytes} > ${term('sizeMaxBytes', 'bigint')} then 'full'
+    when state = 'dead' then 'stuck' else 'stored' end as result
+  from ${queueJob} where ${ids} for no key update skip locked
 ), posted as (
-  update ${queueJob} set inbox = inbox + 1,
+  update ${queueJob} set inbox = inbox + 1, signal_count = ${count}, signal_bytes = ${sizeBytes},
     state = case when ${wakes} then replace(state, '-time', '') else state end,
     due_at = case when ${wakes} then least(due_at, ${NOW}) else due_at end
-  where ${idIn('locked')} returning id, key, state, ${INBOX_LENGTH} - 1 as position, state >= 'waiting' and due_at <= ${NOW} as woken
+  where ${idIn(`locked where result in ('stored', 'stuck')`)}
+  returning id, key, state, inbox - 1 as position, state >= 'waiting' and due_at <= ${NOW} as woken
 ), stored as (
   insert into ${queueList} (id, list, position, record)
   select id, 'inbox', position, record from json_to_recordset($3::text::json) as given (id text, record text) join posted using (id)
 ), hints as (
   insert into ${queueHint} (queue, key, due_at) select distinct $1::text, key, ${NOW} from posted where woken and not ${HAS_SLOT}
-) select id, true as posted, woken from posted union all
-select id, false, false from ${queueJob} where ${IDS} and ${IS_OPEN} and id not in (select id from locked)`;
+) select id, result, exists (select from posted where woken) as woken from locked union all
+select id, 'locked', false from ${queueJob} where ${ids} and id not in (select id from locked)`;
+  }
+
+  async jobsOfKey(queue: string, key: string, count: number): Promise<string[]> {
+    const ofKey = `select id, seq from ${this.#tables.queueJob} where key = $2 and ${IN_QUEUE}`;
+    const statement = `select id from ((${ofKey} and ${HAS_SLOT}) union all
+  (${ofKey} and state = 'waiting-key' order by ${TURN}, seq ${limit('$3')})) jobs order by seq ${limit('$3')}`;
+    return (await this.#queries.worker(statement, [queue, key, count])).map((row) => row['id'] as string);
+  }
+
+  async payloadWithin(query: Query, queue: string, id: string): Promise<string | undefined> {
+    // The prefix keeps an ORM from parsing the JSON.
+    const statement = `select '=' || data::text as payload from ${this.#tables.queueJob} where id = $2 and ${IN_QUEUE}`;
+    const [row] = await query(statement, [queue, id]);
+    return (row?.['payload'] as string | undefined)?.slice(1);
   }
 
   async load(reads: readonly JournalRead[]): Promise<JournalPage> {
@@ -140,12 +172,21 @@ select id, false, false from ${queueJob} where ${IDS} and ${IS_OPEN} and id not 
   }
 }
 
-const parametersOf = ({ id, claimId, position, record }: JournalWrite): unknown[] => [
+const parametersOf = ({ id, claimId, position, record, lastRead }: JournalWrite): unknown[] => [
   id,
   claimId,
   position,
   ascii(record),
+  ...(lastRead === undefined ? [] : [lastRead.position, lastRead.record]),
 ];
+
+function checksOf(writes: readonly JournalWrite[]): string {
+  const checks = writes.map(({ id, claimId, position, lastRead, closesInbox }) => [
+    id,
+    { claimId, position, readAt: lastRead?.position, read: lastRead?.record, closes: closesInbox },
+  ]);
+  return JSON.stringify(Object.fromEntries(checks));
+}
 
 const claimsOf = (writes: readonly JournalWrite[]): string =>
   `{${writes.map(({ id, claimId }) => `"${id}":{"claimId":"${claimId}"}`)}}`;

@@ -1,6 +1,6 @@
 /** Job queues in PostgreSQL. `statements.ts` has the SQL, and `tables.ts` the stored format. */
 import { LruMap } from '@quorate/patterns/resilience';
-import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
+import type { InboxResult, InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
 import type {
   ClaimedQueueJob,
   EndedJobState,
@@ -109,6 +109,7 @@ function byId(claims: readonly (QueueClaim | QueueSettlement)[]): string {
       keeps: 'keepsSlot' in each ? each.keepsSlot : undefined,
       version: 'version' in each ? each.version : undefined,
       kind: 'isAbandoned' in each && each.isAbandoned ? 'abandon' : 'kind' in each ? each.kind : undefined,
+      follows: 'follows' in each ? each.follows : undefined,
       seen: 'inboxSeen' in each ? each.inboxSeen : undefined,
       wanted: 'delayMs' in each ? each.delayMs : undefined,
       result: 'result' in each ? ascii(each.result) : undefined,
@@ -121,6 +122,7 @@ function byId(claims: readonly (QueueClaim | QueueSettlement)[]): string {
 
 function settlingOf(settlements: readonly QueueSettlement[]): Settling {
   if (settlements.length === 0) return 'none';
+  if (settlements.some(({ follows }) => follows !== undefined)) return 'mixed';
   if (settlements.every((each) => each.kind === 'complete' && each.isDiscarded)) return 'deletions';
   return settlements.every(isBareCompletion) ? 'completions' : 'mixed';
 }
@@ -251,6 +253,7 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     const [settling, floors] = [settlingOf(settlements), this.#floors.of(queue)];
     const statement = this.#exchanges.exchange({
       settling,
+      checksLists: settlements.some(({ follows }) => follows !== undefined),
       hasClaim: claim !== undefined,
       runningMax: claim?.runningMax,
       versions: [0, ...(claim?.versions ?? [])],
@@ -334,12 +337,20 @@ export class PostgresQueues implements QueueStore<PostgresClient> {
     return this.#journals.appendWithin(queryWithin(tx, this.#warnings), queue, write, idleMaxMs);
   }
 
-  post(queue: string, writes: readonly InboxWrite[]): Promise<readonly boolean[]> {
+  post(queue: string, writes: readonly InboxWrite[]): Promise<readonly InboxResult[]> {
     return this.#journals.post(queue, writes, () => this.#wakeups.notify(queue));
   }
 
   load(_queue: string, reads: readonly JournalRead[]): Promise<JournalPage> {
     return this.#journals.load(reads);
+  }
+
+  jobsOfKey(queue: string, key: string, limit: number): Promise<readonly string[]> {
+    return this.#journals.jobsOfKey(queue, key, limit);
+  }
+
+  payloadWithin(tx: PostgresClient, queue: string, id: string): Promise<string | undefined> {
+    return this.#journals.payloadWithin(queryWithin(tx, this.#warnings), queue, id);
   }
 
   async maintain(queue: string, retention: QueueRetention): Promise<boolean> {

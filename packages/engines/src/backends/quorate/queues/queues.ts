@@ -5,7 +5,7 @@
  * The cluster has no clock that a client can read, so delays and claims use the wall clocks of the callers. A wrong
  * clock can end a claim early. It cannot break the fence.
  */
-import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
+import type { InboxResult, InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
 import type {
   EndedJobState,
   NewQueueJob,
@@ -156,7 +156,7 @@ export class QuorateQueues implements QueueStore {
     return journals.append(this.#table(queue), writes);
   }
 
-  post(queue: string, writes: readonly InboxWrite[]): Promise<readonly boolean[]> {
+  post(queue: string, writes: readonly InboxWrite[]): Promise<readonly InboxResult[]> {
     return journals.post(this.#table(queue), writes);
   }
 

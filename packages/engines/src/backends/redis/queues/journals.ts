@@ -15,30 +15,48 @@ local lengths = {}
 for i, job in ipairs(jobs) do
   local new = input[i]
   local isHeld = job and job.stage == 'running' and job.claim == new.claimId and not job.cancelling
-  if isHeld and new.position >= (job.journal or 0) then
+  local follows = isHeld and new.position <= (job.journal or 0)
+  if follows and new.lastRead then
+    follows = redis.call('hget', LISTS, recordField(new.id, 'inbox', new.lastRead.position)) == new.lastRead.record
+  end
+  if follows and new.position == (job.journal or 0) then
     write(LISTS, recordField(new.id, 'journal', new.position), new.record)
     job.journal, job.crashes, changed[job] = new.position + 1, nil, true
+    if new.closesInbox then job.closed = true end
   end
-  lengths[i] = isHeld and (job.inbox or 0) or -1
+  lengths[i] = follows and (job.inbox or 0) or -1
 end
 flush()
 return cjson.encode(lengths)`);
 
-/** Input: the writes. Returns whether each was stored. A full server accepts them, because runs need them to finish. */
+/** Input: the writes. Returns their results. A full server accepts them, because runs need them to finish. */
 export const POST: Script = journalScript(`
+local function resultOf(job, signals)
+  if not job then return 'ended' end
+  local hasEnded = job.stage == 'completed' or job.stage == 'cancelled' or (signals and job.closed)
+  if hasEnded and not (signals and signals.isLate) then return 'ended' end
+  if signals and (job.signals or 0) + signals.count > signals.countMax then return 'full' end
+  if signals and (job.signalBytes or 0) + signals.sizeBytes > signals.sizeMaxBytes then return 'full' end
+  return job.stage == 'dead' and 'stuck' or 'stored'
+end
+
 allowWhenFull()
-local posted = {}
+local results = {}
 for i, job in ipairs(jobs) do
   local new = input[i]
-  posted[i] = job and job.stage ~= 'completed' and job.stage ~= 'cancelled'
-  if posted[i] then
+  results[i] = resultOf(job, new.signals)
+  if results[i] == 'stored' or results[i] == 'stuck' then
     write(LISTS, recordField(new.id, 'inbox', job.inbox or 0), new.record)
     job.inbox, changed[job] = (job.inbox or 0) + 1, true
+    if new.signals then
+      job.signals = (job.signals or 0) + new.signals.count
+      job.signalBytes = (job.signalBytes or 0) + new.signals.sizeBytes
+    end
     if job.stage == 'delayed' and (new.isUrgent or job.started) then schedule(job, now) end
   end
 end
 commit()
-return cjson.encode(posted)`);
+return cjson.encode(results)`);
 
 /** Input: the reads. Returns pairs of the index of a read and a record. A pair without a record ends a full page. */
 export const LOAD: Script = journalScript(`

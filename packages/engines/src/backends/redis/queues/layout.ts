@@ -86,6 +86,10 @@ export interface JobRecord {
   readonly offer?: string;
   /** Set if its id was derived from a name. */
   readonly named?: true;
+  /** The number and the size of the signals in its inbox, and whether that refuses further ones. */
+  readonly signals?: number;
+  readonly signalBytes?: number;
+  readonly closed?: true;
 }
 
 export const versionText = (version: number): string => version.toString(16).padStart(13, '0');

@@ -1,6 +1,6 @@
 /** Job queues in Redis. Each call is one script. `layout.ts` has the stored format. */
 
-import type { InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
+import type { InboxResult, InboxWrite, JournalPage, JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
 import type {
   ClaimedQueueJob,
   EndedJobState,
@@ -217,7 +217,7 @@ export class RedisQueues implements QueueStore {
     );
   }
 
-  post(queue: string, writes: readonly InboxWrite[]): Promise<readonly boolean[]> {
+  post(queue: string, writes: readonly InboxWrite[]): Promise<readonly InboxResult[]> {
     return this.#change(journals.POST, queue, writes);
   }
 

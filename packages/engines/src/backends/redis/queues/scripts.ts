@@ -113,6 +113,8 @@ const CLAIMS = `
 -- Returns whether the job is running under this claim, and if so stores what the worker reports.
 local function fence(job, claim)
   if not job or job.stage ~= 'running' or job.claim ~= claim.claimId then return false end
+  local follows = claim.follows
+  if follows and ((job.journal or 0) < follows.journal or (job.inbox or 0) > (follows.inbox or math.huge)) then return false end
   job.progress, job.options = claim.progress or job.progress, claim.options or job.options
   return true
 end

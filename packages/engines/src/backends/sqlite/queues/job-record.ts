@@ -38,6 +38,9 @@ export function decodeJob(record: string): EveryField {
     inbox: next(),
     version: next(),
     named: next(),
+    signals: next(),
+    signalBytes: next(),
+    closed: next(),
   };
 }
 

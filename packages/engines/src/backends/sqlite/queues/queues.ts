@@ -10,7 +10,7 @@ import type {
   QueueRetention,
   QueueSettlement,
 } from '../../../ports/queue-store.ts';
-import { append } from '../../queue-model/journals.ts';
+import { append, payload } from '../../queue-model/journals.ts';
 import { ModelQueues } from '../../queue-model/model-queues.ts';
 import { QueueModel } from '../../queue-model/queue-model.ts';
 import { inStage } from '../../queue-model/reading.ts';
@@ -42,6 +42,9 @@ export const completeJob = (sql: Sql, queue: string, claim: QueueClaim, result: 
 
 export const appendRecord = (sql: Sql, queue: string, write: JournalWrite): boolean =>
   onQueue(sql, queue, (model) => append(model, write)?.isNew === true);
+
+export const payloadOf = (sql: Sql, queue: string, id: string): string | undefined =>
+  onQueue(sql, queue, (model) => payload(model, id));
 
 /** Whether some worker could claim a job now. */
 const hasClaimable = ({ table }: QueueModel): boolean =>

@@ -1,16 +1,26 @@
-/** The journal and the inbox of a claimed run. It passes what is durable to the kernel, and retries what fails. */
+/**
+ * The journal and the inbox of a claimed run. It passes what is durable to the kernel, and retries what fails.
+ *
+ * A failover can lose the last writes but keep the claim. So each write names the record before it and the last message
+ * that was read, and the store refuses it unless it has both. A replica has a prefix of all writes, so a record that is
+ * stored also proves that everything its writer had read is stored. See docs/decisions/0050-workflow-storage.md.
+ */
 import { reasonOf } from '@quorate/patterns/base';
 import type { WorkflowReplay } from '@quorate/patterns/transactions';
 import type { JournalRead, JournalWrite } from '../../../ports/journal-store.ts';
+import type { ListLengths } from '../../../ports/queue-store.ts';
 import { backoff, retry } from '../../../runtime/async/retry.ts';
 import { isOutage, isTooLarge } from '../../../runtime/errors/classify.ts';
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import { byteLength } from '../../../runtime/values/size.ts';
 import type { Definition } from '../options.ts';
-import type { Entry, Message } from '../storage/format.ts';
-import { itemsIn, itemText } from '../storage/records.ts';
-import { RECORD_LENGTH, type RunStore } from '../storage/run-store.ts';
+import { type ChildRun, childKey, type Entry, isNote, type Message, messageKey, type Note } from '../storage/format.ts';
+import { itemsIn, itemText, RECORD_LENGTH } from '../storage/records.ts';
+import type { RunStore } from '../storage/run-store.ts';
+import { relayCommitted } from '../storage/signal-relay.ts';
+import { UnreadSignals } from '../storage/unread-signals.ts';
+import { OpenWaits } from './open-waits.ts';
 
 /** The run that a worker has claimed. */
 export interface ClaimedRun {
@@ -47,26 +57,76 @@ export const claimLost = (): EngineError => new EngineError('lease-lost', 'this 
 /** The inbox says that the run is about to be terminated. */
 export class Terminated extends Error {}
 
-export class Journal {
-  /** The number of entries and messages, and their size. */
+/** The entries that say that the function has ended. */
+const ENDINGS: readonly string[] = ['aborted', 'returned'];
+
+/** How much of one list has been read or written. */
+class ListState {
+  /** The number of records, and the last of them. */
+  length = 0;
+  last: string | undefined;
+  /** The number of entries or messages, and their size. */
   count = 0;
   sizeBytes = 0;
-  /** The number of records that have been read from the inbox. */
-  seen = 0;
+
+  add(record: string, count: number): void {
+    this.length++;
+    this.last = record;
+    this.count += count;
+    this.sizeBytes += byteLength(record);
+  }
+
+  /** A store may return other text for a record than was written. */
+  endsWith(record: string | undefined): boolean {
+    const normalised = (text: string = 'null'): string => JSON.stringify(JSON.parse(text));
+    return record === this.last || normalised(record) === normalised(this.last);
+  }
+}
+
+/** A record that has not been sent yet, and that further entries may join. */
+interface OpenRecord {
+  readonly texts: string[];
+  length: number;
+  closesInbox: boolean;
+  /** The latest deadline of the waits that it ends by time, and the records of the inbox that were known then. */
+  timeout: { readonly untilMs: number; readonly seen: number } | undefined;
+}
+
+export class Journal {
   hasWritten = false;
   /** Whether the inbox is known to have grown. */
   isStale = false;
-  readonly #run: ClaimedRun;
+  #run: ClaimedRun;
   readonly #kernel: WorkflowReplay<ErrorDetails>;
-  #position = 0;
-  /** The entries of the record that will be written next, which others may still join. */
-  #open: { readonly texts: string[]; length: number; readonly written: Promise<void> } | undefined;
+  readonly #journal = new ListState();
+  readonly #inbox = new ListState();
+  readonly #unread = new UnreadSignals();
+  readonly #announced = new Set<string>();
+  readonly #waits = new OpenWaits();
+  /** The number of records of the inbox that a stored record of the journal proves to be stored too. */
+  #proven = 0;
+  #open: { readonly record: OpenRecord; readonly written: Promise<void> } | undefined;
   /** Settles when all writes so far have. After a failure, all later ones fail too. */
   #tail: Promise<void> = Promise.resolve();
 
   constructor(run: ClaimedRun, kernel: WorkflowReplay<ErrorDetails>) {
     this.#run = run;
     this.#kernel = kernel;
+  }
+
+  /** The number of entries or of messages, whichever is greater. */
+  get count(): number {
+    return Math.max(this.#journal.count, this.#inbox.count);
+  }
+
+  /** The size of the journal or of the inbox, whichever is greater. */
+  get sizeBytes(): number {
+    return Math.max(this.#journal.sizeBytes, this.#inbox.sizeBytes);
+  }
+
+  /** The number of records that have been read from the inbox. */
+  get seen(): number {
+    return this.#inbox.length;
   }
 
   /** The fraction of its limits that the run has used. */
@@ -77,41 +137,85 @@ export class Journal {
 
   /** Reads the journal and the inbox. A run that has exceeded its limits is read only in part. */
   async load(): Promise<void> {
-    const journal = this.#read('journal', 0, (record) => this.#recorded(record));
-    await Promise.all([journal, this.refresh()]);
+    await Promise.all([this.#readJournal(false), this.refresh()]);
+  }
+
+  /**
+   * Continues under a new claim after `suspend()`, and reads only the new records. Returns false if the stored journal
+   * does not continue this one. Then this object and its kernel are of no further use.
+   */
+  async resume(run: ClaimedRun): Promise<boolean> {
+    this.#run = run;
+    this.hasWritten = false;
+    const [journal, inbox] = await Promise.allSettled([this.#readJournal(true), this.refresh()]);
+    if (journal.status === 'rejected' && journal.reason instanceof Diverged) return false;
+    for (const read of [journal, inbox]) if (read.status === 'rejected') throw read.reason;
+    return true;
   }
 
   /** Reads the new messages. Calls must not overlap. */
   async refresh(): Promise<void> {
     const asOfMs = this.#run.definition.context.serverClock.now();
     this.isStale = false;
-    const isComplete = await this.#read('inbox', this.seen, (record) => {
-      this.seen++;
-      const messages = this.#parse<Message>(record).map((message) => {
-        if (message.kind === 'terminate') throw new Terminated();
-        return message;
-      });
-      this.#kernel.received(messages, Number.NEGATIVE_INFINITY);
-    });
+    let latestMs = Number.NEGATIVE_INFINITY;
+    const take = (record: string): void => {
+      for (const message of this.#received(record))
+        if (message.kind !== 'cancel') latestMs = Math.max(latestMs, message.atMs);
+    };
+    let isComplete = await this.#read('inbox', this.seen > this.#proven, take);
+    // A signal that was committed before these messages were sent may still be on its way.
+    if (isComplete && latestMs > Number.NEGATIVE_INFINITY && this.#run.store.acceptsTransactions) {
+      await this.#relayCommitted(latestMs);
+      this.isStale = false;
+      isComplete = await this.#read('inbox', true, take);
+    }
     if (isComplete) this.#kernel.received([], asOfMs);
   }
 
   /** Resolves when the entry is durable. Entries keep the order of these calls. */
   append(entry: Entry): Promise<void> {
-    const text = this.#textOf(entry);
-    if (this.#open === undefined || this.#open.length + text.length > RECORD_LENGTH) {
-      const texts: string[] = [];
-      this.#tail = this.#tail.then(async () => {
-        if (this.#open?.texts === texts) this.#open = undefined;
-        const record = `[${texts}]`;
-        await this.#write(record);
-        this.#recorded(record);
-      });
-      this.#open = { texts, length: 0, written: this.#tail };
-    }
-    this.#open.texts.push(text);
-    this.#open.length += text.length + 1;
-    return this.#open.written;
+    const { record, written } = this.#join(entry);
+    record.closesInbox ||= ENDINGS.includes(entry.kind);
+    const untilMs = this.#waits.deadlinePassedBy(entry);
+    if (untilMs !== undefined)
+      record.timeout = {
+        untilMs: Math.max(untilMs, record.timeout?.untilMs ?? 0),
+        seen: record.timeout?.seen ?? this.seen,
+      };
+    return written;
+  }
+
+  /** Records that these children are about to be added, so that `terminate()` finds them whenever it is called. */
+  async announce(children: readonly ChildRun[]): Promise<void> {
+    const atMs = this.#nowMs;
+    await Promise.all(
+      children.map(({ workflow, id }) => this.#join({ kind: 'starting', child: { workflow, id }, atMs }).written),
+    );
+  }
+
+  /** Whether a stored record announces this child. */
+  hasAnnounced(workflow: string, id: string): boolean {
+    return this.#announced.has(childKey({ workflow, id }));
+  }
+
+  /** Prepares the release of a run that waits. Returns what the settlement must follow. */
+  async suspend(): Promise<ListLengths> {
+    if (this.seen > this.#proven) await this.#join({ kind: 'checkpoint', atMs: this.#nowMs }).written;
+    return { journal: this.#journal.length };
+  }
+
+  /** Prepares the completion of the run, and reports its unread signals. Returns what the settlement must follow. */
+  async finish(): Promise<ListLengths> {
+    // The usual case needs no write. If a signal arrives now, the store rejects the completion, and the run replays.
+    if (this.#unread.count === 0 && !this.isStale && this.seen === this.#proven)
+      return { journal: this.#journal.length, inbox: this.seen };
+    const { record, written } = this.#join({ kind: 'checkpoint', atMs: this.#nowMs });
+    record.closesInbox = true;
+    await written;
+    if (this.isStale) await this.#read('inbox', false, (each) => this.#received(each));
+    const { definition, id } = this.#run;
+    this.#unread.report(definition.context, definition.name, id);
+    return { journal: this.#journal.length };
   }
 
   /** Waits for the earlier writes, and then lets a transaction write one entry. */
@@ -125,16 +229,16 @@ export class Journal {
     this.#tail = earlier.then(() => ended);
     this.#tail.catch(() => {});
     await earlier;
-    let record = '';
+    let write: JournalWrite | undefined;
     return {
       get isUsed() {
-        return record !== '';
+        return write !== undefined;
       },
       writeOf: (entry) => {
-        record = `[${this.#textOf(entry)}]`;
-        return this.#writeOf(record);
+        write = this.#writeOf(`[${this.#textOf(entry)}]`);
+        return write;
       },
-      confirm: () => this.#recorded(record),
+      confirm: () => this.#written(write!),
       resolve: (entry) => this.#resolve(entry),
       end,
     };
@@ -142,11 +246,12 @@ export class Journal {
 
   /** Retries until the run is over. The steps have had their effects, so giving up would only repeat them. */
   persist<T>(send: () => Promise<T>, sizeBytes: number = 0): Promise<T> {
-    const { context, name } = this.#run.definition;
+    const run = this.#run;
+    const { context, name } = run.definition;
     return retry(context.env, send, {
       delayMs: (failures) => backoff(context.env, { baseMs: 50, capMs: 1000, jitter: { kind: 'equal' } })(failures),
       retryIf: (error) => {
-        if (this.#run.isOver || context.shutdown.closed.aborted || isTooLarge(error, sizeBytes)) return false;
+        if (run.isOver || context.shutdown.closed.aborted || isTooLarge(error, sizeBytes)) return false;
         // The health monitor reports outages.
         if (!isOutage(error))
           context.warnings.once('QUORATE_WORKFLOW', `workflow ${name} keeps retrying: ${reasonOf(error)}`);
@@ -155,51 +260,134 @@ export class Journal {
     });
   }
 
+  get #nowMs(): number {
+    return Math.round(this.#run.definition.context.serverClock.now());
+  }
+
+  /** Adds an item to the record that will be written next. */
+  #join(item: Entry | Note): { readonly record: OpenRecord; readonly written: Promise<void> } {
+    const text = this.#textOf(item);
+    if (this.#open === undefined || this.#open.record.length + text.length > RECORD_LENGTH) {
+      const record: OpenRecord = { texts: [], length: 0, closesInbox: false, timeout: undefined };
+      this.#tail = this.#tail.then(() => this.#flush(record));
+      this.#open = { record, written: this.#tail };
+    }
+    this.#open.record.texts.push(text);
+    this.#open.record.length += text.length + 1;
+    return this.#open;
+  }
+
+  async #flush(record: OpenRecord): Promise<void> {
+    if (this.#open?.record === record) this.#open = undefined;
+    const { store, ttlMs } = this.#run;
+    if (record.timeout !== undefined && store.acceptsTransactions) await this.#checkTimeout(record.timeout);
+    const write = { ...this.#writeOf(`[${record.texts}]`), closesInbox: record.closesInbox || undefined };
+    await this.#send(() => store.append(write, ttlMs), write);
+    this.#written(write);
+  }
+
+  /** Throws if the kernel did not know of a signal that was committed in time. The replay then receives it. */
+  async #checkTimeout({ untilMs, seen }: NonNullable<OpenRecord['timeout']>): Promise<void> {
+    const { store, jobId } = this.#run;
+    await this.#relayCommitted(untilMs);
+    const isOvertaken = await this.persist(async () => {
+      for await (const message of store.items(jobId, 'inbox', seen))
+        if (message.kind === 'signal' && message.isTransactional && message.atMs <= untilMs) return true;
+      return false;
+    });
+    if (isOvertaken) throw claimLost();
+  }
+
+  #relayCommitted(untilMs: number): Promise<void> {
+    const { store, jobId, definition } = this.#run;
+    return this.persist(() => relayCommitted(store, jobId, definition, untilMs, (signal) => this.#unread.has(signal)));
+  }
+
   /** An `append` waits for the transaction and never overwrites, so what the position then holds is final. */
   async #resolve(entry: Entry): Promise<void> {
-    await this.#write(`[${this.#textOf(entry)}]`);
-    await this.#read('journal', this.#position, (record) => this.#recorded(record));
+    const { store, ttlMs } = this.#run;
+    const write = this.#writeOf(`[${this.#textOf(entry)}]`);
+    await this.#send(() => store.appendAlone(write, ttlMs), write);
+    await this.#readJournal(false);
   }
 
   #writeOf(record: string): JournalWrite {
-    return { id: this.#run.jobId, claimId: this.#run.claimId, position: this.#position, record };
+    const { jobId: id, claimId } = this.#run;
+    const lastRead = this.seen > this.#proven ? { position: this.seen - 1, record: this.#inbox.last! } : undefined;
+    return { id, claimId, position: this.#journal.length, record, lastRead };
   }
 
-  async #write(record: string): Promise<void> {
-    const { store, ttlMs, definition, isOver } = this.#run;
+  async #send(append: () => Promise<number | undefined>, { record }: JournalWrite): Promise<void> {
+    const { definition, isOver } = this.#run;
     if (isOver) throw claimLost();
     const asOfMs = definition.context.serverClock.now();
-    const inboxLength = await this.persist(() => store.append(this.#writeOf(record), ttlMs), record.length);
+    const inboxLength = await this.persist(append, record.length);
     if (inboxLength === undefined) throw claimLost();
-    this.hasWritten = true;
     if (inboxLength > this.seen) this.isStale = true;
     else this.#kernel.received([], asOfMs);
   }
 
-  #recorded(record: string): void {
-    this.#position++;
-    this.#kernel.recorded(this.#parse<Entry>(record));
+  #written({ record, lastRead }: JournalWrite): void {
+    if (lastRead !== undefined) this.#proven = lastRead.position + 1;
+    if (this.#recorded(record) > 0) this.hasWritten = true;
   }
 
-  #textOf(entry: Entry): string {
-    return itemText(this.#run.definition.context.values, entry);
-  }
-
-  #parse<T extends Entry | Message>(record: string): T[] {
-    const items = itemsIn<T>(this.#run.definition.context.values, record, 'decode');
-    this.count += items.length;
-    this.sizeBytes += byteLength(record);
-    return items;
-  }
-
-  /** Returns false if it has stopped early, because the run has exceeded its limits. */
-  async #read(list: JournalRead['list'], first: number, take: (record: string) => void): Promise<boolean> {
-    const { store, jobId: id } = this.#run;
-    for (let from = first; ; ) {
-      const { records, isComplete } = await this.persist(() => store.read({ id, list, from }));
-      for (const record of records) take(record);
-      if (isComplete || this.usage > 1) return isComplete;
-      from += records.length;
+  /** Returns the number of its entries. */
+  #recorded(record: string): number {
+    const items = itemsIn<Entry | Note>(this.#run.definition.context.values, record, 'decode');
+    for (const item of items) if (item.kind === 'starting') this.#announced.add(childKey(item.child));
+    const entries = items.filter((item): item is Entry => !isNote(item));
+    this.#journal.add(record, entries.filter(({ kind }) => kind !== 'running').length);
+    for (const entry of entries) {
+      this.#unread.addEntry(entry);
+      this.#waits.add(entry);
     }
+    this.#kernel.recorded(entries);
+    return entries.length;
+  }
+
+  #received(record: string): readonly Message[] {
+    const messages = itemsIn<Message>(this.#run.definition.context.values, record, 'decode').map((message) => {
+      if (message.kind === 'terminate') throw new Terminated();
+      this.#unread.addMessage(message);
+      return { ...message, id: messageKey(message) };
+    });
+    this.#inbox.add(record, messages.length);
+    this.#kernel.received(messages, Number.NEGATIVE_INFINITY);
+    return messages;
+  }
+
+  #textOf(item: Entry | Note): string {
+    return itemText(this.#run.definition.context.values, item);
+  }
+
+  #readJournal(isChecked: boolean): Promise<boolean> {
+    return this.#read('journal', isChecked, (record) => this.#recorded(record));
+  }
+
+  /**
+   * Reads the new records of a list. Returns false if it has stopped early, because the run has exceeded its limits.
+   *
+   * @param isChecked Whether to read the last known record again, and to throw unless it is unchanged.
+   */
+  async #read(list: JournalRead['list'], isChecked: boolean, take: (record: string) => void): Promise<boolean> {
+    const { store, jobId: id } = this.#run;
+    const state = list === 'journal' ? this.#journal : this.#inbox;
+    // A failover between two pages would otherwise join two different lists.
+    for (let checks = isChecked; ; checks = true) {
+      const overlap = checks && state.length > 0 ? 1 : 0;
+      const from = state.length - overlap;
+      const { records, isComplete } = await this.persist(() => store.read({ id, list, from }));
+      if (overlap > 0 && !state.endsWith(records[0])) throw new Diverged();
+      for (const record of records.slice(overlap)) take(record);
+      if (isComplete || this.usage > 1) return isComplete;
+    }
+  }
+}
+
+/** A list no longer has a record that was read from it. */
+class Diverged extends EngineError {
+  constructor() {
+    super('lease-lost', 'the backend has lost records of this run');
   }
 }

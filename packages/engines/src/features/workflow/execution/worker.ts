@@ -2,14 +2,14 @@
 import { offAbort, onAbort } from '@quorate/patterns/base';
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import type { Running } from '../../../runtime/declarations.ts';
-import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { stopOnAbort } from '../../../runtime/stop-signal.ts';
 import { checkKnown, type Names } from '../../../runtime/validation/arguments.ts';
 import type { HeldJob } from '../../queue/attempt.ts';
 import type { QueueWorker } from '../../queue/worker.ts';
 import type { Definition, WorkflowWorkOptions } from '../options.ts';
-import { FORMAT, jobIdOf, type RunData } from '../storage/format.ts';
+import { FORMAT, type RunData } from '../storage/format.ts';
 import type { RunStore } from '../storage/run-store.ts';
+import { relay } from '../storage/signal-relay.ts';
 import { Activation, type WorkerState } from './activation.ts';
 
 const OPTIONS: Names<WorkflowWorkOptions> = {
@@ -66,13 +66,13 @@ function runWorker(definition: Definition, store: RunStore, options: WorkflowWor
   ];
   if (store.acceptsTransactions)
     workers.push(
-      store.signalQueue.work(
-        async ({ data: { id, message } }) => {
-          if (await store.deliver(jobIdOf(name, id), message)) return;
-          throw new EngineError('refused', `run ${id} of workflow ${name} has finished or does not exist`);
-        },
-        { concurrentMax: 100, ttlMs, pollMs },
-      ),
+      store.signalQueue.work(({ data }) => relay(store, data, definition), {
+        concurrentMax: 100,
+        ttlMs,
+        pollMs,
+        keepMs,
+        keepDeadMs: options.keepMs,
+      }),
     );
   const onDrain = { handleEvent: (): void => draining.abort() };
   onAbort(context.shutdown.draining, onDrain);

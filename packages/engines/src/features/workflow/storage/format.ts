@@ -24,16 +24,58 @@ export const FORMAT = 1;
 export const VALUE_MAX_BYTES: number = 2 ** 19;
 
 export type Entry = WorkflowEntry<ErrorDetails>;
+/** `isTransactional` is set if it was sent in a transaction, so that it may reach the inbox after later messages. */
+export type Signal = Extract<WorkflowMessage<ErrorDetails>, { kind: 'signal' }> & { readonly isTransactional?: true };
 export type Message =
-  | WorkflowMessage<ErrorDetails>
+  | Signal
+  | Exclude<WorkflowMessage<ErrorDetails>, { kind: 'signal' }>
   | { readonly kind: 'terminate'; readonly id: string; readonly atMs: number };
+export type Cancellation = Extract<Message, { kind: 'cancel' }>;
 export type Outcome = WorkflowOutcome<ErrorDetails>;
+
+export interface ChildRun {
+  readonly workflow: string;
+  readonly id: string;
+}
+
+/** The name of a workflow cannot contain a slash. */
+export const childKey = ({ workflow, id }: ChildRun): string => `${workflow}/${id}`;
+
+/**
+ * An item of the journal that the kernel never sees. With `starting`, a child is about to be added. A `checkpoint` makes
+ * a write where there is no entry to record.
+ */
+export type Note =
+  | { readonly kind: 'starting'; readonly child: ChildRun; readonly atMs: number }
+  | { readonly kind: 'checkpoint'; readonly atMs: number };
+
+export const isNote = (item: Entry | Note | Message): item is Note =>
+  item.kind === 'starting' || item.kind === 'checkpoint';
+
+/** Only the first message with a key counts. A `dedupeKey`, which is in the id, belongs to one name. */
+export const messageKey = (message: Message): string =>
+  message.kind === 'signal' ? `${message.name.length} ${message.name} ${message.id}` : message.id;
+
+export interface RunLimits {
+  readonly entriesMax: number;
+  readonly sizeMaxBytes: number;
+}
+
+export const DEFAULT_LIMITS: RunLimits = { entriesMax: 25_000, sizeMaxBytes: 32 * 2 ** 20 };
+
+/** Returns the `limits` of a {@link RunData}. */
+export const storedLimits = ({ entriesMax, sizeMaxBytes }: RunLimits): RunLimits | undefined =>
+  entriesMax === DEFAULT_LIMITS.entriesMax && sizeMaxBytes === DEFAULT_LIMITS.sizeMaxBytes
+    ? undefined
+    : { entriesMax, sizeMaxBytes };
 
 export interface RunData {
   readonly format: number;
   readonly id: string;
   readonly version: number;
   readonly input?: unknown;
+  /** Unless they are the defaults. They apply to senders that do not have the workflow's options. */
+  readonly limits?: RunLimits | undefined;
   /** Set if it has a key with one slot. */
   readonly isOrdered?: true | undefined;
   /** The run that waits for this one, and its call. */
@@ -92,7 +134,7 @@ export const abortError = (code: 'cancelled' | 'terminated', workflow: string, i
   message: `run ${id} of workflow ${workflow} was ${code}`,
 });
 
-export const cancelMessage = (workflow: string, id: string, atMs: number): Message => ({
+export const cancelMessage = (workflow: string, id: string, atMs: number): Cancellation => ({
   kind: 'cancel',
   id: 'cancel',
   error: abortError('cancelled', workflow, id),

@@ -1,8 +1,19 @@
 /** Converts entries and messages to the JSON that is stored, and back. Only their values and errors are encoded. */
-import { type Reading, readableError, type Values } from '../../../runtime/values/values.ts';
-import type { Entry, Message, Outcome } from './format.ts';
 
-type Item = Entry | Message | Outcome;
+import { afterMicrotasks } from '../../../runtime/process/microtasks.ts';
+import { type Reading, readableError, type Values } from '../../../runtime/values/values.ts';
+import type { Entry, Message, Note, Outcome } from './format.ts';
+
+/** Entries or messages share a record up to this many characters, which are at most three bytes each. */
+export const RECORD_LENGTH: number = 2 ** 18;
+/** The limits of one request. */
+export const BATCH: { itemsMax: number; sizeMax: number; defer: (task: () => void) => void } = {
+  itemsMax: 500,
+  sizeMax: RECORD_LENGTH,
+  defer: afterMicrotasks,
+};
+
+type Item = Entry | Note | Message | Outcome;
 
 const FIELDS = ['value', 'error'];
 
@@ -18,7 +29,8 @@ export function unpackItem<T extends Item>(values: Values, stored: T, reading: R
 }
 
 /** Returns the text of one entry or message. A record is a JSON array of such texts. */
-export const itemText = (values: Values, item: Entry | Message): string => JSON.stringify(packItem(values, item));
+export const itemText = (values: Values, item: Entry | Note | Message): string =>
+  JSON.stringify(packItem(values, item));
 
-export const itemsIn = <T extends Entry | Message>(values: Values, record: string, reading: Reading): T[] =>
+export const itemsIn = <T extends Entry | Note | Message>(values: Values, record: string, reading: Reading): T[] =>
   (JSON.parse(record) as T[]).map((item) => unpackItem(values, item, reading));

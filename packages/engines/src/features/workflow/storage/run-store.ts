@@ -1,24 +1,46 @@
-/** Reads and writes the journals and inboxes of one workflow. Concurrent runs share their requests. */
+/** Reads and writes the runs of one workflow. Concurrent runs share their requests. */
 import { Batcher } from '@quorate/env/async';
 import { LruMap } from '@quorate/patterns/resilience';
-import type { InboxWrite, JournalRead, JournalStore, JournalWrite } from '../../../ports/journal-store.ts';
-import type { QueueJobState, QueueStore, StoredQueueJob } from '../../../ports/queue-store.ts';
+import type { InboxResult, InboxWrite, JournalRead, JournalStore, JournalWrite } from '../../../ports/journal-store.ts';
+import type { NewQueueJob, QueueJobState, QueueStore, StoredQueueJob } from '../../../ports/queue-store.ts';
+import { retry } from '../../../runtime/async/retry.ts';
 import { withTimeout } from '../../../runtime/async/time.ts';
 import type { Context } from '../../../runtime/context.ts';
 import { isTransient } from '../../../runtime/errors/classify.ts';
-import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { asUnknown, EngineError } from '../../../runtime/errors/engine-error.ts';
 import { REQUEST_TIMEOUT_MS } from '../../../runtime/intercept.ts';
-import { afterMicrotasks } from '../../../runtime/process/microtasks.ts';
+import { randomId } from '../../../runtime/random-id.ts';
+import { isSameValue } from '../../../runtime/values/compare.ts';
 import type { Reading } from '../../../runtime/values/values.ts';
 import { Queue } from '../../queue/queue.ts';
-import { type Entry, type Message, queueOf, signalQueueOf } from './format.ts';
-import { itemsIn, itemText } from './records.ts';
+import { syncStoresOf } from '../../transactions/sync-stores.ts';
+import {
+  type Cancellation,
+  DEFAULT_LIMITS,
+  type Entry,
+  failureText,
+  isNote,
+  jobIdOf,
+  type Message,
+  messageKey,
+  type Note,
+  outcomeOf,
+  queueOf,
+  type RunData,
+  type RunLimits,
+  resultMessage,
+  runDataOf,
+  type Signal,
+  signalQueueOf,
+} from './format.ts';
+import { InboxWriter, type Post, type PostResult } from './inbox-writer.ts';
+import { BATCH, itemsIn, itemText } from './records.ts';
+import { UnreadSignals } from './unread-signals.ts';
 
-/** Entries or messages share a record up to this many characters, which are at most three bytes each. */
-export const RECORD_LENGTH: number = 2 ** 18;
-/** The limits of one request. */
-const BATCH = { itemsMax: 500, sizeMax: RECORD_LENGTH, defer: afterMicrotasks };
 const JOBS_PER_READ = 100;
+/** A job with a larger input or result is read by itself. */
+const BATCHED_VALUE_MAX_BYTES = 2 ** 16;
+const SEND_ATTEMPTS = 3;
 const STORES_MAX = 1000;
 
 export type Port = QueueStore<unknown> & JournalStore<unknown>;
@@ -29,58 +51,117 @@ function portOf({ backend }: Context<unknown>): Port {
   throw new EngineError('unsupported', message);
 }
 
-interface Post {
-  readonly id: string;
-  readonly text: string;
-  readonly isUrgent: boolean;
-}
-
 /** The records that one request has found for one read. */
 export interface Records {
   readonly records: readonly string[];
   readonly isComplete: boolean;
 }
 
+/** The payload of a job of the signal queue. `id` is that of the run. */
+export interface RelayedSignal {
+  readonly id: string;
+  readonly message: Signal;
+}
+
+/** Reads the payload of a run without decoding its input. */
+const fieldsIn = (payload: string = '{}'): Partial<Omit<RunData, 'input'>> => JSON.parse(payload) ?? {};
+
+interface ItemOf {
+  readonly journal: Entry | Note;
+  readonly inbox: Message;
+}
+
 export class RunStore {
+  readonly context: Context<unknown>;
+  readonly workflow: string;
+  readonly timeoutMs: number;
   readonly port: Port;
   readonly queue: string;
   readonly jobQueue: Queue<unknown, unknown, unknown>;
-  readonly signalQueue: Queue<{ readonly id: string; readonly message: Message }, void, unknown>;
-  readonly #context: Context<unknown>;
-  readonly #timeoutMs: number;
+  readonly signalQueue: Queue<RelayedSignal, void, unknown>;
   readonly #appends: Batcher<JournalWrite & { readonly ttlMs: number }, number | undefined>;
   readonly #reads: Batcher<JournalRead, Records>;
-  readonly #posts: Batcher<Post, boolean>;
+  readonly #payloads: Batcher<string, string | undefined>;
+  readonly #inboxes: InboxWriter;
 
   constructor(context: Context<unknown>, workflow: string, timeoutMs: number) {
-    this.#context = context;
-    this.#timeoutMs = timeoutMs;
+    this.context = context;
+    this.workflow = workflow;
+    this.timeoutMs = timeoutMs;
     this.port = portOf(context);
     this.queue = queueOf(workflow);
     this.jobQueue = new Queue(context, this.queue, { timeoutMs });
     this.signalQueue = new Queue(context, signalQueueOf(workflow), { timeoutMs });
-    const isolates = (error: unknown): boolean => !isTransient(error);
     // With two in flight, the server commits one batch while this process prepares the next.
-    this.#appends = new Batcher({ ...BATCH, concurrentMax: 2, isolates, send: (writes) => this.#append(writes) });
-    this.#reads = new Batcher({ ...BATCH, concurrentMax: 2, send: (reads) => this.#load(reads) });
-    // One at a time, so that signals keep the order of their calls.
-    this.#posts = new Batcher({ ...BATCH, concurrentMax: 1, send: (posts) => this.#post(posts) });
+    const batch = { ...BATCH, concurrentMax: 2, isolates: (error: unknown) => !isTransient(error) };
+    this.#appends = new Batcher({ ...batch, send: (writes) => this.#append(writes) });
+    this.#reads = new Batcher({ ...batch, send: (reads) => this.#load(reads) });
+    this.#payloads = new Batcher({ ...batch, itemsMax: JOBS_PER_READ, send: (ids) => this.#readPayloads(ids) });
+    this.#inboxes = new InboxWriter({
+      env: context.env,
+      timeoutMs,
+      send: (writes) => this.#post(writes),
+      limitsOf: async (id) => fieldsIn(await this.#payloads.add(id)).limits ?? DEFAULT_LIMITS,
+    });
   }
 
   get acceptsTransactions(): boolean {
     return this.port.completeWithin !== undefined;
   }
 
-  /** Returns the length of the inbox, or undefined if the claim has ended. */
+  /** Adds the runs that do not exist. Returns for each job an error if its run exists with another input. */
+  async start(jobs: readonly NewQueueJob[], tx?: unknown): Promise<(EngineError | undefined)[]> {
+    await this.jobQueue.addJobs(jobs, tx);
+    const read = (id: string): Promise<string | undefined> =>
+      tx === undefined ? this.send(() => this.#payloads.add(id), true) : this.port.payloadWithin!(tx, this.queue, id);
+    return Promise.all(jobs.map(async (job) => this.#mismatchOf(job, await read(job.id))));
+  }
+
+  /** Like `start`, in a synchronous transaction. */
+  startWithin(tx: unknown, job: NewQueueJob): EngineError | undefined {
+    this.jobQueue.addJobsWithin(tx, [job]);
+    return this.#mismatchOf(job, syncStoresOf(this.context, tx).queues.payload!(this.queue, job.id));
+  }
+
+  #mismatchOf(job: NewQueueJob, stored: string | undefined): EngineError | undefined {
+    if (stored === undefined || stored === job.data) return undefined;
+    const { id, input } = runDataOf(this.context.values, job, 'decode');
+    if (isSameValue(input, runDataOf(this.context.values, { data: stored }, 'decode').input)) return undefined;
+    const message = `run ${id} of workflow ${this.workflow} was started with another input: use a new id for new work`;
+    return new EngineError('mismatch', message);
+  }
+
+  /** Returns the length of the inbox, or undefined if the claim has ended or the write does not follow what is stored. */
   append(write: JournalWrite, ttlMs: number): Promise<number | undefined> {
-    return this.#appends.add({ ...write, ttlMs }, write.record.length);
+    return this.#appends.add({ ...write, ttlMs }, write.record.length + (write.lastRead?.record.length ?? 0));
+  }
+
+  /** Like `append`, for a write that may have to wait for a transaction. No other run waits with it. */
+  async appendAlone(write: JournalWrite, ttlMs: number): Promise<number | undefined> {
+    return (await this.#append([{ ...write, ttlMs }]))[0];
   }
 
   read(read: JournalRead): Promise<Records> {
     return this.#reads.add(read);
   }
 
-  /** Reads a whole list, or its first records if they have more than `lengthMax` characters. */
+  /** Yields the records of a list. It holds one page at a time. */
+  async *records(id: string, list: JournalRead['list'], first: number = 0): AsyncGenerator<string> {
+    for (let from = first; ; ) {
+      const { records, isComplete } = await this.read({ id, list, from });
+      yield* records;
+      if (isComplete) return;
+      from += records.length;
+    }
+  }
+
+  /** Like `records`, but yields their entries or messages. */
+  async *items<List extends keyof ItemOf>(id: string, list: List, first: number = 0): AsyncGenerator<ItemOf[List]> {
+    for await (const record of this.records(id, list, first))
+      yield* itemsIn<ItemOf[List]>(this.context.values, record, 'inspect');
+  }
+
+  /** Reads a whole list without its notes, or its first records if they have more than `lengthMax` characters. */
   async readAll<T extends Entry | Message>(
     id: string,
     list: JournalRead['list'],
@@ -88,48 +169,139 @@ export class RunStore {
     reading: Reading = 'inspect',
   ): Promise<{ items: T[]; isComplete: boolean }> {
     const items: T[] = [];
-    for (let [from, length] = [0, 0]; length <= lengthMax; ) {
-      const { records, isComplete } = await this.read({ id, list, from });
-      for (const record of records) {
-        for (const item of itemsIn<T>(this.#context.values, record, reading)) items.push(item);
-        length += record.length;
-      }
-      if (isComplete) return { items, isComplete };
-      from += records.length;
+    let length = 0;
+    for await (const record of this.records(id, list)) {
+      if (length > lengthMax) return { items, isComplete: false };
+      for (const item of itemsIn<T | Note>(this.context.values, record, reading)) if (!isNote(item)) items.push(item);
+      length += record.length;
     }
-    return { items, isComplete: false };
+    return { items, isComplete: true };
   }
 
-  /** Returns false if the run does not exist or has finished. */
-  post(id: string, message: Message): Promise<boolean> {
-    const text = itemText(this.#context.values, message);
-    return this.#posts.add({ id, text, isUrgent: message.kind === 'cancel' }, text.length + 1);
+  /** Sends a message other than a signal. Returns false if the run does not exist or has finished. */
+  async post(id: string, message: Message): Promise<boolean> {
+    return (await (message.kind === 'cancel' ? this.cancel(id, message) : this.#write(id, message))) !== 'ended';
   }
 
-  /** Like `post`, but also returns true for a finished run that got the message from an earlier attempt. */
-  async deliver(id: string, message: Message): Promise<boolean> {
-    if (await this.post(id, message)) return true;
-    const { items } = await this.readAll<Message>(id, 'inbox', Number.POSITIVE_INFINITY);
-    return items.some((each) => each.id === message.id);
+  /**
+   * Sends a cancellation. A `stuck` run is redriven. One that has never been claimed has nothing to compensate, so it
+   * ends here, without waiting for its key or a worker.
+   *
+   * @param isRepeat Whether an earlier attempt may have ended the run.
+   */
+  async cancel(id: string, message: Cancellation, isRepeat: boolean = false): Promise<PostResult> {
+    const posted = await this.#write(id, message);
+    if (posted === 'stuck') await this.jobQueue.redrive(id);
+    if (posted === 'stuck' || (posted === 'ended' && !isRepeat)) return posted;
+    const result = failureText(this.context.values, { state: 'cancelled', error: message.error });
+    const hasEnded = (await this.call(() => this.port.cancel(this.queue, [id], { result }))) > 0;
+    const job = hasEnded || posted === 'ended' ? await this.job(id) : undefined;
+    if (job?.state !== 'cancelled' || job.startedAtMs !== undefined || job.result === undefined) return posted;
+    await this.tellParent(job);
+    await this.reportUnread(job, new UnreadSignals());
+    return 'stored';
+  }
+
+  /** Sends the outcome of a run that has ended without a worker to its parent, if it has one. */
+  async tellParent(job: StoredQueueJob): Promise<void> {
+    const { values, serverClock } = this.context;
+    const { id, parent } = fieldsIn(job.data);
+    if (parent === undefined) return;
+    const message = resultMessage(
+      parent.call,
+      outcomeOf(values, this.workflow, id!, job)!,
+      Math.round(serverClock.now()),
+    );
+    await this.context.state(RunStores).of(parent.workflow).post(jobIdOf(parent.workflow, parent.id), message);
+  }
+
+  /**
+   * Reports the signals of a run that has ended without a worker.
+   *
+   * @param unread Has been given the run's journal.
+   */
+  async reportUnread(job: StoredQueueJob, unread: UnreadSignals): Promise<void> {
+    for await (const message of this.items(job.id, 'inbox')) unread.addMessage(message);
+    unread.report(this.context, this.workflow, fieldsIn(job.data).id ?? job.id);
+  }
+
+  /**
+   * Sends a signal.
+   *
+   * @param limits By default, those that the run was started with.
+   * @param isLate Stores it although the run has ended, so that `get()` lists it.
+   */
+  signal(id: string, signal: Signal, limits: RunLimits | undefined, isLate: boolean = false): Promise<PostResult> {
+    return this.#write(id, signal, { limits, isLate });
+  }
+
+  /** Whether the inbox has this signal, or one that it repeats. */
+  async hasSignal(id: string, signal: Signal): Promise<boolean> {
+    for await (const message of this.items(id, 'inbox')) if (messageKey(message) === messageKey(signal)) return true;
+    return false;
   }
 
   async *pages(state: QueueJobState): AsyncGenerator<readonly StoredQueueJob[]> {
     let cursor: string | undefined;
     do {
-      const page = await this.#request(() => this.port.list(this.queue, state, JOBS_PER_READ, cursor));
+      const page = await this.request(() => this.port.list(this.queue, state, JOBS_PER_READ, cursor));
       yield page.jobs;
       cursor = page.next;
     } while (cursor !== undefined);
+  }
+
+  async job(id: string): Promise<StoredQueueJob | undefined> {
+    return (await this.call(() => this.port.get(this.queue, [id])))[0];
   }
 
   /** Returns the jobs that exist, by id. */
   async jobs(ids: readonly string[]): Promise<Map<string, StoredQueueJob>> {
     const found = new Map<string, StoredQueueJob>();
     for (let start = 0; start < ids.length; start += JOBS_PER_READ) {
-      const page = await this.#request(() => this.port.get(this.queue, ids.slice(start, start + JOBS_PER_READ)));
+      const page = await this.request(() => this.port.get(this.queue, ids.slice(start, start + JOBS_PER_READ)));
       for (const job of page) found.set(job.id, job);
     }
     return found;
+  }
+
+  /** Makes a request with a timeout. */
+  request<T>(send: () => Promise<T>): Promise<T> {
+    return withTimeout(this.context.env, this.timeoutMs, `request for workflow ${this.workflow}`, send);
+  }
+
+  /** Like `request`, for a call of the application. A burst of those waits in the limiter. */
+  call<T>(send: () => Promise<T>): Promise<T> {
+    return this.context.limiters.calls('queue').run(() => this.request(send));
+  }
+
+  /**
+   * Retries a call of the application a few times. A message can be repeated, because the run recognises its id.
+   *
+   * @param hasWritten Whether the call has already had an effect.
+   */
+  send<T>(attempt: (mayBeApplied: boolean) => Promise<T>, hasWritten: boolean = false): Promise<T> {
+    let mayBeApplied = hasWritten;
+    const retryIf = (error: unknown, failures: number): boolean => {
+      mayBeApplied ||= error instanceof EngineError && error.outcome === 'unknown';
+      return isTransient(error) && failures < SEND_ATTEMPTS;
+    };
+    return retry(this.context.env, () => attempt(mayBeApplied), { delayMs: 100, retryIf }).catch((error: unknown) => {
+      throw mayBeApplied && error instanceof EngineError ? asUnknown(error) : error;
+    });
+  }
+
+  async #write(id: string, message: Message, signal?: Post['signal']): Promise<PostResult> {
+    // The nonce tells a record from a repeat that takes its position after a failover.
+    const stored = { ...message, nonce: randomId(this.context.env).slice(-8) };
+    const text = itemText(this.context.values, stored);
+    return this.#inboxes.post(id, { text, isUrgent: message.kind === 'cancel', signal });
+  }
+
+  async #post(writes: readonly InboxWrite[]): Promise<readonly InboxResult[]> {
+    const results = await this.request(() => this.port.post(this.queue, writes));
+    const { listeners } = this.context.state(RunStores);
+    for (const [index, { id }] of writes.entries()) if (results[index] === 'stored') listeners.get(id)?.();
+    return results;
   }
 
   async #append(writes: readonly (JournalWrite & { readonly ttlMs: number })[]): Promise<(number | undefined)[]> {
@@ -138,33 +310,25 @@ export class RunStore {
     const count = writes.findIndex(({ id }) => seen.size === seen.add(id).size);
     const [first, rest] = count < 0 ? [writes, []] : [writes.slice(0, count), writes.slice(count)];
     const ttlMs = Math.max(...first.map((write) => write.ttlMs));
-    const lengths = await this.#request(() => this.port.append(this.queue, first, ttlMs));
+    const lengths = await this.request(() => this.port.append(this.queue, first, ttlMs));
     return [...lengths, ...(rest.length === 0 ? [] : await this.#append(rest))];
   }
 
-  async #load(reads: readonly JournalRead[]): Promise<Records[]> {
-    const { records, complete } = await this.#request(() => this.port.load(this.queue, reads));
-    return reads.map((_, index) => ({ records: records[index] ?? [], isComplete: index < complete }));
-  }
-
-  async #post(posts: readonly Post[]): Promise<boolean[]> {
-    const byJob = new Map<string, Post[]>();
-    for (const post of posts) {
-      if (!byJob.has(post.id)) byJob.set(post.id, []);
-      byJob.get(post.id)!.push(post);
-    }
-    const writes = Array.from(byJob, ([id, all]): InboxWrite => {
-      return { id, record: `[${all.map(({ text }) => text)}]`, isUrgent: all.some(({ isUrgent }) => isUrgent) };
+  async #load(reads: readonly JournalRead[]): Promise<(Records | Promise<Records>)[]> {
+    const { records, complete } = await this.request(() => this.port.load(this.queue, reads));
+    return reads.map((read, index) => {
+      const found = records[index] ?? [];
+      // A long list has filled the page. The reads behind it go ahead of its next page.
+      if (index >= complete && found.length === 0) return this.read(read);
+      return { records: found, isComplete: index < complete };
     });
-    const results = await this.#request(() => this.port.post(this.queue, writes));
-    const accepted = new Set(writes.filter((_, index) => results[index]).map(({ id }) => id));
-    const { listeners } = this.#context.state(RunStores);
-    for (const id of accepted) listeners.get(id)?.();
-    return posts.map(({ id }) => accepted.has(id));
   }
 
-  #request<T>(send: () => Promise<T>): Promise<T> {
-    return withTimeout(this.#context.env, this.#timeoutMs, `request for ${this.queue}`, send);
+  async #readPayloads(ids: readonly string[]): Promise<(string | undefined)[]> {
+    const payloads = new Map<string, string | undefined>();
+    const jobs = await this.request(() => this.port.get(this.queue, [...new Set(ids)], BATCHED_VALUE_MAX_BYTES));
+    for (const job of jobs) payloads.set(job.id, (job.isAbridged ? await this.job(job.id) : job)?.data);
+    return ids.map((id) => payloads.get(id));
   }
 }
 
@@ -179,13 +343,10 @@ export class RunStores {
     this.#context = context;
   }
 
-  /** Returns a store that shares no requests. */
-  create(workflow: string, timeoutMs: number): RunStore {
-    return new RunStore(this.#context, workflow, timeoutMs);
-  }
-
-  of(workflow: string): RunStore {
-    const store = this.#stores.get(workflow) ?? this.create(workflow, REQUEST_TIMEOUT_MS);
+  /** With a timeout other than the default, the store shares no requests. */
+  of(workflow: string, timeoutMs: number = REQUEST_TIMEOUT_MS): RunStore {
+    if (timeoutMs !== REQUEST_TIMEOUT_MS) return new RunStore(this.#context, workflow, timeoutMs);
+    const store = this.#stores.get(workflow) ?? new RunStore(this.#context, workflow, timeoutMs);
     this.#stores.set(workflow, store);
     return store;
   }

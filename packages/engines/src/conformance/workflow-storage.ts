@@ -1,0 +1,225 @@
+/** Cases for what a workflow's store accepts: after a failover, at the end of a run, at its limits and under a lock. */
+import type { InboxSignals } from '../ports/journal-store.ts';
+import { EngineError } from '../runtime/errors/engine-error.ts';
+import { expectCode, expectEqual, expectThat } from './expect.ts';
+import { COMPLETE, HOUR_MS } from './queue-worker.ts';
+import { type EngineCase, hasOneWriter } from './subject.ts';
+import { listCase, workflowCase } from './workflow-case.ts';
+
+const QUICK = { pollMs: 50 };
+const SIGNAL: InboxSignals = { count: 1, sizeBytes: 10, countMax: 100, sizeMaxBytes: 1000, isLate: false };
+
+/** Returns the reason or the code of the rejection. */
+const outcomeOf = (call: Promise<unknown>): Promise<string> =>
+  call.then(
+    () => 'resolved',
+    (error: unknown) => (error instanceof EngineError ? (error.reason ?? error.code) : Promise.reject(error)),
+  );
+
+const failoverCases: readonly EngineCase[] = [
+  listCase('a record must directly follow the journal', async (worker, lists, { client, queue }) => {
+    await queue.addMany([{ data: 'a' }, { data: 'b' }]);
+    const [a, b] = await worker.claim();
+    expectEqual(await lists.append([a, 1, 'gap']), ['refused'], 'a write beyond an empty journal');
+    expectEqual(await lists.append([a, 0, 0], [b, 1, 'gap']), [0, 'refused'], 'a batch with a gap');
+    expectEqual(await lists.append([a, 2, 'gap', { closesInbox: true }]), ['refused'], 'a write beyond the end');
+    expectEqual(await lists.post([a!.id], 1, { signals: SIGNAL }), ['stored'], 'a signal after a refused write');
+    if (client.transaction !== undefined && lists.store.appendWithin !== undefined)
+      await client.transaction(async (tx) => {
+        const write = { id: a!.id, claimId: a!.claimId, position: 2, record: '"gap"' };
+        expectEqual(await lists.store.appendWithin!(tx, queue.name, write, HOUR_MS), false, 'a transaction with a gap');
+      });
+    expectEqual([await lists.read(a!.id, 'journal'), await lists.read(b!.id, 'journal')], [[0], []], 'the journals');
+  }),
+
+  listCase('a record must follow the messages that its writer has read', async (worker, lists, { client, queue }) => {
+    await queue.addMany([{ data: 'a' }, { data: 'b' }]);
+    const [a, b] = await worker.claim();
+    await lists.post([a!.id], 'é'.repeat(40_000));
+    await lists.post([b!.id], 'é');
+    const [large] = await lists.records(a!.id, 'inbox');
+    const [small] = await lists.records(b!.id, 'inbox');
+    const after = (position: number, record: string | undefined) => ({ lastRead: { position, record: record! } });
+    expectEqual(await lists.append([a, 0, 0, after(1, large)]), ['refused'], 'a write after a lost message');
+    expectEqual(
+      await lists.append([a, 0, 0, after(1, small)], [b, 0, 0, after(0, small)]),
+      ['refused', 1],
+      'a batch in which one message is lost',
+    );
+    if (client.shared.backend.guarantees.afterFailover === 'may-forget')
+      expectEqual(await lists.append([a, 0, 0, after(0, small)]), ['refused'], 'a write after a replaced message');
+    expectEqual(await lists.append([a, 0, 0, after(0, large)]), [1], 'a write after a large message');
+  }),
+
+  listCase('a settlement must follow the journal and the inbox', async (worker, lists, { queue }) => {
+    await queue.add('a');
+    const [job] = await worker.claim();
+    await lists.append([job, 0, 0]);
+    await lists.post([job!.id], 1);
+    const accepted = [
+      await worker.settle(job, { ...COMPLETE, follows: { journal: 2 } }),
+      await worker.settle(job, { kind: 'release', delayMs: HOUR_MS, follows: { journal: 2 } }),
+      await worker.settle(job, { ...COMPLETE, follows: { journal: 1, inbox: 0 } }),
+      await worker.settle(job, { ...COMPLETE, follows: { journal: 1, inbox: 1 } }),
+    ];
+    expectEqual(accepted, [false, false, false, true], 'the accepted settlements');
+  }),
+];
+
+const inboxCases: readonly EngineCase[] = [
+  listCase('an inbox refuses signals once it is full or closed', async (worker, lists, { queue }) => {
+    await queue.addMany([{ data: 'a' }, { data: 'b' }]);
+    const [a, b] = await worker.claim();
+    const ids = [a!.id, b!.id];
+    const signal = (more: Partial<InboxSignals>) => lists.post(ids, 1, { signals: { ...SIGNAL, ...more } });
+    await lists.post([a!.id], 1, { signals: SIGNAL });
+    expectEqual(await signal({ countMax: 1 }), ['full', 'stored'], 'signals at the limit of their number');
+    expectEqual(await signal({ sizeMaxBytes: 19 }), ['full', 'full'], 'signals beyond the limit of their size');
+    expectEqual(await signal({ sizeMaxBytes: 20 }), ['stored', 'stored'], 'signals at that limit');
+    expectEqual(await lists.append([a, 0, 0, { closesInbox: true }], [b, 0, 0]), [2, 2], 'the closing write');
+    expectEqual(await signal({}), ['ended', 'stored'], 'signals afterwards');
+    expectEqual(await lists.post([a!.id], 1), ['stored'], 'another message to a closed inbox');
+    await worker.settle(b);
+    expectEqual(await signal({ isLate: true }), ['stored', 'stored'], 'late signals');
+    expectEqual((await queue.get(b!.id))?.state, 'completed', 'a finished job after a late signal');
+  }),
+
+  listCase('a locked job delays no message to another job', async (worker, lists, { client, queue }) => {
+    if (client.transaction === undefined || lists.store.appendWithin === undefined) return;
+    await queue.addMany([{ data: 'a' }, { data: 'b' }]);
+    const [a, b] = await worker.claim();
+    const writes = [a!, b!].map(({ id }) => ({ id, record: '1', isUrgent: false }));
+    await client.transaction(async (tx) => {
+      const write = { id: a!.id, claimId: a!.claimId, position: 0, record: '0' };
+      await lists.store.appendWithin!(tx, queue.name, write, HOUR_MS);
+      expectEqual(await lists.store.post(queue.name, writes), ['locked', 'stored'], 'the results');
+    });
+    expectEqual(await lists.read(a!.id, 'inbox'), [], 'the inbox of the locked job');
+  }),
+];
+
+const runCases: readonly EngineCase[] = [
+  workflowCase('an id is refused with another input', async ({ client, queue }) => {
+    const payouts = client.shared.workflow(queue.name, async (_, input: object) => input);
+    await payouts.start('1', { to: 'ann', at: new Date(5) });
+    await payouts.start('1', { at: new Date(5), to: 'ann' });
+    await expectCode(() => payouts.start('1', { to: 'ann', at: new Date(6) }), 'mismatch', 'another input');
+    const racing = await Promise.all([1, 2].map((n) => outcomeOf(payouts.start('2', { n, pad: 'x'.repeat(70_000) }))));
+    expectEqual(racing.toSorted(), ['mismatch', 'resolved'], 'two concurrent starts');
+    if (client.transaction === undefined || client.shared.backend.queues!.completeWithin === undefined) return;
+    await client.transaction(async (tx) => {
+      await payouts.start('3', {}, { tx });
+      await payouts.start('3', {}, { tx });
+      await expectCode(() => payouts.start('1', {}, { tx }), 'mismatch', 'another input in a transaction');
+      if (hasOneWriter(client))
+        await expectCode(async () => client.shared.within(tx).start(payouts, '1', {}), 'mismatch', 'within()');
+    });
+  }),
+
+  workflowCase('every acknowledged signal is received or stays listed', async ({ client: { shared }, queue }) => {
+    const digests = shared.workflow(queue.name, async (wf) => {
+      await wf.receive('first');
+      await wf.receive('item');
+    });
+    digests.work(QUICK);
+    await digests.start('1');
+    for (const name of ['item', 'item', 'first']) await digests.signal('1', name, 0, { dedupeKey: 'same' });
+    let acknowledged = 0;
+    while (acknowledged < 500 && (await outcomeOf(digests.signal('1', 'item'))) === 'resolved') acknowledged++;
+    await digests.result('1');
+    expectEqual((await digests.get('1'))?.signals.length, acknowledged, 'the listed signals');
+    expectEqual(await outcomeOf(digests.signal('1', 'item')), 'run-finished', 'a signal to the finished run');
+    expectEqual(await outcomeOf(digests.signal('1', 'item', 0, { dedupeKey: 'same' })), 'resolved', 'a repeat');
+  }),
+
+  workflowCase('a run refuses signals while it is compensated', async ({ client: { shared }, queue }) => {
+    let outcome: string | undefined;
+    const compensate = async (): Promise<void> => {
+      outcome = await outcomeOf(shared.admin.workflow(queue.name).signal('1', 'late'));
+    };
+    const failing = shared.workflow(queue.name, async (wf) => {
+      await wf.step('reserve', () => {}, { compensate });
+      throw new Error('not paid');
+    });
+    failing.work(QUICK);
+    await failing.start('1');
+    expectEqual([await outcomeOf(failing.result('1')), outcome], ['run-failed', 'run-finished'], 'the outcomes');
+  }),
+
+  workflowCase('a run can receive all the signals that its limits admit', async ({ client: { shared }, queue }) => {
+    const collect = shared.workflow(
+      queue.name,
+      async (wf) => {
+        let count = 0;
+        while (await wf.receive('page', { timeoutMs: 0 })) count++;
+        return count;
+      },
+      { sizeMaxBytes: 100_000 },
+    );
+    await collect.start('1');
+    const senders = [collect, shared.admin.workflow(queue.name)];
+    const outcomes = await Promise.all(
+      senders.flatMap((each) => [1, 2, 3, 4].map(() => outcomeOf(each.signal('1', 'page', 'x'.repeat(9000))))),
+    );
+    expectEqual(outcomes, [...Array(5).fill('resolved'), ...Array(3).fill('too-large')], 'the signals');
+    collect.work(QUICK);
+    expectEqual(await collect.result('1'), 5, 'the received signals');
+  }),
+
+  workflowCase('committed signals come before a timeout and before later signals', async ({ client, queue, until }) => {
+    const { shared } = client;
+    if (client.transaction === undefined || shared.backend.queues!.completeWithin === undefined) return;
+    const orders = shared.workflow(queue.name, async (wf) => [
+      await wf.receive('payment', { timeoutMs: 0 }),
+      await wf.receive('payment', { timeoutMs: 0 }),
+    ]);
+    const relays = shared.queue(`workflow-signals/${queue.name}`);
+    await relays.pause();
+    for (const id of ['alone', 'first']) {
+      await orders.start(id);
+      await client.transaction((tx) => orders.signal(id, 'payment', 'tx', { tx }));
+    }
+    const sentAt = shared.backend.now && (await shared.backend.now());
+    await until('time to pass', async () => sentAt === undefined || (await shared.backend.now!()) > sentAt + 5);
+    await orders.signal('first', 'payment', 'plain');
+    orders.work(QUICK);
+    expectEqual(await orders.result('alone'), ['tx', undefined], 'the run with one signal');
+    expectEqual((await orders.result('first')).toSorted(), ['plain', 'tx'], 'the run with two');
+    await client.transaction((tx) => orders.signal('alone', 'payment', 'late', { tx }));
+    await relays.resume();
+    await until('the relays to finish', async () => {
+      const { completed, dead } = await relays.counts();
+      return completed === 2 && dead === 1;
+    });
+    const listed = (await orders.get('alone'))?.signals.map(({ value }) => value);
+    expectEqual(listed, ['late'], 'the signal that was committed after the end');
+  }),
+
+  workflowCase('cancel() ends a stuck run, or names terminate()', async ({ client: { shared }, queue, until }) => {
+    let stepName = 'reserve';
+    let undone = 0;
+    const orders = shared.workflow(queue.name, async (wf) => {
+      await wf.step(stepName, () => {}, { compensate: () => undone++ });
+      await wf.receive('never');
+    });
+    const stateIs = (state: string) => async () => (await orders.get('1'))?.state === state;
+    const first = orders.work(QUICK);
+    await orders.start('1');
+    await until('the run to wait', stateIs('waiting'));
+    await first.stop();
+    stepName = 'renamed';
+    orders.work(QUICK);
+    await orders.signal('1', 'wake');
+    await until('the run to be stuck', stateIs('stuck'));
+    const refusal = await orders.cancel('1').catch((error: unknown) => error);
+    const isNamed =
+      refusal instanceof EngineError && refusal.reason === 'run-stuck' && refusal.message.includes('terminate()');
+    expectThat(isNamed, `cancel() of a run that cannot be replayed gave ${refusal}`);
+    stepName = 'reserve';
+    expectEqual(await orders.cancel('1'), true, 'cancel() of a run that can be replayed');
+    await until('the run to be cancelled', stateIs('cancelled'));
+    expectEqual(undone, 1, 'the compensations');
+  }),
+];
+
+export const workflowStorageCases: readonly EngineCase[] = [...failoverCases, ...inboxCases, ...runCases];

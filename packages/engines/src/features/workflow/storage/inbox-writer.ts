@@ -1,0 +1,126 @@
+/** Writes to the inboxes of one workflow. The messages of a run keep their order, and never wait for another run. */
+import { Batcher } from '@quorate/env/async';
+import type { InboxResult, InboxWrite } from '../../../ports/journal-store.ts';
+import { backoff } from '../../../runtime/async/retry.ts';
+import { type EngineEnv, sleep } from '../../../runtime/async/time.ts';
+import { isTransient } from '../../../runtime/errors/classify.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import { byteLength } from '../../../runtime/values/size.ts';
+import type { RunLimits } from './format.ts';
+import { BATCH, RECORD_LENGTH } from './records.ts';
+
+export type PostResult = Exclude<InboxResult, 'locked'>;
+
+export interface Post {
+  readonly text: string;
+  readonly isUrgent: boolean;
+  /** Set for a signal. Without `limits`, those that the run was started with apply. */
+  readonly signal?: { readonly limits: RunLimits | undefined; readonly isLate: boolean } | undefined;
+}
+
+interface Pending extends Post {
+  resolve(result: PostResult): void;
+  reject(error: unknown): void;
+}
+
+export interface InboxWriterOptions {
+  readonly env: EngineEnv;
+  /** How long a run may stay locked before its messages fail. */
+  readonly timeoutMs: number;
+  send(writes: readonly InboxWrite[]): Promise<readonly InboxResult[]>;
+  limitsOf(id: string): Promise<RunLimits>;
+}
+
+/** A run records each signal again when it receives it, so signals may use only half of its limits. */
+export const signalLimitsOf = ({
+  entriesMax,
+  sizeMaxBytes,
+}: RunLimits): { countMax: number; sizeMaxBytes: number } => ({
+  countMax: Math.ceil(entriesMax / 2),
+  sizeMaxBytes: Math.ceil(sizeMaxBytes / 2),
+});
+
+export class InboxWriter {
+  readonly #options: InboxWriterOptions;
+  readonly #writes: Batcher<InboxWrite, InboxResult>;
+  /** By job id, the messages that are not stored yet. Each job has at most one write in flight. */
+  readonly #pending = new Map<string, Pending[]>();
+
+  constructor(options: InboxWriterOptions) {
+    this.#options = options;
+    const isolates = (error: unknown): boolean => !isTransient(error);
+    this.#writes = new Batcher({ ...BATCH, concurrentMax: 2, isolates, send: options.send });
+  }
+
+  post(id: string, post: Post): Promise<PostResult> {
+    return new Promise((resolve, reject) => {
+      const pending = this.#pending.get(id) ?? [];
+      pending.push({ ...post, resolve, reject });
+      if (this.#pending.has(id)) return;
+      this.#pending.set(id, pending);
+      BATCH.defer(() => void this.#drain(id, pending));
+    });
+  }
+
+  async #drain(id: string, pending: Pending[]): Promise<void> {
+    let countMax = Number.POSITIVE_INFINITY;
+    while (pending.length > 0) {
+      const posts = nextRecord(pending, countMax);
+      try {
+        const result = await this.#write(id, posts);
+        if (result === 'locked') {
+          const message = `a transaction has locked the run for more than ${this.#options.timeoutMs} ms`;
+          for (const each of pending.splice(0)) each.reject(new EngineError('timed-out', message));
+        } else if (result === 'full' && posts.length > 1) countMax = Math.ceil(posts.length / 2);
+        else {
+          const count = result === 'full' ? countRefused(pending) : posts.length;
+          for (const each of pending.splice(0, count)) each.resolve(result);
+        }
+      } catch (error) {
+        for (const each of pending.splice(0, posts.length)) each.reject(error);
+      }
+    }
+    this.#pending.delete(id);
+  }
+
+  async #write(id: string, posts: readonly Post[]): Promise<InboxResult> {
+    const { env, timeoutMs, limitsOf } = this.#options;
+    const { signal } = posts[0]!;
+    const record = `[${posts.map(({ text }) => text)}]`;
+    const signals = signal && {
+      ...signalLimitsOf(signal.limits ?? (await limitsOf(id))),
+      count: posts.length,
+      sizeBytes: byteLength(record),
+      isLate: signal.isLate,
+    };
+    const write = { id, record, signals, isUrgent: posts.some(({ isUrgent }) => isUrgent) };
+    const deadline = env.clock.monotonic() + timeoutMs;
+    for (let attempt = 1; ; attempt++) {
+      const result = await this.#writes.add(write, record.length);
+      if (result !== 'locked' || env.clock.monotonic() >= deadline) return result;
+      await sleep(env, backoff(env, { baseMs: 1, capMs: 100, jitter: { kind: 'equal' } })(attempt));
+    }
+  }
+}
+
+const haveSameTerms = ({ signal: a }: Post, { signal: b }: Post): boolean =>
+  a?.isLate === b?.isLate && a?.limits === b?.limits;
+
+/** Returns the first messages that can share a record. */
+function nextRecord(pending: readonly Post[], countMax: number): readonly Post[] {
+  const first = pending[0]!;
+  let length = 0;
+  const end = pending.findIndex((post, index) => {
+    length += post.text.length + 1;
+    return index > 0 && (index >= countMax || length > RECORD_LENGTH || !haveSameTerms(first, post));
+  });
+  return pending.slice(0, end < 0 ? undefined : end);
+}
+
+/** The first signal does not fit, so neither do those after it that are no smaller. */
+function countRefused(pending: readonly Post[]): number {
+  const first = pending[0]!;
+  const sizeBytes = byteLength(first.text);
+  const end = pending.findIndex((post) => !haveSameTerms(first, post) || byteLength(post.text) < sizeBytes);
+  return end < 0 ? pending.length : end;
+}

@@ -1,0 +1,51 @@
+/**
+ * Delivers the signals that were sent in a transaction. A write to the inbox would lock the run until the commit, so
+ * such a signal is first a job of the workflow's signal queue, with the run's job id as its key.
+ */
+import { EngineError, shown } from '../../../runtime/errors/engine-error.ts';
+import { jobIdOf, type RunLimits, type Signal } from './format.ts';
+import type { RelayedSignal, RunStore } from './run-store.ts';
+
+/** Each may have 512 KiB. */
+const SIGNALS_PER_READ = 16;
+
+const relayed = (signal: Signal): Signal => ({ ...signal, isTransactional: true });
+
+/** Handles a job of the signal queue. It becomes a dead letter if the run cannot receive the signal. */
+export async function relay(store: RunStore, { id, message }: RelayedSignal, limits: RunLimits): Promise<void> {
+  const jobId = jobIdOf(store.workflow, id);
+  const result = await store.signal(jobId, relayed(message), limits);
+  if (result === 'stored' || result === 'stuck' || (await store.hasSignal(jobId, message))) return;
+  const isListed = result === 'ended' && (await store.signal(jobId, relayed(message), limits, true)) !== 'ended';
+  const why = result === 'full' ? 'is at its limit of signals' : isListed ? 'has ended' : 'does not exist';
+  const text = `run ${id} of workflow ${store.workflow} ${why}, so it cannot receive the signal ${shown(message.name)}`;
+  throw new EngineError('refused', text);
+}
+
+/**
+ * Delivers the committed signals of one run that were sent by `untilMs`, without waiting for their jobs to be claimed.
+ *
+ * @param isKnown Whether the inbox has a signal already.
+ */
+export async function relayCommitted(
+  store: RunStore,
+  jobId: string,
+  limits: RunLimits,
+  untilMs: number,
+  isKnown: (signal: Signal) => boolean,
+): Promise<void> {
+  const { port, signalQueue, context } = store;
+  const ids = await store.request(() => port.jobsOfKey!(signalQueue.name, jobId, limits.entriesMax));
+  for (let start = 0; start < ids.length; start += SIGNALS_PER_READ) {
+    const some = ids.slice(start, start + SIGNALS_PER_READ);
+    const jobs = await store.request(() => port.get(signalQueue.name, some));
+    const signals = jobs
+      .toSorted((a, b) => some.indexOf(a.id) - some.indexOf(b.id))
+      .flatMap(({ data }) => (context.values.inspect(data) as Partial<RelayedSignal> | null)?.message ?? [])
+      .filter(({ atMs }) => atMs <= untilMs);
+    if (signals.length === 0 && jobs.length > 0) return;
+    await Promise.all(
+      signals.filter((each) => !isKnown(each)).map((each) => store.signal(jobId, relayed(each), limits)),
+    );
+  }
+}

@@ -1,0 +1,48 @@
+/** Finds the signals that a run was sent and has not received. */
+import type { Context } from '../../../runtime/context.ts';
+import { shown } from '../../../runtime/errors/engine-error.ts';
+import { type Entry, type Message, messageKey } from './format.ts';
+
+const NAMES_SHOWN = 5;
+
+/** The journal and the inbox may be added in any interleaving, but each in its own order. */
+export class UnreadSignals {
+  #position = 0;
+  readonly #keys = new Set<string>();
+  /** Their names, by position in the inbox. */
+  readonly #names = new Map<number, string>();
+  /** The positions that the journal has mentioned before the inbox has reached them. */
+  readonly #received = new Set<number>();
+
+  get count(): number {
+    return this.#names.size;
+  }
+
+  /** Whether the inbox has this message, or one that it repeats. */
+  has(message: Message): boolean {
+    return this.#keys.has(messageKey(message));
+  }
+
+  addMessage(message: Message): void {
+    const position = this.#position++;
+    const isReceived = this.#received.delete(position);
+    if (message.kind !== 'signal' || this.has(message)) return;
+    this.#keys.add(messageKey(message));
+    if (!isReceived) this.#names.set(position, message.name);
+  }
+
+  addEntry(entry: Entry): void {
+    if (!('message' in entry) || entry.message === undefined) return;
+    if (entry.message < this.#position) this.#names.delete(entry.message);
+    else this.#received.add(entry.message);
+  }
+
+  /** Warns if there are any. Call it when the run ends. */
+  report({ warnings }: Context<unknown>, workflow: string, id: string): void {
+    if (this.count === 0) return;
+    const names = [...new Set(this.#names.values())].slice(0, NAMES_SHOWN).map(shown).join(', ');
+    const signals = this.count === 1 ? '1 signal' : `${this.count} signals`;
+    const message = `run ${id} of workflow ${workflow} has ended without receiving ${signals} (${names}): get() lists them`;
+    warnings.emit('QUORATE_WORKFLOW', message);
+  }
+}

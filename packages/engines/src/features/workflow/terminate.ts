@@ -1,0 +1,81 @@
+/** Stops a run and its descendants without a worker. Every step of it can be repeated. */
+import type { StoredQueueJob } from '../../ports/queue-store.ts';
+import { stateOf, summaryOf, timelineOf } from './run-info.ts';
+import { type ChildRun, childKey, type Entry, isNote, jobIdOf, runJob } from './storage/format.ts';
+import { type RunStore, RunStores } from './storage/run-store.ts';
+import { UnreadSignals } from './storage/unread-signals.ts';
+
+const TERMINATIONS_AT_ONCE = 50;
+/** Keeps workers from claiming a placeholder before it is terminated. */
+const PLACEHOLDER_DELAY_MS = 365 * 86_400_000;
+
+const nowMs = ({ context }: RunStore): number => Math.round(context.serverClock.now());
+const isOver = ({ state }: StoredQueueJob): boolean => state === 'completed' || state === 'cancelled';
+
+/** Returns false if the run has finished or does not exist. */
+export async function terminate(store: RunStore, id: string): Promise<boolean> {
+  const { port, queue, jobQueue } = store;
+  const jobId = jobIdOf(store.workflow, id);
+  const tell = (): Promise<boolean> => store.post(jobId, { kind: 'terminate', id: 'terminate', atMs: nowMs(store) });
+  let isChanged = false;
+  let job = await store.job(jobId);
+  for (; job !== undefined && !isOver(job) && !isChanged; job = await store.job(jobId)) {
+    if (job.state === 'dead') {
+      // A dead letter cannot be cancelled. The message keeps a worker from running steps in the moment between.
+      await tell();
+      await store.call(() => port.redrive(queue, [jobId]));
+    }
+    isChanged = (await store.call(() => port.cancel(queue, [jobId]))) > 0;
+  }
+  if (job?.state === 'running') {
+    // It can record nothing more, but stays running until its worker has noticed, or its claim has expired.
+    await tell();
+    await jobQueue.result(jobId, { waitMaxMs: store.timeoutMs }).catch(() => {});
+    job = await store.job(jobId);
+  }
+  if (job === undefined || !(stateOf(job) === 'terminated' || job.state === 'running')) return false;
+  const ended = { ...job, state: 'cancelled' } as const;
+  await store.send(() => store.tellParent(ended));
+  const unread = new UnreadSignals();
+  const children = await readJournal(store, job, unread);
+  for (let start = 0; start < children.length; start += TERMINATIONS_AT_ONCE)
+    await Promise.all(children.slice(start, start + TERMINATIONS_AT_ONCE).map((child) => terminateChild(store, child)));
+  if (isChanged) await store.reportUnread(job, unread);
+  return isChanged;
+}
+
+interface OpenChild extends ChildRun {
+  /** True if the parent's worker may still be about to add it. */
+  readonly isStarting: boolean;
+}
+
+/** Returns the children that have not reported an outcome. It keeps no results in memory. */
+async function readJournal(store: RunStore, job: StoredQueueJob, unread: UnreadSignals): Promise<OpenChild[]> {
+  const open = new Map<string, OpenChild>();
+  const entries: Entry[] = [];
+  for await (const item of store.items(job.id, 'journal')) {
+    if (item.kind === 'starting') open.set(childKey(item.child), { ...item.child, isStarting: true });
+    if (isNote(item)) continue;
+    unread.addEntry(item);
+    if ('call' in item && item.call.type === 'child')
+      entries.push(item.kind === 'done' ? { ...item, value: undefined } : item);
+  }
+  const summary = summaryOf(store.context.values, store.workflow, job);
+  for (const { child, state } of timelineOf(store.workflow, summary, entries, []).steps) {
+    if (child === undefined) continue;
+    if (state === 'done' || state === 'failed') open.delete(childKey(child));
+    else open.set(childKey(child), { ...child, isStarting: false });
+  }
+  return [...open.values()];
+}
+
+async function terminateChild(
+  { context, timeoutMs }: RunStore,
+  { workflow, id, isStarting }: OpenChild,
+): Promise<void> {
+  const store = context.state(RunStores).of(workflow, timeoutMs);
+  // If the child does not exist yet, a terminated placeholder takes its id, so that it never will.
+  if (isStarting)
+    await store.jobQueue.addJobs([runJob(context, workflow, { id, version: 1 }, { delayMs: PLACEHOLDER_DELAY_MS })]);
+  await terminate(store, id);
+}
