@@ -190,7 +190,7 @@ const responses = [
   { kind: 'range', revision: 300, kvs: [kv], more: true, count: 2 },
   { kind: 'txn', revision: 3, succeeded: true, responses: [{ kind: 'put', revision: 3, prevKv: kv }] },
 ].map(answers.encodeResponse);
-const hello = { versionMin: 1, versionMax: 3, clusterId: 7 };
+const hello = { versionMin: 7, versionMax: 7, clusterId: 7 };
 const mark = { index: 9, term: 2, configuration };
 
 /** @type {Readonly<Record<string, Decoder>>} */
@@ -209,7 +209,7 @@ export const NATIVE = {
     decode: wire.decodeHello,
   },
   welcome: whole(wire.decodeWelcome, wire.encodeWelcome, 'WireError', {
-    version: 3,
+    version: 7,
     clusterId: 7,
     nodeId: 1,
     incarnation: 2,

@@ -8,8 +8,8 @@ import {
   writeMemberStatus,
 } from '../protocol/codec/statuses.ts';
 import { readAuthInfo, writeUserChange } from '../protocol/codec/users.ts';
-import { CoreError } from '../protocol/errors.ts';
-import { earlierReleaseHealthOf, type NodeHealth, type StopAdvice } from '../protocol/health.ts';
+import type { CoreError } from '../protocol/errors.ts';
+import type { NodeHealth, StopAdvice } from '../protocol/health.ts';
 import { readLeaseId, writeLeaseId } from '../protocol/lease-id.ts';
 import { Operation } from '../protocol/operations.ts';
 import type { Alarm, AlarmRequest, AlarmResponse, MemberRecord } from '../protocol/requests.ts';
@@ -52,32 +52,14 @@ export class ClusterAdministration {
     return this.#requester.ask('status', Operation.status, decodeStatus, options);
   }
 
-  /**
-   * Returns the health of each store on the connected member. A member of an earlier release reports only its core,
-   * with the warning `earlier-release`.
-   */
-  async health(options?: CallOptions): Promise<NodeHealth> {
-    const health = await this.#report<NodeHealth>('health', Operation.health, options);
-    return health ?? earlierReleaseHealthOf(await this.status(options));
+  /** Returns the health of each store on the connected member. */
+  health(options?: CallOptions): Promise<NodeHealth> {
+    return this.#requester.ask<NodeHealth>('health', Operation.health, decodeReport, options);
   }
 
   /** Says whether the connected member may be stopped now. That member asks the replicas that would remain. */
-  async stopAdvice(options?: CallOptions): Promise<StopAdvice> {
-    const advice = await this.#report<StopAdvice>('stop advice', Operation.stopAdvice, options);
-    if (advice !== undefined) return advice;
-    const { memberId, name } = await this.status(options);
-    return { memberId, isSafe: false, cost: 'unknown', reason: `${name} runs an earlier release, which cannot tell` };
-  }
-
-  /** Resolves with undefined if the member does not know the operation. */
-  async #report<T>(what: string, operation: number, options: CallOptions | undefined): Promise<T | undefined> {
-    try {
-      return await this.#requester.ask<T>(what, operation, decodeReport, options);
-    } catch (error) {
-      // An earlier release checks for a login before it looks at the operation.
-      if (error instanceof CoreError && ['invalid-request', 'user-empty'].includes(error.code)) return undefined;
-      throw error;
-    }
+  stopAdvice(options?: CallOptions): Promise<StopAdvice> {
+    return this.#requester.ask<StopAdvice>('stop advice', Operation.stopAdvice, decodeReport, options);
   }
 
   /** Lists the cluster's members, as the connected member knows them. */

@@ -1,7 +1,6 @@
 export { findAddress, formatAddress, isLoopback, parseAddress } from '../protocol/addresses.ts';
 export { CompactedError, CoreError, type CoreErrorCode, type Outcome } from '../protocol/errors.ts';
 export type { HealthProblem, NodeHealth, StopAdvice, StoreHealth, StoreName } from '../protocol/health.ts';
-export { isEarlierRelease } from '../protocol/health.ts';
 export { exactLeaseId, leaseIdOf } from '../protocol/lease-id.ts';
 export type {
   AddResponse,

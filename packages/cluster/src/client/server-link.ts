@@ -1,6 +1,5 @@
 import type { Address, Connection, ConnectionHandler, Env, NetError } from '@quorate/env';
 import { ByteReader, ByteWriter, withoutStack } from '@quorate/patterns/base';
-import { USERS_SINCE } from '../commands/users.ts';
 import { formatAddress } from '../protocol/addresses.ts';
 import { type ItemSink, ItemWriter, readItems } from '../protocol/envelope.ts';
 import { CoreError } from '../protocol/errors.ts';
@@ -239,8 +238,7 @@ export class ServerLink implements ConnectionHandler, ItemSink {
     if (this.#phase !== 'greeting') throw new WireError('unexpected', 'the server sent a second welcome frame');
     this.#welcome = decodeWelcome(payload);
     this.#decoder.established();
-    // Servers of releases without authentication need no login.
-    if (this.#login === undefined || this.#welcome.version < USERS_SINCE) return this.#open();
+    if (this.#login === undefined) return this.#open();
     this.#phase = 'login';
     const { user, password } = this.#login;
     const items = new ItemWriter(new ByteWriter(128), ClientFrame.requests);

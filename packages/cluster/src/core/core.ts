@@ -89,14 +89,6 @@ export interface Core {
   /** Disk and peer latency measurements, if available. */
   readonly measured?: CoreMeasurements | undefined;
   /**
-   * Makes the cluster keep each change's position within its revision, which exporting a backup in etcd's format needs.
-   * See `StateView.placesFrom`.
-   *
-   * Call it before the first compaction. Earlier releases cannot be members afterwards. Does nothing after a
-   * compaction, or while a member is unreachable.
-   */
-  keepPlaces?(): Promise<void>;
-  /**
    * Proposes epoch records for the cluster's own use, and resolves with the current ones in the same order. See
    * `AdvanceCommand`. Absent for clients.
    */

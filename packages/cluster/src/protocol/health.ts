@@ -92,22 +92,6 @@ export function nodeHealthOf(memberId: number, stores: readonly StoreHealth[]): 
   return { memberId, isReady, stores };
 }
 
-const EARLIER_RELEASE = warning(
-  'earlier-release',
-  'it runs an earlier release, so the state of its kv and CRDT stores is unknown',
-);
-
-/** The health of a member of an earlier release, which reports only the status of its core. */
-export function earlierReleaseHealthOf(status: CoreStatus): NodeHealth {
-  const core = coreHealthOf(status);
-  return nodeHealthOf(status.memberId, [{ ...core, problems: [...core.problems, EARLIER_RELEASE] }]);
-}
-
-/** Whether the member runs an earlier release, and so may have stores that `stores` does not list. */
-export function isEarlierRelease({ stores }: Pick<NodeHealth, 'stores'>): boolean {
-  return stores.some(({ problems }) => problems.some(({ code }) => code === EARLIER_RELEASE.code));
-}
-
 /** Derives the core's health from a member's status. */
 export function coreHealthOf(status: CoreStatus, isCurrent: boolean = true): StoreHealth {
   const { removed, starting, raft, alarms, sizeBytes: usedBytes, quotaBytes } = status;

@@ -21,7 +21,7 @@ import type {
 export const TXN_OPERATIONS_MAX: number = 128;
 /**
  * Maximum number of comparisons and operations in a transaction and all its nested ones, because they are decoded and
- * validated in one piece. It is checked only before the log, since earlier releases apply larger transactions.
+ * validated in one piece. It is checked only before the log, since old logs may have larger transactions.
  */
 export const TXN_TOTAL_OPERATIONS_MAX: number = 16_384;
 /** Maximum size of an encoded request. */

@@ -12,14 +12,7 @@ export function lossCostOf(roll: Roll, group: string, node: number, planned: rea
   return highestCost(
     sets.map((voters): LossCost => {
       const shortfall = roll.shortfallOf(group, voters, node);
-      if (shortfall === undefined) {
-        const old = voters.find((voter) => roll.isUnconfirmed(voter));
-        if (old === undefined) return NO_COST;
-        return {
-          kind: 'unknown',
-          reason: `${roll.nameOf(old)} runs an earlier release, which cannot confirm its data`,
-        };
-      }
+      if (shortfall === undefined) return NO_COST;
       const { able, absences } = shortfall;
       const needed = voters.length === 1 ? 'its only voter is' : 'both of its voters are';
       const why =

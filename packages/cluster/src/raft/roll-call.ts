@@ -5,7 +5,6 @@
 import type { NodeId } from '@quorate/patterns/consensus/raft';
 import { majoritySize } from '@quorate/patterns/quorum';
 import { Channels } from '../transport/channels.ts';
-import { TransportError } from '../transport/errors.ts';
 import type { PeerTransport } from '../transport/types.ts';
 import type { GroupStatus } from './types.ts';
 
@@ -25,7 +24,7 @@ interface Standing {
 
 /** A node's replicas, by the name of their group. */
 type Standings = Readonly<Record<string, Standing>>;
-export type Answer = Standings | 'unreachable' | 'earlier-release';
+export type Answer = Standings | 'unreachable';
 
 /** Why a set of voters has no majority. */
 export interface Shortfall {
@@ -54,11 +53,6 @@ export class Roll {
     return (this.#answers.get(node) ?? 'unreachable') !== 'unreachable';
   }
 
-  /** Whether the node responded, but cannot describe its replicas. They are then assumed to be able to vote. */
-  isUnconfirmed(node: number): boolean {
-    return this.#answers.get(node) === 'earlier-release';
-  }
-
   /** The sets of which the group needs a majority: two during a membership change, none if no replica knows. */
   votersOf(group: string): readonly (readonly number[])[] {
     const [latest] = this.#intact(group).sort((a, b) => b.term - a.term || b.lastIndex - a.lastIndex);
@@ -68,7 +62,6 @@ export class Roll {
   /** Says why the node cannot count towards the group's quorum. Undefined if it can. */
   absenceOf(group: string, node: number): string | undefined {
     const answer = this.#answers.get(node) ?? 'unreachable';
-    if (answer === 'earlier-release') return undefined;
     if (answer === 'unreachable') return `${this.nameOf(node)} is unreachable`;
     const standing = answer[group];
     if (standing?.isIntact !== true) return `${this.nameOf(node)} has not received its data yet`;
@@ -118,10 +111,9 @@ export class RollCall {
     const { transport } = this.#parts;
     if (node === transport.self) return this.#own();
     return new Promise((resolve) =>
-      transport.request(node as NodeId, Channels.rollCall, new Uint8Array(0), TIMEOUT_MS, (error, reply) => {
-        if (reply !== undefined) return resolve(parse(reply));
-        resolve(error instanceof TransportError && error.code === 'no-handler' ? 'earlier-release' : 'unreachable');
-      }),
+      transport.request(node as NodeId, Channels.rollCall, new Uint8Array(0), TIMEOUT_MS, (_error, reply) =>
+        resolve(reply === undefined ? 'unreachable' : parse(reply)),
+      ),
     );
   }
 

@@ -10,7 +10,7 @@ const address = (id: number): { host: string; port: number } => ({ host: `n${id}
 
 function helloAs(role: 'peer' | 'client'): Uint8Array {
   const writer = new FrameWriter();
-  const versions = { versionMin: 1, versionMax: 1, clusterId: 7 };
+  const versions = { versionMin: 7, versionMax: 7, clusterId: 7 };
   const payload =
     role === 'peer'
       ? encodeHello({ role, ...versions, from: NodeId.of(3), to: NodeId.of(1), incarnation: 1 })

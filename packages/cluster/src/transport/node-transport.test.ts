@@ -66,8 +66,8 @@ function hello(fields: Partial<Parameters<typeof encodeHello>[0]>): Uint8Array[]
     FrameKind.hello,
     encodeHello({
       role: 'peer',
-      versionMin: 1,
-      versionMax: 1,
+      versionMin: 7,
+      versionMax: 7,
       clusterId: CLUSTER,
       from: NodeId.of(2),
       to: NodeId.of(1),

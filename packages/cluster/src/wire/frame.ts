@@ -18,7 +18,8 @@ export const PREFACE: Uint8Array = new Uint8Array([0x51, 0x55, 0x4f, 0x52, 0x41,
  * - 7: the command `advance`.
  */
 export const PROTOCOL_VERSION = 7;
-export const PROTOCOL_VERSION_MIN = 1;
+/** The oldest version that a peer or client may speak. Stored logs may still start at version 1. */
+export const PROTOCOL_VERSION_MIN = 7;
 
 export const FRAME_HEADER_BYTES = 5;
 /** Maximum size of a frame after the handshake, without its length field. */

@@ -62,8 +62,8 @@ test('hello, welcome and refusal messages round-trip', () => {
 test('skips trailing fields that a later version adds', () => {
   fc.assert(
     fc.property(hello, (value) => {
-      const bytes = encodeHello({ ...value, versionMax: 2 });
-      expect(decodeHello(new Uint8Array([...bytes, 1, 2, 3]))).toEqual({ ...value, versionMax: 2 });
+      const bytes = encodeHello({ ...value, versionMax: 8 });
+      expect(decodeHello(new Uint8Array([...bytes, 1, 2, 3]))).toEqual({ ...value, versionMax: 8 });
     }),
   );
 });
@@ -71,7 +71,7 @@ test('skips trailing fields that a later version adds', () => {
 test('reports the supported versions to a caller that offers only later ones', () => {
   expect(decodeHello(new Uint8Array([8, 9, 255, 255]))).toEqual({
     code: 'wrong-version',
-    message: `the caller supports protocol versions 8 to 9, but the node supports 1 to ${PROTOCOL_VERSION}: upgrade one release at a time`,
+    message: `the caller supports protocol versions 8 to 9, but the node supports 7 to ${PROTOCOL_VERSION}: upgrade one release at a time`,
   });
 });
 

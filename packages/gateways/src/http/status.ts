@@ -23,7 +23,7 @@ export interface NodeStatus {
   readonly sizeBytes: number;
   readonly quotaBytes: number;
   readonly damaged: boolean;
-  /** The health of each store. Absent on a node of an earlier release. */
+  /** The health of each store. Absent if there is no node behind the core. */
   readonly stores?: readonly StoreHealth[];
   readonly alarms: readonly { readonly alarm: string; readonly memberId: number }[];
   readonly members: readonly {

@@ -83,11 +83,8 @@ async function* explained(chunks: AsyncIterable<Uint8Array>, needsCrdt: boolean)
       yield chunk;
     }
   } catch (error) {
-    if (!(error instanceof CoreError) || !['invalid-request', 'unavailable'].includes(error.code)) throw error;
-    const advice =
-      error.code === 'unavailable'
-        ? 'quorate health --cluster shows what is wrong; --without leaves an unavailable store out'
-        : 'a member of an earlier release cannot take this backup: use quorate snapshot save and quorate kv backup';
+    if (!(error instanceof CoreError) || error.code !== 'unavailable') throw error;
+    const advice = 'quorate health --cluster shows what is wrong; --without leaves an unavailable store out';
     throw new Error(`no backup was written: ${error.message}\n  ${advice}`, { cause: error });
   }
 }

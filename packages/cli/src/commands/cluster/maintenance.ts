@@ -1,6 +1,6 @@
 /** `compact`, `defrag` and `alarm`: reclaim space and resume writes. */
 
-import { type Client, type CoreStatus, isEarlierRelease } from '@quorate/cluster/client';
+import type { Client, CoreStatus } from '@quorate/cluster/client';
 import { Command } from 'commander';
 import { wholeNumber } from '../support/arguments.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
@@ -77,8 +77,6 @@ async function described(client: Client, alarms: readonly Alarm[], signal: Abort
 async function storeAlarms(client: Client, flags: ClientFlags, signal: AbortSignal) {
   return (await healthOfMembers(client, flags, signal)).flatMap(({ member, health }) => {
     if (health === undefined) process.stderr.write(`the alarms of ${member.name} are unknown: it does not respond\n`);
-    else if (isEarlierRelease(health))
-      process.stderr.write(`the kv and crdt alarms of ${member.name} are unknown: it runs an earlier release\n`);
     return (health?.stores ?? []).flatMap(({ store, problems }) =>
       problems
         .filter(({ severity }) => store !== 'core' && severity === 'alarm')

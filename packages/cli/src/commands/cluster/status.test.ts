@@ -29,10 +29,8 @@ test('gives no advice when there is a leader or no node responded', () => {
   ).toBeUndefined();
   expect(adviceFor([])).toBeUndefined();
 });
-test('shows the stores of an earlier release as unknown, and says nothing of unused stores', () => {
+
+test('says nothing of unused stores', () => {
   const core = { store: 'core', problems: [], usedBytes: 0, quotaBytes: null } as const;
-  const problems = [{ code: 'earlier-release', severity: 'warning', message: '' }] as const;
-  expect(storeNotes([{ ...core, problems }])).toEqual(['earlier release: kv and crdt unknown']);
-  expect(storeNotes(undefined)).toEqual(['earlier release: kv and crdt unknown']);
   expect(storeNotes([core, { ...core, store: 'kv' }])).toEqual([]);
 });

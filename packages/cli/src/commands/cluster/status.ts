@@ -1,5 +1,5 @@
 /** `quorate status`: queries each node over HTTP or the native protocol, and prints one row per node. */
-import { isEarlierRelease, type StoreHealth } from '@quorate/cluster/client';
+import type { StoreHealth } from '@quorate/cluster/client';
 import type { NodeStatus } from '@quorate/gateways/http';
 import type { ClientTlsFlags } from 'quorate/internal/config/tls-settings';
 import { columns } from '../support/columns.ts';
@@ -144,9 +144,7 @@ function table(asked: readonly NodeResult[], address: string): string {
   return columns([head, ...rows]);
 }
 
-/** The HTTP status of an earlier release has no `stores`. */
-export function storeNotes(stores: readonly StoreHealth[] | undefined): readonly string[] {
-  if (stores === undefined || isEarlierRelease({ stores })) return ['earlier release: kv and crdt unknown'];
+export function storeNotes(stores: readonly StoreHealth[] = []): readonly string[] {
   return stores.flatMap(notesOf);
 }
 

@@ -32,7 +32,7 @@ export function applyCommand(
 ): Reply | Sliced<Reply> {
   state.ordinal += 1;
   const reader = new ByteReader(input, start, end);
-  // Refuse lease ids above 2^53 − 1 exactly as members of earlier releases do.
+  // An old log must replay identically, so lease ids above 2^53 − 1 are refused until the version that added them.
   if (state.commonVersion < LONG_LEASES_SINCE) reader.takesLong = false;
   let first: number;
   let header: SessionHeader | undefined;

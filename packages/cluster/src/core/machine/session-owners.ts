@@ -5,7 +5,7 @@ import { coreError } from '../../protocol/messages.ts';
 import type { Caller } from '../../protocol/users.ts';
 import type { CoreState } from './state.ts';
 
-/** Sessions have owners only once all members run a release that supports them. */
+/** In an old log, sessions have no owners until the version that added them. */
 function hasOwners({ users, commonVersion }: CoreState): boolean {
   return users.enabled && commonVersion >= SESSION_OWNERS_SINCE;
 }

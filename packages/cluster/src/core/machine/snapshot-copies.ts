@@ -1,8 +1,6 @@
-import { ADVANCE_SINCE } from '../../commands/advance.ts';
-import { USERS_SINCE } from '../../commands/users.ts';
 import type { EpochRecord } from '../../protocol/epoch-records.ts';
 import { CoreError } from '../../protocol/errors.ts';
-import { LONG_LEASES_SINCE } from '../../protocol/lease-id.ts';
+import { PROTOCOL_VERSION } from '../../wire/index.ts';
 import { ALL_KEYS } from './key-range.ts';
 import { readSnapshot } from './snapshot-reader.ts';
 import { withoutSecret } from './snapshot-users.ts';
@@ -84,14 +82,17 @@ export function foundingChunks(
   epochs: readonly EpochRecord[],
 ): AsyncIterable<Uint8Array> {
   const frozen = freezeState(state);
-  // Keep the protocol version that all members support if the users, or lease ids above 2^53 − 1, depend on it.
-  const since = frozen.users.length > 0 ? Math.max(USERS_SINCE, frozen.commonVersion) : 1;
-  const kept = frozen.commonVersion >= LONG_LEASES_SINCE ? frozen.commonVersion : since;
-  const commonVersion = epochs.length > 0 ? Math.max(kept, ADVANCE_SINCE) : kept;
   const leftBehind = { members: [], alarms: [], sessions: [], epochs };
-  // That version keeps the order of the changes within each later revision.
-  const placesFrom = commonVersion > kept ? Math.min(frozen.placesFrom, state.space.revision + 1) : frozen.placesFrom;
-  return snapshotChunks({ ...frozen, ...leftBehind, placesFrom, appliedIndex, epoch: 0, commonVersion });
+  // An old snapshot may lack the order of the changes within a revision. The new cluster keeps it from now on.
+  const placesFrom = Math.min(frozen.placesFrom, state.space.revision + 1);
+  return snapshotChunks({
+    ...frozen,
+    ...leftBehind,
+    placesFrom,
+    appliedIndex,
+    epoch: 0,
+    commonVersion: PROTOCOL_VERSION,
+  });
 }
 
 /** Streams the state as a backup, without the token signing key. */

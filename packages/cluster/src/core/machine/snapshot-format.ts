@@ -3,25 +3,20 @@
  * depend only on the state, and chunk boundaries have no meaning.
  */
 export const SNAPSHOT_MAGIC: number = 0x51_43_4f_52;
-/** The newest format version. A release also reads the earlier ones. */
-export const SNAPSHOT_VERSION: number = 7;
 /**
- * The first format. It is written while the common version (the protocol version that all members support) is 1, so
- * that members of the first release can read it.
+ * The format that is written. All earlier ones are read.
+ *
+ * - 2 adds the common version: the protocol version that all members support.
+ * - 3 adds users.
+ * - 4 adds session owners.
+ * - 5 adds lease ids above 2^53 − 1.
+ * - 6 adds each change's position within its revision.
+ * - 7 adds epoch records.
  */
+export const SNAPSHOT_VERSION: number = 7;
 export const SNAPSHOT_VERSION_MIN: number = 1;
-/** Adds the common version. */
-export const SNAPSHOT_VERSION_COMMON: number = 2;
-/** Adds users. Written once a user or role has been created. */
-export const SNAPSHOT_VERSION_USERS: number = 3;
-/** Adds session owners. Written once the common version allows them. */
 export const SNAPSHOT_VERSION_OWNERS: number = 4;
-/** Adds lease ids above 2^53 − 1. Written once the common version allows them. */
-export const SNAPSHOT_VERSION_LONG_LEASES: number = 5;
-/** Adds each change's position within its revision. Written once positions are kept. */
 export const SNAPSHOT_VERSION_PLACES: number = 6;
-/** Adds epoch records. Written once the common version allows them. */
-export const SNAPSHOT_VERSION_EPOCHS: number = 7;
 
 /** The sections, in stream order except for `end`. A section may have any number of blocks. */
 export const Section = {

@@ -1,26 +1,11 @@
 import { ByteWriter } from '@quorate/patterns/base';
 import type { FrozenSession } from '@quorate/patterns/transactions';
-import { ADVANCE_SINCE } from '../../commands/advance.ts';
-import { PLACES_SINCE } from '../../commands/common-version.ts';
-import { SESSION_OWNERS_SINCE } from '../../commands/sessions.ts';
 import { writeAlarm, writeMember } from '../../protocol/codec/admin-requests.ts';
 import { type EpochRecord, writeEpochRecord } from '../../protocol/epoch-records.ts';
-import { LONG_LEASES_SINCE, writeLeaseId } from '../../protocol/lease-id.ts';
+import { writeLeaseId } from '../../protocol/lease-id.ts';
 import type { Alarm, MemberRecord } from '../../protocol/requests.ts';
 import type { Reply } from './reply.ts';
-import {
-  BLOCK_BYTES,
-  CHUNK_BYTES_MAX,
-  Section,
-  SNAPSHOT_MAGIC,
-  SNAPSHOT_VERSION_COMMON,
-  SNAPSHOT_VERSION_EPOCHS,
-  SNAPSHOT_VERSION_LONG_LEASES,
-  SNAPSHOT_VERSION_MIN,
-  SNAPSHOT_VERSION_OWNERS,
-  SNAPSHOT_VERSION_PLACES,
-  SNAPSHOT_VERSION_USERS,
-} from './snapshot-format.ts';
+import { BLOCK_BYTES, CHUNK_BYTES_MAX, Section, SNAPSHOT_MAGIC, SNAPSHOT_VERSION } from './snapshot-format.ts';
 import { freezeUsers, type UsersRecord, writeUsersRecord } from './snapshot-users.ts';
 import type { CoreState } from './state.ts';
 
@@ -128,42 +113,27 @@ function* contentBlocks(frozen: FrozenState, block: Block): Generator<Uint8Array
     version.writeTo(writer);
     writer.uint(version.revision < frozen.placesFrom ? 0 : version.place);
   };
-  const hasPlaces = versionOf(frozen) >= SNAPSHOT_VERSION_PLACES;
-  yield* section(block, Section.base, frozen.store.base(), hasPlaces ? writeOld : writeVersion);
+  yield* section(block, Section.base, frozen.store.base(), writeOld);
   yield* section(block, Section.changes, frozen.store.changes(), writeVersion);
   yield* section(block, Section.members, frozen.members, writeMember);
   yield* section(block, Section.alarms, frozen.alarms, writeAlarm);
-  const writeOwned = (writer: ByteWriter, session: FrozenSession<Reply>): void => {
-    writeSession(writer, session);
-    writer.text(session.owner ?? '');
-  };
-  const hasOwners = versionOf(frozen) >= SNAPSHOT_VERSION_OWNERS;
-  yield* section(block, Section.sessions, frozen.sessions, hasOwners ? writeOwned : writeSession);
+  yield* section(block, Section.sessions, frozen.sessions, writeSession);
   yield* section(block, Section.users, frozen.users, writeUsersRecord);
   yield* section(block, Section.epochs, frozen.epochs, writeEpochRecord);
 }
 
-function versionOf({ users, commonVersion }: FrozenState): number {
-  if (commonVersion >= ADVANCE_SINCE) return SNAPSHOT_VERSION_EPOCHS;
-  if (commonVersion >= PLACES_SINCE) return SNAPSHOT_VERSION_PLACES;
-  if (commonVersion >= LONG_LEASES_SINCE) return SNAPSHOT_VERSION_LONG_LEASES;
-  if (commonVersion >= SESSION_OWNERS_SINCE) return SNAPSHOT_VERSION_OWNERS;
-  if (users.length > 0) return SNAPSHOT_VERSION_USERS;
-  return commonVersion === 1 ? SNAPSHOT_VERSION_MIN : SNAPSHOT_VERSION_COMMON;
-}
-
 function header(frozen: FrozenState, block: Block): Uint8Array {
   const writer = block.open(Section.header);
-  const version = versionOf(frozen);
   writer.u32(SNAPSHOT_MAGIC);
-  writer.uint(version);
+  writer.uint(SNAPSHOT_VERSION);
   writer.uint(frozen.appliedIndex);
   writer.uint(frozen.ordinal);
   writer.uint(frozen.store.revision);
   writer.int(frozen.store.compactRevision);
   writer.uint(frozen.epoch);
-  if (version > SNAPSHOT_VERSION_MIN) writer.uint(frozen.commonVersion);
-  if (version >= SNAPSHOT_VERSION_PLACES) writer.uint(frozen.placesFrom);
+  writer.uint(frozen.commonVersion);
+  // It is infinite while the cluster keeps no positions.
+  writer.uint(Math.min(frozen.placesFrom, Number.MAX_SAFE_INTEGER));
   return block.close();
 }
 
@@ -175,6 +145,7 @@ function writeSession(writer: ByteWriter, session: FrozenSession<Reply>): void {
     writer.uint(sequence);
     writer.bytes(reply.bytes);
   }
+  writer.text(session.owner ?? '');
 }
 
 function* section<T>(

@@ -44,8 +44,8 @@ class RawClient {
             role: 'client',
             clientId: 'raw',
             clusterId: 0,
-            versionMin: 1,
-            versionMax: 1,
+            versionMin: 7,
+            versionMax: 7,
             ...hello,
           } as const;
           this.frame(FrameKind.hello, encodeHello(greeting));

@@ -15,19 +15,19 @@ import { Kind, SESSION_FLAG } from '../../protocol/codec/kinds.ts';
 import { type ItemSink, ItemWriter, readItems } from '../../protocol/envelope.ts';
 import { CoreError, type Outcome } from '../../protocol/errors.ts';
 import { writeFailure } from '../../protocol/failures.ts';
-import { LONG_LEASES_SINCE, readLeaseId } from '../../protocol/lease-id.ts';
+import { readLeaseId } from '../../protocol/lease-id.ts';
 import { asCoreError, coreError } from '../../protocol/messages.ts';
 import { ClientFrame, FORWARD, needsLeader, Operation, REQUEST_BYTES_MAX, Status } from '../../protocol/operations.ts';
 import type { RangeRequest } from '../../protocol/requests.ts';
 import { type Reply as KvReply, replyCodec } from '../../ranges/protocol/messages.ts';
 import type { ClientConnection, ClientHandler } from '../../transport/types.ts';
-import { WireError } from '../../wire/index.ts';
+import { PROTOCOL_VERSION, WireError } from '../../wire/index.ts';
 import type { Audit } from '../audit.ts';
 import type { CoreUsers } from '../core.ts';
 import { Reply } from '../machine/reply.ts';
 import type { CoreBackend } from '../service/core-backend.ts';
-import { encodedReadableByAll } from '../service/long-leases.ts';
 import type { ReadJob } from '../service/read-queue.ts';
+import { requiredVersionOfEncoded } from '../service/required-version.ts';
 import type { WriteSink } from '../service/write-batch.ts';
 import type { CheckedCore } from '../users/checked-core.ts';
 import { Administration } from './administration.ts';
@@ -248,7 +248,7 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Respons
     } else this.#administration.serve(id, operation, body);
   }
 
-  #write(id: number, payload: Uint8Array, start: number, end: number, forward: boolean, isCurrent = false): void {
+  #write(id: number, payload: Uint8Array, start: number, end: number, forward: boolean): void {
     const kind = start < end ? payload[start]! & ~SESSION_FLAG : 0;
     const definition = commandOfCode(kind);
     if (definition?.fromClients !== true) {
@@ -258,18 +258,10 @@ export class ServedClient implements ClientHandler, ItemSink, WriteSink, Respons
       );
     }
     const { commonVersion } = this.#backend;
-    const asked = payload.subarray(start, end);
-    if (kind === Kind.txn) expectFewOperations(asked);
-    const { command, since = definition.since } = (commonVersion.has(LONG_LEASES_SINCE)
-      ? undefined
-      : encodedReadableByAll(asked)) ?? { command: asked };
-    if (command !== asked && !isCurrent) {
-      // Catch up before concluding that a long lease id cannot exist.
-      const kept = asked.slice();
-      const again = (): void => this.#write(id, kept, 0, kept.length, forward, true);
-      return void this.#core.barrier('look up a lease').then(again, (error) => this.refuse(id, asCoreError(error)));
-    }
-    if (since !== undefined && !commonVersion.has(since)) {
+    const command = payload.subarray(start, end);
+    if (kind === Kind.txn) expectFewOperations(command);
+    const since = commonVersion.has(PROTOCOL_VERSION) ? 1 : requiredVersionOfEncoded(command);
+    if (!commonVersion.has(since)) {
       const kept = command.slice();
       const submit = (): void => this.#admission.admit(id, kept, forward);
       const refuse = (error: unknown): void => this.refuse(id, asCoreError(error));

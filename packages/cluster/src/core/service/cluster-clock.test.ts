@@ -30,7 +30,7 @@ test("a follower adopts the leader's time, and keeps it when it becomes the lead
   expect([ahead.clock.now(), third.clock.now()]).toEqual([1000, 1000]);
 });
 
-test('a follower keeps its own time under a leader of an earlier release', async () => {
+test('a follower keeps its own time if the leader refuses the request', async () => {
   const { clock } = member(5000, (_body, reply) => reply(coreError('invalid-request')));
   await clock.sync();
   expect(clock.now()).toBe(5000);

@@ -12,7 +12,7 @@ const NO_BODY = new Uint8Array(0);
  * A time that all members agree on to within a round trip, whatever their wall clocks say. Tokens expire by it.
  *
  * It starts as this node's wall clock, and then follows the monotonic clock. Followers adopt the leader's time, so it
- * continues across elections. A leader of an earlier release does not tell its time; each node then keeps its own.
+ * continues across elections.
  */
 export class ClusterClock {
   readonly #clock: Env['clock'];

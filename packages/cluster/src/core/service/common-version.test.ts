@@ -1,6 +1,7 @@
 import { NodeId } from '@quorate/patterns/consensus/raft';
 import { expect, test } from 'vitest';
 import type { CommonVersionCommand } from '../../commands/common-version.ts';
+import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../wire/index.ts';
 import { CommonVersion } from './common-version.ts';
 
 /** Members 1 (local), 2 and 3. `versions` lists what 2 and 3 report at each check, and the last one repeats. */
@@ -24,48 +25,58 @@ function members(...versions: (readonly [number | undefined, number | undefined]
   return { written, commonVersion };
 }
 
+const NEXT = PROTOCOL_VERSION + 1;
+
 test('is raised once for concurrent callers when every member supports it', async () => {
-  const { written, commonVersion } = members([2, 3]);
-  expect(commonVersion.has(2)).toBe(false);
-  await Promise.all([commonVersion.raise(2), commonVersion.raise(2)]);
-  expect(written).toEqual([{ kind: 'common-version', version: 2, members: [1, 2, 3] }]);
-  expect(commonVersion.has(2)).toBe(true);
+  const { written, commonVersion } = members([NEXT, NEXT + 1]);
+  expect(commonVersion.has(NEXT)).toBe(false);
+  await Promise.all([commonVersion.raise(NEXT), commonVersion.raise(NEXT)]);
+  expect(written).toEqual([{ kind: 'common-version', version: NEXT, members: [1, 2, 3] }]);
+  expect(commonVersion.has(NEXT)).toBe(true);
+});
+
+test('is raised to the oldest supported version without asking absent members', async () => {
+  const { written, commonVersion } = members([undefined, undefined]);
+  await commonVersion.raise(2);
+  expect(written.map(({ version }) => version)).toEqual([PROTOCOL_VERSION_MIN]);
+});
+
+test('a leader adopts the newest version once, and retries after a failure', async () => {
+  const { written, commonVersion } = members([PROTOCOL_VERSION, PROTOCOL_VERSION]);
+  let failures = 2;
+  const catchUp = async (): Promise<void> => {
+    if (failures-- > 0) throw new Error('no quorum');
+  };
+  for (let terms = 0; terms < 2; terms++) await commonVersion.adoptNewest(() => true, catchUp);
+  expect(written.map(({ version }) => version)).toEqual([PROTOCOL_VERSION]);
 });
 
 test('is unchanged while a member runs an earlier release, and the error names that member', async () => {
-  const { written, commonVersion } = members([2, 1]);
+  const { written, commonVersion } = members([NEXT, PROTOCOL_VERSION]);
   const refused = { code: 'wrong-protocol', retryable: false, message: expect.stringMatching(/n3 runs an earlier/) };
-  await expect(commonVersion.raise(2)).rejects.toMatchObject(refused);
+  await expect(commonVersion.raise(NEXT)).rejects.toMatchObject(refused);
   expect(written).toEqual([]);
 });
 
-test('uses the preferred version if all members support it, and the required one otherwise', async () => {
-  const all = members([4, 4]);
-  await all.commonVersion.raise(3, 4);
-  const some = members([4, 3]);
-  await some.commonVersion.raise(3, 4);
-  expect([...all.written, ...some.written].map(({ version }) => version)).toEqual([4, 3]);
-});
-
 test('is raised again for a concurrent caller that needs a later version', async () => {
-  const { written, commonVersion } = members([3, 3]);
-  await Promise.all([commonVersion.raise(2), commonVersion.raise(3)]);
-  expect(written.map(({ version }) => version)).toEqual([2, 3]);
+  const { written, commonVersion } = members([NEXT + 1, NEXT + 1]);
+  await Promise.all([commonVersion.raise(NEXT), commonVersion.raise(NEXT + 1)]);
+  expect(written.map(({ version }) => version)).toEqual([NEXT, NEXT + 1]);
 });
 
 test('waits briefly for a member that is not connected yet', async () => {
-  const { written, commonVersion } = members([undefined, 2], [2, undefined], [2, 2]);
-  await commonVersion.raise(2);
+  const { written, commonVersion } = members([undefined, NEXT], [NEXT, undefined], [NEXT, NEXT]);
+  await commonVersion.raise(NEXT);
   expect(written).toHaveLength(1);
 });
 
 test('cannot be raised while a member is unreachable, and the error names that member', async () => {
-  const { written, commonVersion } = members([undefined, 2]);
+  const { written, commonVersion } = members([undefined, NEXT]);
   const refused = {
     code: 'unhealthy-cluster',
     retryable: true,
     message: expect.stringMatching(/n2 cannot be reached/),
   };
-  await expect(commonVersion.raise(2)).rejects.toMatchObject(refused);
+  await expect(commonVersion.raise(NEXT)).rejects.toMatchObject(refused);
   expect(written).toEqual([]);
 });

@@ -3,6 +3,7 @@ import type { CommonVersionCommand } from '../../commands/common-version.ts';
 import type { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type { MemberRecord } from '../../protocol/requests.ts';
+import { PROTOCOL_VERSION, PROTOCOL_VERSION_MIN } from '../../wire/index.ts';
 
 interface CommonVersionParts {
   readonly self: NodeId;
@@ -20,10 +21,10 @@ interface CommonVersionParts {
 const PAUSES_MAX = 20;
 
 /**
- * Gates commands that earlier releases do not know. A member that skipped such a command would diverge permanently.
+ * The protocol version that all members support, as recorded in the log. It gates newer commands, because a member
+ * that skipped one would diverge permanently. Once it is raised, nodes of an older version are refused.
  *
- * The first use checks that all members support the version, and records that in the log. From then on, older nodes are
- * refused. The version is not raised earlier, so that a downgrade stays possible until then.
+ * Every log starts at version 1. The leader raises it as soon as it can, and so does a command that cannot wait.
  */
 export class CommonVersion {
   readonly #parts: CommonVersionParts;
@@ -38,15 +39,13 @@ export class CommonVersion {
     return since <= this.#parts.present();
   }
 
-  /**
-   * Raises the common version, to `better` if all members support that and otherwise to `version`. Rejects with a
-   * `CoreError` that names a member that is too old or unreachable.
-   */
-  async raise(version: number, better: number = version): Promise<void> {
+  /** Raises the common version. Rejects with a `CoreError` that names a member that is too old or unreachable. */
+  async raise(since: number): Promise<void> {
+    const version = Math.max(since, PROTOCOL_VERSION_MIN);
     while (this.#raising !== undefined && this.#raising.version !== version) await this.#raising.done.catch(() => {});
     if (this.has(version)) return;
     if (this.#raising === undefined) {
-      const done = this.#raise(version, better).finally(() => {
+      const done = this.#raise(version).finally(() => {
         this.#raising = undefined;
       });
       this.#raising = { version, done };
@@ -54,12 +53,22 @@ export class CommonVersion {
     return this.#raising.done;
   }
 
-  /** Raises the version only if that needs no waiting, and ignores failures. For optional features. */
-  async raiseIfAllAreThere(version: number): Promise<void> {
-    if (!this.has(version) && this.#rejection(version) === undefined) await this.raise(version).catch(() => {});
+  /**
+   * Moves the cluster to this release's version, retrying while `isLeading` holds. `catchUp` waits until this node has
+   * applied its log, which may have raised the version already. Never rejects.
+   */
+  async adoptNewest(isLeading: () => boolean, catchUp: () => Promise<void>): Promise<void> {
+    while (isLeading() && !this.has(PROTOCOL_VERSION)) {
+      try {
+        await catchUp();
+        await this.raise(PROTOCOL_VERSION);
+      } catch {
+        if (isLeading()) await this.#parts.pause();
+      }
+    }
   }
 
-  async #raise(version: number, better: number): Promise<void> {
+  async #raise(version: number): Promise<void> {
     let rejection = this.#rejection(version);
     for (let paused = 0; paused < PAUSES_MAX && rejection?.retryable === true; paused++) {
       await this.#parts.pause();
@@ -67,11 +76,12 @@ export class CommonVersion {
     }
     if (rejection !== undefined) throw rejection;
     const members = this.#parts.members().map(({ id }) => id);
-    const common = this.#rejection(better) === undefined ? better : version;
-    await this.#parts.write({ kind: 'common-version', version: common, members });
+    await this.#parts.write({ kind: 'common-version', version, members });
   }
 
   #rejection(version: number): CoreError | undefined {
+    // The handshake refuses every older node, so absent members need not be asked.
+    if (version <= PROTOCOL_VERSION_MIN) return undefined;
     const { self, members, versionOf } = this.#parts;
     for (const { id, name } of members()) {
       const spoken = id === self ? version : versionOf(id as NodeId);

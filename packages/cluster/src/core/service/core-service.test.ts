@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { type App, SimCluster } from '../../node/cluster.fixture.ts';
 import { leaseIdOf } from '../../protocol/lease-id.ts';
 import type { PutRequest, WatchMessage } from '../../protocol/requests.ts';
+import { PROTOCOL_VERSION } from '../../wire/index.ts';
 import type { Core } from '../core.ts';
 import type { CoreService } from './core-service.ts';
 
@@ -187,23 +188,25 @@ test('exceeding the quota raises the alarm and rejects writes until space is fre
 describe('a lease with an id beyond 2^53 − 1', () => {
   const id = leaseIdOf(2n ** 63n - 1n);
 
-  scenario(
-    'can be looked up, if it does not exist, without raising the cluster’s protocol version',
-    async (_app, nodes) => {
-      const [follower] = nodes.followers;
-      const kept = await follower!.run((core) => core.keepAlive(id));
-      const status = await follower!.run((core) => core.leaseStatus(id));
-      expect([kept.ttlSeconds, status.remainingSeconds]).toEqual([0, -1]);
-      for (const request of [
-        { ...put('a'), lease: id },
-        { kind: 'lease-revoke', id },
-      ] as const)
-        await expect(follower!.run((core) => core.write<'put' | 'lease-revoke'>(request))).rejects.toMatchObject({
-          code: 'lease-not-found',
-        });
-      expect((nodes.leader.core as CoreService).commonVersion.has(2)).toBe(false);
-    },
-  );
+  scenario('can be looked up, if it does not exist, through any member', async (_app, nodes) => {
+    const [follower] = nodes.followers;
+    const kept = await follower!.run((core) => core.keepAlive(id));
+    const status = await follower!.run((core) => core.leaseStatus(id));
+    expect([kept.ttlSeconds, status.remainingSeconds]).toEqual([0, -1]);
+    for (const request of [
+      { ...put('a'), lease: id },
+      { kind: 'lease-revoke', id },
+    ] as const)
+      await expect(follower!.run((core) => core.write<'put' | 'lease-revoke'>(request))).rejects.toMatchObject({
+        code: 'lease-not-found',
+      });
+  });
+
+  scenario('needs no waiting, because a new cluster moves to the newest version by itself', async (app, nodes) => {
+    await (await app.connect()).put('a', '1');
+    await nodes.leader.run((core) => core.write(put('b')));
+    expect((nodes.leader.core as CoreService).commonVersion.has(PROTOCOL_VERSION)).toBe(true);
+  });
 
   scenario(
     'can be granted, renewed, used and revoked through any member and through a client',

@@ -6,13 +6,9 @@
 import type { Address } from '@quorate/env';
 import { sleep } from '@quorate/env/async';
 import { NodeId } from '@quorate/patterns/consensus/raft';
-import { ADVANCE_SINCE, type AdvanceResponse } from '../../commands/advance.ts';
-import { PLACES_SINCE } from '../../commands/common-version.ts';
 import { encodeCommand } from '../../commands/encoding.ts';
-import { type Command, checkWrite, commandOfKind } from '../../commands/table.ts';
 import type { EpochRecord } from '../../protocol/epoch-records.ts';
-import { CoreError } from '../../protocol/errors.ts';
-import { isLong as isLongLease, LONG_LEASES_SINCE } from '../../protocol/lease-id.ts';
+import type { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type {
   LeaseGrantRequest,
@@ -36,41 +32,39 @@ import { WaitingList } from '../../protocol/waiting-list.ts';
 import type { Core, CoreMeasurements, WatchHandle } from '../core.ts';
 import type { CoreMachine } from '../machine/index.ts';
 import type { StateView } from '../state-view.ts';
-import { type Access, asCluster } from '../users/access.ts';
+import type { Access } from '../users/access.ts';
 import { SigningKeyRotation } from '../users/signing-key-rotation.ts';
 import type { UncheckedCore } from '../users/unchecked-core.ts';
 import { UsersService } from '../users/users-service.ts';
 import { AppliedReplies } from './applied-replies.ts';
 import { ClusterClock } from './cluster-clock.ts';
+import { CommandSubmitter } from './command-submitter.ts';
 import { CommonVersion } from './common-version.ts';
 import { Compactor, HISTORY_LIMITS_DEFAULT } from './compactor.ts';
 import type { CoreBackend } from './core-backend.ts';
 import type { CoreServiceParts } from './core-service-parts.ts';
 import { FreshnessTracker } from './freshness.ts';
 import { KnownMembers } from './known-members.ts';
-import { DEFAULT_TIMEOUT_MS, LeaderCalls } from './leader-calls.ts';
+import { LeaderCalls } from './leader-calls.ts';
 import { LeaderLeases } from './leader-leases.ts';
 import { LeaderRpc } from './leader-rpc.ts';
 import { LeaderView } from './leader-view.ts';
 import { LocalReads } from './local-reads.ts';
 import { LocalWrites } from './local-writes.ts';
-import { namesLongLease, readableByAll } from './long-leases.ts';
-import { MemberCalls } from './member-calls.ts';
-import { Membership } from './membership.ts';
+import type { MemberCalls } from './member-calls.ts';
+import { memberChanges } from './member-changes.ts';
 import { QuotaWatch } from './quota-watch.ts';
 import { ReadQueue } from './read-queue.ts';
 import { SlicedJobs } from './sliced-jobs.ts';
+import { backupChunks, hashOf } from './state-scans.ts';
+import { UsersChanges } from './users-changes.ts';
 import { WriteForwarding } from './write-forwarding.ts';
 import { WriteQueue } from './write-queue.ts';
 
 /** Maximum number of pending calls from this process, such as from gateways or the embedding application. */
 const CALLS_WAITING_MAX = 131_072;
-/** Interval for checking whether a member has responded to a new leader. */
-const MEMBERS_PAUSE_MS = 10;
 /** Interval for checking whether a member has connected, which the first use of a new command requires. */
 const VERSION_PAUSE_MS = 50;
-/** How long the response to a membership change waits for this node to apply it. */
-const CATCH_UP_MS = 1000;
 export const QUOTA_BYTES_DEFAULT: number = 2 * 1024 * 1024 * 1024;
 
 export class CoreService implements UncheckedCore, CoreBackend {
@@ -96,8 +90,9 @@ export class CoreService implements UncheckedCore, CoreBackend {
   readonly #current: FreshnessTracker;
   readonly #appliedReplies: AppliedReplies;
   readonly #subscriptions: Disposable[] = [];
-  readonly #usersListeners: Set<() => void> = new Set();
-  #usersEdition: object | undefined;
+  readonly #submitter: CommandSubmitter;
+  readonly #usersChanges: UsersChanges;
+  #isStopped = false;
   /** Whether this node has been removed from the cluster. Reported in `status`. */
   removed = false;
 
@@ -105,7 +100,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
     this.#parts = parts;
     this.node = parts.node;
     this.backup = parts.backup;
-    const { env, group, transport, clusterId } = parts;
+    const { env, group, transport } = parts;
     const { machine } = parts.machine;
     const self = NodeId.of(parts.self.id);
     this.#calls = new WaitingList(env, CALLS_WAITING_MAX);
@@ -148,25 +143,18 @@ export class CoreService implements UncheckedCore, CoreBackend {
       members: () => this.#known.members,
       versionOf: (member) => transport.versionOf?.(member),
       write: (command) => this.submit(command.kind, encodeCommand(command), undefined),
-      pause: () => this.#pause(VERSION_PAUSE_MS),
+      pause: () => sleep(env, VERSION_PAUSE_MS),
     });
-    const write = (request: WriteRequest): Promise<unknown> => this.write(request);
-    const isReachable = (member: NodeId): boolean => transport.isReachable(member);
-    const membership = new Membership({
-      group,
-      self,
-      clusterId,
-      records,
-      members: () => this.#known.members,
-      write,
-      isReachable,
-      pause: () => this.#pause(MEMBERS_PAUSE_MS),
-      barrier: () => this.#localReads.barrier('change the members'),
-      confirmQuorum: parts.confirmQuorum,
-      beforeRemoval: parts.beforeRemoval,
+    this.#submitter = new CommandSubmitter({ machine, writes: this.#localWrites, commonVersion: this.commonVersion });
+    this.#usersChanges = new UsersChanges(machine);
+    this.#memberCalls = memberChanges(parts, {
+      line,
+      calls,
+      view: this.view,
+      known: this.#known,
+      reads: this.#localReads,
+      write: (request) => this.write(request),
     });
-    const catchUp = (): Promise<void> => this.barrier('catch up with the member list', { timeoutMs: CATCH_UP_MS });
-    this.#memberCalls = new MemberCalls({ line, calls, membership, view: this.view, self, catchUp });
     this.#quota = new QuotaWatch({
       quotaBytes: this.quotaBytes,
       sizeBytes: () => machine.sizeBytes,
@@ -205,13 +193,21 @@ export class CoreService implements UncheckedCore, CoreBackend {
     this.#subscriptions.push(
       group.onChange(() => this.#known.configurationChanged()),
       machine.onApplied(() => this.#known.refresh()),
-      machine.onApplied(() => this.#lookAtUsers()),
+      machine.onApplied(() => this.#usersChanges.check()),
+      this.view.onChange(() => this.#adoptNewestVersion()),
       machine.onApplied(() => this.#compactor.check()),
       this.view.onChange(() => this.users.syncClock()),
       this.onUsersChanged(() => this.users.syncClock()),
       this.#compactor,
       this.#line,
     );
+    this.#adoptNewestVersion();
+  }
+
+  #adoptNewestVersion(): void {
+    const { term } = this.view;
+    const isLeading = (): boolean => !this.#isStopped && this.view.leads && this.view.term === term;
+    void this.commonVersion.adoptNewest(isLeading, () => this.barrier('raise the protocol version'));
   }
 
   get #machine(): CoreMachine {
@@ -281,33 +277,12 @@ export class CoreService implements UncheckedCore, CoreBackend {
     return this.writeAs(request, undefined, options) as Promise<WriteResponseOf[K]>;
   }
 
-  writeAs(asked: WriteRequest, access: Access | undefined, options: CallOptions | undefined): Promise<unknown> {
-    const rejection = checkWrite(asked) ?? (asked.kind === 'txn' ? this.#machine.checkTxnCost(asked) : undefined);
-    if (rejection !== undefined) return Promise.reject(rejection);
-    if (this.commonVersion.has(LONG_LEASES_SINCE) || !namesLongLease(asked))
-      return this.#writeAs(asked, access, options);
-    return this.#catchUpOnLeases(options).then(() => this.#writeAs(asked, access, options));
-  }
-
-  #writeAs(asked: WriteRequest, access: Access | undefined, options: CallOptions | undefined): Promise<unknown> {
-    const { request, since = commandOfKind(asked.kind).since } = this.commonVersion.has(LONG_LEASES_SINCE)
-      ? { request: asked }
-      : readableByAll(asked);
-    if (since === undefined || this.commonVersion.has(since)) return this.#submitAs(request, access, options);
-    return this.commonVersion.raise(since).then(() => this.#submitAs(request, access, options));
-  }
-
-  /** Without `access`, the request comes from this process and is not checked. */
-  #submitAs(request: Command, access: Access | undefined, options: CallOptions | undefined): Promise<unknown> {
-    const encoded = encodeCommand(request);
-    if (access === undefined) return this.submit(request.kind, asCluster(this.#machine.users, encoded), options);
-    const rejection = access.toAnything();
-    if (rejection !== undefined) return Promise.reject(rejection);
-    return this.submit(request.kind, access.signed(encoded), options);
+  writeAs(request: WriteRequest, access: Access | undefined, options: CallOptions | undefined): Promise<unknown> {
+    return this.#submitter.write(request, access, options);
   }
 
   submit(what: string, command: Uint8Array, options: CallOptions | undefined): Promise<unknown> {
-    return this.#localWrites.write(what, command, options, DEFAULT_TIMEOUT_MS);
+    return this.#submitter.submit(what, command, options);
   }
 
   rangeIf(
@@ -323,16 +298,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
   }
 
   onUsersChanged(listener: () => void): Disposable {
-    this.#usersListeners.add(listener);
-    return { [Symbol.dispose]: () => void this.#usersListeners.delete(listener) };
-  }
-
-  /** Notifies the listeners only if the users have changed, because every watch has one. */
-  #lookAtUsers(): void {
-    const { edition } = this.#machine.users;
-    if (edition === this.#usersEdition) return;
-    this.#usersEdition = edition;
-    for (const listener of [...this.#usersListeners]) listener();
+    return this.#usersChanges.listen(listener);
   }
 
   range(request: RangeRequest, options?: CallOptions & { serializable?: boolean }): Promise<RangeResponse> {
@@ -359,32 +325,15 @@ export class CoreService implements UncheckedCore, CoreBackend {
     return this.write({ kind: 'lease-grant', ...request }, options);
   }
 
-  async keepAlive(
+  keepAlive(
     leaseId: number,
     options?: CallOptions,
   ): Promise<{ readonly ttlSeconds: number; readonly revision: number }> {
-    if (this.#isUnheardOf(leaseId)) await this.#catchUpOnLeases(options);
-    if (this.#isUnheardOf(leaseId)) return { ttlSeconds: 0, revision: this.revision };
     return this.leaderLeases.keepAliveCall(leaseId, options);
   }
 
-  async leaseStatus(leaseId: number, options?: CallOptions & { keys?: boolean }): Promise<LeaseStatus> {
-    if (this.#isUnheardOf(leaseId)) await this.#catchUpOnLeases(options);
-    if (this.#isUnheardOf(leaseId)) return { id: leaseId, grantedSeconds: 0, remainingSeconds: -1, keys: [] };
+  leaseStatus(leaseId: number, options?: CallOptions & { keys?: boolean }): Promise<LeaseStatus> {
     return this.leaderLeases.statusCall(leaseId, options);
-  }
-
-  /**
-   * Whether the id is above 2^53 − 1 while the cluster does not support such ids yet. No such lease can exist, and a
-   * leader of an earlier release could not decode a request for it.
-   */
-  #isUnheardOf(leaseId: number): boolean {
-    return isLongLease(leaseId) && !this.commonVersion.has(LONG_LEASES_SINCE);
-  }
-
-  /** A member that lags may not know yet that the cluster supports long lease ids. */
-  #catchUpOnLeases(options: CallOptions | undefined): Promise<void> {
-    return this.barrier('look up a lease', options);
   }
 
   async leases(options?: CallOptions & { serializable?: boolean }): Promise<readonly number[]> {
@@ -392,16 +341,8 @@ export class CoreService implements UncheckedCore, CoreBackend {
     return this.#machine.leaseIds;
   }
 
-  async hash(
-    revision: number,
-  ): Promise<{ readonly hash: number; readonly revision: number; readonly compactRevision: number }> {
-    const slices = this.#machine.hash(revision);
-    for (;;) {
-      const { value, done } = slices.next();
-      if (done !== true) await this.#pause();
-      else if (value instanceof CoreError) throw value;
-      else return value;
-    }
+  hash(revision: number): ReturnType<Core['hash']> {
+    return hashOf(this.#parts.env, this.#machine, revision);
   }
 
   addMember(member: Omit<MemberRecord, 'id'>, options: CallOptions & { learner: boolean }): Promise<MemberStatus> {
@@ -427,30 +368,15 @@ export class CoreService implements UncheckedCore, CoreBackend {
   /** Streams a backup with everything acknowledged before the call, or with `serializable` this node's state. */
   async *snapshot(options?: { readonly serializable?: boolean }): AsyncGenerator<Uint8Array, void> {
     if (options?.serializable !== true) await this.#localReads.barrier('snapshot');
-    // Copy each chunk, because the caller may keep it and the buffer is reused.
-    for await (const chunk of this.#machine.copy()) {
-      if (chunk.length > 0) yield chunk.slice();
-      else await this.#pause();
-    }
+    yield* backupChunks(this.#parts.env, this.#machine);
   }
 
-  async keepPlaces(): Promise<void> {
-    if (this.#machine.compactRevision < 0) await this.commonVersion.raiseIfAllAreThere(PLACES_SINCE);
-  }
-
-  async advance(records: readonly EpochRecord[]): Promise<readonly EpochRecord[]> {
-    await this.commonVersion.raise(ADVANCE_SINCE);
-    const answer = await this.submit('advance', encodeCommand({ kind: 'advance', records }), undefined);
-    return (answer as AdvanceResponse).records;
+  advance(records: readonly EpochRecord[]): Promise<readonly EpochRecord[]> {
+    return this.#submitter.advance(records);
   }
 
   freeze(): StateView {
     return this.#machine.freeze();
-  }
-
-  /** Resolves after `ms` milliseconds, or by default after yielding to the event loop. */
-  #pause(ms = 0): Promise<void> {
-    return sleep(this.#parts.env, ms);
   }
 
   onApplied(listener: () => void): Disposable {
@@ -472,6 +398,7 @@ export class CoreService implements UncheckedCore, CoreBackend {
 
   /** Refuses new requests and rejects pending ones. The caller must stop the Raft group. */
   stop(): void {
+    this.#isStopped = true;
     this.writes.stop();
     this.#appliedReplies[Symbol.dispose]();
     this.#localWrites[Symbol.dispose]();

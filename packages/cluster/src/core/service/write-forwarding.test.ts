@@ -1,5 +1,4 @@
 import { ByteReader, ByteWriter } from '@quorate/patterns/base';
-import { NodeId } from '@quorate/patterns/consensus/raft';
 import { expect, test } from 'vitest';
 import { decodeResponse } from '../../commands/responses.ts';
 import { CoreError } from '../../protocol/errors.ts';
@@ -8,8 +7,7 @@ import { FRAME_BYTES_MAX } from '../../wire/index.ts';
 import type { CoreProposal } from '../machine/core-machine.ts';
 import { Reply } from '../machine/reply.ts';
 import type { AppliedReplies } from './applied-replies.ts';
-import type { Answered, LeaderRpc, Responder } from './leader-rpc.ts';
-import { WriteBatch, type WriteSink } from './write-batch.ts';
+import type { LeaderRpc, Responder } from './leader-rpc.ts';
 import { WriteForwarding } from './write-forwarding.ts';
 
 const NOT_ASKED = {} as AppliedReplies;
@@ -53,36 +51,6 @@ test('replaces responses that together exceed a frame', () => {
   const sizes = sentBack([half, half, half]).map(({ length }) => length);
   expect(sizes[0]).toBe(FRAME_BYTES_MAX / 2);
   expect(sizes.reduce((sum, size) => sum + size, 0)).toBeLessThan(FRAME_BYTES_MAX);
-});
-
-test('does not wait for the local apply if an older leader omits the entry index', () => {
-  const asked: Answered[] = [];
-  const line = {
-    respond: () => {},
-    askNode: (_leader: number, _question: number, _body: Uint8Array, _ms: number, done: Answered) => asked.push(done),
-  } as unknown as LeaderRpc;
-  const waitedFor: number[] = [];
-  const replies = {
-    when: (index: number, reply: () => void) => {
-      waitedFor.push(index);
-      reply();
-    },
-  };
-  const group = {} as RaftGroup;
-  const forwarding = new WriteForwarding(line, group, { appliedIndex: 0 }, replies as unknown as AppliedReplies);
-  const heard: Reply[] = [];
-  const sink: WriteSink = { written: (_tag, reply) => void heard.push(reply), refused: () => {} };
-  for (const index of [undefined, 7]) {
-    const batch = new WriteBatch(() => {});
-    batch.add(sink, 0);
-    forwarding.forward(NodeId.of(1), new Uint8Array([1]), batch);
-    const answer = new ByteWriter();
-    answer.bytes(Reply.of({ kind: 'compact', revision: 3 }).bytes);
-    if (index !== undefined) answer.uint(index);
-    asked.at(-1)!(undefined, new ByteReader(answer.take()));
-  }
-  expect(waitedFor).toEqual([0, 7]);
-  expect(heard.map(({ value }) => value)).toMatchObject([{ revision: 3 }, { revision: 3 }]);
 });
 
 test('rejects an oversized entry without proposing it', () => {

@@ -20,7 +20,7 @@ const ANSWERS_BYTES_MAX = FRAME_BYTES_MAX - 1024 * 1024;
  * Forwards whole batches to the leader, and proposes the batches that other nodes forward to this one.
  *
  * The reply has each command's length-prefixed response, then the entry's index, which the forwarding node waits to
- * apply. Leaders of earlier releases omit the index.
+ * apply.
  */
 export class WriteForwarding {
   readonly #line: LeaderRpc;
@@ -31,7 +31,6 @@ export class WriteForwarding {
     this.#replies = replies;
     line.respond(LeaderRequest.writes, (body, reply) => {
       const payload = body.rest();
-      // Nodes of earlier releases can forward oversized entries.
       if (payload.length > ENTRY_BYTES_MAX) return reply(coreError('request-too-large'));
       const count = countCommands(payload);
       const answers = new ForwardedAnswers(count, (answer) => {
@@ -65,7 +64,7 @@ function tooLarge(bytes: number): CoreError {
 
 interface Answers {
   readonly replies: readonly Reply[];
-  /** The index of the entry, or 0 if the leader did not send it. */
+  /** The index of the entry. */
   readonly index: number;
 }
 
@@ -73,7 +72,7 @@ function readAnswers(reader: ByteReader, count: number): Answers | CoreError {
   const replies: Reply[] = [];
   try {
     for (let i = 0; i < count; i++) replies.push(Reply.encoded(reader.bytes()));
-    return { replies, index: reader.remaining > 0 ? reader.uint() : 0 };
+    return { replies, index: reader.uint() };
   } catch (error) {
     if (!(error instanceof BytesError)) throw error;
     return malformedAnswer(error.message);

@@ -185,10 +185,6 @@ export class CheckedCore implements Core {
     return this.#core.moveLeader(to, options);
   }
 
-  async keepPlaces(): Promise<void> {
-    if (this.access.toAnything() === undefined) await this.#core.keepPlaces();
-  }
-
   freeze(): StateView {
     permit(this.access.toAdministration());
     return this.#core.freeze();

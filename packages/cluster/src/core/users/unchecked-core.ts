@@ -10,7 +10,6 @@ import type { Access } from './access.ts';
 export interface UncheckedCore extends Core {
   freeze(): StateView;
 
-  keepPlaces(): Promise<void>;
   writeAs(request: WriteRequest, access: Access, options: CallOptions | undefined): Promise<unknown>;
   /** Reads a range, and calls `rejection` at the moment of the read to check permissions. */
   rangeIf(

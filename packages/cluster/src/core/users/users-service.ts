@@ -1,7 +1,6 @@
 import type { Env } from '@quorate/env';
 import { encodeCommand } from '../../commands/encoding.ts';
 import { SESSION_OWNERS_SINCE } from '../../commands/sessions.ts';
-import { USERS_SINCE } from '../../commands/users.ts';
 import { CoreError } from '../../protocol/errors.ts';
 import { coreError } from '../../protocol/messages.ts';
 import type { CallOptions } from '../../protocol/statuses.ts';
@@ -32,7 +31,7 @@ interface UsersServiceParts {
   readonly clusterClock: TokenClock & { sync(): Promise<void> };
   readonly machine: CoreMachine;
   readonly core: UncheckedCore;
-  readonly commonVersion: { has(version: number): boolean; raise(version: number, better?: number): Promise<void> };
+  readonly commonVersion: { has(version: number): boolean; raise(version: number): Promise<void> };
   /** Password hashing and token signing. Without it, authentication is unavailable. */
   readonly passwords: Passwords | undefined;
   readonly isBehind?: (() => boolean) | undefined;
@@ -228,9 +227,7 @@ export class UsersService implements UncheckedUsers {
     if (rejection !== undefined) throw rejection;
     const { commonVersion, machine, core } = this.#parts;
     const command = await this.#commandOf(change);
-    if (!commonVersion.has(USERS_SINCE)) await commonVersion.raise(USERS_SINCE, SESSION_OWNERS_SINCE);
-    // Session owners are optional, so do not wait for all members to support them.
-    else if (!commonVersion.has(SESSION_OWNERS_SINCE)) commonVersion.raise(SESSION_OWNERS_SINCE).catch(() => {});
+    if (!commonVersion.has(SESSION_OWNERS_SINCE)) await commonVersion.raise(SESSION_OWNERS_SINCE);
     const encoded = encodeCommand(command);
     const signed = access === undefined ? asCluster(machine.users, encoded) : access.signed(encoded);
     return (await core.submit('change the users', signed, options)) as UsersResponse;

@@ -46,13 +46,11 @@ export interface SeenMember {
   /** Whether there is a connection. True for the responding process itself. */
   readonly isConnected: boolean;
   /**
-   * Whether the member's data has been received since it connected. True for the responding process itself. Absent in
-   * earlier releases.
+   * Whether the member's data has been received since it connected. True for the responding process itself.
    */
   readonly isHeard?: boolean;
   /**
-   * The φ suspicion level of the member's silence on partition requests. From 8 on, calls avoid it. Absent in earlier
-   * releases.
+   * The φ suspicion level of the member's silence on partition requests. From 8 on, calls avoid it.
    */
   readonly suspicion?: number;
   /** Whether this is the responding process. */
@@ -91,7 +89,7 @@ export interface SeenPartition {
   readonly owners: readonly string[];
   /** The replicas after the current move. Equal to `owners` if the partition is not moving. */
   readonly next: readonly string[];
-  /** Whether a Raft cluster has committed this assignment. Absent in earlier releases. */
+  /** Whether a Raft cluster has committed this assignment. */
   readonly isCommitted?: boolean;
 }
 
@@ -112,7 +110,7 @@ export interface SeenDraining {
   readonly address: string;
   /** The number of partitions that it still owns or holds hints for. */
   readonly left: number;
-  /** Whether other processes have all its data, of all stores. Absent in earlier releases. */
+  /** Whether other processes have all its data, of all stores. */
   readonly isDone?: boolean;
 }
 

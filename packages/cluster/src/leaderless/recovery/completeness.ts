@@ -175,7 +175,7 @@ export class Completeness implements Disposable {
     if (this.#state.kind === 'complete' || this.#phase === 'closed') return;
     const own = this.#ownSize;
     if (own.isWhole && this.#state.kind === 'provisional') return this.#enter({ kind: 'complete' });
-    // Older releases do not report a size, and count as complete.
+    // A peer that reports no size counts as complete.
     const report = (await replicator.dataSizeOf(peer)) ?? { ...EMPTY, isWhole: true };
     if (!replicator.reachable.has(peer)) return;
     this.#reports.set(peer, report);

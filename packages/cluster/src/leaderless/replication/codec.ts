@@ -37,7 +37,7 @@ export interface Difference {
 
 /**
  * How much data a process has. The request is an empty list of changes with one more byte, and the response follows
- * the acknowledgement. Earlier builds ignore both additions.
+ * the acknowledgement.
  */
 export interface DataSize {
   readonly keys: number;

@@ -66,7 +66,7 @@ export interface ReplicationCounts {
   differences: number;
 }
 
-/** The optional second byte of an acknowledgement, which earlier builds ignore: the responder is draining. */
+/** The optional second byte of an acknowledgement: the responder is draining. */
 const DRAINING = 1;
 /** The same byte, if the request had changes: the responder has no disk. */
 const IN_MEMORY = 2;
@@ -429,7 +429,6 @@ export class Replicator implements Disposable {
     return writer.take();
   }
 
-  /** Earlier builds send no horizon. */
   #adoptHorizon(reader: ByteReader): void {
     if (reader.remaining > 0) this.#options.horizon?.().lackPast(reader.uint());
   }

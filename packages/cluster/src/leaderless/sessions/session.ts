@@ -13,8 +13,7 @@ const TOKEN_VERSION = 1;
 const NAME_BYTES = 8;
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 /**
- * The timestamp and key hashes are stored as one more key with this name, so that earlier builds accept and preserve
- * them.
+ * The timestamp and key hashes are stored as one more key with this name.
  */
 const NOTES = '\0'.repeat(NAME_BYTES);
 /** The base-32 digits of each hash: of a key's digest, of its store's name, and of the key itself. */

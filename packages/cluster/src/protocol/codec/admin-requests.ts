@@ -47,7 +47,6 @@ interface Removal {
   readonly force: boolean;
 }
 
-/** Earlier releases do not read the flag, and so never force a removal. */
 export function writeRemoval(writer: ByteWriter, { id, force }: Removal): void {
   writer.uint(id);
   if (force) writer.boolean(true);

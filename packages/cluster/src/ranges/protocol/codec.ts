@@ -56,7 +56,7 @@ export function optional<T>(present: Codec<T>): Codec<T | undefined> {
   };
 }
 
-/** A field that a later release has added at the very end of a message. Earlier releases ignore it, and omit it. */
+/** An optional field at the very end of a message. */
 export function trailing<T>(present: Codec<T>): Codec<T | undefined> {
   return {
     write(writer, value) {

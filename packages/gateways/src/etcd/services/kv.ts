@@ -95,8 +95,6 @@ export function kvService(core: Core, headers: Headers): [path: string, method: 
     response: pb.CompactionResponse,
     async handle(request, context) {
       const revision = safe(request.revision);
-      // Make the cluster keep sub-revisions across compaction, because snapshots in etcd format need them.
-      await core.keepPlaces?.();
       const response = await core.write({ kind: 'compact', revision }, callOptions(context));
       return { header: headers.at(response.revision) };
     },

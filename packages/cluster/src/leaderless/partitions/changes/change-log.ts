@@ -142,7 +142,7 @@ function written({ run, count, isMissing, changed }: LogPage): Uint8Array {
   return writer.take();
 }
 
-/** Returns undefined for the response of a release that does not support this request. */
+/** Returns undefined for a malformed response. */
 export function logPageIn(answer: Uint8Array): LogPage | undefined {
   try {
     return decodeLogPage(new ByteReader(answer));

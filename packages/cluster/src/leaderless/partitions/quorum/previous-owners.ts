@@ -96,7 +96,6 @@ export class PreviousOwners implements Disposable {
     if (answer.kind === 'moved') return undefined;
     // The node has opened no partitioned store, or is unreachable after all.
     if (answer.kind === 'failed') return answer.outcome === 'not-applied' ? EMPTY : undefined;
-    // A refusal comes from a release that does not support this request.
     if (answer.kind === 'done' && answer.body[0] === 1) return answer.body.subarray(1);
     if (ring.at(place) === placement) ring.removePreviousOwner(place, member);
     return EMPTY;
