@@ -67,8 +67,9 @@ export class ProcessCluster implements AsyncDisposable {
     return this.nodes.map(({ port }) => `127.0.0.1:${port}`);
   }
 
-  spawn(node: ProcessNode): void {
-    const child = fork(script, ['serve', '--config', node.configFile], {
+  /** `command` is the script of another build's command line. */
+  spawn(node: ProcessNode, command: string = script): void {
+    const child = fork(command, ['serve', '--config', node.configFile], {
       execArgv: [],
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     });

@@ -335,6 +335,12 @@ describe.skipIf(LACKS_SQLITE)('SQLite and its file', () => {
     await expect(shared.locks()).rejects.toMatchObject({ code: 'not-prepared' });
   });
 
+  test('prepare() refuses the schema version of a later release', async () => {
+    const { db, shared } = await openApplication();
+    db.exec('insert into quorate_migration (version) values (1000)');
+    await expect(shared.prepare()).rejects.toMatchObject({ code: 'unsupported' });
+  });
+
   test('the migration script creates the same schema as prepare()', async () => {
     const { db, shared } = await openApplication();
     const own = connect(newPath());

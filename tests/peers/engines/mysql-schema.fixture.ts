@@ -42,6 +42,13 @@ export function testSchema(port: () => number): void {
       expect(await shared.once('order', () => 'after')).toBe('before');
     });
 
+    test('prepare refuses the version of a later release', async () => {
+      const owner = await createReleased('later');
+      await mysql(owner).prepare();
+      await owner.query('insert into quorate_migration (version) values (1000)');
+      await expect(mysql(owner).prepare()).rejects.toMatchObject({ code: 'unsupported' });
+    });
+
     test('a user without DDL privileges works on released tables', async () => {
       const owner = await createReleased('restricted');
       await owner.query('create user limited; grant select, insert, update, delete on restricted.* to limited');

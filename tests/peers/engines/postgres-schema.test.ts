@@ -79,13 +79,15 @@ describe.skipIf(programs === undefined)('the PostgreSQL schema', () => {
     },
   );
 
-  test('prepare applies a missing version, and accepts the versions of a later release', async () => {
+  test('prepare applies a missing version, and refuses the version of a later release', async () => {
     const { owner, open, versions } = await createSchema();
     await open().prepare();
     const applied = await versions();
-    await owner.query('update quorate_migration set version = 1000 where version = $1', [applied.at(-1)]);
+    await owner.query('delete from quorate_migration where version = $1', [applied.at(-1)]);
     await open().prepare();
-    expect(await versions()).toEqual([...applied, 1000]);
+    expect(await versions()).toEqual(applied);
+    await owner.query('insert into quorate_migration (version) values (1000)');
+    await expect(open().prepare()).rejects.toMatchObject({ code: 'unsupported' });
   });
 
   test('a role without DDL privileges works on released tables, and can use those that the owner adds', async () => {

@@ -43,6 +43,15 @@ describe('a Quorate node', () => {
       restart,
     }));
 
+  test.each(['queue', 'stream'])('prepare refuses a %s in the format of a later release', async (kind) => {
+    await using client = await connect({ env, endpoints: [at('port')()] });
+    await using shared = quorate(client, { prefix: `later-${kind}` });
+    await shared.queue('mails').add(1);
+    await shared.prepare();
+    await client.put(`later-${kind}/${kind}/9/mails/tail`, '');
+    await expect(shared.prepare()).rejects.toMatchObject({ code: 'unsupported' });
+  });
+
   describe('through the etcd API', () =>
     testConformance({
       env,

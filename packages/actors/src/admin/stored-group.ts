@@ -136,7 +136,7 @@ export class StoredGroup {
     // Otherwise the owner deletes it when it has expired.
     await this.#request('deleting a command', () => backend.records.put(key, undefined, revision)).catch(() => {});
     if (outcomes === undefined) {
-      const message = `the process that owns ${steps[0]!.actor} has not executed the command within ${this.#timeoutMs} ms: the actor may be busy, or the process may have crashed or run an earlier release of Quorate`;
+      const message = `the process that owns ${steps[0]!.actor} has not executed the command within ${this.#timeoutMs} ms: the actor may be busy, or the process may have crashed`;
       throw new EngineError('timed-out', message, { outcome: 'unknown' });
     }
     const failure = outcomes.find((outcome) => !isSuccess(outcome));

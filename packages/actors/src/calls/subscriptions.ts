@@ -33,7 +33,7 @@ interface Waiter {
 
 /** How long the owner holds a poll. It bounds the delay after a lost response, and the life of an abandoned poll. */
 const WAIT_MS = 20_000;
-/** The pause after a failure, and between polls of an owner that does not hold them, such as an earlier release. */
+/** The pause after a failure, and between polls of an owner that holds too many already. */
 const PAUSE_MS = 250;
 
 export class Subscriptions {

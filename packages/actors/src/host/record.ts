@@ -15,7 +15,7 @@ export interface LastFailure {
 }
 
 export interface Alarm extends LastFailure {
-  /** The name of the handler, and `#<id>` if there is an id. An earlier release then finds no handler, and keeps it. */
+  /** The name of the handler, and `#<id>` if there is an id. */
   readonly name: string;
   readonly id?: string | undefined;
   /** The handler's arguments, if it has an argument or an id. See `serialiseArguments`. */

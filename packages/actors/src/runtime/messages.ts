@@ -22,7 +22,7 @@ export interface CallId {
   readonly sequence: number;
   /** The lowest sequence number for which the caller still awaits a response from this actor. */
   readonly floor: number;
-  /** The latest earlier call that the caller still awaits from this actor, or 0. Earlier releases do not send it. */
+  /** The latest earlier call that the caller still awaits from this actor, or 0. */
   readonly after?: number | undefined;
   /** The caller's deadline on the server's clock. */
   readonly expiresAt: number;
@@ -53,7 +53,7 @@ export interface CallRequest extends MethodCall {
   readonly chain: CallChain | undefined;
 }
 
-/** Makes a read wait until its result changes. An earlier release ignores it, and responds immediately. */
+/** Makes a read wait until its result changes. */
 export interface Poll {
   /** A later poll with the same id replaces this one. */
   readonly id: string;
@@ -115,7 +115,7 @@ export const UNCHANGED: Outcome = '';
 export interface Done {
   readonly kind: 'done';
   readonly outcome: Outcome;
-  /** For a poll: identifies the state that was read. Undefined if the owner does not hold polls. */
+  /** For a poll: identifies the state that was read. Undefined if the owner holds too many polls to hold this one. */
   readonly version?: string | undefined;
 }
 

@@ -9,6 +9,7 @@ import { checkFrom, checkKnown, type Names, warnIfInherited } from '../../runtim
 import { Warnings } from '../../runtime/warnings.ts';
 import { KeyspaceEngine, type KeyspaceOptions } from '../keyspace/keyspace-engine.ts';
 import { ClientKeyspace, type QuorateClient } from './client.ts';
+import { checkFormats } from './formats.ts';
 import { QuorateQueues } from './queues/queues.ts';
 import { QuorateStreams } from './streams.ts';
 
@@ -31,6 +32,7 @@ export class QuorateBackend extends KeyspaceEngine {
   readonly queues: QueueStore;
   readonly streams: StreamStore;
   readonly #client: QuorateClient;
+  readonly #prefix: string;
   readonly #hasPrefix: boolean;
 
   constructor(client: QuorateClient, options: QuorateOptions = {}) {
@@ -41,7 +43,13 @@ export class QuorateBackend extends KeyspaceEngine {
     this.queues = new QuorateQueues(env, client, prefix, checkFrom('queueBacklogMax', queueBacklogMax, 1));
     this.streams = new QuorateStreams(env, client, prefix);
     this.#client = client;
+    this.#prefix = prefix;
     this.#hasPrefix = options.prefix !== undefined;
+  }
+
+  /** Creates nothing, but refuses queues and streams in a newer format. */
+  prepare(): Promise<void> {
+    return checkFormats(this.#client, this.#prefix);
   }
 
   /** For the dashboard, which shows the cluster's members. @internal */

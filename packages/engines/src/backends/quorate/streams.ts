@@ -29,7 +29,7 @@ import { emptyTail, fitting, numbered, type Tail } from '../support/stream-log.t
 import type { Operation, QuorateClient } from './client.ts';
 import { type Change, change, Directory, inRequests } from './queues/directory.ts';
 
-const FORMAT = 1;
+export const FORMAT = 1;
 /** Nested lists share a limit of 128 operations, of which the enclosing ones take up to 64. */
 const OPERATIONS_PER_CHANGE = 60;
 const CONFLICTS_MAX = 30;

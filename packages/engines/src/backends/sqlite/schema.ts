@@ -1,5 +1,6 @@
 /** Quorate's tables. Times are in milliseconds since the Unix epoch. */
 import { creatingSteps, type Migration, type MigrationStep } from '../sql/migrations.ts';
+import { checkNotNewer } from '../support/newer-format.ts';
 import type { Sql } from './driver/connection.ts';
 
 const table = (name: string, columns: string, options = ''): MigrationStep => ({
@@ -87,13 +88,27 @@ const MIGRATIONS: readonly Migration[] = [
   },
 ];
 
-const STEPS = creatingSteps(MIGRATIONS);
+/** `pragma user_version` belongs to the application, so the version has a table. Files of version 1 may lack it. */
+const VERSIONS: Migration = { version: 0, steps: [table('migration', 'version integer primary key')] };
+const RECORD_VERSION = `insert or ignore into quorate_migration (version) values (${MIGRATIONS.length})`;
 
-export const MIGRATION_SCRIPT: string = STEPS.map(({ sql }) => `${sql};\n`).join('');
+const STEPS = creatingSteps([VERSIONS, ...MIGRATIONS]);
+
+export const MIGRATION_SCRIPT: string = [...STEPS.map(({ sql }) => sql), RECORD_VERSION]
+  .map((sql) => `${sql};\n`)
+  .join('');
 
 /** Creates what is missing. It writes nothing if the schema is complete. */
 export function migrate(sql: Sql): void {
   const rows = sql.all<{ name: string }>("select name from sqlite_master where name glob 'quorate_*'");
   const existing = new Set(rows.map(({ name }) => name));
+  const version = existing.has('quorate_migration') ? storedVersion(sql) : 0;
+  checkNotNewer('SQLite: the schema', version, MIGRATIONS.length);
   for (const step of STEPS) if (!existing.has(step.creates)) sql.run(step.sql);
+  if (version < MIGRATIONS.length) sql.run(RECORD_VERSION);
+}
+
+function storedVersion(sql: Sql): number {
+  const [row] = sql.all<{ version: number | null }>('select max(version) as version from quorate_migration');
+  return Number(row?.version ?? 0);
 }

@@ -1,6 +1,7 @@
 /** The schema part of `prepare()`: migrates if that is necessary and allowed. */
 import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import { creatingSteps, unqualified } from '../../sql/migrations.ts';
+import { checkNotNewer } from '../../support/newer-format.ts';
 import type { Query } from '../client.ts';
 import { IN_TRANSACTION } from '../driver/in-transaction.ts';
 import { isAlreadyDefined, isDuplicateKey, isReadOnly } from '../errors.ts';
@@ -14,6 +15,8 @@ export async function prepareSchema(query: Query, database: string | undefined):
   const tables = tablesIn(database);
   const migrations = migrationsFor(tables);
   const existing = await existingTables(query, database, migrations);
+  const version = existing.has(unqualified(tables.migration)) ? await storedVersion(query, tables) : 0;
+  checkNotNewer('MySQL: the schema', version, migrations.length);
   const steps = migrations.flatMap(({ steps }) => steps).filter(({ creates }) => !(creates && existing.has(creates)));
   const migrate = async (): Promise<void> => {
     if (database !== undefined && existing.size === 0) await query(createDatabase(database));
@@ -27,7 +30,7 @@ export async function prepareSchema(query: Query, database: string | undefined):
   if (!isUsable) await migrate();
   else {
     try {
-      const isLatest = steps.every(({ creates }) => !creates) && (await hasVersion(query, tables, migrations.length));
+      const isLatest = steps.every(({ creates }) => !creates) && version === migrations.length;
       if (!isLatest && (await mayUpgrade(query))) await migrate();
     } catch (error) {
       // The features of the first release work without the upgrade.
@@ -41,8 +44,9 @@ function ignoreExisting(error: unknown): void {
   if (!isAlreadyDefined(error)) throw error;
 }
 
-async function hasVersion(query: Query, { migration }: Tables, version: number): Promise<boolean> {
-  return (await query(`select 1 from ${migration} where version = ? limit 1`, [version])).count > 0;
+async function storedVersion(query: Query, { migration }: Tables): Promise<number> {
+  const { rows } = await query(`select max(version) as version from ${migration} limit 1`);
+  return Number(rows[0]?.['version'] ?? 0);
 }
 
 /** DDL would commit a transaction that the application has open, and a privileged user could run it on a replica. */

@@ -1,5 +1,5 @@
 /**
- * Keeps a lock fair to processes outside its wait queue: those behind a pooler, on postgres.js, or of an older release.
+ * Keeps a lock fair to processes outside its wait queue: those behind a pooler, or on postgres.js.
  * They poll, and they release without notifying. It applies without a `subscriber`, where such a mix is normal.
  */
 import { LruMap } from '@quorate/patterns/resilience';

@@ -3,6 +3,7 @@ import { EngineError } from '../../../runtime/errors/engine-error.ts';
 import type { Warnings } from '../../../runtime/warnings.ts';
 import { warnOfLostWrites } from '../../sql/durability-warning.ts';
 import { creatingSteps } from '../../sql/migrations.ts';
+import { checkNotNewer } from '../../support/newer-format.ts';
 import type { Query } from '../client.ts';
 import { KEYS_ADVICE } from '../errors.ts';
 import { qualify, tablesIn } from '../schema.ts';
@@ -44,8 +45,11 @@ interface SchemaState {
 }
 
 export async function prepareSchema(query: Query, options: PrepareOptions): Promise<void> {
+  const version = await storedVersion(query, options.schema);
+  const latest = migrationsFor(tablesIn(options.schema)).length;
+  checkNotNewer('PostgreSQL: the schema', version, latest);
   let state = await inspect(query, options);
-  if (!state.isUsable || (state.mayUpgrade && !(state.isComplete && (await isLatest(query, options.schema))))) {
+  if (!state.isUsable || (state.mayUpgrade && !(state.isComplete && version === latest))) {
     await migrate(query, options.schema).catch((error: unknown) => {
       // The catalog does not show every ban on DDL. An event trigger is one example.
       if (!(state.isUsable && error instanceof EngineError && error.code === 'refused')) throw error;
@@ -86,11 +90,13 @@ async function inspect(query: Query, { schema, needsWaitQueues, warnings }: Prep
   };
 }
 
-/** Also true if a later release has upgraded the schema further. */
-async function isLatest(query: Query, schema: string | undefined): Promise<boolean> {
-  const tables = tablesIn(schema);
-  const latest = migrationsFor(tables).at(-1)!.version;
-  return (await query(`select 1 as done from ${tables.migration} where version = ${latest}`)).length > 0;
+/** 0 if none is recorded, or this role may not read it. A failed query would abort the application's transaction. */
+async function storedVersion(query: Query, schema: string | undefined): Promise<number> {
+  const { migration } = tablesIn(schema);
+  const [table] = await query(`select has_table_privilege(to_regclass($1::text), 'select') as readable`, [migration]);
+  if (table?.['readable'] !== true) return 0;
+  const [row] = await query(`select max(version) as version from ${migration}`);
+  return Number(row?.['version'] ?? 0);
 }
 
 /** Adds new tables beside the existing ones. In an earlier schema of `search_path`, a new set would hide them. */
