@@ -91,10 +91,8 @@ describe('a command that older members do not support', () => {
     expect(counters.code(add('visits', 1))).toBe('ok');
   });
 
-  test('stays enabled after a snapshot, and snapshots keep format 1 until it is enabled', async () => {
+  test('stays enabled after a snapshot, and disabled if it was', async () => {
     const [early, late] = [new Bench(), bench()];
-    const formatOf = async (from: Bench): Promise<number> => (await from.snapshot())[0]![9]!;
-    expect([await formatOf(early), await formatOf(late)]).toEqual([1, 2]);
     const [first, second] = [new Bench(), new Bench()];
     await first.restore(await early.snapshot());
     await second.restore(await late.snapshot());

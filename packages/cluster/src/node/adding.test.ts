@@ -15,22 +15,14 @@ test('concurrent additions count exactly once across a leader failure', async ()
   });
 });
 
-test('only the first addition in a cluster needs every member to be reachable', async () => {
+test('the first addition in a cluster needs only a majority', async () => {
   const cluster = new SimCluster();
   await cluster.run(async (app) => {
     const client = await app.connect();
     const away = cluster.others(cluster.leader)[0]!;
     cluster.world.node(away).kill();
     await app.sleep(3000);
-    const refused = {
-      code: 'unhealthy-cluster',
-      message: expect.stringContaining(`${away} cannot be reached`),
-    };
-    await expect(client.add('visits')).rejects.toMatchObject(refused);
-    cluster.world.node(away).start();
-    await app.until(() => cluster.running.get(away)!.status.raft.leader !== undefined);
     expect((await client.add('visits')).value).toBe(1);
-    cluster.world.node(away).kill();
     expect((await client.add('visits', 10)).value).toBe(11);
   });
 });

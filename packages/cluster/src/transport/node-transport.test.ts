@@ -266,7 +266,7 @@ test.each([
     'another version',
     hello({ versionMin: 8, versionMax: 9 }),
     'wrong-version',
-    /versions 8 to 9, but the node supports 1 to \d/,
+    /versions 8 to 9, but the node supports 7 to \d/,
   ],
   ['a removed peer', hello({ from: NodeId.of(66) } as never), 'unknown-peer', /node 66 was removed/],
   ['garbage', [bytes(1, 2, 3, 4)], 'wrong-protocol', /it starts with 01 02 03 04/],
@@ -377,11 +377,11 @@ test('rejects a node whose protocol version is too old, and disconnects it when 
   ]);
   least = PROTOCOL_VERSION + 1;
   await world.until(() => !a.isReachable(NodeId.of(2)));
-  const seen = call(1, hello({ versionMax: 1 }));
+  const seen = call(1, hello({ versionMax: 7 }));
   await world.until(() => seen.closed);
   expect(refusalIn(seen.received)).toEqual({
     code: 'wrong-version',
-    message: 'node 2 supports only protocol version 1, but this cluster now requires a later one: upgrade that node',
+    message: 'node 2 supports only protocol version 7, but this cluster now requires a later one: upgrade that node',
   });
   await a.close();
   await b.close();
