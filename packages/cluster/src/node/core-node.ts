@@ -1,12 +1,9 @@
-import type { Address, Env } from '@quorate/env';
+import type { Address } from '@quorate/env';
 import type { Client } from '../client/client.ts';
 import type { ClientOptions } from '../client/options.ts';
 import type { Core, WholeNode } from '../core/core.ts';
 import type { CoreStatus } from '../protocol/statuses.ts';
-import { type CoreNodeConfig, checkConfig } from './config.ts';
-import { identify } from './identity.ts';
 import type { NodeRanges } from './node-ranges.ts';
-import { RunningNode } from './running-node.ts';
 
 /** A running node of the consistent core. */
 export interface CoreNode extends AsyncDisposable, WholeNode {
@@ -39,22 +36,4 @@ export interface CoreNode extends AsyncDisposable, WholeNode {
    * use.
    */
   readonly removed: Promise<void>;
-}
-
-/**
- * Starts a node of the consistent core. Rejects with `NodeConfigError`, `StorageError`, `NetError` or, if joining
- * fails, `CoreError`.
- */
-export async function startCoreNode(env: Env, config: CoreNodeConfig): Promise<CoreNode> {
-  checkConfig(config);
-  const identity = await identify(env, config);
-  const node = new RunningNode(env, config, identity);
-  try {
-    await node.start();
-    return node;
-  } catch (error) {
-    await node.stop();
-    // Report a disk failure in preference to the errors that it caused.
-    throw node.failure ?? error;
-  }
 }

@@ -1,6 +1,6 @@
 /**
  * Marks the instances of a node as draining while the node is in maintenance or has a critical check. The mark is in
- * each instance's own record, so DNS, `mesh.fetch()` and earlier releases need not know about nodes.
+ * each instance's own record, so DNS and `mesh.fetch()` need not know about nodes.
  */
 import type { Core } from '@quorate/cluster/core';
 import type { RegistryEntry } from './instance-table.ts';

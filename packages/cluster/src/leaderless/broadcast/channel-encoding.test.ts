@@ -25,9 +25,3 @@ test.each(['a', 'b'])(
     expect(channels).toEqual(Array(4).fill(utf8('café')));
   },
 );
-
-test('a message from an earlier build is unchanged, unless it has characters that do not fit into a byte', () => {
-  expect(transcode('thé', undefined, 'text')).toBe('thé');
-  expect(transcode(utf8('thé'), undefined, 'bytes')).toBe(utf8('thé'));
-  expect(transcode('茶', undefined, 'bytes')).toBe(utf8('茶'));
-});

@@ -11,21 +11,16 @@ export type Spelling = 'text' | 'bytes';
 export const SPELLINGS: readonly Spelling[] = ['text', 'bytes'];
 
 const BEYOND_ASCII = /[^\0-\x7f]/;
-const BEYOND_BYTES = /[^\0-\xff]/;
 
-/**
- * `from` is undefined for messages from earlier builds, which do not state their encoding. Invalid UTF-8 becomes
- * U+FFFD.
- */
-export function transcode(text: string, from: Spelling | undefined, to: Spelling): string {
+/** Invalid UTF-8 becomes U+FFFD. */
+export function transcode(text: string, from: Spelling, to: Spelling): string {
   if (from === to || !BEYOND_ASCII.test(text)) return text;
-  if (to === 'bytes')
-    return from === 'text' || BEYOND_BYTES.test(text) ? binaryFromBytes(new TextEncoder().encode(text)) : text;
-  return from === 'bytes' ? new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytesFromBinary(text)) : text;
+  if (to === 'bytes') return binaryFromBytes(new TextEncoder().encode(text));
+  return new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytesFromBinary(text));
 }
 
 /** A subscriber to bytes receives a message that is not a string as its JSON text. */
-export function transcodeMessage(message: Json, from: Spelling | undefined, to: Spelling): Json {
+export function transcodeMessage(message: Json, from: Spelling, to: Spelling): Json {
   if (typeof message === 'string') return transcode(message, from, to);
   return to === 'text' ? message : transcode(JSON.stringify(message), 'text', to);
 }

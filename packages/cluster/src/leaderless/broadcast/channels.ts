@@ -112,7 +112,7 @@ export class PubSub implements Disposable {
   }
 
   /** Delivers a message to local subscribers. `published` is called only if there are any. */
-  #deliverLocally(name: string, published: () => Json, from: Spelling | undefined, size: number): void {
+  #deliverLocally(name: string, published: () => Json, from: Spelling, size: number): void {
     for (const to of SPELLINGS) {
       const { byChannel, toAll } = this.#audiences[to];
       const channel = transcode(name, from, to);
@@ -124,10 +124,11 @@ export class PubSub implements Disposable {
   }
 }
 
-/** Reads the encoding byte, which follows the two sequence numbers. Earlier builds omit it, or all three. */
-function spellingIn(rest: ByteReader): Spelling | undefined {
-  for (let numbers = 2; numbers > 0 && rest.remaining > 0; numbers--) rest.uint();
-  return rest.remaining > 0 ? SPELLINGS[rest.u8()] : undefined;
+/** Reads the encoding byte, which follows the two sequence numbers. */
+function spellingIn(rest: ByteReader): Spelling {
+  rest.uint();
+  rest.uint();
+  return SPELLINGS[rest.u8()] ?? 'text';
 }
 
 /**
