@@ -7,7 +7,7 @@ import { serve, testMesh } from '../../client/servers.fixture.ts';
 import { type Script, scriptOf } from './script.fixture.ts';
 import { type Body, type Head, headerIn, Wire } from './wire.fixture.ts';
 
-/** The headers that the package's README lists as removed or added. */
+/** The headers that the manual lists as removed or added. */
 const DOCUMENTED = ['connection', 'keep-alive', 'transfer-encoding', 'via', 'x-forwarded-for', 'x-forwarded-proto'];
 /** These keep their value, but not their position. */
 const MOVED = ['host', 'content-length', 'trailer'];
