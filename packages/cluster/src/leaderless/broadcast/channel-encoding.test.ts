@@ -1,6 +1,5 @@
 import { expect, test } from 'vitest';
 import { SimApps } from '../testing/apps.fixture.ts';
-import { transcode } from './channel-encoding.ts';
 
 const utf8 = (text: string): string => String.fromCharCode(...new TextEncoder().encode(text));
 
