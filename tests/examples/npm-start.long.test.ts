@@ -50,7 +50,9 @@ describe('npm start', () => {
   test('completes an order across a killed instance and a killed node, and stops on Ctrl-C', async () => {
     const { child, exited, base, output, kill, untilUp, arePortsFree } = await start();
     await untilUp();
-    expect(output().match(/dashboard.*/gi)).toEqual([`Dashboard    http://127.0.0.1:${base}/`]);
+    expect(output().match(/dashboard.*/gi)).toEqual([
+      expect.stringContaining(`Dashboard    http://127.0.0.1:${base}/?token=`),
+    ]);
     expect(output().match(/curl /g)).toHaveLength(1);
 
     const { id } = JSON.parse(await run(/curl .*/.exec(output())![0]));

@@ -1,5 +1,5 @@
 /** The features on a node's own dashboard, and the members on a dashboard that is a client of the cluster. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Session, View } from '@quorate/dashboard/internal';
@@ -16,6 +16,8 @@ const WAIT = { timeout: 60_000 };
 
 const directory = mkdtempSync(join(tmpdir(), 'quorate-node-dashboard-'));
 const auditLog = join(directory, 'audit.log');
+const tokenFile = join(directory, 'n1/dashboard.token');
+const withToken = () => ({ 'x-quorate-token': readFileSync(tokenFile, 'utf8') });
 let node: RunningNode;
 let shared: Coordinator;
 
@@ -32,7 +34,10 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-async function send(query: string, headers: Record<string, string> = {}): Promise<{ status: number; text: string }> {
+async function send(
+  query: string,
+  headers: Record<string, string> = withToken(),
+): Promise<{ status: number; text: string }> {
   const method = query.includes('api=action') ? 'POST' : 'GET';
   const url = `http://${node.addresses.http}/lab/live.html?${query}`;
   const response = await fetch(url, { method, headers: { ...OWN, ...headers } });
@@ -55,10 +60,10 @@ test('a node shows every section, and runs actions on the features in its cluste
   expect(await shared.cronJobs()).toMatchObject([{ isPaused: true }]);
 });
 
-test('without authentication, a node refuses actions through a proxy and from other sites', async () => {
-  const proxied = { 'x-forwarded-for': '192.0.2.1' };
-  expect(JSON.parse((await send('api=session', proxied)).text)).toMatchObject({ isReadOnly: true });
-  for (const headers of [proxied, { origin: 'http://other.test' }])
+test('without authentication, a node refuses actions that lack its token or come from other sites', async () => {
+  expect(statSync(tokenFile).mode & 0o777).toBe(0o600);
+  expect(JSON.parse((await send('api=session', {})).text)).toMatchObject({ isReadOnly: true });
+  for (const headers of [{}, { ...withToken(), origin: 'http://other.test' }])
     expect([(await send(PAUSE, headers)).status, await isPaused()]).toEqual([403, false]);
 });
 

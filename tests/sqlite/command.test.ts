@@ -21,7 +21,7 @@ describe.skipIf(LACKS_SQLITE)('SQLite by URL', () => {
     const running = start('dashboard', '--port', '0', '--engine', url);
     onTestFinished(() => void running.child.kill('SIGKILL'));
     const address = await new Promise<string>((resolve) => running.child.stdout!.once('data', resolve));
-    const response = await fetch(`${address.split('\n')[0]}?api=view&section=queues`, {
+    const response = await fetch(`${address.split('\n')[0]}&api=view&section=queues`, {
       headers: { 'x-quorate-dashboard': '1' },
     });
     expect(await response.text()).toContain('emails');

@@ -75,7 +75,7 @@ async function measure({ view, session }) {
 function write() {
   const key = `app/${written % KEYS}`;
   const body = JSON.stringify({ key: btoa(key), value: btoa(`value ${written}`) });
-  fetch(`http://127.0.0.1:${BASE_PORT + 21}/v3/kv/put`, { method: 'POST', body })
+  fetch(`http://127.0.0.1:${BASE_PORT + 22}/v3/kv/put`, { method: 'POST', body })
     .then((response) => response.arrayBuffer())
     .then(
       () => (written += 1),

@@ -136,11 +136,12 @@ function frames() {
 async function keys() {
   const directory = mkdtempSync(join(tmpdir(), 'quorate-speed-'));
   const node = `http://127.0.0.1:${BASE_PORT + 11}`;
+  const etcd = `http://127.0.0.1:${BASE_PORT + 12}`;
   const words = ['dev', '--nodes', '1', '--data', join(directory, 'cluster'), '--base-port', String(BASE_PORT)];
   return during(words, 'redis-cli', async () => {
     for (let from = 0; from < KEYS; from += 125) {
       const success = Array.from({ length: 125 }, (_, i) => ({ request_put: { key: btoa(`app/${from + i}`) } }));
-      await (await fetch(`${node}/v3/kv/txn`, { method: 'POST', body: JSON.stringify({ success }) })).arrayBuffer();
+      await (await fetch(`${etcd}/v3/kv/txn`, { method: 'POST', body: JSON.stringify({ success }) })).arrayBuffer();
     }
     const page = await newPage();
     await page.goto(`${node}/lab/live.html`);

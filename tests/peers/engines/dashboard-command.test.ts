@@ -20,7 +20,7 @@ async function startDashboard(environment: Record<string, string>, ...flags: str
   });
   onTestFinished(() => void command.kill('SIGKILL'));
   const [url] = (await once(createInterface(command.stdout), 'line')) as [string];
-  const view = (query: string): Promise<Response> => fetch(`${url}?api=view&section=${query}`, { headers: HEADERS });
+  const view = (query: string): Promise<Response> => fetch(`${url}&api=view&section=${query}`, { headers: HEADERS });
   return { command, url, view };
 }
 
@@ -55,8 +55,9 @@ describe.skipIf(programs === undefined)('quorate dashboard on PostgreSQL', () =>
 
   test('shows every section, caps counts and searches, and stops on Ctrl-C', async () => {
     const { command, url, view } = await startDashboard(environment);
-    expect(url).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/$/);
-    const { sections } = await (await fetch(`${url}?api=session`, { headers: HEADERS })).json();
+    expect(url).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/\?token=[\da-f]{48}$/);
+    expect((await fetch(new URL('/?api=session', url), { headers: HEADERS })).status).toBe(403);
+    const { sections } = await (await fetch(`${url}&api=session`, { headers: HEADERS })).json();
     for (const { id } of sections) expect((await view(id)).status, id).toBe(200);
     const table = async (query: string) =>
       ((await (await view(query)).json()) as View).blocks.findLast((block) => 'search' in block) as Table;

@@ -1,6 +1,7 @@
 /** Runs the instances of the application that `quorate dev --app` names, and their dashboard. */
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { newAccessToken } from '@quorate/dashboard/cluster-api';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import type { DevNode, DevOptions } from './layout.ts';
 import type { SupervisedNode } from './supervised-process.ts';
@@ -48,8 +49,16 @@ export function planApplication(file: string, nodes: readonly DevNode[], options
     nodeFlags: ['--import', `data:text/javascript,${encodeURIComponent(STOP_WITH_PARENT)}`],
     startAttemptsMax: START_ATTEMPTS_MAX,
   });
+  const dashboard = processOn(basePort, 'dashboard');
+  // The token is chosen here, so that the printed URL stays valid when the dashboard restarts.
+  const token = newAccessToken();
   return {
-    dashboard: { ...processOn(basePort, 'dashboard'), arguments: ['dashboard', '--port', String(basePort)] },
+    dashboard: {
+      ...dashboard,
+      url: `${dashboard.url}/?token=${token}`,
+      environment: { ...dashboard.environment, QUORATE_DASHBOARD_TOKEN: token },
+      arguments: ['dashboard', '--port', String(basePort)],
+    },
     instances: INSTANCES.map((i) => ({ ...processOn(basePort + i, `app${i}`), script: resolve(file), arguments: [] })),
   };
 }

@@ -1,11 +1,15 @@
+import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { tokenFileIn } from 'quorate/internal/node/token-file';
 import { pluralize } from '../commands/support/pluralize.ts';
 import type { Application } from './application.ts';
 import type { DevNode, DevOptions } from './layout.ts';
 import type { ProcessInfo } from './supervisor.ts';
 
-function clusterDashboard({ host, httpPort }: DevNode, tls: boolean | undefined): string {
-  const address = `${host}:${httpPort}/`;
+function clusterDashboard({ name, host, httpPort }: DevNode, directory: string, tls: boolean | undefined): string {
+  const file = tokenFileIn(join(directory, name));
+  const query = existsSync(file) ? `?${new URLSearchParams({ token: readFileSync(file, 'utf8').trim() })}` : '';
+  const address = `${host}:${httpPort}/${query}`;
   return tls === true ? `https://${address} (requires the client certificate)` : `http://${address}`;
 }
 
@@ -28,7 +32,7 @@ export function summary(nodes: readonly DevNode[], { directory, tls, verbose }: 
     '',
     `Quorate is up: ${pluralize(nodes.length, 'node')} on ${first.host}`,
     '',
-    `  Dashboard     ${clusterDashboard(first, tls)}`,
+    `  Dashboard     ${clusterDashboard(first, directory, tls)}`,
     `  Client ports  ${ports('port')}`,
     `  HTTP ports    ${ports('httpPort')}`,
     `  etcd ports    ${ports('etcdPort')}`,
@@ -60,7 +64,7 @@ export function applicationSummary(
     '',
     `Quorate is up: ${pluralize(nodes.length, 'node')} and ${pluralize(instances.length, 'application instance')}`,
     '',
-    `  Dashboard    ${dashboard.url}/`,
+    `  Dashboard    ${dashboard.url}`,
     `  Application  ${instances.map(({ url }) => url).join(', ')}`,
     `  Ports of ${first.name}  etcd ${first.etcdPort}, Redis ${first.redisPort}, Consul ${first.consulPort}`,
     `  Process IDs  ${ids.join(' ')} (kill one, and it restarts)`,

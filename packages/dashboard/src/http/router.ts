@@ -98,7 +98,9 @@ export class Router {
 function paramsOf(url: string): Params {
   const query = /\?(.*)/s.exec(url)?.[1] ?? '';
   if (query.length > QUERY_LENGTH_MAX) throw new HttpError(414, `The query has over ${QUERY_LENGTH_MAX} characters.`);
-  return Object.fromEntries(new URLSearchParams(query));
+  // An access token must reach neither a view's links nor the audit log.
+  const { token: _, ...params } = Object.fromEntries(new URLSearchParams(query));
+  return params;
 }
 
 /**

@@ -17,7 +17,7 @@ beforeAll(async () => {
     host: '127.0.0.1',
     port: 0,
     log,
-    routes: new LivePages(fake.core, { env, file }, { log }),
+    routes: new LivePages(fake.core, { env, file }, { log, token: 'secret' }),
   });
   url = `http://127.0.0.1:${gateway.address.port}`;
 });
@@ -37,19 +37,19 @@ test('the root redirects browsers to the dashboard, and lists the routes for oth
   expect((await fetch(`${url}/health`, { method: 'POST' })).status).toBe(405);
 });
 
-test('local requests may write, unless they come through a proxy or from another site', async () => {
-  expect((await fetch(`${url}/v3/kv/put`, PUT)).status).toBe(200);
-  expect(fake.writes).toHaveLength(1);
-  for (const headers of [{ 'x-forwarded-for': '10.0.0.7' }, { forwarded: 'for=10.0.0.7' }, { via: '1.1 proxy' }]) {
-    const refused = await fetch(`${url}/v3/kv/put`, { ...PUT, headers });
-    expect([refused.status, await refused.text()]).toEqual([
-      403,
-      expect.stringContaining('authentication is disabled'),
-    ]);
-    // Reads are still allowed.
-    expect((await fetch(`${url}/v3/kv/range`, { ...PUT, headers })).status).toBe(200);
-  }
-  expect((await fetch(`${url}/v3/kv/put`, { ...PUT, headers: { origin: 'http://pages.example' } })).status).toBe(403);
+test('the redirect keeps the access token', async () => {
+  const response = await fetch(`${url}/?token=secret`, { headers: { accept: 'text/html' } });
+  expect(response.url).toBe(`${url}/lab/live.html?token=secret`);
+});
+
+test('a change needs the access token, even from this machine, and must not come from another site', async () => {
+  const refused = await fetch(`${url}/v3/kv/put`, PUT);
+  expect([refused.status, await refused.text()]).toEqual([403, expect.stringContaining('dashboard.token')]);
+  expect((await fetch(`${url}/v3/kv/range`, PUT)).status).toBe(200);
+  const crossSite = { ...PUT, headers: { origin: 'http://pages.example' } };
+  expect((await fetch(`${url}/v3/kv/put?token=secret`, crossSite)).status).toBe(403);
+  expect(fake.writes).toHaveLength(0);
+  expect((await fetch(`${url}/v3/kv/put?token=secret`, PUT)).status).toBe(200);
   expect(fake.writes).toHaveLength(1);
 });
 
@@ -62,7 +62,7 @@ test('invalid requests are rejected with a reason', async () => {
   expect(await said('keys?rows=0')).toEqual([400, expect.stringContaining('rows: expected a whole number from 1')]);
   for (const body of ['nonsense', '[]', '{"under": 7}', '{"change": "lead"}']) {
     const path = body.includes('change') ? 'members' : 'keys';
-    const refused = await fetch(`${url}/${path}`, { method: 'POST', body });
+    const refused = await fetch(`${url}/${path}?token=secret`, { method: 'POST', body });
     expect([body, refused.status, await refused.text()]).toEqual([
       body,
       400,

@@ -39,6 +39,7 @@ import { rangesConfigOf } from './range-settings.ts';
 import { type Sharing, sharingOf } from './shared-data.ts';
 import { type Discovery, startDiscovery } from './start-discovery.ts';
 import { type NodeSharing, startSharing } from './start-shared-data.ts';
+import { openTokenFile } from './token-file.ts';
 
 export { pagesFrom } from './dashboard.ts';
 
@@ -235,6 +236,7 @@ export async function startWith(given: StartNodeSettings, listeners: Listeners |
       // Do not serve the dashboard on a dedicated metrics listener, which may be open to people who must not see the
       // keys.
       const live = listeners === undefined ? livePages(env, () => sharing, node.ranges) : undefined;
+      const token = live && (await openTokenFile(settings.dataDir, env.log));
       const metrics = () => [
         ...(sharing === undefined ? [] : dataMetrics(sharing.node.figures)),
         ...(discovery?.metrics ?? []),
@@ -245,7 +247,7 @@ export async function startWith(given: StartNodeSettings, listeners: Listeners |
         ...httpListener,
         credentials: own,
         publicMetrics: settings.publicMetrics,
-        routes: live && new LivePages(node.core, live, gateway),
+        routes: live && new LivePages(node.core, live, { ...gateway, token }),
         metrics,
       });
       started.push(http);

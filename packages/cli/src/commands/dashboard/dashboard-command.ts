@@ -1,4 +1,5 @@
 import { isLoopback } from '@quorate/cluster/client';
+import { newAccessToken } from '@quorate/dashboard/cluster-api';
 import { DashboardApi } from '@quorate/dashboard/internal';
 import { Command } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
@@ -10,7 +11,7 @@ import { wholeNumber } from '../support/arguments.ts';
 import { onStopSignal } from '../support/stop-signals.ts';
 import { withTlsOptions } from '../support/tls-flags.ts';
 import { timeoutOption, withExamples } from '../support/with-client.ts';
-import { startDashboardServer } from './dashboard-server.ts';
+import { type ServerSettings, startDashboardServer } from './dashboard-server.ts';
 
 interface DashboardFlags extends ConnectionFlags {
   readonly host: string;
@@ -35,7 +36,7 @@ export function dashboardCommand(): Command {
     .addOption(timeoutOption())
     .addHelpText(
       'after',
-      '\nIf QUORATE_DASHBOARD_PASSWORD is set, browsers must give that password, with any user name.',
+      '\nThe printed URL contains an access token, which is random unless QUORATE_DASHBOARD_TOKEN is set.\nIf QUORATE_DASHBOARD_PASSWORD is set, browsers ask for that password instead, with any user name.',
     );
   const examples = [
     'quorate dashboard --engine postgres://app@db.example/shop',
@@ -44,13 +45,19 @@ export function dashboardCommand(): Command {
   return withTlsOptions(withExamples(command, examples), 'for a quorate:// engine also ').action(serveDashboard);
 }
 
+function accessOf(environment: NodeJS.ProcessEnv): ServerSettings['access'] {
+  const { QUORATE_DASHBOARD_PASSWORD: password, QUORATE_DASHBOARD_TOKEN: token } = environment;
+  if (password === '') throw new SettingsError('QUORATE_DASHBOARD_PASSWORD is empty: set a password, or unset it');
+  if (password !== undefined) return { kind: 'password', secret: password };
+  return { kind: 'token', secret: token || newAccessToken() };
+}
+
 async function serveDashboard(flags: DashboardFlags, command: Command): Promise<void> {
   const { host, port, prefix, allowHost: allowedHosts = [], readOnly: isReadOnly } = flags;
-  const password = process.env['QUORATE_DASHBOARD_PASSWORD'];
-  if (password === '') throw new SettingsError('QUORATE_DASHBOARD_PASSWORD is empty: set a password, or unset it');
+  const access = accessOf(process.env);
   if (!isLoopback(host) && !flags.insecure)
     throw new SettingsError(
-      `--host ${host} would expose payloads and actions to the network without TLS: use an SSH tunnel, or set QUORATE_DASHBOARD_PASSWORD and pass --insecure`,
+      `--host ${host} would expose payloads and actions to the network without TLS: use an SSH tunnel, or pass --insecure if the network is trusted`,
     );
   const url = engineUrlOf(command);
   const redact = (error: unknown): unknown => forDisplay(error, url);
@@ -61,12 +68,8 @@ async function serveDashboard(flags: DashboardFlags, command: Command): Promise<
     // Most clients connect on first use. A wrong URL should fail here, and not later in the browser.
     await engine.shared.lostLocks({ timeoutMs });
     const api = new DashboardApi(engine.shared, flags.title);
-    using server = await startDashboardServer(api, { host, port, allowedHosts, password, isReadOnly, redact });
+    using server = await startDashboardServer(api, { host, port, allowedHosts, access, isReadOnly, redact });
     const stopped = new Promise<void>((resolve) => onStopSignal(['SIGINT', 'SIGTERM'], resolve));
-    if (!isLoopback(host) && password === undefined)
-      process.stderr.write(
-        'quorate: warning: anyone who can reach this port has access; set QUORATE_DASHBOARD_PASSWORD\n',
-      );
     process.stdout.write(`${server.url}\nPress Ctrl-C to stop.\n`);
     process.send?.({ kind: 'ready' } satisfies ServeMessage);
     await stopped;

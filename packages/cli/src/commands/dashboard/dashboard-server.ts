@@ -1,19 +1,21 @@
 /** The HTTP server of `quorate dashboard`. */
-import { createHash, timingSafeEqual } from 'node:crypto';
+
 import { once } from 'node:events';
 import { createServer, type IncomingMessage } from 'node:http';
 import { type AddressInfo, isIP } from 'node:net';
 import { formatAddress } from '@quorate/cluster/client';
+import { hasAccessToken, isSameSecret } from '@quorate/dashboard/cluster-api';
 import type { DashboardApi } from '@quorate/dashboard/internal';
 import { handlerOf, jsonReply, type Reply, Router, send } from '@quorate/dashboard/internal';
+import { queryOf } from '@quorate/gateways/internal';
 
 export interface ServerSettings {
   readonly host: string;
   readonly port: number;
   /** The names to accept in the `Host` header, besides `localhost` and IP addresses. */
   readonly allowedHosts: readonly string[];
-  /** The password for HTTP basic authentication, with any user name. */
-  readonly password: string | undefined;
+  /** A password for HTTP basic authentication with any user name, or a token that the printed URL contains. */
+  readonly access: { readonly kind: 'password' | 'token'; readonly secret: string };
   readonly isReadOnly: boolean;
   /** Removes the database's credentials from an error. */
   redact(error: unknown): unknown;
@@ -32,13 +34,14 @@ export async function startDashboardServer(api: DashboardApi, settings: ServerSe
     if (refusal === undefined) handler(request, response);
     else send(response, refusal);
   });
-  const { host, port } = settings;
+  const { host, port, access } = settings;
   await once(server.listen(port, host), 'listening').catch((cause: NodeJS.ErrnoException) => {
     const why = cause.code === 'EADDRINUSE' ? 'the port is in use; choose another with --port' : cause.message;
     throw new Error(`cannot listen on ${formatAddress({ host, port })}: ${why}`, { cause });
   });
+  const query = access.kind === 'token' ? `?token=${encodeURIComponent(access.secret)}` : '';
   return {
-    url: `http://${formatAddress({ host, port: (server.address() as AddressInfo).port })}/`,
+    url: `http://${formatAddress({ host, port: (server.address() as AddressInfo).port })}/${query}`,
     [Symbol.dispose]() {
       server.close();
       server.closeAllConnections();
@@ -46,7 +49,8 @@ export async function startDashboardServer(api: DashboardApi, settings: ServerSe
   };
 }
 
-function refusalOf({ headers }: IncomingMessage, { host, allowedHosts, password }: ServerSettings): Reply | undefined {
+function refusalOf(request: IncomingMessage, { host, allowedHosts, access }: ServerSettings): Reply | undefined {
+  const { headers, url = '' } = request;
   // In a DNS rebinding attack, another site points its own name at this address, and so becomes the same origin.
   const name = (headers.host ?? '')
     .replace(/:\d*$/, '')
@@ -56,7 +60,10 @@ function refusalOf({ headers }: IncomingMessage, { host, allowedHosts, password 
     return jsonReply(421, {
       message: `The host name ${name} is not allowed. If it is yours, pass it to --allow-host.`,
     });
-  if (password !== undefined && !hasPassword(headers.authorization, password))
+  // The page and its files have no data. They load without the token, which the page keeps in local storage.
+  if (access.kind === 'token' && queryOf(url).has('api') && !hasAccessToken(request, access.secret))
+    return jsonReply(403, { message: 'Open the URL that the command printed. It contains the current access token.' });
+  if (access.kind === 'password' && !hasPassword(headers.authorization, access.secret))
     return jsonReply(
       401,
       { message: 'A password is required.' },
@@ -67,6 +74,5 @@ function refusalOf({ headers }: IncomingMessage, { host, allowedHosts, password 
 
 function hasPassword(authorization: string | undefined, password: string): boolean {
   const credentials = Buffer.from(/^basic (.*)$/i.exec(authorization ?? '')?.[1] ?? '', 'base64').toString();
-  const digest = (text: string): Buffer => createHash('sha256').update(text).digest();
-  return timingSafeEqual(digest(credentials.slice(credentials.indexOf(':') + 1)), digest(password));
+  return isSameSecret(credentials.slice(credentials.indexOf(':') + 1), password);
 }

@@ -70,6 +70,8 @@ interface PortOptions {
   readonly allowedSites?: readonly string[] | undefined;
   readonly audit?: Audit | undefined;
   readonly hasSecurePeers?: boolean | undefined;
+  /** What a change needs while authentication is disabled. Default: none, which refuses changes. */
+  readonly token?: string | undefined;
 }
 
 type Respond = (request: IncomingMessage, response: ServerResponse) => Promise<void>;
@@ -115,7 +117,7 @@ export class LivePages implements AsyncDisposable {
       (address) => new Client({ env, endpoints: [address], clusterId: core.status.clusterId, name: 'page' }),
     );
     this.#calls = new LiveCalls(core, port);
-    this.#writers = new WritePolicy(port.allowedSites);
+    this.#writers = new WritePolicy(port.allowedSites, port.token);
     this.#backups = new Backups(core, { snapshot: copyToFile, backup: backupToFile });
     const view = new ClusterView(
       core,
@@ -195,7 +197,7 @@ export class LivePages implements AsyncDisposable {
     if (read !== undefined) void read(request, response);
     else if (path.startsWith(SITE)) void this.#page(path.slice(SITE.length) || 'index.html', request, response);
     else if (path === SITE.slice(0, -1) || (path === '/' && acceptsHtml(request)))
-      response.writeHead(302, { location: ENTRY }).end();
+      response.writeHead(302, { location: entryFor(request) }).end();
     else return false;
     return true;
   }
@@ -287,6 +289,12 @@ export class LivePages implements AsyncDisposable {
     await this.#members[Symbol.asyncDispose]();
     await (await this.#dashboard?.catch(() => undefined))?.[Symbol.asyncDispose]();
   }
+}
+
+/** Keeps the query, which may have the access token. */
+function entryFor({ url = '' }: IncomingMessage): string {
+  const query = queryOf(url);
+  return query.size === 0 ? ENTRY : `${ENTRY}?${query}`;
 }
 
 const acceptsHtml = ({ headers }: IncomingMessage): boolean => headers.accept?.includes('text/html') === true;

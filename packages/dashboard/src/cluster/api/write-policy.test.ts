@@ -2,17 +2,20 @@ import type { IncomingMessage } from 'node:http';
 import { expect, test } from 'vitest';
 import { WritePolicy } from './write-policy.ts';
 
-const may = (remoteAddress: string | undefined, headers: object = {}, localAddress = '10.0.0.1'): boolean =>
-  new WritePolicy([]).refusal({ socket: { remoteAddress, localAddress }, headers } as IncomingMessage) === undefined;
+const TOKEN = { 'x-quorate-token': 'secret' };
+const may = (headers: object, url = '/', policy = new WritePolicy([], 'secret')): boolean =>
+  policy.refusal({ url, headers } as IncomingMessage, false) === undefined;
 
-test('without authentication, only local clients may write', () => {
-  expect(['127.0.0.1', '127.0.0.9', '::1', '::ffff:127.0.0.1'].map((from) => may(from))).toEqual(Array(4).fill(true));
-  // An SSH tunnel to a node that listens on a public address connects from that same address.
-  expect(may('10.0.0.1')).toBe(true);
-  expect(['10.0.0.7', '::ffff:10.0.0.7', 'fe80::1', undefined].map((from) => may(from))).toEqual(Array(4).fill(false));
+test('without authentication, only a request with the token may write', () => {
+  expect([may(TOKEN), may({}, '/members?token=secret')]).toEqual([true, true]);
+  expect([may({}), may({ 'x-quorate-token': 'other' }), may({}, '/?token=')]).toEqual([false, false, false]);
+});
+
+test('a node that has no token accepts none', () => {
+  expect(may({ 'x-quorate-token': '' }, '/', new WritePolicy([], undefined))).toBe(false);
 });
 
 test('a foreign host name that resolves to this machine may not write', () => {
-  expect(may('127.0.0.1', { host: 'localhost:7411' })).toBe(true);
-  expect(may('127.0.0.1', { host: 'pages.example:7411', origin: 'http://pages.example:7411' })).toBe(false);
+  expect(may({ ...TOKEN, host: 'localhost:7411' })).toBe(true);
+  expect(may({ ...TOKEN, host: 'pages.example:7411', origin: 'http://pages.example:7411' })).toBe(false);
 });

@@ -1,35 +1,30 @@
 /** Decides which requests to the HTTP port may change the cluster. */
 import type { IncomingMessage } from 'node:http';
 import { Sites } from '@quorate/gateways/internal';
+import { hasAccessToken } from '../../http/access-token.ts';
 
-const LOOPBACK = /^(?:::1|(?:::ffff:)?127(?:\.\d{1,3}){3})$/;
-/** Headers that proxies add. With a proxy, the remote address does not identify the client. */
-const PROXY_HEADERS = ['forwarded', 'x-forwarded-for', 'x-real-ip', 'via'];
+const NO_TOKEN =
+  'authentication is disabled, so changes need the token in the file dashboard.token of this node’s data directory: add ?token=TOKEN to the URL';
 
 /**
- * Without authentication, a client's address is its only credential. So writes are accepted only from the node's own
- * machine: from programs, and from browser pages that this node served. Other host names that resolve to it are
- * refused, which prevents DNS rebinding.
+ * Without authentication, a change needs the node's access token. A loopback address is no credential, because a
+ * reverse proxy on the node's machine gives one to every visitor.
  */
 export class WritePolicy {
   readonly #sites: Sites;
+  readonly #token: string | undefined;
 
-  constructor(allowedSites: readonly string[] | undefined) {
+  constructor(allowedSites: readonly string[] | undefined, token: string | undefined) {
     this.#sites = new Sites('127.0.0.1', allowedSites);
+    this.#token = token;
   }
 
   /**
    * Returns why the request is read-only, or undefined if it may write. With authentication, the user's permissions
    * apply as well.
    */
-  refusal(request: IncomingMessage, hasUsers = false): string | undefined {
-    if (hasUsers) return this.#sites.refusal(request);
-    const { remoteAddress = '', localAddress } = request.socket;
-    // A connection from one of the machine's own addresses is local too.
-    const isHere = LOOPBACK.test(remoteAddress) || (remoteAddress !== '' && remoteAddress === localAddress);
-    if (!isHere || PROXY_HEADERS.some((name) => request.headers[name] !== undefined)) {
-      return 'authentication is disabled, so changes are accepted only from this node’s machine: open the dashboard there, or use a tunnel (ssh -L)';
-    }
-    return this.#sites.refusal(request);
+  refusal(request: IncomingMessage, hasUsers: boolean): string | undefined {
+    const isTrusted = hasUsers || (this.#token !== undefined && hasAccessToken(request, this.#token));
+    return isTrusted ? this.#sites.refusal(request) : NO_TOKEN;
   }
 }

@@ -34,7 +34,7 @@ beforeAll(async () => {
   node = await startCoreNode(env, { name: 'n', dataDirectory: directory, listen, initialCluster, passwords });
   await (await node.client()).close();
   etcd = await startEtcdGateway(node.core, { ...listen, log, audit });
-  const routes = new LivePages(node.core, { env, file: async () => undefined }, { log, audit });
+  const routes = new LivePages(node.core, { env, file: async () => undefined }, { log, audit, token: 'secret' });
   pages = await startHttpGateway(node.core, { ...listen, log, routes });
 });
 afterAll(async () => {
@@ -66,7 +66,7 @@ test('audits changes identically for gRPC, JSON and the dashboard, and does not 
   await v3('kv/range', { key: a });
   await v3('kv/txn', { success: [{ requestRange: { key: a } }] });
   await v3('kv/txn', { success: [{ requestDeleteRange: { key: a, range_end: 'AA==' } }] });
-  await json(pages.address.port, '/members', { change: 'remove', id: 5 });
+  await json(pages.address.port, '/members?token=secret', { change: 'remove', id: 5 });
   expect(takeEntries()).toEqual([
     { protocol: 'etcd', ...from, command: 'put', keys: ['a'], revision: 2 },
     { protocol: 'json', ...from, command: 'txn', keys: [{ from: 'a' }], revision: 3 },

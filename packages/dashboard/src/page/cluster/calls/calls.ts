@@ -1,4 +1,5 @@
 /** HTTP requests from the dashboard to the node that serves it. */
+import { TOKEN_HEADERS } from '../../access-token.ts';
 
 /** The node responded with an error status. A write may still have been applied: see `describeWriteFailure`. */
 export class ResponseError extends Error {
@@ -52,14 +53,21 @@ async function parseResponse(response: Response): Promise<unknown> {
 }
 
 export async function read<T>(path: string, timeoutMs: number = TIMEOUT_MS): Promise<T> {
-  return (await parseResponse(await fetch(`${NODE}/${path}`, { signal: AbortSignal.timeout(timeoutMs) }))) as T;
+  return (await parseResponse(
+    await fetch(`${NODE}/${path}`, { headers: TOKEN_HEADERS, signal: AbortSignal.timeout(timeoutMs) }),
+  )) as T;
 }
 
 /** Sends a JSON body. The default timeout of 20 s allows for slow membership changes. */
 export async function post<T>(path: string, body: object, timeoutMs: number = 2 * TIMEOUT_MS): Promise<T> {
   const signal = AbortSignal.timeout(timeoutMs);
   try {
-    const response = await fetch(`${NODE}/${path}`, { method: 'POST', body: JSON.stringify(body), signal });
+    const response = await fetch(`${NODE}/${path}`, {
+      method: 'POST',
+      headers: TOKEN_HEADERS,
+      body: JSON.stringify(body),
+      signal,
+    });
     return (await parseResponse(response)) as T;
   } catch (error) {
     throw error instanceof ResponseError ? error : new NoResponseError('the node did not respond', { cause: error });
