@@ -1,8 +1,10 @@
 /** The entry point of the CLI. Commands live in `commands/` and are loaded on demand. */
+
 import { withoutPasswords } from '@quorate/patterns/base';
 import { Command } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { version } from 'quorate/internal/version';
+import { printable, writeError } from './commands/support/output.ts';
 import { withRemedy } from './commands/support/remedies.ts';
 
 interface Group {
@@ -195,7 +197,7 @@ async function program(name: string | undefined): Promise<Command> {
 function throwInsteadOfExit(command: Command): void {
   command.exitOverride();
   // commander quotes invalid values in its errors, including those from environment variables, so redact passwords.
-  command.configureOutput({ outputError: (text, write) => write(withoutPasswords(text)) });
+  command.configureOutput({ outputError: (text, write) => write(printable(withoutPasswords(text))) });
   for (const inner of command.commands) throwInsteadOfExit(inner);
 }
 
@@ -214,7 +216,7 @@ function endWithoutReader(): void {
       if (error.code !== 'EPIPE') {
         // A node must keep running when the disk for its log is full, but a command whose output was lost has failed.
         if (!isLost && stream === process.stdout)
-          process.stderr.write(`quorate: cannot write to standard output: ${error.message}\n`);
+          writeError(`quorate: cannot write to standard output: ${error.message}\n`);
         isLost = true;
         return;
       }
@@ -237,7 +239,7 @@ export async function main(argv: readonly string[]): Promise<void> {
       process.exitCode = exitCode === 0 ? 0 : 2;
       return;
     }
-    process.stderr.write(`quorate: ${withRemedy(error as Error)}\n`);
+    writeError(`quorate: ${withRemedy(error as Error)}\n`);
     process.exitCode = error instanceof SettingsError ? 2 : 1;
   }
 }

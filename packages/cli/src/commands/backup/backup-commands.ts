@@ -1,4 +1,5 @@
 /** `backup` and `restore`: one file with everything that a cluster stores. */
+
 import { resolve } from 'node:path';
 import { type Client, CoreError } from '@quorate/cluster/client';
 import { type BackupSummary, includesCrdt, restoreBackup, summarizeBackup } from '@quorate/cluster/node';
@@ -8,6 +9,7 @@ import { CLUSTER_BACKUP, saveSnapshotFile, verifySnapshotFile } from 'quorate/in
 import { loadSettings } from '../../config/load-settings.ts';
 import { healthOfMembers } from '../cluster/member-health.ts';
 import { formatBytes } from '../cluster/status.ts';
+import { writeError } from '../support/output.ts';
 import { pluralize } from '../support/pluralize.ts';
 import { explainedInterrupt, withProgress, withSeconds } from '../support/terminal.ts';
 import { type ClientFlags, clientCommand, print, withClient, withExamples } from '../support/with-client.ts';
@@ -62,7 +64,7 @@ async function save(client: Client, file: string, flags: BackupFlags, signal: Ab
   const { without = [] } = flags;
   const members = await healthOfMembers(client, flags, signal);
   const { address, hasCrdt, warnings } = backupSource(members, !without.includes('crdt'));
-  for (const warning of warnings) process.stderr.write(`warning: ${warning}\n`);
+  for (const warning of warnings) writeError(`warning: ${warning}\n`);
   const saveFrom = async ({ cluster }: Client): Promise<number> => {
     const chunks = explained(cluster.backup({ signal, without }), hasCrdt);
     await saveSnapshotFile(file, withProgress('saved', chunks, formatBytes), CLUSTER_BACKUP);

@@ -8,6 +8,7 @@ import { Command, Option } from 'commander';
 import { saveSnapshotFile } from 'quorate/internal/node/snapshot-file';
 import { loadSettings } from '../../config/load-settings.ts';
 import { formatBytes } from '../cluster/status.ts';
+import { writeError } from '../support/output.ts';
 import { explainedInterrupt, withProgress } from '../support/terminal.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
 import { openSnapshotFile } from './etcd-snapshot-file.ts';
@@ -36,7 +37,7 @@ function saveCommand(): Command {
         // The snapshot is complete, so a cluster that cannot report its ranges is no reason to fail.
         const status = await client.ranges.status({ signal, timeoutMs: RANGES_TIMEOUT_MS }).catch(() => undefined);
         if (status !== undefined && status.ranges.length > 0)
-          process.stderr.write(`warning: ${WITHOUT_RANGES}: quorate backup saves every store\n`);
+          writeError(`warning: ${WITHOUT_RANGES}: quorate backup saves every store\n`);
         return 0;
       });
     });

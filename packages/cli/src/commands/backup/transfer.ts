@@ -1,4 +1,5 @@
 /** `import` and `export`: copy data between a running cluster and etcd, or from Redis. */
+
 import type { Client } from '@quorate/cluster/client';
 import { EtcdData, EtcdUsers } from '@quorate/engines/etcd';
 import { type Command, Option } from 'commander';
@@ -7,6 +8,7 @@ import { type EtcdFlags, etcdAt, ownAddress } from '../../transfer/sides.ts';
 import { type TransferOutcome, transfer } from '../../transfer/transfer.ts';
 import { type CopiedUsers, copyUsers } from '../../transfer/users.ts';
 import { formatBytes } from '../cluster/status.ts';
+import { writeError } from '../support/output.ts';
 import { Progress } from '../support/terminal.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
 
@@ -95,9 +97,7 @@ async function fromRedis(flags: TransferFlags): Promise<number> {
     return 0;
   } catch (error) {
     if (!interrupted.signal.aborted) throw error;
-    process.stderr.write(
-      'quorate: interrupted; the keys copied so far are kept. Run the command again to copy all keys\n',
-    );
+    writeError('quorate: interrupted; the keys copied so far are kept. Run the command again to copy all keys\n');
     return 130;
   }
 }
@@ -108,7 +108,7 @@ async function run(name: Direction, flags: TransferFlags, client: Client, signal
   const own = { at: await ownAddress(client, flags, signal), name: 'this cluster' };
   const [source, target] = name === 'import' ? [etcd, own] : [own, etcd];
   const names = { source: source.name, target: target.name };
-  const notice = (text: string): void => void process.stderr.write(`quorate: ${text}\n`);
+  const notice = (text: string): void => writeError(`quorate: ${text}\n`);
   let users: CopiedUsers | undefined;
   using progress = new Progress();
   let reached: bigint | undefined;
@@ -139,7 +139,7 @@ async function run(name: Direction, flags: TransferFlags, client: Client, signal
     return outcome.isBehind ? 130 : 0;
   } catch (error) {
     if (!signal.aborted) throw error;
-    process.stderr.write('quorate: interrupted; the keys copied so far are kept. Resume with --continue\n');
+    writeError('quorate: interrupted; the keys copied so far are kept. Resume with --continue\n');
     return 130;
   } finally {
     clearInterval(shown);

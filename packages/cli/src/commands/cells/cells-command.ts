@@ -1,8 +1,10 @@
 /** `quorate cells`: declares cells, shows where tenants are, and moves them. */
+
 import type { CellDeclaration } from '@quorate/services/cells';
 import { Command, InvalidArgumentError } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { wholeNumber } from '../support/arguments.ts';
+import { writeError } from '../support/output.ts';
 import { pluralize } from '../support/pluralize.ts';
 import { print, withExamples } from '../support/with-client.ts';
 import { reportingMoves } from './move-reporter.ts';
@@ -102,7 +104,7 @@ function moveCommands(): Command[] {
         if (!flags.watch) return reportingMoves(flags, 'no move is unfinished', (options) => control.resume(options));
         // A wrong database should fail the start.
         await control.status();
-        process.stderr.write('watching for interrupted moves\n');
+        writeError('watching for interrupted moves\n');
         await reportingMoves(flags, 'stopped', (options) => control.standby(options));
       }),
     );

@@ -2,9 +2,10 @@
  * Shows the progress of moves, and turns Ctrl-C into a rollback. Results go to standard output, the rest to standard
  * error.
  */
+
 import { reasonOf } from '@quorate/patterns/base';
 import type { CellMove, CellMoveResult, MoveOptions, MoveProgress } from '@quorate/services/cells';
-import { withoutControls } from '../support/columns.ts';
+import { withoutControls, writeError } from '../support/output.ts';
 import { onStopSignal } from '../support/stop-signals.ts';
 import { Progress } from '../support/terminal.ts';
 import { print } from '../support/with-client.ts';
@@ -49,7 +50,7 @@ class MoveReporter {
   /** A step that keeps failing prints its error once. */
   note(text: string): void {
     this.clear();
-    if (text !== this.#lastNote) process.stderr.write(`${withoutControls(text)}\n`);
+    if (text !== this.#lastNote) writeError(`${withoutControls(text)}\n`);
     this.#lastNote = text;
   }
 

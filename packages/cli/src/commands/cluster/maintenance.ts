@@ -3,6 +3,7 @@
 import type { Client, CoreStatus } from '@quorate/cluster/client';
 import { Command } from 'commander';
 import { wholeNumber } from '../support/arguments.ts';
+import { writeError } from '../support/output.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
 import { healthOfMembers } from './member-health.ts';
 import { formatBytes } from './status.ts';
@@ -76,7 +77,7 @@ async function described(client: Client, alarms: readonly Alarm[], signal: Abort
 /** The alarms of the other stores. Unlike the core's, they are not stored, and end with their cause. */
 async function storeAlarms(client: Client, flags: ClientFlags, signal: AbortSignal) {
   return (await healthOfMembers(client, flags, signal)).flatMap(({ member, health }) => {
-    if (health === undefined) process.stderr.write(`the alarms of ${member.name} are unknown: it does not respond\n`);
+    if (health === undefined) writeError(`the alarms of ${member.name} are unknown: it does not respond\n`);
     return (health?.stores ?? []).flatMap(({ store, problems }) =>
       problems
         .filter(({ severity }) => store !== 'core' && severity === 'alarm')
@@ -114,7 +115,7 @@ function alarmDisarmCommand(): Command {
           disarmed.push(...(await client.cluster.alarm({ action: 'deactivate', alarm, memberId }, { signal })));
         }
         const others = await storeAlarms(client, flags, signal);
-        for (const other of others) process.stderr.write(`ends only with its cause: ${storeAlarmLine(other)}\n`);
+        for (const other of others) writeError(`ends only with its cause: ${storeAlarmLine(other)}\n`);
         if (flags.json) print(JSON.stringify(disarmed, null, 2));
         else if (disarmed.length === 0)
           print(`nothing disarmed: ${others.length === 0 ? 'there was' : 'the core has'} no alarm`);

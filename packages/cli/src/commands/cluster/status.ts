@@ -3,6 +3,7 @@ import type { StoreHealth } from '@quorate/cluster/client';
 import type { NodeStatus } from '@quorate/gateways/http';
 import type { ClientTlsFlags } from 'quorate/internal/config/tls-settings';
 import { columns } from '../support/columns.ts';
+import { writeError, writeOutput } from '../support/output.ts';
 import { tlsOf } from '../support/tls-flags.ts';
 import { withClient } from '../support/with-client.ts';
 import { getPage } from './http-get.ts';
@@ -30,7 +31,7 @@ export async function runStatus(options: StatusOptions): Promise<number> {
   const askOne = options.native ? askNatively : ask;
   const asked = await Promise.all(options.endpoints.map((endpoint) => askOne(endpoint, options)));
   if (options.json) {
-    process.stdout.write(
+    writeOutput(
       `${JSON.stringify(
         asked.map(({ endpoint, status, problem }) => ({ endpoint, ...status, problem })),
         null,
@@ -38,9 +39,9 @@ export async function runStatus(options: StatusOptions): Promise<number> {
       )}\n`,
     );
   } else {
-    process.stdout.write(table(asked, options.native ? 'ADDRESS' : 'HTTP'));
+    writeOutput(table(asked, options.native ? 'ADDRESS' : 'HTTP'));
     const advice = adviceFor(asked.flatMap(({ status }) => status ?? []));
-    if (advice !== undefined) process.stderr.write(`${advice}\n`);
+    if (advice !== undefined) writeError(`${advice}\n`);
   }
   const leaders = new Set(asked.map(({ status }) => status?.leaderId));
   return leaders.size === 1 && !leaders.has(null) && !leaders.has(undefined) ? 0 : 1;

@@ -2,8 +2,10 @@
  * Reads the content of stores. A fully replicated store is read from one process. A partitioned store (one with
  * `replicas`) is read from all of them.
  */
+
 import { CoreError } from '@quorate/cluster/client';
 import type { DataClient, SeenKey, SeenStore } from '@quorate/cluster/store';
+import { writeError } from '../support/output.ts';
 import { type DataFlags, withAll, withData } from './with-data.ts';
 
 /** Lists the stores. The key count of a partitioned store includes every replica. */
@@ -68,7 +70,7 @@ async function fromAllIfPartitioned<T>(flags: DataFlags, work: (client: DataClie
   const { partitions } = await withData(flags, (client) => client.ask({ ask: 'ring' }));
   if (partitions.length === 0) return [];
   return [...(await withAll(flags, work))].flatMap(([address, answer]) => {
-    if (answer === undefined) process.stderr.write(`${address} did not respond: data stored only there is not shown\n`);
+    if (answer === undefined) writeError(`${address} did not respond: data stored only there is not shown\n`);
     return answer === undefined ? [] : [answer];
   });
 }

@@ -1,8 +1,10 @@
 /** The `store` commands, which inspect shared data. */
+
 import type { DataMetrics, SeenKey, SeenStore } from '@quorate/cluster/store';
 import { Command } from 'commander';
 import { wholeNumber } from '../support/arguments.ts';
-import { columns, withoutControls } from '../support/columns.ts';
+import { columns } from '../support/columns.ts';
+import { withoutControls } from '../support/output.ts';
 import { pluralize } from '../support/pluralize.ts';
 import { print } from '../support/with-client.ts';
 import { acceptLossCommand } from './accept-loss.ts';

@@ -4,7 +4,7 @@ import { toJsonText } from '@quorate/engines/internal';
 import { type Command, Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { wholeNumber } from '../support/arguments.ts';
-import { withoutControls } from '../support/columns.ts';
+import { withoutControls, writeError } from '../support/output.ts';
 import { type Action, engineCommand, type ListingFlags, listed, tableOf } from './engine-command.ts';
 
 const LIMIT_DEFAULT = 100;
@@ -44,9 +44,9 @@ const actions: readonly Action[] = [
       const { limit = LIMIT_DEFAULT } = flags;
       const actors: ActorSummary[] = [];
       for await (const actor of adminOf(shared, time, flags).list(type!)) if (actors.push(actor) > limit) break;
-      if (actors.length > limit) process.stderr.write(`quorate: there are more than ${limit} actors: raise --limit\n`);
+      if (actors.length > limit) writeError(`quorate: there are more than ${limit} actors: raise --limit\n`);
       if (actors.length === 0)
-        process.stderr.write(`quorate: the type ${type} has no stored actors; quorate actors lists the types\n`);
+        writeError(`quorate: the type ${type} has no stored actors; quorate actors lists the types\n`);
       const head = ['ID', 'SHARD', 'VERSION', 'BYTES', 'ALARMS', 'UNDELIVERED'];
       const table = listed(
         head,
@@ -81,7 +81,7 @@ const actions: readonly Action[] = [
         return { message: withoutControls(`actor ${type}/${id}: deleted`), object: { type, id, count: 1 } };
       }
       const onProgress = (count: number): unknown =>
-        process.stderr.isTTY && process.stderr.write(`quorate: deleted ${count} so far\n`);
+        process.stderr.isTTY && writeError(`quorate: deleted ${count} so far\n`);
       const count = await admin.deleteAll(type!, { onProgress });
       if (count === 0) throw new Error(`the type ${type} has no stored actors`);
       return { message: `type ${type}: deleted ${count} actor${count === 1 ? '' : 's'}`, object: { type, count } };

@@ -1,9 +1,11 @@
 /** What the commands on an application's backend share: their flags, the connection, and their output. */
+
 import type { Coordinator, ListOptions } from '@quorate/engines';
 import { toJsonText } from '@quorate/engines/internal';
 import { Command, type Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { columns } from '../support/columns.ts';
+import { writeOutput } from '../support/output.ts';
 import { withTlsOptions } from '../support/tls-flags.ts';
 import { print, timeoutOption, withExamples } from '../support/with-client.ts';
 import { type ConnectionFlags, exitSoon, forDisplay, withEngineOptions } from './engine-flags.ts';
@@ -126,7 +128,7 @@ async function execute(work: Work, url: URL, flags: EngineFlags): Promise<void> 
       const run = (): ReturnType<Work['run']> => work.run(engine.shared, time);
       const { text, objects } = await (work.isLong === true ? run() : within(flags.timeout, run));
       if (flags.json) for (const one of objects) print(toJsonText(one));
-      else process.stdout.write(text);
+      else writeOutput(text);
     } finally {
       void Promise.allSettled([engine.close()]);
       exitSoon();

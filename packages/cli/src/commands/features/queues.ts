@@ -3,7 +3,8 @@ import { formatErrorDetails, toJsonText } from '@quorate/engines/internal';
 import { InvalidArgumentError, Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { wholeNumber } from '../support/arguments.ts';
-import { columns, withoutControls } from '../support/columns.ts';
+import { columns } from '../support/columns.ts';
+import { withoutControls, writeError } from '../support/output.ts';
 import { pluralize } from '../support/pluralize.ts';
 import { explainedInterrupt, Progress } from '../support/terminal.ts';
 import { type Action, type Listing, type ListingFlags, listed, tableOf } from './engine-command.ts';
@@ -49,11 +50,10 @@ async function listJobs(queue: Queue, flags: ListingFlags): ReturnType<Listing['
       left -= page.jobs.length;
       cursor = page.next;
     } while (cursor !== undefined && left > 0);
-    if (cursor !== undefined)
-      process.stderr.write(`quorate: there are more than ${limit} ${state} jobs: raise --limit\n`);
+    if (cursor !== undefined) writeError(`quorate: there are more than ${limit} ${state} jobs: raise --limit\n`);
   }
   if (jobs.length === 0 && flags.state === undefined)
-    process.stderr.write(`quorate: queue ${queue.name} has no jobs; quorate queues lists the queues\n`);
+    writeError(`quorate: queue ${queue.name} has no jobs; quorate queues lists the queues\n`);
   return listed(['ID', 'STATE', 'KEY', 'PRIORITY', 'ATTEMPTS', 'ADDED', 'ERROR'], jobs, (job) => {
     const { id, state, key, priority, attempts, addedAt, error } = job;
     const isLong = error !== undefined && error.length > ERROR_MAX_LENGTH;

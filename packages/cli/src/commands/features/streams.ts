@@ -4,7 +4,7 @@ import { toJsonText } from '@quorate/engines/internal';
 import { Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { wholeNumber } from '../support/arguments.ts';
-import { withoutControls } from '../support/columns.ts';
+import { withoutControls, writeOutput } from '../support/output.ts';
 import { type Action, type Listing, listed, tableOf } from './engine-command.ts';
 
 const TAIL_DEFAULT = 10;
@@ -55,7 +55,7 @@ const tail: Action = {
     const after = limit < status.events ? status.position - limit : undefined;
     for await (const event of stream.inspect({ after, follow, signal: interrupted.signal })) {
       if (!follow && event.position > status.position) break;
-      if (!process.stdout.write(`${json ? toJsonText(event) : lineOf(event)}\n`)) await once(process.stdout, 'drain');
+      if (!writeOutput(`${json ? toJsonText(event) : lineOf(event)}\n`)) await once(process.stdout, 'drain');
     }
     return { message: '', object: {}, objects: [] };
   },

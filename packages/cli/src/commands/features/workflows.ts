@@ -4,6 +4,7 @@ import { Option } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { wholeNumber } from '../support/arguments.ts';
 import { columns } from '../support/columns.ts';
+import { writeError } from '../support/output.ts';
 import { pluralize } from '../support/pluralize.ts';
 import { type Action, type Listing, type ListingFlags, listed, tableOf } from './engine-command.ts';
 
@@ -34,11 +35,10 @@ async function listRuns(workflow: WorkflowRuns, flags: ListingFlags): ReturnType
       left -= page.runs.length;
       cursor = page.next;
     } while (cursor !== undefined && left > 0);
-    if (cursor !== undefined)
-      process.stderr.write(`quorate: there may be more than ${limit} ${state} runs: raise --limit\n`);
+    if (cursor !== undefined) writeError(`quorate: there may be more than ${limit} ${state} runs: raise --limit\n`);
   }
   if (runs.length === 0 && flags.state === undefined)
-    process.stderr.write(`quorate: workflow ${workflow.name} has no runs; quorate workflows lists the workflows\n`);
+    writeError(`quorate: workflow ${workflow.name} has no runs; quorate workflows lists the workflows\n`);
   return listed(['ID', 'STATE', 'VERSION', 'STARTED', 'FINISHED', 'ERROR'], runs, (run) => [
     ...[run.id, run.state, run.version],
     ...[run.startedAt, run.finishedAt, excerpt(run.error)],

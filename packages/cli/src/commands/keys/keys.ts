@@ -1,9 +1,11 @@
 /** `put`, `get`, `del`, `watch`, `lock` and `elect`: the commands for the cluster's key-value store. */
+
 import { type ChildProcess, spawn } from 'node:child_process';
 import { constants } from 'node:os';
 import { type Client, type Keys, type KeyValue, toText } from '@quorate/cluster/client';
 import { type Command, Option } from 'commander';
 import { leaseId, wholeNumber } from '../support/arguments.ts';
+import { writeError, writeOutput } from '../support/output.ts';
 import { withSeconds } from '../support/terminal.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
 import { showHolders } from './lock-holders.ts';
@@ -17,10 +19,11 @@ const keysOf = (key: string, flags: RangeFlags): Keys =>
   flags.prefix ? { prefix: key } : flags.to === undefined ? key : { from: key, to: flags.to };
 
 const shown = ({ key, value, ...rest }: KeyValue): object => ({ key: toText(key), value: toText(value), ...rest });
-/** Prints tab-separated fields as raw bytes, so that binary keys and values are not altered. */
+/** Prints tab-separated fields. A file or pipe gets raw bytes, so that binary keys and values are not altered. */
 const printBytes = (...fields: readonly (string | Uint8Array)[]): boolean => {
   const line = fields.flatMap((field, at) => [Buffer.from(at === 0 ? '' : '\t'), Buffer.from(field)]);
-  return process.stdout.write(Buffer.concat([...line, Buffer.from('\n')]));
+  const bytes = Buffer.concat([...line, Buffer.from('\n')]);
+  return process.stdout.isTTY ? writeOutput(bytes.toString()) : process.stdout.write(bytes);
 };
 
 const ranged = (command: Command): Command =>
@@ -125,13 +128,13 @@ async function whileHeld(
       signal.addEventListener('abort', () => resolve(), { once: true });
     });
     if (!held.signal.aborted || signal.aborted) return 0;
-    process.stderr.write('quorate: the lock or leadership is no longer held\n');
+    writeError('quorate: the lock or leadership is no longer held\n');
     return 1;
   }
   const environment = { ...process.env, QUORATE_TOKEN: String(held.token), QUORATE_LOCK_KEY: held.key };
   const child = spawn(command, rest, { stdio: 'inherit', env: environment });
   const stop = (): void => {
-    process.stderr.write('quorate: the lock is no longer held; stopping the program\n');
+    writeError('quorate: the lock is no longer held; stopping the program\n');
     child.kill('SIGTERM');
   };
   held.signal.addEventListener('abort', stop, { once: true });
@@ -141,7 +144,7 @@ async function whileHeld(
     status = await new Promise<number>((resolve) => {
       child.once('error', ({ code, message }: NodeJS.ErrnoException) => {
         const why = code === 'ENOENT' ? 'command not found' : message;
-        process.stderr.write(`quorate: cannot run ${command}: ${why}\n`);
+        writeError(`quorate: cannot run ${command}: ${why}\n`);
         resolve(NOT_RUN_STATUS);
       });
       child.once('exit', (code, killer) => resolve(code ?? 128 + (killer === null ? 0 : constants.signals[killer])));

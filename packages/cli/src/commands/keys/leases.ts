@@ -1,8 +1,10 @@
 /** The `lease` commands, which list leases and manage those that outlive a single command. */
+
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Client, CoreError, exactLeaseId, toText } from '@quorate/cluster/client';
 import { Command } from 'commander';
 import { leaseId, wholeNumber } from '../support/arguments.ts';
+import { writeError } from '../support/output.ts';
 import { type ClientFlags, clientCommand, print, withClient } from '../support/with-client.ts';
 
 /** Number of leases whose status is requested concurrently. */
@@ -88,7 +90,7 @@ async function renew(client: Client, id: number, signal: AbortSignal): Promise<n
     return await client.cluster.keepLeaseAlive(id, { signal });
   } catch (error) {
     if (signal.aborted || !(error instanceof CoreError && error.retryable)) throw error;
-    process.stderr.write(`quorate: lease renewal failed, retrying: ${error.message}\n`);
+    writeError(`quorate: lease renewal failed, retrying: ${error.message}\n`);
     return undefined;
   }
 }

@@ -1,10 +1,12 @@
 /** `quorate kv`: the commands for the transactional key-value store. */
+
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import type { KvEntryMaybe, KvKey } from '@quorate/cluster/kv';
 import { Command } from 'commander';
 import { SettingsError } from 'quorate/internal/config/settings-error';
 import { seconds, wholeNumber } from '../support/arguments.ts';
+import { writeOutput } from '../support/output.ts';
 import { withSeconds } from '../support/terminal.ts';
 import { print } from '../support/with-client.ts';
 import { backupCommands } from './backup-commands.ts';
@@ -24,7 +26,7 @@ function lineOf(entry: KvEntryMaybe, asJson: boolean): string {
 
 /** Waits for a slow reader, so that a long list is not buffered in memory. */
 async function printPaced(line: string, signal: AbortSignal): Promise<void> {
-  if (!process.stdout.write(`${line}\n`)) await once(process.stdout, 'drain', { signal });
+  if (!writeOutput(`${line}\n`)) await once(process.stdout, 'drain', { signal });
 }
 
 const getCommand = (): Command =>

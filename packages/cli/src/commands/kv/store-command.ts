@@ -1,10 +1,12 @@
 /** What the subcommands of `quorate kv` share: their flags and their connection. */
+
 import type { Kv } from '@quorate/cluster/kv';
 import { Command, Option } from 'commander';
 import type { ClientTlsFlags } from 'quorate/internal/config/tls-settings';
 import { engineUrlOf, withClusterOptions } from '../features/engine-or-cluster.ts';
 import { namingFlags } from '../features/engine-tls.ts';
 import { openEngine, withoutSecrets } from '../features/engine-url.ts';
+import { writeError } from '../support/output.ts';
 import { withTlsOptions } from '../support/tls-flags.ts';
 import { timeoutOption, withExamples } from '../support/with-client.ts';
 
@@ -58,7 +60,7 @@ export async function withStore(
     if ((error as { outcome?: string }).outcome === 'unknown' && error.name === 'KvError')
       error.message += '; the change may or may not have been applied';
     if (!interrupted.signal.aborted) throw error;
-    process.stderr.write(`quorate: interrupted: ${error.message}\n`);
+    writeError(`quorate: interrupted: ${error.message}\n`);
     process.exitCode = INTERRUPTED;
   } finally {
     process.off('SIGINT', interrupt).off('SIGTERM', interrupt);

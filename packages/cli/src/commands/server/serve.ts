@@ -4,6 +4,7 @@ import { SettingsError } from 'quorate/internal/config/settings-error';
 import { pagesFrom, type RunningNode, startNode } from 'quorate/internal/node/start-node';
 import { loadSettings, misspeltVariables, type SettingSources } from '../../config/load-settings.ts';
 import type { ServeMessage } from '../../dev/supervised-process.ts';
+import { writeError } from '../support/output.ts';
 import { withRemedy } from '../support/remedies.ts';
 import { onStopSignal } from '../support/stop-signals.ts';
 import { notifySystemd } from './systemd-notify.ts';
@@ -21,7 +22,7 @@ export function exitSoon(): void {
 export async function runServe(sources: SettingSources): Promise<number> {
   return runNode(() => {
     for (const name of misspeltVariables(sources.environment)) {
-      process.stderr.write(`quorate: ignoring unknown variable ${name}\n`);
+      writeError(`quorate: ignoring unknown variable ${name}\n`);
     }
     const settings = loadSettings(sources);
     expectPortsApart(settings);
@@ -69,20 +70,20 @@ async function serve({ name, start }: Runnable): Promise<number> {
     if (started === undefined) process.exit(0);
     node = started;
   } catch (error) {
-    process.stderr.write(`quorate: cannot start ${name}: ${withRemedy(error as Error)}\n`);
+    writeError(`quorate: cannot start ${name}: ${withRemedy(error as Error)}\n`);
     return 2;
   }
   process.send?.({ kind: 'ready' } satisfies ServeMessage);
-  void notifySystemd(process.env, (text) => process.stderr.write(`quorate: ${text}\n`));
+  void notifySystemd(process.env, (text) => writeError(`quorate: ${text}\n`));
   const end = await Promise.race([stopped.then(() => undefined), node.fatal, node.removed.then(() => REMOVED)]);
   if (end === REMOVED) {
     const why = 'it was permanently removed from the cluster; it can rejoin only with an empty data directory';
-    process.stderr.write(`quorate: ${name} is stopping: ${why}\n`);
+    writeError(`quorate: ${name} is stopping: ${why}\n`);
     process.send?.({ kind: 'removed' } satisfies ServeMessage);
   } else if (end instanceof Error) {
     // After a disk error, the state in memory may differ from the disk. Only a restart, which rereads the disk, is
     // safe.
-    process.stderr.write(`quorate: ${name} is stopping after a fatal error: ${withRemedy(end)}\n`);
+    writeError(`quorate: ${name} is stopping after a fatal error: ${withRemedy(end)}\n`);
     process.exit(70);
   }
   await node.stop();

@@ -12,6 +12,7 @@ import { withEngineOptions } from '../features/engine-flags.ts';
 import { engineUrlOf } from '../features/engine-or-cluster.ts';
 import { type OpenEngine, openEngine, withoutSecrets } from '../features/engine-url.ts';
 import { seconds, wholeNumber } from '../support/arguments.ts';
+import { writeError } from '../support/output.ts';
 import { onStopSignal } from '../support/stop-signals.ts';
 import { withTlsOptions } from '../support/tls-flags.ts';
 import { print, withExamples } from '../support/with-client.ts';
@@ -116,7 +117,7 @@ async function run(url: URL, flags: ProxyFlags): Promise<void> {
     const target = service === undefined ? 'the service that the Host header names' : `service ${service}`;
     print(`forwarding ${flags.tcp ? 'tcp' : 'http'}://${shown(proxy)} to ${target}`);
     if (service !== undefined && (await mesh.instances(service)).length === 0)
-      process.stderr.write(`quorate: service ${service} has no instances yet\n`);
+      writeError(`quorate: service ${service} has no instances yet\n`);
     await stopped;
     print('stopping: waiting for open connections');
   } finally {
@@ -134,7 +135,7 @@ async function runCells(url: URL, flags: ProxyFlags, options: CellRouterOptions)
     const stopped = stopRequested();
     print(`forwarding http://${shown(proxy)} to the cell of each tenant`);
     if (options.tableFile === undefined)
-      process.stderr.write('quorate: without --table-file, this proxy cannot start while the control plane is down\n');
+      writeError('quorate: without --table-file, this proxy cannot start while the control plane is down\n');
     await stopped;
     print('stopping: waiting for open connections');
   } finally {

@@ -1,5 +1,6 @@
 import { Command, Option } from 'commander';
 import { seconds } from '../support/arguments.ts';
+import { writeError, writeOutput } from '../support/output.ts';
 import { type CheckCommandOptions, MODELS, runCheck } from './check.ts';
 
 export function checkCommand(): Command {
@@ -30,8 +31,8 @@ export function checkCommand(): Command {
         files,
         { model, consistency, html, timeoutSeconds: timeout },
         {
-          out: (line) => process.stdout.write(`${line}\n`),
-          err: (line) => process.stderr.write(`${line}\n`),
+          out: (line) => writeOutput(`${line}\n`),
+          err: (line) => writeError(`${line}\n`),
         },
       );
     });

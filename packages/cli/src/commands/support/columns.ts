@@ -1,11 +1,5 @@
 import stringWidth from 'string-width';
-
-/** Characters that are escaped, so that untrusted text cannot move the cursor or forge a row. */
-const CONTROLS = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
-
-export function withoutControls(text: string): string {
-  return text.replace(CONTROLS, (sign) => `\\u${sign.charCodeAt(0).toString(16).padStart(4, '0')}`);
-}
+import { withoutControls } from './output.ts';
 
 /** Most cells are ASCII, for which the library would take several microseconds each. */
 const widthOf = (text: string): number => (/^[ -~]*$/.test(text) ? text.length : stringWidth(text));

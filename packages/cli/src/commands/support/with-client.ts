@@ -7,6 +7,7 @@ import { type LoginFlags, loginOf } from 'quorate/internal/client/login';
 import type { ClientTlsFlags } from 'quorate/internal/config/tls-settings';
 import { addresses, seconds } from './arguments.ts';
 import { withLoginOptions } from './login-flags.ts';
+import { writeOutput } from './output.ts';
 import { tlsOf, withTlsOptions } from './tls-flags.ts';
 
 /** The flags of every command that connects to a cluster. */
@@ -41,7 +42,7 @@ export function withExamples(command: Command, examples: readonly string[]): Com
 }
 
 export function print(text: string): void {
-  process.stdout.write(`${text}\n`);
+  writeOutput(`${text}\n`);
 }
 
 /**
