@@ -21,7 +21,7 @@ const STORES = ['partitioned', 'replicated'] as const;
 const APPLICATION = `
 import { startNode } from ${JSON.stringify(new URL('../../packages/quorate/dist/index.js', import.meta.url))};
 const { members, ...settings } = JSON.parse(process.argv[2]);
-const node = await startNode({ core: false, logLevel: 'error', ...settings });
+const node = await startNode({ core: false, cluster: 'quorate', logLevel: 'error', ...settings });
 const stores = {
   partitioned: node.store('partitioned', { replicas: 3 }),
   replicated: node.store('replicated', { waitForPeers: true }),

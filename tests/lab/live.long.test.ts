@@ -1,4 +1,6 @@
 /** Browser tests of the dashboard against a cluster of three processes, some of which are killed. */
+
+import { readFileSync } from 'node:fs';
 import { encodeInstanceRecord, InstanceKeys, instanceRecordName, serviceInstance } from '@quorate/patterns/discovery';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -21,14 +23,17 @@ describe.skipIf(path === undefined)('the dashboard', () => {
     await cluster?.[Symbol.asyncDispose]();
   });
 
-  const open = async ({ httpPort }: ProcessNode, options: Parameters<Browser['newPage']>[0] = {}): Promise<Page> => {
+  const open = async (
+    { httpPort, dataDir }: ProcessNode,
+    options: Parameters<Browser['newPage']>[0] = {},
+  ): Promise<Page> => {
     const page = await browser.newPage(options);
     page.setDefaultTimeout(100_000);
     page.on('pageerror', (error) => complaints.push(String(error)));
     page.on('console', (message) => {
       if (message.text().includes('Content Security Policy')) complaints.push(message.text());
     });
-    await page.goto(`http://127.0.0.1:${httpPort}/`);
+    await page.goto(`http://127.0.0.1:${httpPort}/?token=${readFileSync(`${dataDir}/dashboard.token`, 'utf8')}`);
     return page;
   };
   const headings = async (page: Page): Promise<string[]> => {
@@ -36,7 +41,7 @@ describe.skipIf(path === undefined)('the dashboard', () => {
     return page.getByRole('columnheader').allTextContents();
   };
   const post = async (node: ProcessNode, path: string, body: object): Promise<void> => {
-    const response = await fetch(`http://127.0.0.1:${node.httpPort}/v3/${path}`, {
+    const response = await fetch(`http://127.0.0.1:${node.etcdPort}/v3/${path}`, {
       method: 'POST',
       body: JSON.stringify(body),
     });
@@ -89,7 +94,7 @@ describe.skipIf(path === undefined)('the dashboard', () => {
   test('shows keys as plain text, edits them once editing is enabled, and detects conflicts', async () => {
     const [node] = cluster.nodes;
     const put = (key: string, value: string): Promise<Response> =>
-      fetch(`http://127.0.0.1:${node!.httpPort}/v3/kv/put`, {
+      fetch(`http://127.0.0.1:${node!.etcdPort}/v3/kv/put`, {
         method: 'POST',
         body: JSON.stringify({ key: btoa(key), value: btoa(value) }),
       });
@@ -155,7 +160,7 @@ describe.skipIf(path === undefined)('the dashboard', () => {
       ['put', { key: btoa('gone'), value: btoa('with the wind') }],
       ['deleterange', { key: btoa('gone') }],
     ] as const)
-      await fetch(`http://127.0.0.1:${node!.httpPort}/v3/kv/${call}`, { method: 'POST', body: JSON.stringify(body) });
+      await fetch(`http://127.0.0.1:${node!.etcdPort}/v3/kv/${call}`, { method: 'POST', body: JSON.stringify(body) });
     await setHidden(false);
     const press = async (name: string): Promise<void> => {
       await page.getByRole('button', { name }).focus();

@@ -16,7 +16,7 @@ import { createInterface } from 'node:readline';
 import { startNode } from ${JSON.stringify(new URL('../../../packages/quorate/dist/index.js', import.meta.url))};
 const [name, host, pauseMs, ...seeds] = process.argv.slice(1);
 const say = (what) => console.log(JSON.stringify(what));
-const node = await startNode({ core: false, host, port: ${PORT}, seeds, insecure: true, logLevel: 'error' });
+const node = await startNode({ core: false, cluster: 'quorate', host, port: ${PORT}, seeds, insecure: true, logLevel: 'error' });
 const carts = node.store('carts', { type: 'set', copies: 2 });
 const orders = node.store('orders', { type: 'set', replicas: 3 });
 const keys = Array.from({ length: 8 }, (_, at) => 'order ' + at);

@@ -161,6 +161,7 @@ export class DataNode implements AsyncDisposable {
           peerFrameBytesMax: STATE_BYTES_MAX,
         });
         node = new DataNode(env, config, clusterId, transport, members);
+        if (config.disk?.isNew !== false) await node.#host.seedWait.begin(config.seeds);
         await bootstrap(env, { members, replicator: node.#host.replicator, disk: config.disk, seeds: config.seeds });
         const { completeness, lifecycle } = node.#host;
         completeness.started();

@@ -21,6 +21,7 @@ import { WriteClock } from './records/write-clock.ts';
 import { Completeness } from './recovery/completeness.ts';
 import { NodeLifecycle } from './recovery/node-lifecycle.ts';
 import { PauseDetector } from './recovery/pause-detector.ts';
+import { SeedWait } from './recovery/seed-wait.ts';
 import { SyncHorizon } from './recovery/sync-horizon.ts';
 import { Replicator } from './replication/replicator.ts';
 import { WaitingWrites } from './sessions/waiting-writes.ts';
@@ -75,6 +76,7 @@ export class Host implements StoreHost {
   readonly waitingWrites: WaitingWrites;
   readonly lifecycle: NodeLifecycle;
   readonly completeness: Completeness;
+  readonly seedWait: SeedWait;
   readonly #handoffTimeoutMs: number;
   readonly #env: Env;
   readonly #members: Members;
@@ -125,6 +127,7 @@ export class Host implements StoreHost {
       horizon: () => this.horizon,
     });
     this.completeness = new Completeness({ env, host: this, transport, members, disk });
+    this.seedWait = new SeedWait({ env, members, replicator: this.replicator, completeness: this.completeness });
     this.horizon = new SyncHorizon(env, {
       members,
       connections: () => this.replicator.heard.size,
@@ -198,6 +201,10 @@ export class Host implements StoreHost {
   whenReadable(store: string, timeoutMs: number | undefined): Promise<void> | undefined {
     // Presence is rebuilt by the live nodes, and must work while a node loads.
     return store === PRESENCE ? undefined : this.completeness.whenReadable(store, timeoutMs);
+  }
+
+  whenSeedReached(store: string, timeoutMs: number | undefined): Promise<void> | undefined {
+    return this.seedWait.isWaiting ? this.completeness.whenReadable(store, timeoutMs) : undefined;
   }
 
   /** Gives up the data that is unavailable. With `isDryRun`, it only reports what that is. */
@@ -343,6 +350,7 @@ export class Host implements StoreHost {
   close(): void {
     this.lifecycle.flushed();
     this.completeness[Symbol.dispose]();
+    this.seedWait[Symbol.dispose]();
     this.replicator[Symbol.dispose]();
     this.suspicions[Symbol.dispose]();
     this.pauses[Symbol.dispose]();

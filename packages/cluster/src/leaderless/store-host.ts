@@ -19,6 +19,8 @@ export interface StoreHost extends DataHost {
    * undefined if it has the data now.
    */
   whenReadable(store: string, timeoutMs: number | undefined): Promise<void> | undefined;
+  /** The same for a partitioned store, which waits only while the node is empty and has reached none of its seeds. */
+  whenSeedReached(store: string, timeoutMs: number | undefined): Promise<void> | undefined;
   /** Throws if the node has stopped. */
   expectOpen(): void;
   /** Throws if the disk has failed. */

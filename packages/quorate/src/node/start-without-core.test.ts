@@ -1,6 +1,6 @@
 import { makeSharedKey } from '@quorate/env/node';
 import { expect, test, vi } from 'vitest';
-import { startWithoutCore, warnOfLocalPeers } from './start-without-core.ts';
+import { startWithoutCore } from './start-without-core.ts';
 
 const one = makeSharedKey();
 const other = makeSharedKey();
@@ -80,10 +80,9 @@ test('a stopped process rejects session calls instead of waiting to catch up', a
   await expect(store.get('k', { session })).rejects.toMatchObject({ code: 'stopped' });
 });
 
-test('a process warns when it joins another only because neither sets cluster', () => {
-  const warn = vi.fn();
-  warnOfLocalPeers({ warn }, { address: 'a:1', members: ['a:1'] });
-  expect(warn).not.toHaveBeenCalled();
-  warnOfLocalPeers({ warn }, { address: 'a:1', members: ['a:1', 'a:2'] });
-  expect(warn).toHaveBeenCalledWith(expect.stringContaining('cluster is not set'), { peers: 'a:2' });
-});
+test.each([{}, { host: '0.0.0.0', port: 0, seeds: [], insecure: true }])(
+  'a process with %j needs a cluster name, because it could meet another application',
+  async (given) => {
+    await expect(startWithoutCore({ core: false, ...given })).rejects.toThrow(/^cluster is missing/);
+  },
+);

@@ -36,7 +36,10 @@ export interface SharingNodeSettings
   > {
   /** Selects leaderless mode, in which a process needs no other process to be running when it starts. */
   readonly core: false;
-  /** Name of the group. Only processes with the same name share data. Default: `quorate`. */
+  /**
+   * Name of the application. Only processes with the same name share data. Required, unless there is a key, or the
+   * process listens on loopback and has `port` or `seeds`. The default is then `quorate`.
+   */
   readonly cluster?: string | undefined;
   /**
    * Directory in which stores are persisted, so that data survives when all processes stop. Processes on one machine
@@ -111,10 +114,6 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
   const far = seeds.find((seed) => !isLoopback(findAddress(seed)!.host));
   if (given.host === undefined && far !== undefined)
     env.log.warn(`this process listens only on ${host}, so ${far} cannot reach it from another machine: set host`);
-  if (seal === undefined && given.cluster === undefined && !isLoopback(host))
-    env.log.warn(
-      'neither key nor cluster is set, so this application would share data with any other such application that reuses one of its addresses: set the same cluster in all processes, equal to the clusterToken of any nodes',
-    );
   if (given.advertise === undefined) warnOfNoAddress(env.log, host, advertised(given, host, 0).host, seeds);
   let disk: StoreDisk | undefined;
   try {
@@ -131,7 +130,6 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
     const node = await startAtOneOf(lastFirst(ports, disk?.lastName), (port) =>
       DataNode.start(env, { ...common, listen: { host, port }, advertise: advertised(given, host, port) }),
     );
-    if (seal === undefined && given.cluster === undefined && given.seeds === undefined) warnOfLocalPeers(env.log, node);
     if (disk === undefined) return sharing(node, env);
     const later = directories.slice(0, directories.indexOf(disk.path));
     const peers = { cluster, isExpected: given.seeds === undefined ? ports.length > 1 : seeds.length > 0 };
@@ -159,19 +157,15 @@ export async function startWithoutCore(given: SharingNodeSettings): Promise<Shar
 }
 
 /**
- * With the default name, ports and seeds, nothing distinguishes another process of this application from an unrelated
- * one. The default name cannot change, because existing data directories and running processes depend on it.
+ * Without a key, only the name tells applications apart. They meet when they search the default ports, and when one
+ * gets an address that another has used.
  */
-export function warnOfLocalPeers(
-  log: Pick<Env['log'], 'warn'>,
-  { address, members }: Pick<DataNode, 'address' | 'members'>,
-): void {
-  const peers = members.filter((member) => member !== address);
-  if (peers.length === 0) return;
-  log.warn(
-    "cluster is not set, so this process now shares its data with every process on this machine that does not set it either, including other applications: give each application its own cluster name, or set cluster: 'quorate' to keep existing data",
-    { peers: peers.join() },
-  );
+function checkNamed({ cluster, port, seeds }: SharingNodeSettings, host: string): void {
+  const searchesDefaultPorts = port === undefined && seeds === undefined;
+  if (cluster === undefined && (searchesDefaultPorts || !isLoopback(host)))
+    throw new SettingsError(
+      "cluster is missing, so this process could merge its data with that of another application: set it to the application's name, to the clusterToken of its nodes, or to 'quorate' for data that was stored without a name",
+    );
 }
 
 /**
@@ -217,10 +211,12 @@ async function createEnvironment(
         'Bun and Deno do not support connections encrypted with a data key, so this process cannot share data: run it with Node.js',
       );
     if (keys !== undefined) return { env: env.secured(keys), seal: keys };
-    if (isLoopback(host) || insecure === true) return { env, seal: undefined };
-    throw new SettingsError(
-      `host ${host} is reachable from other machines, which could read and write all data: give all processes the same key (\`keyFile\` or \`key\`; see quorate data-key), or set \`insecure: true\` if the network is trusted`,
-    );
+    if (!isLoopback(host) && insecure !== true)
+      throw new SettingsError(
+        `host ${host} is reachable from other machines, which could read and write all data: give all processes the same key (\`keyFile\` or \`key\`; see quorate data-key), or set \`insecure: true\` if the network is trusted`,
+      );
+    checkNamed(given, host);
+    return { env, seal: undefined };
   } catch (error) {
     env[Symbol.dispose]();
     throw error;

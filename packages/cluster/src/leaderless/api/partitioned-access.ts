@@ -125,7 +125,9 @@ export class PartitionedAccess<K extends KindName> {
     timeoutMs: number | undefined,
     queue: (begin: (work: () => Promise<T>) => Promise<T>) => Promise<T>,
   ): Promise<T> {
-    if (timeoutMs === undefined) return queue((work) => work());
+    const start = (work: () => Promise<T>): Promise<T> =>
+      this.#host.whenSeedReached(this.#namespace, timeoutMs)?.then(work) ?? work();
+    if (timeoutMs === undefined) return queue(start);
     return new Promise((resolve, reject) => {
       const timer = this.#host.timers.at(Instant.add(this.#host.monotonic(), timeoutMs), () =>
         reject(
@@ -135,7 +137,7 @@ export class PartitionedAccess<K extends KindName> {
       const stop = (): void => timer[Symbol.dispose]();
       const begin = (work: () => Promise<T>): Promise<T> => {
         stop();
-        return work();
+        return start(work);
       };
       queue(begin).then(resolve, reject).finally(stop);
     });
@@ -144,6 +146,7 @@ export class PartitionedAccess<K extends KindName> {
   /** If the read quorum can miss writes and a key of the session is missing, the next attempt asks all replicas. */
   listing({ timeoutMs = LIST_MS }: ListOptions = {}): ListKeys {
     return async (_followed, missed) => {
+      await this.#host.whenSeedReached(this.#namespace, timeoutMs);
       const isComplete = this.#facts.readsSeeWrites || missed.length > 0;
       const call = this.#call({ timeoutMs, answers: missed.length > 0 ? this.#replicas : undefined });
       const keys = await this.#partitions.keys(this.#replicas, this.#namespace, this.#kind, call);
@@ -169,14 +172,17 @@ export class PartitionedAccess<K extends KindName> {
     return nameOf({ namespace: this.#namespace, key });
   }
 
-  /** Resolves the quorum sizes. By default, the read quorum overlaps the store's write quorum. */
+  /**
+   * Resolves the quorum sizes. By default, the read quorum overlaps the store's write quorum. It is also a majority,
+   * because a minority of the replicas can be replaced during a network partition, and then misses later writes.
+   */
   #call(given: {
     copies?: number | undefined;
     answers?: number | undefined;
     timeoutMs: number | undefined;
   }): QuorumCall {
     const { copies = majority(this.#replicas), sloppy = false } = this.#options;
-    const { answers = this.#replicas - copies + 1 } = this.#options;
+    const { answers = Math.max(this.#replicas - copies + 1, majority(this.#replicas)) } = this.#options;
     return {
       copies: given.copies ?? copies,
       isDefaultQuorum: (given.copies ?? this.#options.copies) === undefined,

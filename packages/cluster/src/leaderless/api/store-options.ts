@@ -41,7 +41,7 @@ export interface StoreOptions {
    * processes keep all keys.
    */
   readonly replicas?: number | undefined;
-  /** With `replicas`: the read quorum. Default: enough replicas to see every write that a majority has. */
+  /** With `replicas`: the read quorum. Default: a majority, or as many as it takes to overlap the write quorum. */
   readonly answers?: number | undefined;
   /**
    * With `replicas`: lets other processes stand in for unreachable replicas (a sloppy quorum). Writes then survive more

@@ -8,6 +8,8 @@ const PORT = 7500;
 
 interface SimAppsOptions extends Partial<DataNodeConfig>, Partial<Pick<StoreDiskOptions, 'logBytes'>> {
   readonly onDisk?: boolean;
+  /** Returns the names of a starting process's seeds. Default: all processes so far. */
+  readonly seedsOf?: () => readonly string[];
 }
 
 export class SimApps {
@@ -33,7 +35,7 @@ export class SimApps {
   }
 
   #start(name: string): void {
-    const { onDisk, logBytes, ...config } = this.#options;
+    const { onDisk, logBytes, seedsOf = () => this.names, ...config } = this.#options;
     this.world.node(name).start(async (env) => {
       const disk =
         onDisk === true
@@ -41,7 +43,7 @@ export class SimApps {
           : undefined;
       if (disk !== undefined) this.disks.set(name, disk);
       const listen = { host: name, port: PORT };
-      const seeds = this.names.map((each) => `${each}:${PORT}`);
+      const seeds = seedsOf().map((each) => `${each}:${PORT}`);
       const node = await DataNode.start(env, { cluster: 'test', listen, advertise: listen, seeds, disk, ...config });
       this.running.set(name, node);
       return node;
