@@ -1,13 +1,16 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { createConnection } from 'mysql2/promise';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { MysqlServer, mysqlPrograms } from '../peers/engines/mysql-server.fixture.ts';
 import { PostgresServer, postgresPrograms } from '../peers/engines/postgres-server.fixture.ts';
 import { REPOSITORY, tarball, temporaryProjects } from './project.fixture.ts';
 
 const app = temporaryProjects()('orms');
 const programs = postgresPrograms();
 
-const LIBRARIES = ['drizzle-orm@0.45', 'knex@3', 'kysely@0.28', 'sequelize@6', 'typeorm@1', 'pg', '@types/pg'];
+const LIBRARIES = ['drizzle-orm@0.45', 'knex@3', 'kysely@0.28', 'sequelize@6', 'typeorm@1'];
+const DRIVERS = ['pg', '@types/pg', 'postgres@4', 'postgres-3@npm:postgres@3', 'mysql2'];
 const PRISMA = ['prisma@7', '@prisma/client@7', '@prisma/adapter-pg@7'];
 const SCHEMA = `
 generator client {
@@ -20,22 +23,22 @@ model Item {
   id Int @id
 }`;
 
-test.skipIf(programs === undefined)('writes commit and roll back with the transaction of each ORM', async () => {
-  const server = await PostgresServer.start(programs!);
-  onTestFinished(() => server.stop());
-  await app.npmInstall('--ignore-scripts', await tarball(app), ...LIBRARIES, ...PRISMA, '@types/node@20');
-  app.write('schema.prisma', SCHEMA);
-  // Generating the client needs neither the migration engine, which Prisma would download, nor its update check.
-  const offline = { PRISMA_SCHEMA_ENGINE_BINARY: process.execPath, CHECKPOINT_DISABLE: '1' };
-  await app.run(app.path('node_modules/.bin/prisma'), ['generate'], offline);
+const INSTALL_MS = 600_000;
 
-  app.write('orms.mts', readFileSync(new URL('testdata/orms.mts.txt', import.meta.url), 'utf8'));
+beforeAll(async () => {
+  await app.npmInstall('--ignore-scripts', await tarball(app), ...LIBRARIES, ...DRIVERS, ...PRISMA, '@types/node@20');
+}, INSTALL_MS);
+
+/** Type-checks and runs the program, and compares what it reports for each of the libraries. */
+async function expectAdapters(database: 'postgres' | 'mysql', url: string, names: readonly string[]): Promise<void> {
+  const testdata = (name: string): string => readFileSync(new URL(`testdata/${name}.mts.txt`, import.meta.url), 'utf8');
+  app.write('orms.mts', testdata('orms'));
+  app.write('libraries.mts', testdata(`orms-${database}`));
   const flags = ['--strict', '--skipLibCheck', '--target', 'es2022', '--module', 'nodenext', '--types', 'node'];
   await app.run(join(REPOSITORY, 'node_modules/.bin/tsc'), [...flags, '--ignoreConfig', 'orms.mts']);
-  const url = `postgres://postgres@${server.host}:${server.port}/postgres`;
   const results = JSON.parse(await app.run(process.execPath, ['orms.mjs', url]));
 
-  const expected = {
+  const expected = (name: string): object => ({
     afterRollback: { jobs: 0, messages: 0, events: 0, hasRun: false },
     afterCommit: { jobs: 2, messages: 1, events: 1, hasRun: true },
     isPayloadIntact: true,
@@ -43,7 +46,30 @@ test.skipIf(programs === undefined)('writes commit and roll back with the transa
     staleGuard: 'lease-lost',
     unprepared: 'not-prepared',
     outside: 'invalid-argument',
-  };
-  const names = ['prisma', 'drizzle', 'kysely', 'knex', 'typeorm', 'sequelize'];
-  expect(results).toEqual(Object.fromEntries(names.map((name) => [name, expected])));
+    late: { afterEnd: 'invalid-argument', duringNext: 'invalid-argument', jobs: 0 },
+    inside: ['drizzle', 'kysely', 'knex', 'typeorm'].includes(name) ? [0, 1] : 'unsupported',
+  });
+  expect(results).toEqual(Object.fromEntries(names.map((name) => [name, expected(name)])));
+}
+
+const ON_BOTH = ['drizzle', 'kysely', 'knex', 'typeorm', 'sequelize'];
+
+test.skipIf(programs === undefined)('PostgreSQL: each ORM shares its transactions with Quorate', async () => {
+  const server = await PostgresServer.start(programs!);
+  onTestFinished(() => server.stop());
+  app.write('schema.prisma', SCHEMA);
+  // Generating the client needs neither the migration engine, which Prisma would download, nor its update check.
+  const offline = { PRISMA_SCHEMA_ENGINE_BINARY: process.execPath, CHECKPOINT_DISABLE: '1' };
+  await app.run(app.path('node_modules/.bin/prisma'), ['generate'], offline);
+  const url = `postgres://postgres@${server.host}:${server.port}/postgres`;
+  await expectAdapters('postgres', url, [...ON_BOTH, 'prisma', 'drizzle-postgres-3', 'drizzle-postgres-4']);
+});
+
+test.each(mysqlPrograms())('$name: each ORM shares its transactions with Quorate', async (program) => {
+  const server = await MysqlServer.start(program);
+  onTestFinished(() => server.stop());
+  const connection = await createConnection({ host: server.host, port: server.port, user: 'root' });
+  await connection.query('create database shop');
+  await connection.end();
+  await expectAdapters('mysql', `mysql://root@${server.host}:${server.port}/shop`, ON_BOTH);
 });

@@ -1,63 +1,37 @@
 /**
- * Turns an ORM's transaction on PostgreSQL into the `tx` that Quorate accepts. Each adapter uses only the library's
- * public API, and describes it by its shape, so that no ORM is imported.
+ * Turns an ORM's transaction into the `tx` that Quorate accepts. Each adapter describes its library by its shape, so
+ * that no ORM is imported.
  */
-import type { PgClient } from '../../backends/postgres/client.ts';
+import type { MysqlClient } from '../../backends/mysql/client.ts';
+import { isPglite } from '../../backends/postgres/driver/pglite.ts';
+import { isControl } from '../../backends/sql/transaction-scope.ts';
 import { invalid } from '../../runtime/errors/engine-error.ts';
 import { stateOf } from '../../runtime/process/shared-state.ts';
-
-type Rows = readonly unknown[];
+import { adapt, type Library, type OrmTransaction, observeCalls, type Rows } from './adapter.ts';
 
 /** postgres.js returns the rows themselves, and `pg` a result that contains them. */
 const rowsOf = (result: unknown): Rows => (Array.isArray(result) ? result : (result as { rows: Rows }).rows);
 
 /**
- * Returns the same client for every call with one transaction, because Quorate keeps state per `tx`.
- *
- * @param expected The error if `isTransaction` is false. Outside a transaction, a write would commit.
- */
-function adapt(
-  transaction: object,
-  isTransaction: boolean,
-  expected: string,
-  send: (text: string, values: unknown[]) => PromiseLike<Rows>,
-): PgClient {
-  if (!isTransaction) throw invalid(expected);
-  return stateOf(transaction, adapt, () => ({
-    async query(text: string, values: unknown[] = []) {
-      try {
-        return { rows: [...(await send(text, values))], rowCount: null };
-      } catch (error) {
-        throw driverErrorOf(error);
-      }
-    },
-  }));
-}
-
-/** Quorate classifies an error by its SQLSTATE, which each ORM keeps in a different place. */
-function driverErrorOf(error: unknown): unknown {
-  const { cause, original, driverError, meta } = Object(error);
-  const { originalCode = meta?.code, originalMessage = meta?.message } = Object(meta?.driverAdapterError?.cause);
-  if (originalCode !== undefined)
-    return Object.assign(new Error(originalMessage, { cause: error }), { code: originalCode, severity: 'ERROR' });
-  return original ?? driverError ?? cause ?? error;
-}
-
-/**
- * Adapts the argument of Prisma's `$transaction()` callback.
+ * Adapts the argument of Prisma's `$transaction()` callback, on PostgreSQL.
  *
  * @example
  * await prisma.$transaction((t) => emails.add(email, { tx: fromPrisma(t) }));
  */
 export function fromPrisma(transaction: {
   $queryRawUnsafe(text: string, ...values: never[]): PromiseLike<unknown>;
-}): PgClient {
+}): OrmTransaction {
   const { $queryRawUnsafe, $disconnect } = Object(transaction);
   return adapt(
     transaction,
     $queryRawUnsafe !== undefined && $disconnect === undefined,
     'fromPrisma() needs the argument of the callback of $transaction()',
-    (text, values) => transaction.$queryRawUnsafe(text, ...(values as never[])).then(rowsOf),
+    () => ({
+      send: (text, values) => transaction.$queryRawUnsafe(text, ...(values as never[])).then(rowsOf),
+      mysqlConnection() {
+        throw invalid('fromPrisma() works only on PostgreSQL: on MySQL, tx must be a connection of mysql2');
+      },
+    }),
   );
 }
 
@@ -80,7 +54,7 @@ const PLACEHOLDER = /"[^"]*"|'[^']*'|\$(\d+)/g;
 export function fromDrizzle<Sql>(
   transaction: { execute(query: NoInfer<Sql>): PromiseLike<unknown>; rollback(): unknown },
   sql: DrizzleSql<Sql>,
-): PgClient {
+): OrmTransaction {
   if (typeof sql?.raw !== 'function') throw invalid('fromDrizzle() needs sql from drizzle-orm as its second argument');
   // Drizzle numbers the parameters itself.
   const chunksOf = (text: string, values: unknown[]): unknown[] => {
@@ -97,8 +71,33 @@ export function fromDrizzle<Sql>(
     transaction,
     typeof transaction?.rollback === 'function',
     'fromDrizzle() needs the argument of the callback of transaction()',
-    (text, values) => transaction.execute(sql.join(chunksOf(text, values) as never[])).then(rowsOf),
+    () => ({
+      send: (text, values) => transaction.execute(sql.join(chunksOf(text, values) as never[])).then(rowsOf),
+      ...drizzleConnection(transaction),
+    }),
   );
+}
+
+/** Drizzle has no hook for the end of a transaction, and afterwards sends queries on the released connection. */
+function drizzleConnection(transaction: object): Omit<Library, 'send'> {
+  const { session, nestedIndex } = transaction as { session?: { client?: object }; nestedIndex?: number };
+  const client = Object(session?.client);
+  const endings = nestedIndex
+    ? [`release savepoint sp${nestedIndex}`, `rollback to savepoint sp${nestedIndex}`]
+    : ['commit', 'rollback'];
+  let hasEnded = false;
+  observeCalls(transaction, 'execute', (query) => {
+    hasEnded ||= endings.includes(Object(query).queryChunks?.[0]?.value?.[0]);
+  });
+  // postgres.js ends its transactions itself. PGlite refuses late queries, and its clock is too coarse for the probe.
+  const probes = 'unsafe' in client ? 'each' : 'first';
+  return { hasEnded: () => hasEnded, probes: isPglite(client) ? undefined : probes, mysqlConnection: () => client };
+}
+
+interface KyselyResult {
+  readonly rows: Rows;
+  readonly numAffectedRows?: bigint;
+  readonly insertId?: bigint;
 }
 
 /**
@@ -109,19 +108,28 @@ export function fromDrizzle<Sql>(
  */
 export function fromKysely(transaction: {
   readonly isTransaction: boolean;
-  executeQuery(query: never): PromiseLike<{ readonly rows: Rows }>;
-}): PgClient {
+  withoutPlugins(): { executeQuery(query: never): PromiseLike<KyselyResult> };
+}): OrmTransaction {
+  const execute = (text: string, sql: unknown, parameters: unknown): PromiseLike<KyselyResult> => {
+    // This is the value that `CompiledQuery.raw()` returns.
+    const query = { kind: 'RawNode', sqlFragments: [text], parameters: [] };
+    const compiled = { sql, parameters, query, queryId: { queryId: 'quorate' } };
+    return transaction.withoutPlugins().executeQuery(compiled as never);
+  };
+  // Kysely hides its connection, but passes `sql` on to mysql2. So the options still override the pool's row format.
+  const query = async (options: { sql: string; values?: unknown[] }): Promise<[unknown, unknown]> => {
+    const sql = { ...options, toString: () => options.sql };
+    const { rows, numAffectedRows, insertId } = await execute(options.sql, sql, options.values ?? []);
+    return [numAffectedRows === undefined ? rows : { affectedRows: Number(numAffectedRows), insertId }, []];
+  };
   return adapt(
     transaction,
     transaction?.isTransaction === true,
     'fromKysely() needs the argument of the callback of transaction().execute()',
-    (sql, parameters) => {
-      // This is the value that `CompiledQuery.raw()` returns.
-      const query = { kind: 'RawNode', sqlFragments: [sql], parameters: [] };
-      return transaction
-        .executeQuery({ sql, parameters, query, queryId: { queryId: 'quorate' } } as never)
-        .then(rowsOf);
-    },
+    () => ({
+      send: (text, values) => execute(text, text, values).then(rowsOf),
+      mysqlConnection: () => ({ query }) as unknown as MysqlClient,
+    }),
   );
 }
 
@@ -133,19 +141,26 @@ export function fromKysely(transaction: {
  */
 export function fromKnex(transaction: {
   readonly isTransaction?: boolean | undefined;
+  readonly client: { acquireConnection(): PromiseLike<unknown> };
+  isCompleted(): boolean;
   raw(text: string): { options(options: { values: unknown[] }): PromiseLike<unknown> };
-}): PgClient {
-  return adapt(
-    transaction,
-    transaction?.isTransaction === true,
-    'fromKnex() needs a transaction from knex.transaction()',
+}): OrmTransaction {
+  const expected = 'fromKnex() needs a transaction from knex.transaction()';
+  return adapt(transaction, transaction?.isTransaction === true, expected, () => {
+    const client = Object.create(transaction.client, { postProcessResponse: { value: (result: unknown) => result } });
     // Knex would take a question mark for a parameter of its own. It passes the options on to the driver.
-    (text, values) => transaction.raw(text.replaceAll('?', '\\?')).options({ values }).then(rowsOf),
-  );
+    const raw = (text: string) => Object.assign(transaction.raw(text.replaceAll('?', '\\?')), { client });
+    return {
+      send: (text, values) => raw(text).options({ values }).then(rowsOf),
+      mysqlConnection: () => transaction.client.acquireConnection() as PromiseLike<MysqlClient>,
+      hasEnded: () => transaction.isCompleted(),
+    };
+  });
 }
 
 interface TypeOrmRunner {
   readonly isTransactionActive: boolean;
+  connect(): PromiseLike<unknown>;
   query(text: string, values: unknown[], useStructuredResult: true): PromiseLike<{ readonly records: Rows }>;
 }
 
@@ -155,14 +170,27 @@ interface TypeOrmRunner {
  * @example
  * await source.transaction((manager) => emails.add(email, { tx: fromTypeOrm(manager) }));
  */
-export function fromTypeOrm(manager: { readonly queryRunner?: TypeOrmRunner | undefined }): PgClient {
+export function fromTypeOrm(manager: { readonly queryRunner?: TypeOrmRunner | undefined }): OrmTransaction {
   const runner = manager?.queryRunner;
   const expected = 'fromTypeOrm() needs the entity manager of an open transaction';
-  return adapt(manager, runner?.isTransactionActive === true, expected, async (text, values) => {
-    // A query runner outlives its transaction.
-    if (!runner!.isTransactionActive) throw invalid(expected);
-    return (await runner!.query(text, values, true)).records;
+  if (runner?.isTransactionActive !== true) throw invalid(expected);
+  const transactions = stateOf(runner, fromTypeOrm, () => transactionsOf(runner));
+  const transaction = transactions.current;
+  return adapt(transaction, true, expected, () => ({
+    send: async (text, values) => (await runner.query(text, values, true)).records,
+    mysqlConnection: () => runner.connect() as PromiseLike<MysqlClient>,
+    hasEnded: () => transactions.current !== transaction || !runner.isTransactionActive,
+    probes: 'first',
+  }));
+}
+
+/** Tells a query runner's transactions apart. Its own flag stays set while the commit or rollback is in flight. */
+function transactionsOf(runner: TypeOrmRunner): { readonly current: object } {
+  const transactions = { current: {} };
+  observeCalls(runner, 'query', (text) => {
+    if (isControl(text)) transactions.current = {};
   });
+  return transactions;
 }
 
 /**
@@ -174,13 +202,20 @@ export function fromTypeOrm(manager: { readonly queryRunner?: TypeOrmRunner | un
 export function fromSequelize(
   transaction: { afterCommit(callback: never): unknown },
   sequelize: { query(text: string, options: never): PromiseLike<unknown> },
-): PgClient {
+): OrmTransaction {
   if (typeof sequelize?.query !== 'function')
     throw invalid('fromSequelize() needs the Sequelize instance as its second argument');
   return adapt(
     transaction,
     typeof transaction?.afterCommit === 'function',
     'fromSequelize() needs a transaction from sequelize.transaction()',
-    (text, bind) => sequelize.query(text, { bind, transaction, raw: true, type: 'SELECT' } as never).then(rowsOf),
+    () => ({
+      send(text, bind) {
+        const options = { bind, transaction, raw: true, nest: false, plain: false, type: 'SELECT' };
+        return sequelize.query(text, options as never).then(rowsOf);
+      },
+      mysqlConnection: () => Object(transaction).connection,
+      hasEnded: () => Object(transaction).finished !== undefined,
+    }),
   );
 }

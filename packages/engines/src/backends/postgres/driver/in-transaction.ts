@@ -1,6 +1,7 @@
 /** Runs statements that must be part of the application's transaction. Outside one, their writes would be committed. */
 import type { Warnings } from '../../../runtime/warnings.ts';
 import { has } from '../../sql/pool.ts';
+import { isControl } from '../../sql/transaction-scope.ts';
 import { isPool, type PostgresClient, type Query, queryOf } from '../client.ts';
 import { notInTransaction } from '../errors.ts';
 import { warnOfVersion3 } from './unsafe-clients.ts';
@@ -15,6 +16,15 @@ export const IS_WITHIN = 'select now() <> statement_timestamp() as within';
 const statusOf = (tx: PostgresClient): unknown => (tx as { getTransactionStatus?(): unknown }).getTransactionStatus?.();
 const isOutside = (tx: PostgresClient): boolean => statusOf(tx) === 'I';
 
+type Queued = { readonly text?: unknown } | null | undefined;
+
+/** Whether `pg` has a commit or rollback in flight or queued, so that a further statement would follow it. */
+function isEnding(tx: PostgresClient): boolean {
+  const { _activeQuery, _queryQueue = [] } = tx as { _activeQuery?: Queued; _queryQueue?: Queued[] };
+  const control = [_activeQuery, ..._queryQueue].findLast((query) => isControl(query?.text));
+  return control != null && !/^\s*(begin|start)/i.test(control.text as string);
+}
+
 /** False if the driver does not tell. */
 export const isInTransaction = (client: PostgresClient): boolean => statusOf(client) === 'T';
 
@@ -27,6 +37,7 @@ export function queryWithin(tx: PostgresClient, warnings: Warnings): Query {
     // Check before the statement, because its writes could not be undone. `begin` may still be in flight.
     if (isOutside(tx)) await query('select 1');
     if (isOutside(tx) || (isReserved && (await query(IS_WITHIN))[0]?.['within'] === false)) throw notInTransaction();
+    if (isEnding(tx)) throw notInTransaction();
     const rows = await query(text, params);
     if (isOutside(tx)) throw notInTransaction();
     return rows;
