@@ -49,6 +49,7 @@ export class QuorateModule {
       ],
       providers: [
         ...optionProviders(options),
+        distinct(),
         CronRegistry,
         { provide: Coordinator, inject: [OPTIONS_TOKEN], useFactory: prepared },
         constructed(Handlers, [Coordinator, ModulesContainer, CronRegistry]),
@@ -75,7 +76,7 @@ export class QuorateModule {
       inject: [Handlers],
       useFactory: (handlers: Handlers) => handlers.defineWorkflow(options),
     }));
-    return { module: QuorateModule, providers, exports: providers };
+    return { module: QuorateModule, providers: [...providers, distinct()], exports: providers };
   }
 
   /** Makes streams available to `@InjectStream()`. */
@@ -88,6 +89,11 @@ export class QuorateModule {
     return { module: QuorateModule, providers, exports: providers };
   }
 }
+
+let modulesCreated = 0;
+
+/** NestJS 10 merges dynamic modules whose factories have the same source text, which would hide a conflict. */
+const distinct = (): Provider => ({ provide: 'QuorateModuleNumber', useValue: ++modulesCreated });
 
 /** A class provider whose dependencies are listed, because this package is compiled without decorators. */
 function constructed(type: new (...parts: never[]) => unknown, inject: FactoryProvider['inject'] = []): Provider {
