@@ -6,6 +6,8 @@
  * Every method rejects with a {@link KvError}. Its `outcome` is `unknown` only if a commit may have been applied.
  */
 
+import { BrandedError } from '@quorate/patterns/base';
+
 /** The keys from `start`, inclusive, to `end`, exclusive. The single key `k` is the span from `k` to `k` + 0x00. */
 export interface KvSpan {
   /** The first key. */
@@ -160,7 +162,9 @@ export type KvErrorCode =
   | 'closed';
 
 /** The error that key-value operations fail with. Branch on `code`, `retryable` and `outcome`, not on the message. */
-export class KvError extends Error {
+export class KvError extends BrandedError {
+  /** @internal */
+  static override readonly brand: string = 'quorate.KvError';
   /** Always `KvError`. */
   override readonly name = 'KvError';
   /** What went wrong. */

@@ -1,3 +1,5 @@
+import { BrandedError } from '@quorate/patterns/base';
+
 /** Whether a failed request took effect. `unknown` means that it may have been applied, or may still be. */
 export type Outcome = 'not-applied' | 'applied' | 'unknown';
 
@@ -65,7 +67,9 @@ export type CoreErrorCode =
  *   else throw error;
  * }
  */
-export class CoreError extends Error {
+export class CoreError extends BrandedError {
+  /** @internal */
+  static override readonly brand: string = 'quorate.CoreError';
   /** Always `CoreError`, also in subclasses. */
   override readonly name = 'CoreError';
   /** What went wrong. */
@@ -89,6 +93,8 @@ export class CoreError extends Error {
 
 /** A read or watch needs a revision that has been compacted. Read the current state, and continue from its revision. */
 export class CompactedError extends CoreError {
+  /** @internal */
+  static override readonly brand: string = 'quorate.CompactedError';
   /** The revision that was requested. */
   readonly requestedRevision: number;
   /** The oldest revision that is still available. */

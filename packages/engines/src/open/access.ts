@@ -61,6 +61,6 @@ export function installed(names: readonly string[], origins?: readonly string[])
   if (found !== undefined) return [found.name, found.load()];
   const [first, ...others] = names.map((name) => name.replace(/\/.*/, ''));
   const or = others.length === 0 ? '' : `, or ${others.join(' or ')}`;
-  const message = `no client for this backend is installed: run npm install ${first}${or}, or start in your application's directory`;
+  const message = `no client for this backend is installed: run npm install ${first}${or}, or start in your application's directory. If the application is bundled, the bundler has left the client out: import it yourself, and pass a client to the backend's function, such as postgres(pool)`;
   throw new OpenError(message, 'unsupported');
 }

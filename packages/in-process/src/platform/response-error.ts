@@ -1,12 +1,16 @@
 /** `fetch` resolves even for an error status. These helpers keep such a response from being treated as a success. */
 
+import { BrandedError } from '@quorate/patterns/base';
+
 interface ResponseLike {
   readonly ok: boolean;
   readonly status: number;
 }
 
 /** Represents a `Response` that is not `ok`, when a saga step, an outbox publisher or idempotent work returns one. */
-export class ResponseError extends Error {
+export class ResponseError extends BrandedError {
+  /** @internal */
+  static override readonly brand: string = 'quorate.ResponseError';
   override readonly name = 'ResponseError';
   /** The HTTP status code. */
   readonly status: number;

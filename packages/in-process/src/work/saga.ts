@@ -1,4 +1,4 @@
-import { Instant } from '@quorate/patterns/base';
+import { BrandedError, Instant } from '@quorate/patterns/base';
 import { Backoff } from '@quorate/patterns/resilience';
 import {
   runSaga,
@@ -36,7 +36,9 @@ export interface SagaOptions extends RuntimeOptions {
 }
 
 /** Thrown when a saga does not complete. `cause` is the error of the step or compensation that failed. */
-export class SagaError extends Error {
+export class SagaError extends BrandedError {
+  /** @internal */
+  static override readonly brand: string = 'quorate.SagaError';
   override readonly name = 'SagaError';
   /** `undone`: every step was compensated. `stuck`: a compensation failed on every attempt and needs manual repair. */
   readonly code: 'undone' | 'stuck';

@@ -1,3 +1,4 @@
+import { BrandedError } from '../base/branded-error.ts';
 import type { AskFailure } from './asks.ts';
 import type { Rejection } from './turn-types.ts';
 
@@ -31,7 +32,9 @@ export type ActorErrorCode =
 const RETRYABLE: readonly ActorErrorCode[] = ['refused', 'dropped', 'deadlock', 'expired', 'timed-out', 'too-many'];
 
 /** The error with which a failed ask rejects. */
-export class ActorError extends Error {
+export class ActorError extends BrandedError {
+  /** @internal */
+  static override readonly brand: string = 'quorate.ActorError';
   override readonly name = 'ActorError';
   readonly code: ActorErrorCode;
   /** Whether a later retry may succeed. If the outcome is unknown, retry only if the receiver is idempotent. */

@@ -2,6 +2,7 @@ export { type AbortListener, offAbort, onAbort } from './abort-listeners.ts';
 export { assert, InvariantError, unreachable } from './assert.ts';
 export { binaryFromBytes, bytesFromBinary } from './binary.ts';
 export { type Brand, Instant, WallTime } from './brand.ts';
+export { BrandedError } from './branded-error.ts';
 export { ByteReader, BytesError, ByteWriter, uintSize } from './bytes.ts';
 export { clear } from './clear.ts';
 export { fieldOf } from './field-of.ts';

@@ -8,6 +8,7 @@
  * The steps after it must eventually succeed if retried. Without a pivot, the first retriable step is the point of no
  * return.
  */
+import { BrandedError } from '../base/branded-error.ts';
 import { assert } from '../base/index.ts';
 
 /** The data available to a step. */
@@ -63,7 +64,9 @@ export type SagaStep<I, R> =
     };
 
 /** Throw this from a step that was rejected: it had no effect, and a retry would not help. */
-export class SagaRefusal extends Error {
+export class SagaRefusal extends BrandedError {
+  /** @internal */
+  static override readonly brand: string = 'quorate.SagaRefusal';
   override readonly name = 'SagaRefusal';
   readonly outcome = 'not-applied';
   readonly retryable = false;

@@ -1,4 +1,4 @@
-import { fieldOf } from '@quorate/patterns/base';
+import { BrandedError, fieldOf } from '@quorate/patterns/base';
 import type { Fence } from '../../ports/record-store.ts';
 
 /**
@@ -110,7 +110,9 @@ const RETRYABLE: readonly EngineErrorCode[] = ['unavailable', 'timed-out', 'in-p
  *   if (!(error instanceof EngineError && error.code === 'in-progress')) throw error;
  * }
  */
-export class EngineError extends Error {
+export class EngineError extends BrandedError {
+  /** @internal */
+  static override readonly brand: string = 'quorate.EngineError';
   override readonly name = 'EngineError';
   /** What kind of failure this is. */
   readonly code: EngineErrorCode;

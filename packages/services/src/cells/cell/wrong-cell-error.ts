@@ -1,10 +1,13 @@
+import { BrandedError } from '@quorate/patterns/base';
 import { type CellRefusal, REFUSAL_HEADER, refusalResponse } from '../protocol.ts';
 
 /**
  * The error of `guard()` when the cell does not serve the tenant. Roll the transaction back. A background job should
  * retry later if `reason` is `moving`, and leave the tenant to its new cell if it is `moved`.
  */
-export class WrongCellError extends Error {
+export class WrongCellError extends BrandedError {
+  /** @internal */
+  static override readonly brand: string = 'quorate.WrongCellError';
   override readonly name = 'WrongCellError';
   readonly code = 'wrong-cell';
   readonly reason: 'moving' | 'moved';

@@ -1,3 +1,4 @@
+import { BrandedError } from '@quorate/patterns/base';
 import type { CellMove } from '../control/status.ts';
 
 /**
@@ -38,7 +39,9 @@ export type MoveProgress =
   | { readonly kind: 'ended'; readonly result: CellMoveResult };
 
 /** A call that moves tenants did not do everything that it was asked to. No data is lost. */
-export class CellMoveError extends Error {
+export class CellMoveError extends BrandedError {
+  /** @internal */
+  static override readonly brand: string = 'quorate.CellMoveError';
   override readonly name = 'CellMoveError';
   /** `rolled-back`: the tenants that did not move are served where they were. `unfinished`: call `resume()`. */
   readonly code: 'rolled-back' | 'unfinished';

@@ -58,7 +58,10 @@ export function findDriver(drivers: Iterable<Driver> = installedDrivers()): Driv
     first ??= driver;
   }
   if (first !== undefined) return first;
-  throw new EngineError('unsupported', `Node.js ${process.versions.node} has no SQLite driver: ${UPGRADE}`);
+  throw new EngineError(
+    'unsupported',
+    `Node.js ${process.versions.node} has no SQLite driver: ${UPGRADE}. If the application is bundled, import the driver yourself, and pass a connection to sqlite()`,
+  );
 }
 
 /** Returns the class of a connection. A subclass may take other arguments, so this is the driver's own class. */
