@@ -26,6 +26,7 @@ import { RangeService } from '../ranges/range-service.ts';
 import { type DataDirectory, isFirstStart, openDataDirectory } from '../storage/index.ts';
 import { NodeTransport } from '../transport/index.ts';
 import type { ClientConnection, ClientHandler } from '../transport/types.ts';
+import { CrdtHosts } from './backup/crdt-hosts.ts';
 import { takeBackup } from './backup/take-backup.ts';
 import type { CoreNodeConfig } from './config.ts';
 import { startCoreGroup } from './core-group.ts';
@@ -68,6 +69,7 @@ export class RunningNode implements CoreNode {
   #service!: CoreService;
   #ranges!: RangeService;
   #rollCall!: RollCall;
+  #crdtHosts!: CrdtHosts;
   #monitor!: HealthMonitor;
   #server: NativeServer | undefined;
   /** Open clients from `client()`, which close with the node. */
@@ -106,6 +108,9 @@ export class RunningNode implements CoreNode {
     }
     this.#rollCall = this.#answerRollCalls();
     const transport = this.#transport;
+    const isHost = this.#config.crdt !== undefined;
+    this.#crdtHosts = new CrdtHosts({ env: this.#env, directory: directory.path, transport, isHost });
+    this.#started.push(() => this.#crdtHosts.close());
     const context: NodeContext = {
       env: this.#env,
       config: this.#config,
@@ -218,7 +223,13 @@ export class RunningNode implements CoreNode {
       node: this,
       backup: (options) =>
         takeBackup(
-          { clock: this.#env.clock, core: this.#service, ranges: this.#ranges, crdt: this.#config.crdt },
+          {
+            clock: this.#env.clock,
+            core: this.#service,
+            ranges: this.#ranges,
+            crdt: this.#config.crdt,
+            crdtHosts: this.#crdtHosts,
+          },
           options,
         ),
       confirmQuorum: (voters) => this.#confirmQuorum(voters),

@@ -28,6 +28,8 @@ export const Channels = {
   rangeSnapshot: 22,
   /** Asks a member whether its replicas can vote, in the core and in that store. */
   rollCall: 23,
+  /** Announces and asks whether a member hosts CRDT stores. */
+  crdtHosts: 24,
   /** Calls between processes that host durable actors. They have a transport of their own. */
   actors: 30,
 } as const;

@@ -21,7 +21,8 @@ export function backupSource(all: readonly MemberHealth[], wantsCrdt: boolean): 
   });
   const [best] = hosts.sort((a, b) => Number(b.isReady) - Number(a.isReady) || a.problems.length - b.problems.length);
   const warnings = (best?.problems ?? []).map(({ message }) => `${best!.member.name}: ${message}`);
-  for (const { member } of all.filter(({ health }) => health === undefined))
+  // Without a responding host, the connected member refuses the backup if it knows of one.
+  for (const { member } of all.filter(({ health }) => health === undefined && best !== undefined))
     warnings.push(`${member.name} does not respond: CRDT data that only it has is not included`);
   return { address: best?.member.peerAddress, hasCrdt: best !== undefined, warnings };
 }

@@ -44,6 +44,27 @@ async function startMembers(app: App, names: readonly string[], backup?: readonl
 }
 
 describe('a backup', () => {
+  test('fails on a member without CRDT stores if another has them, even after a restart while that one is down', () =>
+    new SimCluster({ nodes: 0, trace: 'off' }).run(async (app) => {
+      const { world, running } = app.cluster;
+      const initialCluster = { a: addressOf('a'), b: addressOf('b'), c: addressOf('c') };
+      for (const name of ['a', 'b', 'c']) {
+        world.node(name).start(async (env) => {
+          const member = { name, dataDirectory: '/data', initialCluster, listen: { host: name, port: 7410 }, storage };
+          running.set(name, await startCoreNode(env, name === 'c' ? { ...member, crdt: () => undefined } : member));
+        });
+      }
+      await app.sleep(5000);
+      const backUp = (without: 'crdt'[] = []): Promise<unknown> =>
+        world.node('a').call(() => summarizeBackup(running.get('a')!.core.backup!({ without })));
+      await expect(backUp()).rejects.toThrow('take the backup on c');
+      world.node('c').kill();
+      world.node('a').restart();
+      await app.sleep(5000);
+      await expect(backUp()).rejects.toThrow('take the backup on c');
+      expect(await backUp(['crdt'])).toMatchObject({ crdtBytes: null });
+    }));
+
   test('brings all three stores into a cluster with other members', () =>
     new SimCluster({ nodes: 0, trace: 'off' }).run(async (app) => {
       const on = <T>(name: string, work: () => Promise<T>): Promise<T> => app.cluster.world.node(name).call(work);

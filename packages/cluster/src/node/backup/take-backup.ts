@@ -12,6 +12,7 @@ import type { RangeService } from '../../ranges/range-service.ts';
 import { chunksOf } from '../../ranges/support/frames.ts';
 import type { CoreNodeConfig } from '../config.ts';
 import { BACKUP_FORMAT, type BackupRecord, backupRecordCodec } from './backup-format.ts';
+import type { CrdtHosts } from './crdt-hosts.ts';
 
 /** At most 32 MB with the largest values. */
 const KEYS_PER_PAGE = 500;
@@ -24,6 +25,7 @@ export interface BackupParts {
   readonly core: Core & Required<Pick<Core, 'barrier'>>;
   readonly ranges: RangeService;
   readonly crdt: CoreNodeConfig['crdt'];
+  readonly crdtHosts: CrdtHosts;
 }
 
 /** Rejects with `CoreError` if any store is unavailable, so that a backup is never incomplete by accident. */
@@ -35,10 +37,14 @@ export async function* takeBackup(
 }
 
 async function* recordsOf(
-  { clock, core, ranges, crdt }: BackupParts,
+  { clock, core, ranges, crdt, crdtHosts }: BackupParts,
   without: readonly string[],
 ): AsyncGenerator<BackupRecord, void> {
   const takenAtMs = Math.max(0, Math.floor(clock.wall()));
+  if (crdt === undefined && !without.includes('crdt')) {
+    const hosts = (await crdtHosts.among(core.members)).map(({ name }) => name);
+    if (hosts.length > 0) throw failure(CRDT, `this member has no data port; take the backup on ${hosts.join(' or ')}`);
+  }
   const hasCrdt = crdt !== undefined && !without.includes('crdt');
   const crdtStores = hasCrdt ? crdt() : undefined;
   if (hasCrdt && crdtStores === undefined) throw failure(CRDT, 'they are still starting');
