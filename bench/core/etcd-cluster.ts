@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import type { Address } from '@quorate/env';
 import type { Credentials } from '@quorate/env/node';
-import { GrpcClient, STATUS } from '@quorate/gateways/etcd/client';
 import { removeDirectory, temporaryDirectory } from '../cleanup.ts';
+import { GrpcClient, STATUS } from '../etcd-client/index.ts';
 import type { Certificates } from './certificates.ts';
 import type { Cluster } from './contender.ts';
 import { freePorts } from './free-ports.ts';

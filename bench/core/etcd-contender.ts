@@ -1,6 +1,6 @@
 import type { Address } from '@quorate/env';
 import type { Credentials } from '@quorate/env/node';
-import { GrpcClient, PUT, RANGE, WATCH } from '@quorate/gateways/etcd/client';
+import { LoadClient, PUT, RANGE, WATCH } from '../etcd-client/index.ts';
 import type { Contender } from './contender.ts';
 
 /** Default values for the optional fields of a put request. */
@@ -16,16 +16,16 @@ const CONNECTIONS = 8;
 /** A client of one member over the etcd protocol. The same client is used for etcd and for Quorate. */
 export class EtcdContender implements Contender {
   readonly name: string;
-  readonly #clients: readonly GrpcClient[];
+  readonly #clients: readonly LoadClient[];
   #next = 0;
 
-  private constructor(name: string, clients: readonly GrpcClient[]) {
+  private constructor(name: string, clients: readonly LoadClient[]) {
     this.name = name;
     this.#clients = clients;
   }
 
   static async connect(name: string, address: Address, credentials?: Credentials): Promise<EtcdContender> {
-    const connect = (): Promise<GrpcClient> => GrpcClient.connect(address, credentials);
+    const connect = (): Promise<LoadClient> => LoadClient.connect(address, credentials);
     const clients = await Promise.all(Array.from({ length: CONNECTIONS }, connect));
     return new EtcdContender(name, clients);
   }
@@ -57,7 +57,7 @@ export class EtcdContender implements Contender {
   }
 
   /** Opens `count` watches on one shared stream, as etcd's own client does. Resolves when all are established. */
-  #stream(client: GrpcClient, key: string, count: number, seen: () => void): Promise<() => void> {
+  #stream(client: LoadClient, key: string, count: number, seen: () => void): Promise<() => void> {
     return new Promise((resolve, reject) => {
       let created = 0;
       const stream = client.stream(WATCH, {
@@ -66,7 +66,7 @@ export class EtcdContender implements Contender {
           if (response.created && created === count) resolve(() => stream.cancel());
           for (let i = 0; i < response.events.length; i++) seen();
         },
-        ended: (error) => reject(error ?? new Error('the watch stream ended')),
+        ended: () => reject(new Error('the watch stream ended')),
       });
       const range = { key: Buffer.from(key), rangeEnd: new Uint8Array(), startRevision: 0, progressNotify: false };
       const createRequest = { ...range, filters: [], prevKv: false, watchId: 0, fragment: false };
@@ -78,7 +78,7 @@ export class EtcdContender implements Contender {
     for (const client of this.#clients) client.close();
   }
 
-  #client(): GrpcClient {
+  #client(): LoadClient {
     this.#next = (this.#next + 1) % this.#clients.length;
     return this.#clients[this.#next]!;
   }

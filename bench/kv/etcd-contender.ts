@@ -1,5 +1,5 @@
 import type { Address } from '@quorate/env';
-import { GrpcClient, PUT, RANGE, TXN } from '@quorate/gateways/etcd/client';
+import { LoadClient, PUT, RANGE, TXN } from '../etcd-client/index.ts';
 import { inBatches, OPENING_BALANCE, type RecordContender } from './contender.ts';
 
 const CONNECTIONS = 8;
@@ -32,15 +32,15 @@ const put = (key: Uint8Array, balance: number) => ({
 /** A client of etcd's leader. Transfers send the requests of `concurrency.NewSTM` with both keys prefetched. */
 export class EtcdContender implements RecordContender {
   readonly name = 'etcd';
-  readonly #clients: readonly GrpcClient[];
+  readonly #clients: readonly LoadClient[];
   #next = 0;
 
-  private constructor(clients: readonly GrpcClient[]) {
+  private constructor(clients: readonly LoadClient[]) {
     this.#clients = clients;
   }
 
   static async connect(address: Address): Promise<EtcdContender> {
-    return new EtcdContender(await Promise.all(Array.from({ length: CONNECTIONS }, () => GrpcClient.connect(address))));
+    return new EtcdContender(await Promise.all(Array.from({ length: CONNECTIONS }, () => LoadClient.connect(address))));
   }
 
   openAccounts(first: number, count: number): Promise<void> {
@@ -89,7 +89,7 @@ export class EtcdContender implements RecordContender {
     for (const client of this.#clients) client.close();
   }
 
-  #client(): GrpcClient {
+  #client(): LoadClient {
     this.#next = (this.#next + 1) % this.#clients.length;
     return this.#clients[this.#next]!;
   }

@@ -38,6 +38,7 @@ describe('the installation', () => {
   test('consists of the package and its libraries', () => {
     const names = readdirSync(project.path('node_modules')).filter((name) => !name.startsWith('.'));
     expect(names).toEqual([
+      '@bufbuild',
       '@leichtgewicht',
       'bcryptjs',
       'commander',

@@ -1,4 +1,6 @@
 import { type EtcdGateway, startEtcdGateway } from '@quorate/gateways/etcd';
+import fc from 'fast-check';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   ALARM,
   COMPACT,
@@ -18,9 +20,7 @@ import {
   PUT,
   RANGE,
   TXN,
-} from '@quorate/gateways/etcd/client';
-import fc from 'fast-check';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+} from '../../bench/etcd-client/index.ts';
 import { type Moment, type Operation, operation } from './differential/operations.fixture.ts';
 import { WatchRunner, type WatchScript, watchScript } from './differential/watches.fixture.ts';
 import { EtcdProcess } from './etcd-process.fixture.ts';

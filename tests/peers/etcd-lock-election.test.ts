@@ -1,4 +1,5 @@
 import { type EtcdGateway, startEtcdGateway } from '@quorate/gateways/etcd';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import {
   CAMPAIGN,
   DELETE_RANGE,
@@ -13,8 +14,7 @@ import {
   RANGE,
   RESIGN,
   UNLOCK,
-} from '@quorate/gateways/etcd/client';
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+} from '../../bench/etcd-client/index.ts';
 import { EtcdProcess } from './etcd-process.fixture.ts';
 import { MemoryCore } from './memory-core.fixture.ts';
 import { program } from './own-server.fixture.ts';

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { GrpcClient, STATUS } from '@quorate/gateways/etcd/client';
+import { GrpcClient, STATUS } from '../../bench/etcd-client/index.ts';
 import { freePorts } from '../free-ports.ts';
 import { OwnServer } from './own-server.fixture.ts';
 

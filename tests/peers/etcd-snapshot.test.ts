@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type EtcdGateway, startEtcdGateway } from '@quorate/gateways/etcd';
+import { DatabaseReader } from '@quorate/gateways/etcd/snapshot';
+import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   COMPACT,
   DELETE_RANGE,
@@ -14,9 +16,7 @@ import {
   PUT,
   RANGE,
   TXN,
-} from '@quorate/gateways/etcd/client';
-import { DatabaseReader } from '@quorate/gateways/etcd/snapshot';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+} from '../../bench/etcd-client/index.ts';
 import { EtcdProcess } from './etcd-process.fixture.ts';
 import { MemoryCore } from './memory-core.fixture.ts';
 import { program } from './own-server.fixture.ts';

@@ -20,7 +20,8 @@ function run(url: string, line: string, input = ''): Promise<string> {
       const printed = errors.split('\n').filter((each) => !each.startsWith('{"level"'));
       resolve(`${error?.code ?? 0}\n${out}${printed.join('\n')}`);
     });
-    child.stdin!.end(input);
+    // A command that reads no input may have exited already.
+    child.stdin!.on('error', () => {}).end(input);
   });
 }
 

@@ -67,7 +67,8 @@ export async function command() {
     input: join(ROOT, 'packages/cli/dist/main.js'),
     platform: 'node',
     // The other libraries are inlined. As dependencies they would add some thirty packages to every installation.
-    external: (id) => id in dependencies || OPTIONAL_IMPORTS.includes(id),
+    external: (id) =>
+      Object.keys(dependencies).some((name) => `${id}/`.startsWith(`${name}/`)) || OPTIONAL_IMPORTS.includes(id),
     preserveEntrySignatures: 'allow-extension',
   };
   const output = { dir: join(COMPILED, 'cli'), comments: false, keepNames: true, chunkFileNames: '[name].js' };

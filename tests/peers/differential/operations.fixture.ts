@@ -1,5 +1,6 @@
 /** Generates random etcd requests over a few keys, so that conflicts are frequent. */
 import { leaseIdOf } from '@quorate/cluster/core';
+import fc from 'fast-check';
 import {
   COMPACT,
   DELETE_RANGE,
@@ -11,8 +12,7 @@ import {
   PUT,
   RANGE,
   TXN,
-} from '@quorate/gateways/etcd/client';
-import fc from 'fast-check';
+} from '../../../bench/etcd-client/index.ts';
 
 /**
  * A revision relative to zero, the current revision or the last compaction. It is resolved when the request is sent.

@@ -18,7 +18,7 @@ import {
   ROLE_LIST,
   USER_DELETE,
   USER_LIST,
-} from '@quorate/gateways/etcd/client';
+} from '../../../bench/etcd-client/index.ts';
 import { EtcdProcess } from '../etcd-process.fixture.ts';
 
 const log = { debug() {}, info() {}, warn() {}, error() {} };

@@ -13,7 +13,7 @@ import {
   PUT,
   RANGE,
   TXN,
-} from '@quorate/gateways/etcd/client';
+} from '../../../bench/etcd-client/index.ts';
 import type { Difference } from './difference.fixture.ts';
 import { accepted, type KnownDifference, WATCH_REVOKED } from './known-differences.fixture.ts';
 import { normal, type Outcome, outcome } from './normal.fixture.ts';

@@ -1,7 +1,7 @@
 /** Generates random sequences of all kinds of etcd requests. */
 
-import { HASH_KV } from '@quorate/gateways/etcd/client';
 import fc from 'fast-check';
+import { HASH_KV } from '../../../bench/etcd-client/index.ts';
 import { at, type Operation, operation, type Revision, revision } from './operations.fixture.ts';
 import { serviceOperation } from './service-operations.fixture.ts';
 import { userOperation } from './user-operations.fixture.ts';

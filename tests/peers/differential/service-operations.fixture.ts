@@ -1,6 +1,8 @@
 /**
  * Generates random Lock, Election, Cluster and Maintenance requests whose responses are comparable between clusters.
  */
+
+import fc from 'fast-check';
 import {
   ALARM,
   CAMPAIGN,
@@ -16,8 +18,7 @@ import {
   PROCLAIM,
   RESIGN,
   UNLOCK,
-} from '@quorate/gateways/etcd/client';
-import fc from 'fast-check';
+} from '../../../bench/etcd-client/index.ts';
 import type { Operation } from './operations.fixture.ts';
 
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1');

@@ -1,4 +1,6 @@
 /** Generates random requests to etcd's Auth service, over a few users, roles and ranges. */
+
+import fc from 'fast-check';
 import {
   AUTH_DISABLE,
   AUTH_ENABLE,
@@ -16,8 +18,7 @@ import {
   USER_GRANT_ROLE,
   USER_LIST,
   USER_REVOKE_ROLE,
-} from '@quorate/gateways/etcd/client';
-import fc from 'fast-check';
+} from '../../../bench/etcd-client/index.ts';
 import type { Operation } from './operations.fixture.ts';
 import { ROOT_PASSWORD } from './pair.fixture.ts';
 

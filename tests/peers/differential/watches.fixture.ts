@@ -1,4 +1,6 @@
 /** Generates and runs random watch scripts over a few keys, and collects the events that each watcher receives. */
+
+import fc from 'fast-check';
 import {
   COMPACT,
   DELETE_RANGE,
@@ -8,8 +10,7 @@ import {
   RANGE,
   TXN,
   WATCH,
-} from '@quorate/gateways/etcd/client';
-import fc from 'fast-check';
+} from '../../../bench/etcd-client/index.ts';
 
 type MessageOf<M> = M extends MethodRef<unknown, infer A> ? A : never;
 type WatchResponse = MessageOf<typeof WATCH>;

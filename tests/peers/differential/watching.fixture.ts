@@ -1,4 +1,4 @@
-import { type ClientStream, WATCH } from '@quorate/gateways/etcd/client';
+import { type ClientStream, WATCH } from '../../../bench/etcd-client/index.ts';
 import { normal, type Outcome } from './normal.fixture.ts';
 import type { Side } from './pair.fixture.ts';
 

@@ -15,7 +15,6 @@ const { decodeSettings, encodeSettings } = await built('gateways/dist/etcd/h2/se
 const { serveGrpc } = await built('gateways/dist/etcd/grpc/server.js');
 const { frame } = await built('gateways/dist/etcd/grpc/call.js');
 const { MessageAssembler } = await built('gateways/dist/etcd/grpc/frames.js');
-const { decodeMessage, encodeMessage, parseStatus } = await built('gateways/dist/etcd/grpc/status.js');
 const { toGrpcError } = await built('gateways/dist/etcd/translate/errors.js');
 const timeouts = await built('gateways/dist/etcd/grpc/timeout.js');
 const { serveJson } = await built('gateways/dist/etcd/http1/json-gateway.js');
@@ -280,18 +279,6 @@ export const ETCD = {
     decode: (input) => decodeHuffman(input, 0, input.length),
   },
   'gRPC frames': { errors: [], samples: [frame(RangeRequest, full(RangeRequest))], decode: assembled },
-  'grpc-message headers': {
-    errors: [],
-    samples: ['a%20b%E2%82%AC'],
-    decode: (input) => decodeMessage(input.toString('latin1')),
-    encode: encodeMessage,
-  },
-  'gRPC statuses': {
-    errors: [],
-    samples: ['7'],
-    decode: (input) => parseStatus(input.toString('latin1')),
-    encode: String,
-  },
   'gRPC timeouts': {
     errors: [],
     samples: ['100m', '1H'],

@@ -6,14 +6,7 @@ import { built } from './built.js';
 const { decodeKey, decodeValue, encodeKey, encodeValue } = await built('cluster/dist/kv/index.js');
 const requests = await built('gateways/dist/kv-connect/requests.js');
 const { AtomicWrite, SnapshotRead, Watch } = await built('gateways/dist/kv-connect/messages.js');
-const { Writer } = await built('gateways/dist/etcd/protobuf/writer.js');
-
-/** @param {any} type @param {object} message */
-function encoded(type, message) {
-  const writer = new Writer();
-  type.write(writer, message);
-  return writer.finish();
-}
+const { encode: encoded } = await built('gateways/dist/etcd/protobuf/message.js');
 
 const key = encodeKey(['a', 1]);
 const none = new Uint8Array(0);

@@ -1,8 +1,8 @@
 import http2 from 'node:http2';
 import { CoreError } from '@quorate/cluster/core';
+import * as client from '@quorate-private/bench/etcd-client';
+import { GrpcClient } from '@quorate-private/bench/etcd-client';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import * as client from './client/index.ts';
-import { GrpcClient } from './client/index.ts';
 import { GrpcCode } from './grpc/status.ts';
 import { type EtcdGateway, startEtcdGateway } from './index.ts';
 import { FakeCore } from './testing/fake-core.fixture.ts';
@@ -132,7 +132,7 @@ describe('errors', () => {
     const at = (path: string) => failure(grpc.unary({ ...client.PUT, path }, put()));
     expect(await at('/etcdserverpb.KV/Nope')).toEqual([12, 'unknown method Nope for service etcdserverpb.KV']);
     expect(await at('/v3lockpb.Nope/Lock')).toEqual([12, 'unknown service v3lockpb.Nope']);
-    for (const path of ['nonsense', '/', '/etcdserverpb.KV']) {
+    for (const path of ['/nonsense', '/', '/etcdserverpb.KV']) {
       expect(await at(path)).toEqual([12, `malformed method name: "${path}"`]);
     }
   });

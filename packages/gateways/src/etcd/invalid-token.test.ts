@@ -1,6 +1,6 @@
 import { type Core, CoreError, type CoreUsers, type Principal } from '@quorate/cluster/core';
+import * as client from '@quorate-private/bench/etcd-client';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import * as client from './client/index.ts';
 import { type EtcdGateway, startEtcdGateway } from './index.ts';
 import { FakeCore } from './testing/fake-core.fixture.ts';
 

@@ -1,6 +1,6 @@
 import { connect, type Socket } from 'node:net';
+import { GrpcClient, PUT } from '@quorate-private/bench/etcd-client';
 import { afterEach, expect, test } from 'vitest';
-import { GrpcClient, PUT } from './client/index.ts';
 import { type EtcdGateway, startEtcdGateway } from './index.ts';
 import { PutRequest } from './messages/kv.ts';
 import { recognise } from './port.ts';

@@ -11,7 +11,7 @@ import {
   type KvWrite,
 } from '@quorate/cluster/kv';
 import type { MessageType } from '../etcd/protobuf/message.ts';
-import { ProtobufError, Reader } from '../etcd/protobuf/reader.ts';
+import { ProtobufError } from '../etcd/protobuf/reader.ts';
 import { AtomicWrite, type Check, type Mutation, SnapshotRead, Watch } from './messages.ts';
 
 /** Version 1 needs absolute URLs, which a server behind a proxy does not know. Version 3 adds watches. */
@@ -35,10 +35,8 @@ function checkLimit(what: string, actual: number, limit: number): void {
 }
 
 function decode<T>(type: MessageType<T>, body: Uint8Array): T {
-  const reader = new Reader(body);
-  reader.messagesLeft = EMBEDDED_MESSAGES_MAX;
   try {
-    return type.readInto(reader, type.create());
+    return type.decode(body, EMBEDDED_MESSAGES_MAX);
   } catch (error) {
     throw error instanceof ProtobufError ? invalid(`the body is not a valid ${type.name}: ${error.message}`) : error;
   }

@@ -1,6 +1,5 @@
 import type { KvCommitResult, KvErrorCode, KvStoredEntry } from '@quorate/cluster/kv';
-import type { MessageType } from '../etcd/protobuf/message.ts';
-import { Writer } from '../etcd/protobuf/writer.ts';
+import { encode } from '../etcd/protobuf/message.ts';
 import {
   AtomicWriteOutput,
   type Entry,
@@ -32,44 +31,34 @@ const entryOf = ({ key, data, encoding, versionstamp }: KvStoredEntry): Entry =>
   versionstamp: Buffer.from(versionstamp, 'hex'),
 });
 
-/** Encodes the bodies of responses. */
-export class ResponseEncoder {
-  readonly #writer = new Writer();
+export function encodeRead(pages: readonly (readonly KvStoredEntry[])[]): Buffer {
+  const ranges = pages.map((page) => ({ values: page.map(entryOf) }));
+  return encode(SnapshotReadOutput, { ranges, readIsStronglyConsistent: true, status: READ_SUCCEEDED });
+}
 
-  read(pages: readonly (readonly KvStoredEntry[])[]): Buffer {
-    const ranges = pages.map((page) => ({ values: page.map(entryOf) }));
-    return this.#encode(SnapshotReadOutput, { ranges, readIsStronglyConsistent: true, status: READ_SUCCEEDED });
-  }
+/** `result` is undefined if the outcome is unknown. */
+export function encodeWrite(result: KvCommitResult | undefined): Buffer {
+  const output = { status: WriteStatus.unspecified as number, versionstamp: NO_BYTES, failedChecks: [] };
+  if (result?.kind === 'committed')
+    return encode(AtomicWriteOutput, {
+      ...output,
+      status: WriteStatus.success,
+      versionstamp: Buffer.from(result.versionstamp, 'hex'),
+    });
+  if (result?.kind === 'check-failed')
+    return encode(AtomicWriteOutput, {
+      ...output,
+      status: WriteStatus.checkFailed,
+      failedChecks: result.failedChecks,
+    });
+  return encode(AtomicWriteOutput, output);
+}
 
-  /** `result` is undefined if the outcome is unknown. */
-  write(result: KvCommitResult | undefined): Buffer {
-    const output = { status: WriteStatus.unspecified as number, versionstamp: NO_BYTES, failedChecks: [] };
-    if (result?.kind === 'committed')
-      return this.#encode(AtomicWriteOutput, {
-        ...output,
-        status: WriteStatus.success,
-        versionstamp: Buffer.from(result.versionstamp, 'hex'),
-      });
-    if (result?.kind === 'check-failed')
-      return this.#encode(AtomicWriteOutput, {
-        ...output,
-        status: WriteStatus.checkFailed,
-        failedChecks: result.failedChecks,
-      });
-    return this.#encode(AtomicWriteOutput, output);
-  }
-
-  /** Returns one frame of a watch. Every key is marked as changed, because Deno takes an unchanged one for deleted. */
-  watchFrame(entries: Entries): Buffer {
-    const keys = entries.map((entry) => ({ changed: true, entryIfChanged: entry && entryOf(entry) }));
-    const output = this.#encode(WatchOutput, { status: READ_SUCCEEDED, keys });
-    const length = Buffer.alloc(4);
-    length.writeUInt32LE(output.length);
-    return Buffer.concat([length, output]);
-  }
-
-  #encode<T>(type: MessageType<T>, value: T): Buffer {
-    type.write(this.#writer, value);
-    return this.#writer.finish();
-  }
+/** Returns one frame of a watch. Every key is marked as changed, because Deno takes an unchanged one for deleted. */
+export function encodeWatchFrame(entries: Entries): Buffer {
+  const keys = entries.map((entry) => ({ changed: true, entryIfChanged: entry && entryOf(entry) }));
+  const output = encode(WatchOutput, { status: READ_SUCCEEDED, keys });
+  const length = Buffer.alloc(4);
+  length.writeUInt32LE(output.length);
+  return Buffer.concat([length, output]);
 }

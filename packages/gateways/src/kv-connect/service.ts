@@ -8,7 +8,7 @@ import { pathOf } from '../http/target.ts';
 import { type Request, type Response, receiveBody, send, sendText } from './exchange.ts';
 import { type Login, type Logins, type Peer, userIn } from './logins.ts';
 import { decodeAtomicWrite, decodeMetadataRequest, decodeSnapshotRead, decodeWatch } from './requests.ts';
-import { ResponseEncoder, STATUS_OF } from './responses.ts';
+import { encodeRead, encodeWatchFrame, encodeWrite, STATUS_OF } from './responses.ts';
 
 const DATA_PATH = '/kv';
 const ROUTES: ReadonlyMap<string, Command> = new Map([
@@ -34,7 +34,6 @@ export interface ServiceOptions {
 
 export class KvConnectService {
   readonly #options: ServiceOptions;
-  readonly #encoder = new ResponseEncoder();
   readonly #watches = new Set<AbortController>();
 
   constructor(options: ServiceOptions) {
@@ -93,7 +92,7 @@ export class KvConnectService {
     const nonEmpty = scans.filter(({ start, end }) => Buffer.compare(start, end) < 0);
     const pages = nonEmpty.length === 0 ? [] : await readPermitted(store, nonEmpty);
     let next = 0;
-    return this.#encoder.read(scans.map((scan) => (scan === nonEmpty[next] ? pages[next++]! : [])));
+    return encodeRead(scans.map((scan) => (scan === nonEmpty[next] ? pages[next++]! : [])));
   }
 
   async #write(body: Buffer, { store, user }: Login, { address }: Peer): Promise<Buffer> {
@@ -112,7 +111,7 @@ export class KvConnectService {
       const changes = auditedMutations(write.mutations, ({ key }) => key);
       audit({ protocol: 'kv-connect', address, user, command: 'kv-commit', ...changes, error });
     }
-    return this.#encoder.write(result);
+    return encodeWrite(result);
   }
 
   /** Rejects only before the first frame, while the status can still be set. */
@@ -129,7 +128,7 @@ export class KvConnectService {
     try {
       for await (const entries of watchStore(store, this.#options.env, keys, signal)) {
         if (!hasBegun) response.writeHead(200, { 'content-type': 'application/octet-stream' });
-        const hasRoom = response.write(this.#encoder.watchFrame(entries));
+        const hasRoom = response.write(encodeWatchFrame(entries));
         hasBegun = true;
         if (!hasRoom) await once(response, 'drain', { signal });
       }

@@ -4,7 +4,7 @@ import type { HeaderSet } from '../h2/hpack-encoder.ts';
 import type { Http2Stream } from '../h2/stream.ts';
 import type { MessageType } from '../protobuf/message.ts';
 import { encodeInSlices } from '../protobuf/slices.ts';
-import { Writer } from '../protobuf/writer.ts';
+import { written } from '../protobuf/writer.ts';
 import { type FrameFault, PREFIX_BYTES } from './frames.ts';
 import type { CallContext, ConnectionCaller } from './method.ts';
 import { encodeMessage, GrpcCode, GrpcError } from './status.ts';
@@ -17,19 +17,17 @@ const NOTHING: HeaderSet = { fields: [] };
 /** The largest message that etcd sends. */
 const MESSAGE_BYTES_MAX = 2 ** 31 - 1;
 
-const writer = new Writer();
+const BLANK_PREFIX = new Uint8Array(PREFIX_BYTES);
 
 /** Encodes a message with gRPC's five-byte prefix. */
 export function frame<T>(type: MessageType<T>, message: T): Buffer {
-  try {
-    type.write(writer, message);
-    writer.uint32be(writer.written);
-    writer.byte(0);
-    return writer.finish();
-  } catch (error) {
-    writer.discard();
-    throw error;
-  }
+  const parts = type.cachedParts?.(message);
+  const bytes =
+    parts === undefined
+      ? written((writer) => type.write(writer.raw(BLANK_PREFIX), message))
+      : Buffer.concat([BLANK_PREFIX, ...parts]);
+  bytes.writeUInt32BE(bytes.length - PREFIX_BYTES, 1);
+  return bytes;
 }
 
 /** Like `frame`, for a large message. Yields between slices, and returns the bytes in parts. */

@@ -23,7 +23,6 @@ export function serveGrpc(
   let known: HeaderList | undefined;
   let method: Method | undefined;
   const connection: Http2Connection = new Http2Connection(socket, {
-    role: 'server',
     concurrentStreamsMax: options.concurrentStreamsMax,
     accept: (stream, headers) => {
       if (headers !== known) {

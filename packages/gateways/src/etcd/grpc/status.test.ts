@@ -1,15 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { decodeMessage, encodeMessage } from './status.ts';
-import { formatTimeout, parseTimeout } from './timeout.ts';
+import { encodeMessage } from './status.ts';
+import { parseTimeout } from './timeout.ts';
 
 describe('grpc-message', () => {
   test('keeps printable ASCII and percent-encodes everything else', () => {
     expect(encodeMessage('etcdserver: key is not provided')).toBe('etcdserver: key is not provided');
     expect(encodeMessage('100% é\n')).toBe('100%25 %C3%A9%0A');
-  });
-  test('keeps invalid escapes', () => {
-    expect(decodeMessage('50% off %zz %4')).toBe('50% off %zz %4');
   });
   test('round-trips any text', () => {
     const text = fc.string({ unit: 'grapheme', maxLength: 40 });
@@ -17,7 +14,7 @@ describe('grpc-message', () => {
       fc.property(text, (message) => {
         const encoded = encodeMessage(message);
         expect(encoded).toMatch(/^[ -~]*$/);
-        expect(decodeMessage(encoded)).toBe(message);
+        expect(decodeURIComponent(encoded)).toBe(message);
       }),
       { seed: 2 },
     );
@@ -33,8 +30,5 @@ describe('grpc-timeout', () => {
   test('rejects malformed values', () => {
     for (const bad of ['', '5', 'm', '-1S', '1.5S', '123456789m', '5 m', '5s'])
       expect(parseTimeout(bad)).toBeUndefined();
-  });
-  test('rounds up when formatting', () => {
-    expect([0.2, 1500, 99_999_999, 200_000_000].map(formatTimeout)).toEqual(['1m', '1500m', '99999999m', '200000S']);
   });
 });

@@ -32,32 +32,6 @@ export class GrpcError extends Error {
 /** Creates a deadline error with grpc-go's text. */
 export const deadlineExceeded = (): GrpcError => new GrpcError(GrpcCode.deadlineExceeded, 'context deadline exceeded');
 
-const { internal, unavailable, unknown } = GrpcCode;
-const OF_RESET: readonly number[] = [
-  ...[internal, internal, internal, internal, internal, unknown, internal, unavailable],
-  ...[GrpcCode.cancelled, internal, internal, GrpcCode.resourceExhausted, GrpcCode.permissionDenied],
-];
-/** Maps the HTTP/2 error code of a stream reset to a gRPC status code (gRPC over HTTP/2, "Errors"). */
-export const codeOfReset = (errorCode: number): number => OF_RESET[errorCode] ?? unknown;
-
-const OF_HTTP: Readonly<Record<string, number>> = {
-  400: internal,
-  401: GrpcCode.unauthenticated,
-  403: GrpcCode.permissionDenied,
-  404: GrpcCode.unimplemented,
-  429: unavailable,
-  502: unavailable,
-  503: unavailable,
-  504: unavailable,
-};
-/** Maps the HTTP status of a response that has no gRPC status ("HTTP to gRPC Status Code Mapping"). */
-export const codeOfHttpStatus = (status: string): number => OF_HTTP[status] ?? unknown;
-
-/** Parses a `grpc-status` header. An unrecognised value yields `GrpcCode.unknown`. */
-export function parseStatus(text: string): number {
-  return /^(?:\d|1[0-6])$/.test(text) ? Number(text) : unknown;
-}
-
 const PLAIN = /^[ -$&-~]*$/;
 
 /** Percent-encodes `%` and all bytes outside printable ASCII for `grpc-message` (gRPC over HTTP/2, "Responses"). */
@@ -71,19 +45,3 @@ export function encodeMessage(message: string): string {
 }
 
 const hex = (byte: number): string => byte.toString(16).toUpperCase().padStart(2, '0');
-
-/** Reverses `encodeMessage`. Invalid escapes are left unchanged, as the specification requires. */
-export function decodeMessage(encoded: string): string {
-  if (!encoded.includes('%')) return encoded;
-  const bytes: number[] = [];
-  for (let i = 0; i < encoded.length; i++) {
-    const escape = encoded.slice(i + 1, i + 3);
-    if (encoded[i] === '%' && /^[0-9a-fA-F]{2}$/.test(escape)) {
-      bytes.push(Number.parseInt(escape, 16));
-      i += 2;
-    } else {
-      bytes.push(...Buffer.from(encoded[i]!, 'utf8'));
-    }
-  }
-  return Buffer.from(bytes).toString('utf8');
-}

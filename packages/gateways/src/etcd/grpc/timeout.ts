@@ -14,12 +14,3 @@ export function parseGatewayTimeout(value: string): number | undefined {
   const match = /^([+-]?\d{1,19})([HMSmun])$/.exec(value);
   return match === null ? undefined : Number(match[1]) * UNIT_MS[match[2]!]!;
 }
-
-const COUNT_MAX = 99_999_999;
-
-/** Formats a `grpc-timeout` value in the finest unit that fits into eight digits, rounding up. */
-export function formatTimeout(timeoutMs: number): string {
-  const wanted = Math.max(timeoutMs, 0);
-  const unit = ['m', 'S', 'M'].find((one) => Math.ceil(wanted / UNIT_MS[one]!) <= COUNT_MAX) ?? 'H';
-  return `${Math.min(Math.ceil(wanted / UNIT_MS[unit]!), COUNT_MAX)}${unit}`;
-}

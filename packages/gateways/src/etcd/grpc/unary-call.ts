@@ -52,7 +52,7 @@ export class UnaryCall<Request, Response> implements StreamListener {
     if (this.#state !== 'receiving') return;
     const from = start + PREFIX_BYTES;
     const isAll = ended && this.#assembler === undefined && isWhole(buffer, start, end);
-    if (isAll && end - from <= this.#options.messageMaxBytes) return this.#work(buffer, from, end);
+    if (isAll && end - from <= this.#options.messageMaxBytes) return this.#work(buffer.subarray(from, end));
     this.#assemble(buffer.subarray(start, end));
     if (ended) this.#ended();
   }
@@ -72,25 +72,25 @@ export class UnaryCall<Request, Response> implements StreamListener {
     const message = this.#message;
     // Release the raw bytes while the handler runs, because they can be large.
     this.#message = undefined;
-    if (message !== undefined && this.#assembler?.partial !== true) return this.#work(message, 0, message.length);
+    if (message !== undefined && this.#assembler?.partial !== true) return this.#work(message);
     this.#fail(new GrpcError(GrpcCode.internal, 'the request ended before its message was complete'));
   }
 
-  /** Decodes the request in `bytes` from `start` to `end` and calls the handler. */
-  #work(bytes: Uint8Array, start: number, end: number): void {
+  /** Decodes the request and calls the handler. */
+  #work(bytes: Uint8Array): void {
     clearTimeout(this.#deadline);
     // Fail a deadline under 1 ms here, because the handler could finish before a timer fires.
     if ((this.#context.timeoutMs ?? 1) < 1) return this.#fail(deadlineExceeded());
     this.#state = 'working';
     this.#calledAt = performance.now();
-    this.#workBytes = end - start;
+    this.#workBytes = bytes.length;
     this.#connection.countWork(1, this.#workBytes);
     let answer: Promise<Response>;
     try {
       this.#options.admit?.(this.#context);
       this.#options.admitMore?.(this.#connection.work.requests, this.#connection.work.bytes);
       this.#method.admitSize?.(this.#workBytes);
-      answer = this.#method.handle(this.#method.request.decode(bytes, start, end), this.#context);
+      answer = this.#method.handle(this.#method.request.decode(bytes), this.#context);
     } catch (error) {
       this.#failed(error);
       return;

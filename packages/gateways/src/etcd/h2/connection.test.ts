@@ -32,7 +32,6 @@ function serve(concurrentStreamsMax = 10): {
   const received: RecordedStream[] = [];
   const ends: unknown[] = [];
   const connection = new Http2Connection(peer.socket, {
-    role: 'server',
     concurrentStreamsMax,
     accept(stream, headers) {
       const one: RecordedStream = { stream, headers, data: [], ended: false, reset: undefined, drained: 0 };

@@ -1,5 +1,5 @@
 /**
- * The client or server side of an HTTP/2 connection (RFC 9113), over any duplex stream.
+ * The server side of an HTTP/2 connection (RFC 9113), over any duplex stream.
  *
  * `node:http2` is not used because its overhead per call is several times the cost of the call itself
  * (docs/decisions/0004-http2-connection.md). Only what gRPC needs is implemented: no server push and no priorities.
@@ -8,7 +8,7 @@ import type { Duplex } from 'node:stream';
 import { after, endOfTurn } from '../timers.ts';
 import { FrameReader } from './frame-reader.ts';
 import type { HeaderList } from './header-list.ts';
-import { faultOfRequest, faultOfResponse, faultOfTrailers } from './header-validation.ts';
+import { faultOfRequest, faultOfTrailers } from './header-validation.ts';
 import { HEADER_LIST_MAX_BYTES, HpackDecoder } from './hpack-decoder.ts';
 import { InFlightRequests } from './in-flight.ts';
 import { Output } from './output.ts';
@@ -27,26 +27,20 @@ import {
   ErrorCode,
   Flag,
   FrameType,
-  PREFACE,
   Setting,
   WINDOW_DEFAULT_BYTES,
   WINDOW_MAX_BYTES,
 } from './protocol.ts';
 import { BACKLOG_PAUSE_BYTES, Sender } from './sender.ts';
-import { decodeSettings, encodeSettings, type SettingEntry } from './settings.ts';
+import { decodeSettings, encodeSettings } from './settings.ts';
 import { Http2Stream, type StreamHost, type StreamListener } from './stream.ts';
 import { StreamIds } from './stream-ids.ts';
 
 interface ConnectionOptions {
-  readonly role: 'server' | 'client';
-  /**
-   * Server only: the maximum number of concurrent streams, including reset streams whose handlers are still running.
-   */
+  /** The maximum number of concurrent streams, including reset streams whose handlers are still running. */
   readonly concurrentStreamsMax?: number;
-  /** Server only: called with each new stream and its request headers. */
-  readonly accept?: (stream: Http2Stream, headers: HeaderList) => StreamListener;
-  /** Client only: called when a stream may have become available, because one ended or the peer raised its limit. */
-  readonly available?: () => void;
+  /** Called with each new stream and its request headers. */
+  readonly accept: (stream: Http2Stream, headers: HeaderList) => StreamListener;
   /** Called once, after all streams have been notified. `reason` is undefined after a clean close. */
   readonly closed: (reason: Error | undefined) => void;
 }
@@ -61,7 +55,6 @@ const BACKLOG_MAX_BYTES = 64 * 1024 * 1024;
 const HEADERS_TIMEOUT_MS = 30_000;
 
 export class Http2Connection implements StreamHost {
-  readonly role: 'server' | 'client';
   readonly #socket: Duplex;
   readonly #options: ConnectionOptions;
   readonly #output: Output;
@@ -71,28 +64,24 @@ export class Http2Connection implements StreamHost {
   readonly #blocks = new HeaderBlockAssembler();
   readonly #streams = new Map<number, Http2Stream>();
   readonly #ids = new StreamIds();
-  readonly #preface: PrefaceReader | undefined;
+  readonly #preface = new PrefaceReader();
   #settingsSeen = false;
   #peerWindow = WINDOW_DEFAULT_BYTES;
-  #peerStreamsMax = 100;
   /** Bytes received since the last WINDOW_UPDATE for the connection. */
   #received = 0;
-  #nextOwnId = 1;
   #abandoned = 0;
-  /** Server only: the requests that are being handled. */
+  /** The requests that are being handled. */
   readonly work: InFlightRequests = new InFlightRequests();
   #headersDue: NodeJS.Timeout | undefined;
   #draining = false;
   #over = false;
 
   constructor(socket: Duplex, options: ConnectionOptions) {
-    this.role = options.role;
     this.#socket = socket;
     this.#options = options;
     this.#output = new Output(socket);
     this.#sender = new Sender(this.#output);
     this.#reader = new FrameReader(this.#frame.bind(this));
-    this.#preface = options.role === 'server' ? new PrefaceReader() : undefined;
     socket.on('data', (chunk: Buffer) => this.receive(chunk));
     socket.on('drain', () => this.#drained());
     socket.on('end', () => this.#shutdown(undefined));
@@ -102,41 +91,25 @@ export class Http2Connection implements StreamHost {
   }
 
   #sendPreface(): void {
-    const settings: SettingEntry[] = [[Setting.initialWindowSize, STREAM_WINDOW_BYTES]];
-    if (this.role === 'client') {
-      this.#output.raw(PREFACE);
-      settings.push([Setting.enablePush, 0]);
-    } else {
-      settings.push([Setting.maxConcurrentStreams, this.#options.concurrentStreamsMax ?? 100]);
-      settings.push([Setting.maxHeaderListSize, HEADER_LIST_MAX_BYTES]);
-    }
-    this.#output.frame(FrameType.settings, 0, 0, encodeSettings(settings));
+    const settings = encodeSettings([
+      [Setting.initialWindowSize, STREAM_WINDOW_BYTES],
+      [Setting.maxConcurrentStreams, this.#options.concurrentStreamsMax ?? 100],
+      [Setting.maxHeaderListSize, HEADER_LIST_MAX_BYTES],
+    ]);
+    this.#output.frame(FrameType.settings, 0, 0, settings);
     this.#output.number(FrameType.windowUpdate, 0, CONNECTION_WINDOW_BYTES - WINDOW_DEFAULT_BYTES);
   }
 
   get closed(): boolean {
     return this.#over;
   }
-  /** Client only: whether another stream may be opened now. */
-  get canOpen(): boolean {
-    return !this.#over && !this.#draining && this.#streams.size < this.#peerStreamsMax;
-  }
 
-  /** Client only: opens a stream. The caller must then send its headers. */
-  open(listener: StreamListener): Http2Stream {
-    const stream = new Http2Stream(this.#nextOwnId, this, this.#sender, this.#peerWindow);
-    this.#nextOwnId += 2;
-    stream.listener = listener;
-    this.#streams.set(stream.id, stream);
-    return stream;
-  }
-
-  /** Server only: counts a handler that is still running after its stream was reset (+1), or has now finished (−1). */
+  /** Counts a handler that is still running after its stream was reset (+1), or has now finished (−1). */
   countAbandoned(change: 1 | -1): void {
     this.#abandoned += change;
   }
 
-  /** Server only: counts a request of the given size whose handler has started (+1) or finished (−1). */
+  /** Counts a request of the given size whose handler has started (+1) or finished (−1). */
   countWork(change: 1 | -1, bytes: number): void {
     const wasOverLimit = this.work.isOverLimit;
     this.work.count(change, bytes);
@@ -160,7 +133,7 @@ export class Http2Connection implements StreamHost {
   receive(chunk: Buffer): void {
     if (this.#over) return;
     try {
-      const rest = this.#preface?.isDone === false ? this.#preface.take(chunk) : chunk;
+      const rest = this.#preface.isDone ? chunk : this.#preface.take(chunk);
       if (rest.length > 0) this.#reader.push(rest);
       this.#checkBacklog();
       if (this.#blocks.open !== (this.#headersDue !== undefined)) this.#timeHeaders();
@@ -169,13 +142,13 @@ export class Http2Connection implements StreamHost {
     }
   }
 
-  /** A server stops reading from a peer that does not read. A client keeps reading, or the two could deadlock. */
+  /** Stops reading from a peer that does not read, or that has too many request bytes in flight. */
   #checkBacklog(): void {
     const { backlogBytes } = this.#output;
     if (backlogBytes > BACKLOG_MAX_BYTES) {
       throw new ConnectionError(ErrorCode.enhanceYourCalm, `the peer left ${backlogBytes} bytes unread`);
     }
-    if (this.work.isOverLimit || (backlogBytes > BACKLOG_PAUSE_BYTES && this.role === 'server')) this.#socket.pause();
+    if (this.work.isOverLimit || backlogBytes > BACKLOG_PAUSE_BYTES) this.#socket.pause();
   }
 
   #resumeReading(): void {
@@ -258,19 +231,14 @@ export class Http2Connection implements StreamHost {
     const headers = this.#decoder.decode(buffer, start, end);
     const stream = this.#streams.get(streamId);
     if (stream === undefined) {
-      if (this.role === 'server' && streamId > this.#ids.lastPeerId) this.#accept(streamId, headers, ended);
+      if (streamId > this.#ids.lastPeerId) this.#accept(streamId, headers, ended);
       else this.#expectReset(streamId);
       return;
     }
-    const fault = stream.remoteEnded
-      ? ErrorCode.streamClosed
-      : this.role === 'server' || stream.answered
-        ? faultOfTrailers(stream, ended, this.#decoder)
-        : faultOfResponse(stream, headers, ended, this.#decoder);
+    const fault = stream.remoteEnded ? ErrorCode.streamClosed : faultOfTrailers(stream, ended, this.#decoder);
     if (fault !== ErrorCode.none) return this.#break(stream, fault);
-    const { listener } = stream;
-    if (ended) this.#remoteEnded(stream);
-    listener?.headers(headers, ended);
+    stream.remoteEnded = true;
+    stream.listener?.headers(headers, ended);
   }
 
   /**
@@ -286,7 +254,7 @@ export class Http2Connection implements StreamHost {
   }
 
   #isIdle(id: number): boolean {
-    return (id & 1) === 0 || (this.role === 'server' ? id > this.#ids.lastPeerId : id >= this.#nextOwnId);
+    return (id & 1) === 0 || id > this.#ids.lastPeerId;
   }
 
   #accept(id: number, headers: HeaderList, ended: boolean): void {
@@ -298,7 +266,7 @@ export class Http2Connection implements StreamHost {
     if (fault !== ErrorCode.none) return this.#refuse(id, fault);
     stream.remoteEnded = ended;
     this.#streams.set(id, stream);
-    stream.listener = this.#options.accept!(stream, headers);
+    stream.listener = this.#options.accept(stream, headers);
     if (ended) stream.listener?.data(NO_DATA, 0, 0, true);
   }
 
@@ -331,15 +299,9 @@ export class Http2Connection implements StreamHost {
       stream.bodyLeft -= to - from;
       if (stream.bodyLeft < 0 || (ended && stream.bodyLeft > 0)) return this.#break(stream, ErrorCode.protocol);
     }
-    const { listener } = stream;
-    if (ended) this.#remoteEnded(stream);
+    if (ended) stream.remoteEnded = true;
     else if (!stream.held && stream.received > STREAM_WINDOW_BYTES / 2) this.credit(stream);
-    listener?.data(buffer, from, to, ended);
-  }
-
-  #remoteEnded(stream: Http2Stream): void {
-    stream.remoteEnded = true;
-    if (stream.localEnded) this.forget(stream);
+    stream.listener?.data(buffer, from, to, ended);
   }
 
   credit(stream: Http2Stream): void {
@@ -368,7 +330,6 @@ export class Http2Connection implements StreamHost {
     this.#sender.forget(stream);
     if (!this.#streams.delete(stream.id)) return;
     if (this.#draining && this.#streams.size === 0) this.#endSoon();
-    this.#options.available?.();
   }
 
   #onWindowUpdate(id: number, payload: Buffer): void {
@@ -431,12 +392,10 @@ export class Http2Connection implements StreamHost {
     this.#settingsSeen = true;
     for (const [setting, value] of decodeSettings(payload)) {
       if (setting === Setting.headerTableSize) this.#sender.encoder.limit(value);
-      else if (setting === Setting.maxConcurrentStreams) this.#peerStreamsMax = value;
       else if (setting === Setting.initialWindowSize) this.#shiftWindows(value);
     }
     this.#output.header(0, FrameType.settings, Flag.ack, 0);
     this.#sender.pump();
-    this.#options.available?.();
   }
 
   #shiftWindows(initial: number): void {
@@ -453,14 +412,6 @@ export class Http2Connection implements StreamHost {
     if (payload.length < 8)
       throw new ConnectionError(ErrorCode.frameSize, `GOAWAY has ${payload.length} bytes, expected at least 8`);
     this.#draining = true;
-    const last = payload.readUInt32BE(0) & 0x7fffffff;
-    if (this.role === 'client') {
-      for (const stream of [...this.#streams.values()]) {
-        if (stream.id <= last) continue;
-        stream.lost(ErrorCode.refusedStream);
-        this.forget(stream);
-      }
-    }
     if (this.#streams.size === 0) this.#endSoon();
   }
 

@@ -1,5 +1,5 @@
 /**
- * Classifies header fields, to validate requests, responses and trailers (RFC 9113, section 8). A field is classified
+ * Classifies header fields, to validate requests and their trailers (RFC 9113, section 8). A field is classified
  * once, when it enters the HPACK table. For a repeated field, validation only combines these bits.
  */
 import { type HeaderList, header } from './header-list.ts';
@@ -89,7 +89,6 @@ export function isRequest(form: number, headers: HeaderList): boolean {
   return isConnect && header(headers, ':method') === 'CONNECT';
 }
 
-export const isResponse = (form: number): boolean => (form & (PSEUDO | Part.malformed)) === Part.status;
 export const isTrailers = (form: number): boolean => (form & (PSEUDO | Part.malformed)) === 0;
 
 /** Returns the `content-length` of a message: −1 if it is absent, or undefined if it has conflicting values. */

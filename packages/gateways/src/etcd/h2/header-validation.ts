@@ -1,9 +1,9 @@
 /**
- * Validates request headers, response headers and trailers. Each function returns `ErrorCode.none`, or the error code
+ * Validates the headers and trailers of a request. Each function returns `ErrorCode.none`, or the error code
  * with which to reset the stream (RFC 9113, section 8.1.1).
  */
-import { bodyLengthOf, isRequest, isResponse, isTrailers } from './fields.ts';
-import { type HeaderList, header } from './header-list.ts';
+import { bodyLengthOf, isRequest, isTrailers } from './fields.ts';
+import type { HeaderList } from './header-list.ts';
 import type { HpackDecoder } from './hpack-decoder.ts';
 import { ErrorCode } from './protocol.ts';
 import type { Http2Stream } from './stream.ts';
@@ -15,16 +15,6 @@ export function faultOfRequest(stream: Http2Stream, headers: HeaderList, ended: 
   const { form, tooLarge } = decoded;
   if (tooLarge) return ErrorCode.enhanceYourCalm;
   return isRequest(form, headers) ? expectBodyLength(stream, bodyLengthOf(form, headers), ended) : ErrorCode.protocol;
-}
-
-export function faultOfResponse(stream: Http2Stream, headers: HeaderList, ended: boolean, decoded: Decoded): number {
-  const { form, tooLarge } = decoded;
-  if (tooLarge) return ErrorCode.enhanceYourCalm;
-  if (!isResponse(form)) return ErrorCode.protocol;
-  // An informational (1xx) response must be followed by the final one (RFC 9110, section 15.2).
-  if (header(headers, ':status')!.startsWith('1')) return ended ? ErrorCode.protocol : ErrorCode.none;
-  stream.answered = true;
-  return expectBodyLength(stream, bodyLengthOf(form, headers), ended);
 }
 
 export function faultOfTrailers(stream: Http2Stream, ended: boolean, { form, tooLarge }: Decoded): number {

@@ -20,7 +20,7 @@ function serve(): { peer: RawPeer; connection: Http2Connection; received: number
     received.push(id);
     return { headers() {}, data() {}, reset() {}, drained() {} };
   };
-  const connection = new Http2Connection(peer.socket, { role: 'server', accept, closed() {} });
+  const connection = new Http2Connection(peer.socket, { accept, closed() {} });
   open.push(connection);
   peer.greet();
   return { peer, connection, received };

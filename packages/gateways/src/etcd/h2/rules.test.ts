@@ -20,7 +20,6 @@ function serve(): { peer: RawPeer; received: string[] } {
   const peer = new RawPeer();
   const received: string[] = [];
   const connection = new Http2Connection(peer.socket, {
-    role: 'server',
     accept(stream) {
       received.push(`${stream.id} opened`);
       return {
@@ -302,33 +301,5 @@ describe('6: malformed frames', () => {
     server.peer.request(1, REQUEST);
     act(server.peer);
     await expectStreamError(server, code);
-  });
-});
-
-describe('a client reports a malformed response as a reset', () => {
-  test.each<[string, HeaderList, number, boolean]>([
-    ['a valid response', [':status', '200', 'content-type', 'application/grpc'], Flag.endHeaders, true],
-    ['an informational response', [':status', '103'], Flag.endHeaders, true],
-    ['no status', ['content-type', 'application/grpc'], Flag.endHeaders, false],
-    ['a non-numeric status', [':status', 'ok'], Flag.endHeaders, false],
-    ['a request pseudo-header', [':status', '200', ':path', '/'], Flag.endHeaders, false],
-    ['a connection header', [':status', '200', 'connection', 'close'], Flag.endHeaders, false],
-    ['an end before content-length is reached', [':status', '200', 'content-length', '3'], WHOLE, false],
-  ])('%s', async (_what, fields, flags, isRight) => {
-    const peer = new RawPeer();
-    const connection = new Http2Connection(peer.socket, { role: 'client', closed() {} });
-    open.push(connection);
-    const received: string[] = [];
-    const stream = connection.open({
-      headers: () => received.push('headers'),
-      data() {},
-      reset: (code) => received.push(`reset ${code}`),
-      drained() {},
-    });
-    stream.headers({ fields: REQUEST });
-    peer.send(FrameType.settings, 0, 0);
-    peer.request(1, fields, flags);
-    await peer.settle();
-    expect([received, connection.closed]).toEqual([[isRight ? 'headers' : `reset ${ErrorCode.protocol}`], false]);
   });
 });

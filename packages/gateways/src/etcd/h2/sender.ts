@@ -55,27 +55,18 @@ export class Sender {
     }
   }
 
-  /**
-   * Sends as much of `data` as the windows allow, and returns the byte count. With `end`, the last byte ends the
-   * stream.
-   */
-  data(stream: SendingStream, data: Buffer, end: boolean): number {
+  /** Sends as much of `data` as the windows allow, and returns the byte count. */
+  data(stream: SendingStream, data: Buffer): number {
     const room = this.#output.backlogBytes > BACKLOG_PAUSE_BYTES ? 0 : Math.min(this.#window, stream.sendWindow);
     const total = Math.max(0, Math.min(room, data.length));
     for (let at = 0; at < total; at += FRAME_MAX_BYTES) {
       const size = Math.min(FRAME_MAX_BYTES, total - at);
-      const flags = end && at + size === data.length ? Flag.endStream : 0;
-      this.#output.header(size, FrameType.data, flags, stream.id);
+      this.#output.header(size, FrameType.data, 0, stream.id);
       this.#output.raw(size === data.length ? data : data.subarray(at, at + size));
     }
     this.#window -= total;
     stream.sendWindow -= total;
     return total;
-  }
-
-  /** Ends the stream with an empty DATA frame. */
-  end(stream: SendingStream): void {
-    this.#output.header(0, FrameType.data, Flag.endStream, stream.id);
   }
 
   /** Registers a stream that has queued data. */

@@ -5,7 +5,7 @@ import type { Sender } from './sender.ts';
 
 /** Receives the events of a stream. Calling a method of the stream never invokes these callbacks synchronously. */
 export interface StreamListener {
-  /** Receives response headers or trailers. On a server it receives only trailers: request headers go to `accept`. */
+  /** Receives the trailers of a request. Its headers go to `accept`. */
   headers(headers: HeaderList, ended: boolean): void;
   /** Receives data, in the input buffer `buffer` from `start` to `end`. Copy any bytes that are kept for long. */
   data(buffer: Buffer, start: number, end: number, ended: boolean): void;
@@ -17,7 +17,6 @@ export interface StreamListener {
 
 /** The connection operations that a stream needs, apart from sending. */
 export interface StreamHost {
-  readonly role: 'server' | 'client';
   sendReset(stream: Http2Stream, code: number): void;
   /** Replenishes the peer's window for this stream with a WINDOW_UPDATE. */
   credit(stream: Http2Stream): void;
@@ -40,8 +39,6 @@ export class Http2Stream {
   received = 0;
   /** Bytes still expected according to the peer's `content-length`, or −1 if it sent none. */
   bodyLeft = -1;
-  /** Client only: the response headers have arrived, so any further headers are trailers. */
-  answered = false;
   remoteEnded = false;
   localEnded = false;
   /** The stream was aborted: reset by either side, or lost with the connection. */
@@ -83,14 +80,6 @@ export class Http2Stream {
     this.#queueOrSend(data);
   }
 
-  /** Sends `data` and ends this side of the stream without trailers. */
-  dataAndEnd(data: Buffer): void {
-    if (this.#finished()) return;
-    this.#ending = true;
-    if (data.length > 0) this.#queueOrSend(data);
-    if (this.#queue.length === 0 && !this.localEnded) this.#ended(data.length === 0);
-  }
-
   /** Ends this side with a header block: trailers, or a headers-only response if no headers were sent before. */
   end(set: HeaderSet, more?: HeaderList): void {
     if (this.#finished()) return;
@@ -104,7 +93,7 @@ export class Http2Stream {
   }
 
   #queueOrSend(data: Buffer): void {
-    const sent = this.#queue.length > 0 ? 0 : this.#sender.data(this, data, this.#ending);
+    const sent = this.#queue.length > 0 ? 0 : this.#sender.data(this, data);
     if (sent === data.length) return;
     this.#queue.push(sent === 0 ? data : data.subarray(sent));
     this.#queuedBytes += data.length - sent;
@@ -117,13 +106,7 @@ export class Http2Stream {
     this.localEnded = true;
     if (this.remoteEnded) this.#host.forget(this);
     // The response is complete, so tell the client to stop sending the request (RFC 9113, section 8.1).
-    else if (this.#host.role === 'server') this.reset(ErrorCode.none);
-  }
-
-  #ended(needsFrame: boolean): void {
-    if (needsFrame) this.#sender.end(this);
-    this.localEnded = true;
-    if (this.remoteEnded) this.#host.forget(this);
+    else this.reset(ErrorCode.none);
   }
 
   /** Sends up to `limit` queued bytes. Returns true if the queue is then empty. */
@@ -131,9 +114,8 @@ export class Http2Stream {
     let budget = limit;
     while (this.#queue.length > 0 && budget > 0) {
       const head = this.#queue[0]!;
-      const last = this.#ending && this.#trailers === undefined && this.#queue.length === 1;
       const part = head.length > budget ? head.subarray(0, budget) : head;
-      const sent = this.#sender.data(this, part, last && part.length === head.length);
+      const sent = this.#sender.data(this, part);
       this.#queuedBytes -= sent;
       budget -= sent;
       if (sent === head.length) this.#queue.shift();
@@ -149,8 +131,6 @@ export class Http2Stream {
   #flushed(): void {
     if (this.#trailers !== undefined) {
       this.#endWith(this.#trailers.set, this.#trailers.more);
-    } else if (this.#ending) {
-      this.#ended(false);
     } else if (this.#congested) {
       this.#congested = false;
       this.listener?.drained();

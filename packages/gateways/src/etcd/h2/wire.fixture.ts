@@ -46,9 +46,7 @@ export class RawPeer {
     this.socket = new Duplex({
       read() {},
       write: (chunk: Buffer, _encoding, done) => {
-        // A client under test sends the preface first, in one chunk.
-        const isFirst = chunk.subarray(0, PREFACE.length).equals(PREFACE);
-        this.#reader.push(isFirst ? chunk.subarray(PREFACE.length) : chunk);
+        this.#reader.push(chunk);
         if (this.reading) done();
         else this.#waiting = done;
       },

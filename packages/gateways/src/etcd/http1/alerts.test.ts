@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startCoreNode } from '@quorate/cluster/node';
 import { createNodeEnv } from '@quorate/env/node';
+import { GrpcClient, PUT } from '@quorate-private/bench/etcd-client';
 import { expect, test } from 'vitest';
-import { GrpcClient, PUT } from '../client/index.ts';
 import { startEtcdGateway } from '../index.ts';
 import { PutRequest } from '../messages/kv.ts';
 

@@ -2,14 +2,12 @@
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http';
 import { StringDecoder } from 'node:string_decoder';
 import { connectionCallerOf } from '../connection-caller.ts';
-import { frame } from '../grpc/call.ts';
-import { PREFIX_BYTES } from '../grpc/frames.ts';
 import type { CallContext, ConnectionCaller, Method, ServerStream, StreamMethod, UnaryMethod } from '../grpc/method.ts';
 import type { GrpcServerOptions } from '../grpc/server-options.ts';
 import { deadlineExceeded, GrpcCode, GrpcError } from '../grpc/status.ts';
 import { parseGatewayTimeout } from '../grpc/timeout.ts';
 import { fromJson, type Json, toJson, toJsonInSlices } from '../protobuf/json.ts';
-import type { MessageType } from '../protobuf/message.ts';
+import { encode } from '../protobuf/message.ts';
 import { ProtobufError } from '../protobuf/reader.ts';
 import { isLarge } from '../protobuf/slices.ts';
 import { after, runInSlices } from '../timers.ts';
@@ -108,7 +106,7 @@ class JsonCall {
     if ((this.#context.timeoutMs ?? 1) < 1) return this.#giveUp();
     try {
       this.#options.admit?.(this.#context);
-      method.admitSize?.(sizeOf(method.request, request));
+      method.admitSize?.(encode(method.request, request).length);
       const answer = await method.handle(request, this.#context);
       const response = this.#response;
       if (!isLarge(method.response, answer)) return sendJson(response, 200, toJson(method.response, answer));
@@ -207,11 +205,6 @@ class JsonCall {
     const inStream = { grpc_code: code, http_code: status, http_status: STATUS_CODES[status] };
     this.#response.end(`${JSON.stringify({ error: { ...body, ...inStream } })}\n`);
   }
-}
-
-/** Returns the size that the message would have over gRPC. */
-function sizeOf<T>(type: MessageType<T>, message: T): number {
-  return frame(type, message).length - PREFIX_BYTES;
 }
 
 function sendParts(response: ServerResponse, parts: readonly Buffer[]): void {

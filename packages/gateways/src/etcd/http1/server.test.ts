@@ -1,8 +1,8 @@
 import { request as httpRequest, type IncomingHttpHeaders } from 'node:http';
 import { connect, createServer } from 'node:net';
 import { CoreError } from '@quorate/cluster/core';
+import { GrpcClient, RANGE, SNAPSHOT } from '@quorate-private/bench/etcd-client';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { GrpcClient, RANGE, SNAPSHOT } from '../client/index.ts';
 import { type EtcdGateway, startEtcdGateway } from '../index.ts';
 import { isServing } from '../services/health.ts';
 import { FakeCore } from '../testing/fake-core.fixture.ts';

@@ -2,8 +2,7 @@ import { fileURLToPath } from 'node:url';
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { describe, expect, test } from 'vitest';
-import type { Field, MessageType } from '../protobuf/message.ts';
-import { Writer } from '../protobuf/writer.ts';
+import { encode, type Field, type MessageType } from '../protobuf/message.ts';
 import { CATALOGUE } from './catalogue.fixture.ts';
 
 const SEED = 20_260_801;
@@ -120,12 +119,6 @@ function scalarOf(kind: Field['type']['kind']): fc.Arbitrary<unknown> {
     default:
       return fc.uint8Array({ maxLength: 200 }).map((bytes) => Buffer.from(bytes));
   }
-}
-
-const writer = new Writer();
-function encode(type: MessageType<object>, message: object): Buffer {
-  type.write(writer, message);
-  return writer.finish();
 }
 
 describe('against protobufjs', () => {

@@ -1,62 +1,58 @@
 /**
  * Field constructors for message tables, such as `{ key: bytes(1), limit: int64(3), prevKv: embedded(2, KeyValue) }`.
  */
+import { type BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
 import type { FieldSpec, FieldType, MessageType } from './message.ts';
-import { type Reader, WireType } from './reader.ts';
-import type { Writer } from './writer.ts';
+import { ProtobufError, type Reader } from './reader.ts';
+import { writeNumber } from './writer.ts';
 
-const EMPTY: Uint8Array = Buffer.alloc(0);
-
-function writeVarint(writer: Writer, tag: number, value: number): void {
-  if (value === 0) return;
-  writer.varint(value);
-  writer.varint(tag);
+/** The type of a single value. */
+export interface ElementType<V> extends FieldType<V> {
+  /** Writes the value without its tag, even if it is the default. */
+  writeValue(writer: BinaryWriter, value: V): void;
 }
 
-const INT: FieldType<number> = {
-  kind: 'int',
-  wireType: WireType.varint,
-  absent: 0,
-  read: (reader) => reader.int64(),
-  write: writeVarint,
-};
-const UINT: FieldType<number> = { ...INT, kind: 'uint', read: (reader) => reader.uint64() };
-const UINT32: FieldType<number> = { ...UINT, kind: 'uint32', read: (reader) => reader.uint32() };
+/** Completes the type of an integer, which is omitted if it is 0. */
+export function integerType(
+  type: Pick<ElementType<number>, 'kind' | 'read' | 'writeValue' | 'exact' | 'names'>,
+): ElementType<number> {
+  const { writeValue } = type;
+  return {
+    ...type,
+    wireType: WireType.Varint,
+    absent: 0,
+    write: (writer, tag, value) => value !== 0 && writeValue(writer.uint32(tag), value),
+  };
+}
+
+const INT = integerType({ kind: 'int', read: (reader) => reader.number('int64'), writeValue: writeNumber });
+const UINT = integerType({ kind: 'uint', read: (reader) => reader.number('uint64'), writeValue: writeNumber });
+const UINT32 = integerType({ kind: 'uint32', read: (reader) => reader.uint32(), writeValue: writeNumber });
 const BOOL: FieldType<boolean> = {
   kind: 'bool',
-  wireType: WireType.varint,
+  wireType: WireType.Varint,
   absent: false,
-  read: (reader) => reader.uint64() !== 0,
-  write(writer, tag, value) {
-    if (!value) return;
-    writer.byte(1);
-    writer.varint(tag);
-  },
+  read: (reader) => reader.bool(),
+  write: (writer, tag, value) => value && writer.uint32(tag).bool(value),
 };
-const BYTES: FieldType<Uint8Array> = {
+const BYTES: ElementType<Uint8Array> = {
   kind: 'bytes',
-  wireType: WireType.bytes,
-  absent: EMPTY,
+  wireType: WireType.LengthDelimited,
+  absent: Buffer.alloc(0),
   read: (reader) => reader.bytes(),
-  write(writer, tag, value) {
-    if (value.length === 0) return;
-    writer.bytes(value);
-    writer.varint(tag);
-  },
+  writeValue: (writer, value) => writer.bytes(value),
+  write: (writer, tag, value) => value.length > 0 && writer.uint32(tag).bytes(value),
 };
-const STRING: FieldType<string> = {
+const STRING: ElementType<string> = {
   kind: 'string',
-  wireType: WireType.bytes,
+  wireType: WireType.LengthDelimited,
   absent: '',
   read: (reader) => reader.string(),
-  write(writer, tag, value) {
-    if (value === '') return;
-    writer.string(value);
-    writer.varint(tag);
-  },
+  writeValue: (writer, value) => writer.string(value),
+  write: (writer, tag, value) => value !== '' && writer.uint32(tag).string(value),
 };
 
-function spec<V>(number: number, type: FieldType<V>, protoName?: string, oneof?: string): FieldSpec<V> {
+export function spec<V>(number: number, type: FieldType<V>, protoName?: string, oneof?: string): FieldSpec<V> {
   return { number, type, protoName, oneof };
 }
 
@@ -73,35 +69,27 @@ export const enumeration = (number: number, names: readonly string[], protoName?
 
 /** A message type, or a function that returns one that is declared later in its file. */
 type MessageOf<T> = MessageType<T> | (() => MessageType<T>);
-const typeOf = <T>(of: MessageOf<T>): (() => MessageType<T>) => (typeof of === 'function' ? of : () => of);
 
-function embeddedType<T extends object>(of: MessageOf<T>): FieldType<T | undefined> {
-  const type = typeOf(of);
+function embeddedType<T extends object>(of: MessageOf<T>): ElementType<T | undefined> {
+  const type = typeof of === 'function' ? of : () => of;
+  const writeValue = (writer: BinaryWriter, value: T | undefined): void => {
+    type().write(writer.fork(), value!);
+    writer.join();
+  };
   return {
     kind: 'message',
-    wireType: WireType.bytes,
+    wireType: WireType.LengthDelimited,
     absent: undefined,
     gathers: true,
     message: type as unknown as () => MessageType<object>,
-    read: (reader, previous) => readEmbedded(reader, type(), previous),
-    write(writer, tag, value) {
-      if (value !== undefined) writeEmbedded(writer, tag, type(), value);
+    read(reader, previous) {
+      const value = type().readInto(reader, reader.enter(), previous ?? type().create());
+      reader.leave();
+      return value;
     },
+    writeValue,
+    write: (writer, tag, value) => value !== undefined && writeValue(writer.uint32(tag), value),
   };
-}
-
-function readEmbedded<T>(reader: Reader, type: MessageType<T>, previous: T | undefined): T {
-  const outer = reader.enter();
-  const value = type.readInto(reader, previous ?? type.create());
-  reader.leave(outer);
-  return value;
-}
-
-function writeEmbedded<T>(writer: Writer, tag: number, type: MessageType<T>, value: T): void {
-  const before = writer.written;
-  type.write(writer, value);
-  writer.varint(writer.written - before);
-  writer.varint(tag);
 }
 
 export const embedded = <T extends object>(
@@ -114,109 +102,60 @@ export const embedded = <T extends object>(
 export const oneof = <T extends object>(number: number, group: string, of: MessageOf<T>): FieldSpec<T | undefined> =>
   spec(number, embeddedType(of), undefined, group);
 
-function present<V>(type: FieldType<V>, forced: (writer: Writer, value: V) => void): FieldType<V | undefined> {
-  return {
-    kind: type.kind,
-    wireType: type.wireType,
-    absent: undefined,
-    read: (reader) => type.read(reader, type.absent),
-    write(writer, tag, value) {
-      if (value === undefined) return;
-      forced(writer, value);
-      writer.varint(tag);
-    },
-  };
-}
-const PRESENT_INT = present(INT, (writer, value) => writer.varint(value));
-const PRESENT_BYTES = present(BYTES, (writer, value) => writer.bytes(value));
-
 /** A scalar alternative of a oneof. It is written even if it has the default value. */
-export const oneofInt64 = (number: number, group: string): FieldSpec<number | undefined> =>
-  spec(number, PRESENT_INT, undefined, group);
-export const oneofBytes = (number: number, group: string): FieldSpec<Uint8Array | undefined> =>
-  spec(number, PRESENT_BYTES, undefined, group);
-
-/**
- * Builds a repeated field type. The first element read starts a new array, so the shared empty default is never
- * modified.
- */
-function listType<V>(
-  element: FieldType<V>,
-  read: (reader: Reader) => V,
-  write: (writer: Writer, tag: number, value: V) => void,
-): FieldType<readonly V[]> {
-  const absent: readonly V[] = Object.freeze([]);
-  const push = (values: readonly V[], value: V): readonly V[] => {
-    if (values.length === 0) return [value];
-    (values as V[]).push(value);
-    return values;
+export function oneofScalar<V>(number: number, group: string, element: ElementType<V>): FieldSpec<V | undefined> {
+  const type: FieldType<V | undefined> = {
+    ...(element as FieldType<V | undefined>),
+    absent: undefined,
+    write: (writer, tag, value) => value !== undefined && element.writeValue(writer.uint32(tag), value),
   };
+  return spec(number, type, undefined, group);
+}
+export const oneofInt64 = (number: number, group: string): FieldSpec<number | undefined> =>
+  oneofScalar(number, group, INT);
+export const oneofBytes = (number: number, group: string): FieldSpec<Uint8Array | undefined> =>
+  oneofScalar(number, group, BYTES);
+
+function listType<V>(element: ElementType<V>): FieldType<readonly V[]> {
   return {
     kind: element.kind,
     wireType: element.wireType,
-    absent,
+    absent: Object.freeze([]),
     repeated: true,
     gathers: true,
     ...(element.message && { message: element.message }),
     ...(element.names && { names: element.names }),
-    read: (reader, previous) => push(previous, read(reader)),
+    read(reader, previous) {
+      // The first element starts a new array, because the empty default is shared.
+      const values = previous.length === 0 ? [] : (previous as V[]);
+      values.push(element.read(reader, element.absent));
+      return values;
+    },
     write(writer, tag, values) {
-      for (let i = values.length - 1; i >= 0; i--) write(writer, tag, values[i]!);
+      for (const value of values) element.writeValue(writer.uint32(tag), value);
     },
   };
 }
 
-export function repeated<T extends object>(
+export const repeated = <T extends object>(
   number: number,
   of: MessageOf<T>,
   protoName?: string,
-): FieldSpec<readonly T[]> {
-  const type = typeOf(of);
-  const element = embeddedType(of) as FieldType<T>;
-  const list = listType<T>(
-    element,
-    (reader) => readEmbedded(reader, type(), undefined),
-    (writer, tag, value) => writeEmbedded(writer, tag, type(), value),
-  );
-  return spec(number, list, protoName);
-}
-
-const BYTES_LIST = listType<Uint8Array>(
-  BYTES,
-  (reader) => reader.bytes(),
-  (writer, tag, value) => {
-    writer.bytes(value);
-    writer.varint(tag);
-  },
-);
-const STRING_LIST = listType<string>(
-  STRING,
-  (reader) => reader.string(),
-  (writer, tag, value) => {
-    writer.string(value);
-    writer.varint(tag);
-  },
-);
+): FieldSpec<readonly T[]> => spec(number, listType(embeddedType(of) as ElementType<T>), protoName);
 export const bytesList = (number: number, protoName?: string): FieldSpec<readonly Uint8Array[]> =>
-  spec(number, BYTES_LIST, protoName);
+  spec(number, listType(BYTES), protoName);
 export const stringList = (number: number, protoName?: string): FieldSpec<readonly string[]> =>
-  spec(number, STRING_LIST, protoName);
+  spec(number, listType(STRING), protoName);
 
 /** A repeated enum. Both packed and unpacked input is accepted. Output is unpacked, which every parser must accept. */
 export function enumerationList(number: number, names: readonly string[]): FieldSpec<readonly number[]> {
-  const list = listType<number>(
-    { ...INT, kind: 'enum', names },
-    (reader) => reader.int64(),
-    (writer, tag, value) => {
-      writer.varint(value);
-      writer.varint(tag);
-    },
-  );
+  const list = listType<number>({ ...INT, kind: 'enum', names });
   const readPacked = (reader: Reader, previous: readonly number[]): readonly number[] => {
-    const outer = reader.enter();
-    const values = [...previous];
-    while (reader.pos < reader.end) values.push(reader.int64());
-    reader.leave(outer);
+    const end = reader.enter();
+    let values = previous;
+    while (reader.pos < end) values = list.read(reader, values);
+    if (reader.pos > end) throw new ProtobufError(`a packed list ends inside a value, at byte ${end}`);
+    reader.leave();
     return values;
   };
   return spec(number, { ...list, readPacked });

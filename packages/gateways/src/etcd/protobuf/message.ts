@@ -1,10 +1,11 @@
-import { ProtobufError, Reader, WireType } from './reader.ts';
-import type { Writer } from './writer.ts';
+import { type BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
+import { ProtobufError, Reader } from './reader.ts';
+import { written } from './writer.ts';
 
 /** How one protobuf type is read and written. */
 export interface FieldType<V> {
   readonly kind: 'bytes' | 'string' | 'int' | 'uint' | 'uint32' | 'bool' | 'enum' | 'message';
-  readonly wireType: number;
+  readonly wireType: WireType;
   /** The default value of an absent field. It is shared and must not be modified. */
   readonly absent: V;
   /** Reads the packed encoding of a repeated scalar, which is accepted in addition to `wireType`. */
@@ -16,7 +17,7 @@ export interface FieldType<V> {
   readonly gathers?: boolean;
   read(reader: Reader, previous: V): V;
   /** Writes the field, or nothing if `value` is the default. */
-  write(writer: Writer, tag: number, value: V): void;
+  write(writer: BinaryWriter, tag: number, value: V): void;
   readonly repeated?: boolean;
   readonly message?: () => MessageType<object>;
   /** For ids: converts between the internal number and the exact 64-bit value that clients see. */
@@ -53,12 +54,18 @@ export interface MessageType<T> {
   readonly fields: readonly Field[];
   /** Creates a message with every field at its default value. */
   create(): T;
-  /** Decodes the message in `bytes` from `start` to `end`. The default range is the whole buffer. */
-  decode(bytes: Uint8Array, start?: number, end?: number): T;
-  /** Reads fields up to `reader.end` into `target`. */
-  readInto(reader: Reader, target: T): T;
-  /** Writes the body, back to front. */
-  write(writer: Writer, message: T): void;
+  /**
+   * Decodes a message that has at most `messagesMax` embedded messages. Its byte fields are views of `bytes`.
+   *
+   * @throws ProtobufError if the message is invalid.
+   */
+  decode(bytes: Uint8Array, messagesMax?: number): T;
+  /** Reads fields up to the offset `end` into `target`. */
+  readInto(reader: Reader, end: number, target: T): T;
+  /** Writes the fields, without a length prefix. */
+  write(writer: BinaryWriter, message: T): void;
+  /** Returns the bytes that `write` would produce, in parts, if they are cached. */
+  cachedParts?(message: T): readonly Uint8Array[] | undefined;
 }
 
 type Properties = Record<string, unknown>;
@@ -82,74 +89,61 @@ function siblingsOf(name: string, oneof: string, entries: [string, FieldSpec<unk
   return entries.filter(([other, spec]) => other !== name && spec.oneof === oneof).map(([other]) => other);
 }
 
-class TableMessage implements MessageType<Properties> {
-  readonly name: string;
-  readonly fields: readonly Field[];
-  readonly #byTag: (Field | undefined)[] = [];
-  readonly #create: () => Properties;
+/** Builds the codec of a message from its field table. */
+export function message<T extends object>(name: string, table: FieldTable<T>): MessageType<T> {
+  const fields = fieldsOf(table as Record<string, FieldSpec<unknown>>);
+  const blank: Properties = {};
+  const byNumber: (Field | undefined)[] = [];
+  for (const field of fields) {
+    blank[field.name] = field.type.absent;
+    byNumber[field.number] = field;
+  }
+  const create = (): T => ({ ...blank }) as T;
 
-  constructor(name: string, fields: readonly Field[]) {
-    this.name = name;
-    this.fields = fields;
-    const blank: Properties = {};
-    for (const field of fields) {
-      blank[field.name] = field.type.absent;
-      this.#byTag[field.tag] = field;
+  function readInto(reader: Reader, end: number, target: T): T {
+    while (reader.pos < end) {
+      const [number, wireType] = reader.tag();
+      if (wireType === WireType.LengthDelimited) reader.checkLength(end);
+      const field = byNumber[number];
+      if (field === undefined) reader.skip(wireType, number);
+      else readField(reader, name, field, wireType, target as Properties);
     }
-    this.#create = () => ({ ...blank });
-  }
-
-  create(): Properties {
-    return this.#create();
-  }
-
-  decode(bytes: Uint8Array, start?: number, end?: number): Properties {
-    return this.readInto(new Reader(bytes, start, end), this.#create());
-  }
-
-  readInto(reader: Reader, target: Properties): Properties {
-    const byTag = this.#byTag;
-    while (reader.pos < reader.end) {
-      const tag = reader.tag();
-      const field = byTag[tag];
-      if (field === undefined) {
-        this.#readOther(reader, tag, target);
-        continue;
-      }
-      // A dynamic property read is the most expensive step here, so skip it unless the field merges values.
-      if (field.type.gathers) target[field.name] = field.type.read(reader, target[field.name]);
-      else target[field.name] = field.type.read(reader, undefined);
-      if (field.siblings !== undefined) for (const sibling of field.siblings) target[sibling] = undefined;
-    }
+    if (reader.pos > end) throw new ProtobufError(`${name} ends inside a field, at byte ${end}`);
     return target;
   }
 
-  /** Handles an unexpected tag: either the packed form of a known field, or an unknown field, which is skipped. */
-  #readOther(reader: Reader, tag: number, target: Properties): void {
-    const number = tag >>> 3;
-    const wireType = tag & 7;
-    if (number === 0) throw new ProtobufError(`${this.name}: field number 0 at byte ${reader.offset}`);
-    const known = this.fields.find((field) => field.number === number);
-    if (known === undefined) return reader.skip(tag);
-    if (wireType === WireType.bytes && known.type.readPacked !== undefined) {
-      target[known.name] = known.type.readPacked(reader, target[known.name]);
-      return;
+  function decode(bytes: Uint8Array, messagesMax = Number.POSITIVE_INFINITY): T {
+    try {
+      return readInto(new Reader(bytes, messagesMax), bytes.length, create());
+    } catch (error) {
+      // The library reports malformed input with plain errors.
+      throw error instanceof ProtobufError ? error : new ProtobufError((error as Error).message, { cause: error });
     }
-    throw new ProtobufError(
-      `${this.name}: field ${known.protoName} (${number}) has wire type ${wireType}, expected ${known.type.wireType}`,
-    );
   }
 
-  write(writer: Writer, message: Properties): void {
-    const fields = this.fields;
-    for (let i = fields.length - 1; i >= 0; i--) {
-      const field = fields[i]!;
-      field.type.write(writer, field.tag, message[field.name]);
-    }
+  function write(writer: BinaryWriter, value: T): void {
+    for (const field of fields) field.type.write(writer, field.tag, (value as Properties)[field.name]);
+  }
+
+  return { name, fields, create, decode, readInto, write };
+}
+
+function readField(reader: Reader, owner: string, field: Field, wireType: WireType, target: Properties): void {
+  const { name, type } = field;
+  if (wireType === type.wireType) {
+    // A dynamic property read is the most expensive step here, so skip it unless the field merges values.
+    target[name] = type.read(reader, type.gathers ? target[name] : undefined);
+    if (field.siblings !== undefined) for (const sibling of field.siblings) target[sibling] = undefined;
+  } else if (wireType === WireType.LengthDelimited && type.readPacked !== undefined) {
+    target[name] = type.readPacked(reader, target[name]);
+  } else {
+    throw new ProtobufError(
+      `${owner}: field ${field.protoName} (${field.number}) has wire type ${wireType}, expected ${type.wireType}`,
+    );
   }
 }
 
-/** Builds the codec of a message from its field table. */
-export function message<T extends object>(name: string, table: FieldTable<T>): MessageType<T> {
-  return new TableMessage(name, fieldsOf(table as Record<string, FieldSpec<unknown>>)) as unknown as MessageType<T>;
+/** Encodes a message, without a length prefix. */
+export function encode<T>(type: MessageType<T>, value: T): Buffer {
+  return written((writer) => type.write(writer, value));
 }

@@ -1,6 +1,6 @@
 /** Encodes large messages in slices, so that the event loop can run in between. */
 import type { Field, MessageType } from './message.ts';
-import { Writer } from './writer.ts';
+import { writeNumber, written } from './writer.ts';
 
 /** The weight of one slice, which takes a few milliseconds to encode. See {@link weigh}. */
 export const SLICE_WEIGHT = 4096;
@@ -8,8 +8,6 @@ export const SLICE_WEIGHT = 4096;
 const BYTES_PER_WEIGHT = 256;
 
 type Properties = Readonly<Record<string, unknown>>;
-
-const writer = new Writer();
 
 /** Whether a message is too large to encode in one piece. */
 export function isLarge<T>(type: MessageType<T>, message: T): boolean {
@@ -71,11 +69,11 @@ export function* encodeInSlices<T>(type: MessageType<T>, message: T, parts: Buff
       if ('large' in run) {
         const length = yield* encodeInSlices(field.type.message!(), run.large, parts);
         size += length;
-        // The writer works back to front.
-        writer.varint(length);
-        writer.varint(field.tag);
-      } else field.type.write(writer, field.tag, field.type.repeated === true ? run.elements : value);
-      parts[at] = writer.finish();
+        parts[at] = written((writer) => writeNumber(writer.uint32(field.tag), length));
+      } else {
+        const slice = field.type.repeated === true ? run.elements : value;
+        parts[at] = written((writer) => field.type.write(writer, field.tag, slice));
+      }
       size += parts[at].length;
       if (field.type.repeated === true) yield undefined;
     }

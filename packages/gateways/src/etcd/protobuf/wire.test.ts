@@ -3,10 +3,12 @@ import { describe, expect, test } from 'vitest';
 import { CATALOGUE } from '../messages/catalogue.fixture.ts';
 import { PutRequest, RequestOp, TxnRequest } from '../messages/kv.ts';
 import { WatchCreateRequest } from '../messages/watch.ts';
+import { encode } from './message.ts';
 import { ProtobufError, Reader } from './reader.ts';
-import { Writer } from './writer.ts';
+import { writeNumber, written } from './writer.ts';
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
+const readerOf = (text: string): Reader => new Reader(hex(text), 0);
 
 describe('integers', () => {
   const cases: [number, string][] = [
@@ -27,28 +29,16 @@ describe('integers', () => {
   ];
   for (const [value, bytes] of cases) {
     test(`${value} is ${bytes}`, () => {
-      const writer = new Writer();
-      writer.varint(value);
-      expect(writer.finish().toString('hex')).toBe(bytes);
-      expect(new Reader(hex(bytes)).int64()).toBe(value);
+      expect(written((writer) => writeNumber(writer, value)).toString('hex')).toBe(bytes);
+      expect(readerOf(bytes).number('int64')).toBe(value);
     });
   }
 
   test('values beyond 2^53 are rounded, but never to a safe integer', () => {
     for (const bytes of ['8080808080808010', '8180808080808010', 'ffffffffffffffff7f', '80808080808080808001']) {
-      expect(Number.isSafeInteger(new Reader(hex(bytes)).int64())).toBe(false);
+      expect(Number.isSafeInteger(readerOf(bytes).number('int64'))).toBe(false);
     }
-    expect(new Reader(hex('ffffffffffffffffff01')).uint64()).toBe(2 ** 64);
-  });
-
-  test('a varint of more than ten bytes is rejected', () => {
-    expect(() => new Reader(hex('ffffffffffffffffffff01')).int64()).toThrow(/longer than the 10 bytes/);
-  });
-
-  test('a reader stays within its range, and reports offsets relative to it', () => {
-    const bytes = hex('ffff 9601 80 01');
-    expect(new Reader(bytes, 2, 4).int64()).toBe(150);
-    expect(() => new Reader(bytes, 4, 5).int64()).toThrow('message ends inside a field, at byte 1');
+    expect(readerOf('ffffffffffffffffff01').number('uint64')).toBe(2 ** 64);
   });
 });
 
@@ -81,12 +71,9 @@ describe('a message', () => {
   });
 
   test('grows the buffer if it is large, and is not overwritten by the next message', () => {
-    const writer = new Writer();
-    const encode = (fill: number): Buffer => {
-      PutRequest.write(writer, { ...PutRequest.create(), key: Buffer.from('k'), value: Buffer.alloc(200_000, fill) });
-      return writer.finish();
-    };
-    const [first, second] = [encode(1), encode(2)];
+    const filled = (fill: number): Buffer =>
+      encode(PutRequest, { ...PutRequest.create(), key: Buffer.from('k'), value: Buffer.alloc(200_000, fill) });
+    const [first, second] = [filled(1), filled(2)];
     const valueOf = (bytes: Buffer): string => Buffer.from(PutRequest.decode(bytes).value).toString('latin1');
     expect([valueOf(first) === '\x01'.repeat(200_000), valueOf(second) === '\x02'.repeat(200_000)]).toEqual([
       true,
@@ -99,14 +86,15 @@ describe('rejects a malformed message with a reason', () => {
   const cases: [string, string, RegExp][] = [
     ['a length of more than 32 bits', '0a8080808010', /claims 4294967296 bytes, 0 are left/],
     ['truncated inside a field', '0a05 6162', /claims 5 bytes, 2 are left/],
-    ['truncated inside a varint', '1880', /ends inside a field/],
+    ['truncated inside a varint', '1880', /premature EOF/],
+    ['a varint of more than ten bytes', '18ffffffffffffffffffff01', /invalid varint/],
     ['another wire type', '0801', /field key \(1\) has wire type 0, expected 2/],
-    ['an unterminated group', 'ab06 0801', /ends inside a field/],
+    ['an unterminated group', 'ab06 0801', /premature EOF/],
     ['a group end without a start', 'ac06', /wire type 4/],
-    ['a mismatched group end', 'ab06 b406', /wire type 4/],
-    ['deeply nested groups', 'ab06'.repeat(200), /more than 100 deep/],
-    ['field number 0', '0001', /field number 0/],
-    ['a field number that overflows 32 bits', '8a80808010 0161', /field number 536870913/],
+    ['a mismatched group end', 'ab06 b406', /invalid end group tag/],
+    ['deeply nested groups', 'ab06'.repeat(200), /maximum recursion depth/],
+    ['field number 0', '0001', /field no 0/],
+    ['a field number that overflows 32 bits', '8a80808010 0161', /overflows uint32/],
   ];
   for (const [name, bytes, reason] of cases) {
     test(name, () => {
@@ -115,14 +103,15 @@ describe('rejects a malformed message with a reason', () => {
     });
   }
 
+  test('a field that reaches beyond its embedded message', () => {
+    expect(() => RequestOp.decode(hex('1202 0a02 1200'))).toThrow('claims 2 bytes, 0 are left');
+    expect(() => RequestOp.decode(hex('1202 1880 1200'))).toThrow('PutRequest ends inside a field');
+    expect(() => WatchCreateRequest.decode(hex('2a0180 2800'))).toThrow('ends inside a value');
+  });
+
   test('deeply nested messages', () => {
     let bytes: Buffer = Buffer.alloc(0);
-    const wrap = (inner: Buffer, tag: number): Buffer => {
-      const writer = new Writer();
-      writer.bytes(inner);
-      writer.varint(tag);
-      return Buffer.from(writer.finish());
-    };
+    const wrap = (inner: Buffer, tag: number): Buffer => written((writer) => writer.uint32(tag).bytes(inner));
     for (let i = 0; i < 100; i++) bytes = wrap(wrap(bytes, 0x22), 0x12);
     expect(() => TxnRequest.decode(bytes)).toThrow(/more than 100 deep/);
   });

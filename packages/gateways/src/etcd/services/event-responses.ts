@@ -1,8 +1,8 @@
 import type { WatchMessage } from '@quorate/cluster/core';
 import type { ResponseHeader } from '../messages/kv.ts';
 import * as pb from '../messages/watch.ts';
-import type { MessageType } from '../protobuf/message.ts';
-import { Writer } from '../protobuf/writer.ts';
+import { encode, type MessageType } from '../protobuf/message.ts';
+import { writeNumber, written } from '../protobuf/writer.ts';
 import { endOfTurn } from '../timers.ts';
 import type { Headers } from './call-support.ts';
 import { fragment, fragmentInSlices } from './fragments.ts';
@@ -12,11 +12,9 @@ type EventsMessage = Extract<WatchMessage, { readonly kind: 'events' }>;
 
 const BLANK: pb.WatchResponse = pb.WatchResponse.create();
 const NOTHING: Uint8Array = Buffer.alloc(0);
-const writer = new Writer();
 
 function encoded(fields: Partial<pb.WatchResponse>): Uint8Array {
-  pb.WatchResponse.write(writer, { ...BLANK, ...fields });
-  return writer.finish();
+  return encode(pb.WatchResponse, { ...BLANK, ...fields });
 }
 
 /**
@@ -42,23 +40,18 @@ class EventsResponse implements pb.WatchResponse {
     this.fragment = isFragment;
   }
 
-  write(to: Writer): void {
+  cachedParts(): readonly Uint8Array[] | undefined {
     if (this.#tail.length === 0) {
-      // Most events have a single watcher, so cache the encoding only from the second write on.
+      // Most events have a single watcher, so cache the encoding only from the second send on.
       if (!this.#isShared) {
         this.#isShared = true;
-        pb.WatchResponse.write(to, this);
-        return;
+        return undefined;
       }
       this.#head = encoded({ header: this.header });
       this.#tail = encoded({ fragment: this.fragment, events: this.events });
     }
-    to.raw(this.#tail);
-    if (this.watchId !== 0) {
-      to.varint(this.watchId);
-      to.byte(WATCH_ID_TAG);
-    }
-    to.raw(this.#head);
+    const id = this.watchId === 0 ? NOTHING : written((to) => writeNumber(to.uint32(WATCH_ID_TAG), this.watchId));
+    return [this.#head, id, this.#tail];
   }
 }
 
@@ -68,15 +61,8 @@ const WATCH_ID_TAG: number = pb.WatchResponse.fields.find(({ name }) => name ===
  * The `WatchResponse` codec, with a fast path that reuses the encoding of an `EventsResponse`. The bytes are identical.
  */
 export const WatchResponseType: MessageType<pb.WatchResponse> = {
-  name: pb.WatchResponse.name,
-  fields: pb.WatchResponse.fields,
-  create: () => pb.WatchResponse.create(),
-  decode: (bytes, start, end) => pb.WatchResponse.decode(bytes, start, end),
-  readInto: (reader, target) => pb.WatchResponse.readInto(reader, target),
-  write(to, response) {
-    if (response instanceof EventsResponse) response.write(to);
-    else pb.WatchResponse.write(to, response);
-  },
+  ...pb.WatchResponse,
+  cachedParts: (response) => (response instanceof EventsResponse ? response.cachedParts() : undefined),
 };
 
 /** A batch with more events or bytes than this is converted and encoded in slices. */

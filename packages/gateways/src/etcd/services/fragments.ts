@@ -1,5 +1,5 @@
 import { Event, type WatchResponse } from '../messages/watch.ts';
-import { Writer } from '../protobuf/writer.ts';
+import { encode } from '../protobuf/message.ts';
 
 /**
  * etcd's request size limit plus overhead. Responses of this size or more are split if the watcher enabled `fragment`.
@@ -10,17 +10,12 @@ const FRAGMENT_BYTES: number = 2 * 1024 * 1024;
 const EVENT_OVERHEAD_BYTES = 6;
 const RESPONSE_OVERHEAD_BYTES = 64;
 
-const writer = new Writer();
-
 /** The number of bytes that are measured between yields. Small events count as `EVENT_WORK_BYTES`. */
 const SLICE_BYTES = 1024 * 1024;
 const EVENT_WORK_BYTES = 256;
 
 function sizeOf(event: Event): number {
-  Event.write(writer, event);
-  const size = writer.written;
-  writer.discard();
-  return size + EVENT_OVERHEAD_BYTES;
+  return encode(Event, event).length + EVENT_OVERHEAD_BYTES;
 }
 
 /**

@@ -10,7 +10,7 @@ import {
 import type { Method, UnaryMethod } from '../grpc/method.ts';
 import * as pb from '../messages/kv.ts';
 import type { MessageType } from '../protobuf/message.ts';
-import { Reader, TooManyMessagesError } from '../protobuf/reader.ts';
+import { TooManyMessagesError } from '../protobuf/reader.ts';
 import { safe, toCoreDeleteRange, toCorePut, toCoreRange, toCoreTxn } from '../translate/requests.ts';
 import { fromCoreDeleteRange, fromCorePut, fromCoreRange, fromCoreTxn } from '../translate/responses.ts';
 import { callOptions, type Headers } from './call-support.ts';
@@ -23,16 +23,10 @@ const TXN_MESSAGES_MAX = 2 * 16_384;
 
 /** Decodes a transaction, and stops early if the core would refuse it for its number of operations. */
 const BoundedTxnRequest: MessageType<pb.TxnRequest> = {
-  name: pb.TxnRequest.name,
-  fields: pb.TxnRequest.fields,
-  create: () => pb.TxnRequest.create(),
-  readInto: (reader, target) => pb.TxnRequest.readInto(reader, target),
-  write: (writer, request) => pb.TxnRequest.write(writer, request),
-  decode(bytes, start, end) {
-    const reader = new Reader(bytes, start, end);
-    reader.messagesLeft = TXN_MESSAGES_MAX;
+  ...pb.TxnRequest,
+  decode(bytes) {
     try {
-      return pb.TxnRequest.readInto(reader, pb.TxnRequest.create());
+      return pb.TxnRequest.decode(bytes, TXN_MESSAGES_MAX);
     } catch (error) {
       throw error instanceof TooManyMessagesError ? coreError('too-many-operations') : error;
     }

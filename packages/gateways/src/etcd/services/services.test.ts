@@ -1,7 +1,7 @@
 import { CoreError, leaseIdOf, type MemberStatus } from '@quorate/cluster/core';
+import * as client from '@quorate-private/bench/etcd-client';
+import { GrpcClient } from '@quorate-private/bench/etcd-client';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import * as client from '../client/index.ts';
-import { GrpcClient } from '../client/index.ts';
 import type { ServerStream, StreamMethod } from '../grpc/method.ts';
 import { ETCD_VERSION, type EtcdGateway, startEtcdGateway } from '../index.ts';
 import type { LeaseId } from '../messages/lease.ts';

@@ -1,10 +1,10 @@
 import type { Core, WatchEvent, WatchMessage } from '@quorate/cluster/core';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { frame } from '../grpc/call.ts';
 import type { ServerStream, StreamListener, StreamMethod } from '../grpc/method.ts';
 import { WatchCreateRequest, WatchRequest, WatchResponse } from '../messages/watch.ts';
 import type { MessageType } from '../protobuf/message.ts';
-import { Writer } from '../protobuf/writer.ts';
 import { Headers } from './call-support.ts';
 import { fragment } from './fragments.ts';
 import { watchService } from './watch.ts';
@@ -12,10 +12,8 @@ import { fromCoreEvent } from './watcher.ts';
 
 type Events = Extract<WatchMessage, { readonly kind: 'events' }>;
 
-const writer = new Writer();
 function hexOf(type: MessageType<WatchResponse>, response: WatchResponse): string {
-  type.write(writer, response);
-  const bytes = writer.finish();
+  const bytes = frame(type, response);
   // Compare large messages by their length and both ends only.
   return `${bytes.length} ${bytes.toString('hex', 0, 200)} ${bytes.toString('hex', Math.max(0, bytes.length - 200))}`;
 }

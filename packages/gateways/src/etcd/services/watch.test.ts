@@ -1,6 +1,6 @@
 import type { WatchEvent } from '@quorate/cluster/core';
+import { type ClientStream, GrpcClient, WATCH } from '@quorate-private/bench/etcd-client';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { type ClientStream, GrpcClient, WATCH } from '../client/index.ts';
 import { type EtcdGateway, startEtcdGateway } from '../index.ts';
 import type { WatchCreateRequest, WatchRequest, WatchResponse } from '../messages/watch.ts';
 import { WatchCreateRequest as CreateType } from '../messages/watch.ts';

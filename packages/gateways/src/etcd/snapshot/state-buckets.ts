@@ -4,8 +4,7 @@ import type { BoltBucket } from '../bolt/file-writer.ts';
 import { peerUrlOf } from '../peer-url.ts';
 import { int64 } from '../protobuf/fields.ts';
 import { leaseId } from '../protobuf/ids.ts';
-import { type MessageType, message } from '../protobuf/message.ts';
-import { Writer } from '../protobuf/writer.ts';
+import { encode, type MessageType, message } from '../protobuf/message.ts';
 import { STORED_VERSION } from '../version.ts';
 import { bucketOf, type Entry } from './bucket-of.ts';
 import type { History } from './history.ts';
@@ -70,12 +69,10 @@ function metaEntries({ appliedIndex, compactRevision }: StateView): Entry[] {
 }
 
 function leaseEntries({ leases }: StateView): Entry[] {
-  const writer = new Writer();
   return leases.map(({ id, ttlSeconds }) => {
     const key = Buffer.alloc(8);
     key.writeBigUInt64BE(exactLeaseId(id));
-    StoredLease.write(writer, { id, ttl: ttlSeconds, remainingTtl: 0 });
-    return [key, writer.finish()];
+    return [key, encode(StoredLease, { id, ttl: ttlSeconds, remainingTtl: 0 })];
   });
 }
 

@@ -1,12 +1,27 @@
-import { leaseIdOf } from '@quorate/cluster/core';
+import { exactLeaseId, leaseIdOf } from '@quorate/cluster/core';
 import type { ForeignVersion } from '@quorate/cluster/core/machine';
 import { damaged } from '../bolt/errors.ts';
 import type { StoredItem } from '../bolt/file-reader.ts';
-import { ProtobufError, Reader } from '../protobuf/reader.ts';
+import { bytes, int64, integerType, spec } from '../protobuf/fields.ts';
+import { message } from '../protobuf/message.ts';
+import { ProtobufError } from '../protobuf/reader.ts';
 import { placeIn, REVISION_BYTES, TOMBSTONE_BYTES, TOMBSTONE_MARK } from './revision-bytes.ts';
 
-const EMPTY: Uint8Array = new Uint8Array(0);
-const LEASE_FIELD = 6;
+/** etcd accepts negative lease ids, whose sign bit is dropped here. */
+const STORED_LEASE = integerType({
+  kind: 'int',
+  read: (reader) => leaseIdOf(BigInt.asUintN(63, BigInt(reader.uint64()))),
+  writeValue: (writer, id) => writer.int64(exactLeaseId(id)),
+});
+
+type StoredKeyValue = Pick<ForeignVersion, 'key' | 'createRevision' | 'version' | 'value' | 'lease'>;
+const StoredKeyValue = message<StoredKeyValue>('KeyValue', {
+  key: bytes(1),
+  createRevision: int64(2),
+  version: int64(4),
+  value: bytes(5),
+  lease: spec(6, STORED_LEASE),
+});
 
 /** Returns the revision encoded in the key of an item of etcd's `key` bucket. */
 export function revisionOf({ key, page }: StoredItem): number {
@@ -28,10 +43,10 @@ export const isTombstone = ({ key }: StoredItem): boolean => key.length === TOMB
 /** Decodes an item of the `key` bucket. For a tombstone, only the key and the revision are meaningful. */
 export function readVersion(item: StoredItem): ForeignVersion {
   const revision = revisionOf(item);
-  const version = { key: EMPTY, value: EMPTY, revision, createRevision: 0, version: 0, lease: 0, place: placeOf(item) };
+  const place = placeOf(item);
+  let version: ForeignVersion;
   try {
-    const reader = new Reader(item.value);
-    while (reader.pos < reader.end) readField(reader, reader.tag(), version);
+    version = { ...StoredKeyValue.decode(item.value), revision, place };
   } catch (error) {
     if (!(error instanceof ProtobufError)) throw error;
     throw damaged(item.page, `revision ${revision} cannot be read: ${error.message}`);
@@ -45,28 +60,4 @@ export function readVersion(item: StoredItem): ForeignVersion {
       `revision ${revision} has an impossible version (${count}) or creation revision (${createRevision})`,
     );
   return version;
-}
-
-type Draft = { -readonly [K in keyof ForeignVersion]: ForeignVersion[K] };
-
-function readField(reader: Reader, tag: number, draft: Draft): void {
-  switch (tag) {
-    case 0x0a:
-      draft.key = reader.bytes();
-      return;
-    case 0x10:
-      draft.createRevision = reader.int64();
-      return;
-    case 0x20:
-      draft.version = reader.int64();
-      return;
-    case 0x2a:
-      draft.value = reader.bytes();
-      return;
-    case LEASE_FIELD * 8:
-      draft.lease = leaseIdOf(BigInt.asUintN(63, reader.uint64Exact()));
-      return;
-    default:
-      reader.skip(tag);
-  }
 }

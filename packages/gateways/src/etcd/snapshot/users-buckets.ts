@@ -7,9 +7,8 @@ import type { BoltFileReader, StoredItem } from '../bolt/file-reader.ts';
 import type { BoltBucket } from '../bolt/file-writer.ts';
 import { Permission, UserAddOptions } from '../messages/auth.ts';
 import { bytes, embedded, repeated, stringList } from '../protobuf/fields.ts';
-import { type MessageType, message } from '../protobuf/message.ts';
+import { encode, type MessageType, message } from '../protobuf/message.ts';
 import { ProtobufError } from '../protobuf/reader.ts';
-import { Writer } from '../protobuf/writer.ts';
 import { permissionFrom, toPermission } from '../translate/permissions.ts';
 import { bucketOf, type Entry } from './bucket-of.ts';
 import { writeUint64 } from './revision-bytes.ts';
@@ -37,11 +36,9 @@ const RoleRecord: MessageType<RoleRecord> = message('Role', {
 });
 
 export function usersBuckets({ enabled, authRevision, users, roles }: StoredUsers): readonly BoltBucket[] {
-  const writer = new Writer();
   const entry = <T>(name: string, type: MessageType<T>, record: (name: Uint8Array) => T): Entry => {
     const key = Buffer.from(name);
-    type.write(writer, record(key));
-    return [key, writer.finish()];
+    return [key, encode(type, record(key))];
   };
   const revision = Buffer.alloc(8);
   writeUint64(revision, 0, authRevision);

@@ -1,15 +1,15 @@
 /**
  * etcd's methods, for `GrpcClient`. Requests need every field, so build them as `{ ...METHOD.request.create(), … }`.
  */
-import * as cluster from '../messages/cluster.ts';
-import * as election from '../messages/election.ts';
-import * as health from '../messages/health.ts';
-import * as kv from '../messages/kv.ts';
-import * as lease from '../messages/lease.ts';
-import * as lock from '../messages/lock.ts';
-import * as maintenance from '../messages/maintenance.ts';
-import * as watch from '../messages/watch.ts';
-import type { MessageType } from '../protobuf/message.ts';
+import type { MessageType } from '@quorate/gateways/etcd/grpc';
+import * as cluster from '@quorate/gateways/etcd/messages/cluster';
+import * as election from '@quorate/gateways/etcd/messages/election';
+import * as health from '@quorate/gateways/etcd/messages/health';
+import * as kv from '@quorate/gateways/etcd/messages/kv';
+import * as lease from '@quorate/gateways/etcd/messages/lease';
+import * as lock from '@quorate/gateways/etcd/messages/lock';
+import * as maintenance from '@quorate/gateways/etcd/messages/maintenance';
+import * as watch from '@quorate/gateways/etcd/messages/watch';
 import type { MethodRef } from './grpc-client.ts';
 
 function method<Q, A>(path: string, request: MessageType<Q>, response: MessageType<A>): MethodRef<Q, A> {
