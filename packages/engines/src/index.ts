@@ -128,6 +128,7 @@ export type { WorkflowRuns } from './features/workflow/runs.ts';
 export type {
   WorkflowAttempt,
   WorkflowAttemptOptions,
+  WorkflowCallOptions,
   WorkflowChildOptions,
   WorkflowFunction,
   WorkflowReceiveOptions,

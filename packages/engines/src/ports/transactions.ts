@@ -48,6 +48,8 @@ export interface Transactions<Tx> {
    * rejects with the same error.
    */
   run<T>(work: TransactionWork<Tx, T>): Promise<T>;
+  /** Recognises the driver's errors for a conflict between transactions, and for a server that is full or gone. */
+  faultOf?(error: unknown): 'conflict' | 'outage' | undefined;
   /** Locks `name` until the transaction ends. Never waits: returns false if another transaction has it. */
   claim(tx: Tx, name: string): Promise<boolean>;
   /**

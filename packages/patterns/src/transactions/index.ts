@@ -1,3 +1,4 @@
+export type { WorkflowDefect, WorkflowEffect, WorkflowProgress } from '../workflow/effects.ts';
 export {
   describeWorkflowCall,
   type WorkflowCall,
@@ -10,7 +11,7 @@ export {
   type WorkflowOutcome,
   workflowCallKey,
 } from '../workflow/journal.ts';
-export { type WorkflowEffect, type WorkflowProgress, WorkflowReplay } from '../workflow/replay.ts';
+export { WorkflowReplay } from '../workflow/replay.ts';
 export {
   CommitCoordinator,
   type CommitCoordinatorEffect,

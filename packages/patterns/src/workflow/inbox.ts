@@ -1,69 +1,122 @@
 /** Pairs the messages of a workflow run with the calls that wait for them. Each message ends at most one call. */
+import type { Call } from './call.ts';
 import { type WorkflowCallId, type WorkflowMessage, workflowCallKey } from './journal.ts';
+import { SortedList } from './sorted-list.ts';
 
-type Addressed<E> = Exclude<WorkflowMessage<E>, { kind: 'cancel' }>;
-
-interface Receiver {
-  readonly id: WorkflowCallId;
+/** A message with its place in the inbox. */
+export interface Letter<E, Kind = 'signal' | 'result'> {
+  readonly message: WorkflowMessage<E> & { readonly kind: Kind };
+  readonly position: number;
+  /** When it was sent, but no earlier than its predecessors, so that a sender's clock cannot reorder messages. */
+  readonly orderMs: number;
 }
+
+interface Topic<E> {
+  readonly letters: SortedList<Letter<E>>;
+  readonly receivers: SortedList<Call<E>>;
+}
+
+type Ordered = Pick<Letter<unknown>, 'orderMs' | 'position'>;
+
+export const compareLetters = (a: Ordered, b: Ordered): number => a.orderMs - b.orderMs || a.position - b.position;
+const compareCalls = <E>(a: Call<E>, b: Call<E>): number => a.sequence - b.sequence;
 
 /** Any receive with a signal's name can take it. A result is for one child call. */
 const topicOf = (id: WorkflowCallId): string => (id.type === 'receive' ? `signal ${id.name}` : workflowCallKey(id));
+const addressOf = <E>({ message }: Letter<E>): string =>
+  topicOf(message.kind === 'result' ? message.call : { type: 'receive', name: message.name });
 
-export class WorkflowInbox<E, R extends Receiver> {
+export class WorkflowInbox<E> {
   /** The first request to cancel the run. */
-  cancellation: { readonly error: E } | undefined;
+  cancellation: Letter<E, 'cancel'> | undefined;
+  /** The number of calls that are listening. */
+  listeners = 0;
   #length = 0;
+  #latestMs: number = Number.NEGATIVE_INFINITY;
   readonly #ids = new Set<string>();
-  /** By position, in order. */
-  readonly #unread = new Map<number, { readonly topic: string; readonly message: Addressed<E> }>();
-  /** The positions that the journal mentions. A journal may be replayed before its inbox has been read. */
+  /** By position. */
+  readonly #unread = new Map<number, Letter<E>>();
+  readonly #defects = new Map<number, Letter<E, 'defect'>>();
+  /** The positions that the journal has mentioned before the inbox was read that far. */
   readonly #consumed = new Set<number>();
-  /** By topic, in the order of the calls. Invariant: no set is empty. */
-  readonly #receivers = new Map<string, Set<R>>();
+  readonly #topics = new Map<string, Topic<E>>();
+  readonly #signals = new SortedList<Letter<E>>(compareLetters);
+  /** The first letter of each topic that has a receiver. */
+  readonly #ready = new SortedList<Letter<E>>(compareLetters);
+
+  /** The earliest message for which a call is listening. */
+  get next(): Letter<E> | undefined {
+    return this.#ready.first;
+  }
+
+  /** The earliest signal that has not been received. */
+  get firstSignal(): Letter<E> | undefined {
+    return this.#signals.first;
+  }
+
+  /** The earliest report of a defect that has not stopped the run yet. */
+  get defect(): Letter<E, 'defect'> | undefined {
+    return this.#defects.size === 0 ? undefined : this.#defects.values().next().value;
+  }
 
   add(message: WorkflowMessage<E>): void {
     const position = this.#length++;
+    const isConsumed = this.#consumed.delete(position);
     if (this.#ids.has(message.id)) return;
     this.#ids.add(message.id);
-    if (message.kind === 'cancel') this.cancellation ??= message;
-    else if (!this.#consumed.has(position)) {
-      const call = message.kind === 'result' ? message.call : ({ type: 'receive', name: message.name } as const);
-      this.#unread.set(position, { topic: topicOf(call), message });
+    const isTransactional = message.kind === 'signal' && message.isTransactional === true;
+    if (!isTransactional) this.#latestMs = Math.max(this.#latestMs, message.atMs);
+    const orderMs = isTransactional ? message.atMs : this.#latestMs;
+    if (isConsumed) return;
+    if (message.kind === 'cancel') this.cancellation ??= { message, position, orderMs };
+    else if (message.kind === 'defect') this.#defects.set(position, { message, position, orderMs });
+    else {
+      const letter = { message, position, orderMs };
+      this.#unread.set(position, letter);
+      if (message.kind === 'signal') this.#signals.add(letter);
+      this.#change(addressOf(letter), ({ letters }) => letters.add(letter));
     }
   }
 
   consume(position: number): void {
-    this.#consumed.add(position);
+    if (position >= this.#length) this.#consumed.add(position);
+    this.#defects.delete(position);
+    const letter = this.#unread.get(position);
+    if (letter === undefined) return;
     this.#unread.delete(position);
+    this.#signals.delete(letter);
+    this.#change(addressOf(letter), ({ letters }) => letters.delete(letter));
   }
 
-  listen(receiver: R): void {
-    const topic = topicOf(receiver.id);
-    this.#receivers.set(topic, (this.#receivers.get(topic) ?? new Set<R>()).add(receiver));
+  /** Consumes the {@link next} message, and returns the oldest call that was listening for it. */
+  take(letter: Letter<E>): Call<E> {
+    const call = this.#topics.get(addressOf(letter))!.receivers.first!;
+    this.listen(call, false);
+    this.consume(letter.position);
+    return call;
   }
 
-  forget(receiver: R): void {
-    const topic = topicOf(receiver.id);
-    const receivers = this.#receivers.get(topic);
-    if (receivers?.delete(receiver) === true && receivers.size === 0) this.#receivers.delete(topic);
+  listen(call: Call<E>, isListening: boolean): void {
+    this.#change(topicOf(call.id), ({ receivers }) => {
+      if (isListening ? receivers.add(call) : receivers.delete(call)) this.listeners += isListening ? 1 : -1;
+    });
   }
 
-  /** Returns the receiver that would get the next message for `id`. */
-  firstFor(id: WorkflowCallId): R | undefined {
-    const [receiver] = this.#receivers.get(topicOf(id)) ?? [];
-    return receiver;
+  /** Returns the call that would get the next signal with this name. */
+  receiverOf(name: string): Call<E> | undefined {
+    return this.#topics.get(topicOf({ type: 'receive', name }))?.receivers.first;
   }
 
-  /** Consumes messages in their order, each for the oldest receiver of its topic, provided that it `isReady`. */
-  *match(isReady: (receiver: R, sentAtMs: number) => boolean): Generator<readonly [R, Addressed<E>, number]> {
-    for (const [position, { topic, message }] of this.#unread) {
-      if (this.#receivers.size === 0) return;
-      const [receiver] = this.#receivers.get(topic) ?? [];
-      if (receiver === undefined || !isReady(receiver, message.atMs)) continue;
-      this.forget(receiver);
-      this.consume(position);
-      yield [receiver, message, position];
-    }
+  #change(name: string, change: (topic: Topic<E>) => void): void {
+    const topic: Topic<E> = this.#topics.get(name) ?? {
+      letters: new SortedList<Letter<E>>(compareLetters),
+      receivers: new SortedList(compareCalls<E>),
+    };
+    const { letters, receivers } = topic;
+    if (letters.first !== undefined) this.#ready.delete(letters.first);
+    change(topic);
+    if (letters.first !== undefined && receivers.first !== undefined) this.#ready.add(letters.first);
+    if (letters.first === undefined && receivers.first === undefined) this.#topics.delete(name);
+    else this.#topics.set(name, topic);
   }
 }

@@ -24,6 +24,10 @@ export interface WorkflowCall {
   readonly workflow?: string | undefined;
   /** Whether the call has a compensation. */
   readonly compensates?: boolean | undefined;
+  /** Whether the call goes ahead after the run has been cancelled, or its function has ended. */
+  readonly isCleanup?: boolean | undefined;
+  /** Whether it comes from a part of the function that has been cancelled, so that it must be rejected. */
+  readonly isCancelled?: boolean | undefined;
 }
 
 /** How a call, a function or a run has ended. */
@@ -40,7 +44,15 @@ export type WorkflowCallEvent<E = unknown> =
   /** An attempt is taking long. This is optional, and only informs people. */
   | { readonly kind: 'running' }
   /** An attempt has failed. Without `untilMs`, the run is stuck, and the call gets new attempts when it is resumed. */
-  | { readonly kind: 'retry'; readonly error: E; readonly untilMs?: number | undefined };
+  | {
+      readonly kind: 'retry';
+      readonly error: E;
+      readonly untilMs?: number | undefined;
+      /** The attempt does not count, because the failure says nothing about the call itself. */
+      readonly isDeferred?: boolean | undefined;
+    }
+  /** The call was cancelled, and has ended without a result. `error` is that of its last attempt, or of its child. */
+  | { readonly kind: 'abandoned'; readonly error?: E; readonly isRefused?: boolean | undefined };
 
 /** An entry of the journal that concerns one call. */
 export type WorkflowCallEntry<E = unknown> = WorkflowCallEvent<E> & {
@@ -52,16 +64,31 @@ export type WorkflowCallEntry<E = unknown> = WorkflowCallEvent<E> & {
   readonly message?: number | undefined;
 };
 
-/** An entry of the journal. With `cancelled` a cancellation takes effect, and with `aborted` compensation begins. */
+/** An entry of the journal. */
 export type WorkflowEntry<E = unknown> =
   | WorkflowCallEntry<E>
-  | { readonly kind: 'cancelled' | 'aborted'; readonly error: E; readonly atMs: number };
+  /** With `cancelling` a cancellation takes effect. With `aborted` the function has ended, and will be compensated. */
+  | { readonly kind: 'cancelling' | 'aborted'; readonly error: E; readonly atMs: number }
+  /** A cancellation in the first format. It rejects all calls together, and lets the function run further steps. */
+  | { readonly kind: 'cancelled'; readonly error: E; readonly atMs: number }
+  /** The function has returned while some of its calls had not ended. */
+  | { readonly kind: 'returned'; readonly atMs: number }
+  /** The `defect` message at this position of the inbox has stopped the run. */
+  | { readonly kind: 'stuck'; readonly message: number; readonly atMs: number };
 
 /** A message in the inbox. Senders may repeat it: only the first message with an `id` counts. */
 export type WorkflowMessage<E = unknown> = { readonly id: string; readonly atMs: number } & (
-  | { readonly kind: 'signal'; readonly name: string; readonly value?: unknown }
+  | {
+      readonly kind: 'signal';
+      readonly name: string;
+      readonly value?: unknown;
+      /** It reached the inbox only after a commit, so `atMs` gives its place among the others. */
+      readonly isTransactional?: boolean | undefined;
+    }
   | { readonly kind: 'result'; readonly call: WorkflowCallId; readonly outcome: WorkflowOutcome<E> }
   | { readonly kind: 'cancel'; readonly error: E }
+  /** The function has misbehaved while the run was waiting. */
+  | { readonly kind: 'defect'; readonly error: E; readonly why: string }
 );
 
 /** Returns a string that is equal for two ids exactly if they identify the same call. */

@@ -1,10 +1,11 @@
 import { expect, test } from 'vitest';
 import { SeededRandom } from '../testing/random.fixture.ts';
-import type { WorkflowCall, WorkflowCallId, WorkflowEntry, WorkflowMessage } from './journal.ts';
-import { type WorkflowEffect, type WorkflowProgress, WorkflowReplay } from './replay.ts';
+import type { WorkflowEffect, WorkflowProgress } from './effects.ts';
+import type { WorkflowCall, WorkflowCallEntry, WorkflowCallId, WorkflowEntry, WorkflowMessage } from './journal.ts';
+import { WorkflowReplay } from './replay.ts';
 
 const step = (name: string, compensates = false): WorkflowCall => ({ type: 'step', name, compensates });
-const done = (call: WorkflowCallId, value?: unknown): WorkflowEntry => ({ kind: 'done', call, value, atMs: 0 });
+const done = (call: WorkflowCallId, value?: unknown): WorkflowCallEntry => ({ kind: 'done', call, value, atMs: 0 });
 const signal = (id: string, name: string): WorkflowMessage => ({ kind: 'signal', id, name, value: id, atMs: 0 });
 const CANCEL: WorkflowMessage = { kind: 'cancel', id: 'cancel', error: 'cancelled', atMs: 0 };
 
@@ -43,7 +44,7 @@ class Run {
 test('a step is delivered only after its entry is durable', () => {
   const run = new Run();
   const call = run.kernel.call(step('a'));
-  expect(run.advance()).toEqual([{ kind: 'run', call, attempt: 1 }]);
+  expect(run.advance()).toEqual([{ kind: 'run', call, attempt: 1, deferredMs: 0 }]);
   expect(run.rest().kind).toBe('busy');
   run.append(done(call, 7));
   expect(run.advance()).toMatchObject([{ kind: 'deliver', call, outcome: { value: 7 } }]);
@@ -161,18 +162,65 @@ test('a failed attempt is repeated after its delay, with the next number', () =>
   run.kernel.call(step('a'));
   expect(run.rest()).toEqual({ kind: 'waiting', untilMs: 10 });
   run.kernel.received([], 10);
-  expect(run.advance(10)).toEqual([{ kind: 'run', call, attempt: 2 }]);
+  expect(run.advance(10)).toEqual([{ kind: 'run', call, attempt: 2, deferredMs: 0 }]);
 });
 
-test('a function that has returned leaves its waits behind, but not its steps', () => {
+test('an attempt that does not count keeps its number, and adds to the time waited', () => {
+  const call = { type: 'step', name: 'a' } as const;
+  const run = new Run([{ kind: 'retry', call, error: 'x', untilMs: 10, atMs: 3, isDeferred: true }]);
+  run.kernel.call(step('a'));
+  run.kernel.received([], 10);
+  expect(run.advance(10)).toEqual([{ kind: 'run', call, attempt: 1, deferredMs: 7 }]);
+});
+
+test('messages, timers and attempts are recorded in the order of their times', () => {
   const run = new Run();
-  run.kernel.call({ type: 'sleep', name: 's', waitMs: 100 });
-  run.rest();
+  const call = run.kernel.call(step('attempt'));
+  run.kernel.call({ type: 'sleep', name: 'timer', waitMs: 20 });
+  for (const name of ['late', 'early', 'committed']) run.kernel.call({ type: 'receive', name });
+  run.advance();
+  run.kernel.attempted({ ...done(call), atMs: 30 });
+  expect(run.rest(50)).toEqual({ kind: 'busy', untilMs: 20 });
+  const committed = { ...signal('3', 'committed'), atMs: 5, isTransactional: true };
+  run.kernel.received([{ ...signal('1', 'early'), atMs: 10 }, { ...signal('2', 'late'), atMs: 40 }, committed], 50);
+  const order = ['committed', 'early', 'timer', 'attempt', 'late'];
+  expect(order.map(() => run.advance(50)[0])).toMatchObject(order.map((name) => ({ call: { name } })));
+});
+
+test('the clock of a sender does not reorder signals', () => {
+  const run = new Run();
+  run.kernel.received([{ ...signal('1', 'r'), atMs: 9 }, signal('2', 'r')], 10);
+  run.kernel.call({ type: 'receive', name: 'r' });
+  expect(run.advance()).toMatchObject([{ outcome: { value: '1' } }]);
+});
+
+test('results that are ready together share a write, and a signal never does', () => {
+  const run = new Run();
+  const calls = [...'abc'].map((name) => run.kernel.call(step(name)));
+  for (const name of 'xy') run.kernel.call({ type: 'receive', name });
+  run.advance();
+  for (const call of calls) run.kernel.attempted(done(call));
+  run.kernel.received([signal('1', 'x'), signal('2', 'y')], 0);
+  const sizes: number[] = [];
+  for (let progress = run.kernel.next(0); progress.kind === 'effects'; progress = run.kernel.next(0)) {
+    const entries = progress.effects.flatMap((effect) => (effect.kind === 'record' ? effect.entry : []));
+    run.append(...entries);
+    if (entries.length > 0) sizes.push(entries.length);
+  }
+  expect(sizes).toEqual([1, 1, 3]);
+});
+
+test('a function that has returned cancels its calls, and waits for a running step', () => {
+  const run = new Run();
+  const sleep = run.kernel.call({ type: 'sleep', name: 's', waitMs: 100 });
   const call = run.kernel.call(step('a'));
+  run.advance();
   run.kernel.ended({ kind: 'done' });
-  expect(run.advance()).toMatchObject([{ kind: 'run' }]);
+  expect(run.advance()).toMatchObject([{ kind: 'interrupt', call, isDetached: false }]);
+  expect(run.advance()).toMatchObject([{ kind: 'reject', call: sleep }]);
   expect(run.rest()).toEqual({ kind: 'busy', untilMs: undefined });
-  run.append(done(call));
+  run.kernel.attempted(done(call));
+  expect(run.advance()).toMatchObject([{ kind: 'deliver', call }]);
   expect(run.rest().kind).toBe('finished');
 });
 
@@ -183,11 +231,13 @@ test('compensation waits for running steps, goes in reverse order, and skips ref
   run.append({ kind: 'failed', call: b!, error: 'no', isRefused: true, atMs: 0 });
   run.advance();
   run.kernel.ended({ kind: 'failed', error: 'no' });
+  expect(run.advance().map(({ kind }) => kind)).toEqual(['interrupt', 'interrupt']);
   expect(run.rest().kind).toBe('busy');
   run.append(done(a!, 'A'), { kind: 'retry', call: c!, error: 'x', untilMs: 5, atMs: 0 });
-  expect(run.advance()).toEqual([{ kind: 'run', call: { type: 'compensation', name: 'c' }, attempt: 1 }]);
+  expect([run.advance(), run.advance()]).toMatchObject([[{ kind: 'deliver' }], [{ kind: 'reject', call: c }]]);
+  expect(run.advance()).toMatchObject([{ kind: 'run', call: { type: 'compensation', name: 'c' } }]);
   run.append(done({ type: 'compensation', name: 'c' }));
-  expect(run.advance()).toEqual([{ kind: 'run', call: { type: 'compensation', name: 'a' }, attempt: 1, result: 'A' }]);
+  expect(run.advance()).toMatchObject([{ kind: 'run', call: { type: 'compensation', name: 'a' }, result: 'A' }]);
   run.append(done({ type: 'compensation', name: 'a' }));
   expect(run.rest()).toEqual({ kind: 'finished', outcome: { kind: 'failed', error: 'no' }, isCancelled: false });
 });
@@ -196,30 +246,45 @@ test('a compensation that gives up stops the run, and starts over when it is res
   const begin = (run: Run): WorkflowEffect[] => {
     run.kernel.call(step('a', true));
     run.kernel.ended({ kind: 'failed', error: 'x' });
+    expect(run.advance()).toMatchObject([{ kind: 'reject' }]);
     return run.advance();
   };
   const [first, call] = [new Run(), { type: 'compensation', name: 'a' } as const];
   begin(first);
   first.append({ kind: 'retry', call, error: 'down', atMs: 0 });
   expect(first.rest()).toMatchObject({ kind: 'stuck', error: 'down' });
-  expect(begin(new Run(first.journal))).toEqual([{ kind: 'run', call, attempt: 1 }]);
+  expect(begin(new Run(first.journal))).toEqual([{ kind: 'run', call, attempt: 1, deferredMs: 0 }]);
 });
 
-test('a cancellation rejects every call, interrupts steps, and waits for children', () => {
+test('a cancellation interrupts steps, waits for children, and rejects later calls', () => {
   const run = new Run();
   const a = run.kernel.call(step('a'));
   const child = run.kernel.call({ type: 'child', name: 'c', workflow: 'w' });
   run.advance();
   run.append({ kind: 'waiting', call: child, workflow: 'w', atMs: 0 });
   run.kernel.received([CANCEL], 0);
-  expect(run.advance().map(({ kind }) => kind)).toEqual(['deliver', 'interrupt', 'deliver']);
-  // The function catches the error, and tries to wait again.
-  run.kernel.call({ type: 'sleep', name: 's', waitMs: 1 });
-  expect(run.advance()).toEqual([{ kind: 'cancel', call: child, workflow: 'w' }]);
-  run.append(done(a));
+  expect(run.advance().map(({ kind }) => kind)).toEqual(['interrupt', 'cancel']);
+  run.kernel.attempted({ kind: 'abandoned', call: a, atMs: 0 });
+  expect(run.advance()).toEqual([{ kind: 'reject', call: a, error: 'cancelled' }]);
+  const later = run.kernel.call(step('later'));
+  expect(run.advance()).toEqual([{ kind: 'reject', call: later, error: 'cancelled' }]);
+  run.kernel.ended({ kind: 'done' });
   expect(run.rest().kind).toBe('waiting');
   run.kernel.received([{ kind: 'result', id: 'c', call: child, outcome: { kind: 'done' }, atMs: 0 }], 0);
+  run.advance();
   expect(run.rest()).toEqual({ kind: 'finished', outcome: { kind: 'failed', error: 'cancelled' }, isCancelled: true });
+});
+
+test('a cancellation in the first format rejects all calls together, allows steps, and ends at a wait', () => {
+  const run = new Run([{ kind: 'cancelled', error: 'cancelled', atMs: 0 }, done({ type: 'step', name: 'a' })]);
+  for (const name of 'ab') run.kernel.call(step(name));
+  expect(run.advance().map(({ kind }) => kind)).toEqual(['reject', 'reject']);
+  const tidy = run.kernel.call(step('tidy'));
+  expect(run.advance()).toMatchObject([{ kind: 'run', call: tidy }]);
+  run.append(done(tidy));
+  expect(run.advance()).toMatchObject([{ kind: 'deliver', call: tidy }]);
+  run.kernel.call({ type: 'sleep', name: 's', waitMs: 1 });
+  expect(run.rest()).toMatchObject({ kind: 'finished', isCancelled: true });
 });
 
 test('a replay of any prefix of a journal delivers what the first run delivered', () => {
@@ -231,6 +296,7 @@ test('a replay of any prefix of a journal delivers what the first run delivered'
         const own = new SeededRandom(
           [...seen.join()].reduce((hash, char) => (hash * 31 + char.charCodeAt(0)) | 0, seed),
         );
+        if (seen.length > 12) return;
         if (seen.length === 12) run.kernel.ended(own.chance(0.5) ? { kind: 'done' } : { kind: 'failed', error: 'x' });
         for (let count = 1 + own.below(2); count > 0; count--) {
           const type = own.pick(['step', 'sleep', 'receive'] as const);
@@ -245,12 +311,13 @@ test('a replay of any prefix of a journal delivers what the first run delivered'
         for (const effect of progress.kind === 'effects' ? progress.effects : []) {
           if (effect.kind === 'record' && dice !== undefined) run.append(effect.entry);
           if (effect.kind === 'run') running.push(effect.call);
-          if (effect.kind !== 'deliver') continue;
+          if (effect.kind !== 'deliver' && effect.kind !== 'reject') continue;
           seen.push(JSON.stringify(effect));
           react();
         }
         if (dice === undefined) continue;
-        if (running.length > 0 && dice.chance(0.5)) run.append(done(running.splice(dice.below(running.length), 1)[0]!));
+        if (running.length > 0 && dice.chance(0.5))
+          run.kernel.attempted({ ...done(running.splice(dice.below(running.length), 1)[0]!), atMs: now });
         const message = dice.chance(0.05) ? CANCEL : signal(`${now}`, dice.pick(['a', 'b']));
         run.kernel.received(dice.chance(0.3) ? [message] : [], now);
       }

@@ -7,22 +7,23 @@
  *    see the same sequence, and `Promise.race` has the same winner in both.
  * 2. Nothing starts while a durable entry is undelivered. An entry for a call that the function has not made stops the
  *    run, so changed code cannot extend a history that it does not match.
- * 3. Every outcome of a wait is an entry, including a timeout. A timer fires only on an inbox that was read after its
- *    deadline, so a message that was acknowledged in time wins.
+ * 3. Entries follow the order in which their events happened, however late a worker learns of them.
  * 4. When only waits remain, the driver may drop the function. No error is thrown into it, so none can be swallowed.
- * 5. After a failure or a cancellation, running steps and children end first. Then the calls are compensated one at a
- *    time, in reverse order.
+ * 5. A cancellation, and the end of the function, cancel all calls except those that clean up, and reject later ones. A
+ *    cancelled step or child settles only when it has ended.
+ * 6. After a failure or a cancellation, and once all calls have ended, they are compensated in reverse order.
  *
  * The driver must write entries in the order in which it gets them, and must be the journal's only writer.
  */
 import { assert } from '../base/index.ts';
-import { DeadlineHeap } from '../leases/deadline-heap.ts';
-import { WorkflowInbox } from './inbox.ts';
+import { Agenda, type AgendaEvent } from './agenda.ts';
+import { type Call, isWait } from './call.ts';
+import { Calls } from './calls.ts';
+import type { WorkflowDefect, WorkflowEffect, WorkflowProgress } from './effects.ts';
 import {
   describeWorkflowCall,
   type WorkflowCall,
   type WorkflowCallEntry,
-  type WorkflowCallEvent,
   type WorkflowCallId,
   type WorkflowEntry,
   type WorkflowMessage,
@@ -30,113 +31,76 @@ import {
   workflowCallKey,
 } from './journal.ts';
 
-/** What the driver of a {@link WorkflowReplay} must do. */
-export type WorkflowEffect<E = unknown> =
-  /** Resolve or reject the promise of a call. */
-  | { readonly kind: 'deliver'; readonly call: WorkflowCallId; readonly outcome: WorkflowOutcome<E> }
-  /** Append the entry, and pass it to `recorded()`. */
-  | { readonly kind: 'record'; readonly entry: WorkflowEntry<E> }
-  /**
-   * Run one attempt, and append a `done`, `failed` or `retry` entry for it. A compensation gets the `result` of its
-   * call, if that has one. `isAnnounced` is set if the attempt already has a `running` entry.
-   */
-  | {
-      readonly kind: 'run';
-      readonly call: WorkflowCallId;
-      readonly attempt: number;
-      readonly result?: unknown;
-      readonly isAnnounced?: true;
-    }
-  /** Ask a running attempt to stop. It still needs its entry. */
-  | { readonly kind: 'interrupt'; readonly call: WorkflowCallId; readonly error: E }
-  /** Start the child unless it exists, and then append a `waiting` entry for it. */
-  | { readonly kind: 'spawn'; readonly call: WorkflowCallId; readonly workflow: string }
-  /** Cancel the child, if it exists. */
-  | { readonly kind: 'cancel'; readonly call: WorkflowCallId; readonly workflow: string };
-
-/** What a {@link WorkflowReplay} needs next. */
-export type WorkflowProgress<E = unknown> =
-  /** Perform the effects, let the function run until it is blocked, and call `next()` again. */
-  | { readonly kind: 'effects'; readonly effects: readonly WorkflowEffect<E>[] }
-  /**
-   * Call `next()` after another input. At `untilMs`, that must be a fresh read of the inbox. A `waiting` run has
-   * nothing in flight, and may be dropped from memory.
-   */
-  | { readonly kind: 'busy' | 'waiting'; readonly untilMs: number | undefined }
-  | { readonly kind: 'finished'; readonly outcome: WorkflowOutcome<E>; readonly isCancelled: boolean }
-  /** The run cannot continue with this code. `error` is that of a compensation that has used up its attempts. */
-  | { readonly kind: 'stuck'; readonly why: string; readonly error?: E };
-
-interface Call {
-  readonly id: WorkflowCallId;
-  readonly waitMs?: number | undefined;
-  readonly compensates?: boolean | undefined;
-  workflow?: string | undefined;
-  /** `new`: it needs an action. `busy`: an attempt or an entry is in flight. `waiting`: for a time or a message. */
-  phase: 'new' | 'busy' | 'waiting' | 'over';
-  failures: number;
-  /** Set once a cancellation has rejected its promise, or its run has been aborted. It is not started again. */
-  isAbandoned?: boolean;
-  isAnnounced?: boolean;
-  outcome?: WorkflowOutcome<unknown>;
-  timer?: Timer | undefined;
-}
-
-interface Timer {
-  dueAt: number;
-  gone: boolean;
-  readonly call: Call;
-}
-
-const isWait = ({ type }: WorkflowCallId): boolean => type === 'sleep' || type === 'receive';
-
 /** The number of pending calls that the description of a mismatch lists. */
 const SHOWN_MAX = 5;
+/** Cancelled code that has caught this many rejections, one after the other, gets no more. */
+const REJECTIONS_MAX = 10_000;
+
+const FOREIGN_AWAIT = 'awaits something that is not a workflow call';
 
 /**
- * One activation of a workflow run, from the start of its function until it waits or finishes. `E` is the stored form
+ * The state of a workflow run, from the start of its function until it finishes or is dropped. `E` is the stored form
  * of an error. Times are milliseconds on a clock that all processes share.
  */
 export class WorkflowReplay<E = unknown> {
-  readonly #entries: (WorkflowEntry<E> | undefined)[] = [];
-  /** The number of entries that have been applied. */
-  #position = 0;
-  readonly #calls = new Map<string, Call>();
-  readonly #occurrences = new Map<string, number>();
-  /** The calls that are not over, in their order. The next two are those of them in one phase. */
-  readonly #open = new Set<Call>();
-  readonly #new = new Set<Call>();
-  readonly #busy = new Set<Call>();
-  /** Children that must end before compensation begins, and whether this activation has cancelled them. */
-  readonly #abandonedChildren = new Map<Call, boolean>();
-  /** The calls that remain to be compensated. The last goes first. */
-  readonly #toUndo: Call[] = [];
-  readonly #timers = new DeadlineHeap<Timer>();
-  readonly #inbox = new WorkflowInbox<E, Call>();
-  #inboxAsOfMs: number = Number.NEGATIVE_INFINITY;
-  /** How the function has ended. */
+  #entries: WorkflowEntry<E>[] = [];
+  /** The index of the next of those entries to apply, and the number that have been applied in all. */
+  #index = 0;
+  #applied = 0;
+  readonly #agenda = new Agenda<E>();
+  readonly #calls = new Calls<E>(this.#agenda);
+  /** Calls that were cancelled before they were made. They have no entries. */
+  #rejections: WorkflowEffect<E>[] = [];
+  #rejectionRounds = 0;
+  /** When the last step ended. The function cannot have got past that step before a cancellation that is older. */
+  #steppedAtMs: number = Number.NEGATIVE_INFINITY;
+  /** How the function has ended, and why that is a defect. */
   #end: WorkflowOutcome<E> | undefined;
-  #cancelled: { readonly error: E } | undefined;
-  #aborted: { readonly error: E } | undefined;
-  /** Whether a `cancelled` or an `aborted` entry is in flight. Nothing else starts meanwhile. */
-  #isTurning = false;
-  #stuck: (WorkflowProgress<E> & { readonly kind: 'stuck' }) | undefined;
+  #endDefect: WorkflowDefect<E> | undefined;
+  #defect: WorkflowDefect<E> | undefined;
+  /** Set once the function gets no more outcomes. */
+  #isFrozen = false;
+  /** The entry with which a cancellation took effect, and the one that confirms the end of the function. */
+  #cancelled: { readonly kind: string; readonly error: E } | undefined;
+  #closed: { readonly kind: 'returned' } | { readonly kind: 'aborted'; readonly error: E } | undefined;
+  #stuck: WorkflowDefect<E> | undefined;
 
   /** Whether a durable entry has not been applied yet. */
   get isReplaying(): boolean {
-    return this.#position < this.#entries.length;
+    return this.#index < this.#entries.length;
+  }
+
+  /** Whether an attempt has ended whose entry has not been returned by `next()` yet. */
+  get hasAttempts(): boolean {
+    return this.#agenda.hasAttempts;
+  }
+
+  /** Whether a child has been called and has not ended. */
+  get hasChildren(): boolean {
+    return this.#calls.children > 0;
+  }
+
+  /** How the function has ended, if it has. */
+  get end(): WorkflowOutcome<E> | undefined {
+    return this.#end;
   }
 
   /** The children that have been started and have not reported an outcome. */
   get children(): { readonly call: WorkflowCallId; readonly workflow: string }[] {
-    const started = [...this.#open].filter(({ id, phase }) => id.type === 'child' && phase === 'waiting');
+    const started = [...this.#calls.open.values()].filter(
+      ({ id, phase }) => id.type === 'child' && phase === 'waiting',
+    );
     return started.map(({ id, workflow }) => ({ call: id, workflow: workflow! }));
   }
 
-  /** Whether a receive is already waiting for the signal `name`, and would take it before a new one. */
+  /** Whether a call has been made and has not ended. */
+  isOpen(id: WorkflowCallId): boolean {
+    return this.#calls.get(id) !== undefined;
+  }
+
+  /** Whether a receive has begun to wait for the signal `name`, and would take it before a new one. */
   isReceiving(name: string): boolean {
-    const call = this.#inbox.firstFor({ type: 'receive', name });
-    return call?.phase === 'waiting' && this.#isWanted(call);
+    return this.#agenda.inbox.receiverOf(name)?.phase === 'waiting';
   }
 
   /** Adds durable entries: first those of earlier activations, then each one as it is written. */
@@ -147,148 +111,216 @@ export class WorkflowReplay<E = unknown> {
   /** Adds the next messages of the inbox, if any. It had no others at `asOfMs`. */
   received(messages: readonly WorkflowMessage<E>[], asOfMs: number): void {
     assert(!Number.isNaN(asOfMs), 'asOfMs must be a number');
-    for (const message of messages) this.#inbox.add(message);
-    this.#inboxAsOfMs = Math.max(this.#inboxAsOfMs, asOfMs);
+    for (const message of messages) this.#agenda.inbox.add(message);
+    this.#agenda.asOfMs = Math.max(this.#agenda.asOfMs, asOfMs);
   }
 
-  /**
-   * Registers a call of the function, and returns its id. A cancelled function may still run steps, to clean up. It
-   * ends at its next wait or child, so that a loop that catches every error cannot ignore the cancellation.
-   */
-  call({ type, name, waitMs, workflow, compensates }: WorkflowCall): WorkflowCallId {
+  /** Reports the end of an attempt. Its entry comes back in a `record` effect, after those of earlier events. */
+  attempted(entry: WorkflowCallEntry<E>): void {
+    this.#agenda.addAttempt(entry.call, entry.atMs, entry);
+  }
+
+  /** Reports that an attempt wants to append its own entry, as a transaction does. It must await a `commit` effect. */
+  committing(call: WorkflowCallId, atMs: number): void {
+    this.#agenda.addAttempt(call, atMs);
+  }
+
+  /** Registers a call of the function, and returns its id. */
+  call(call: WorkflowCall): WorkflowCallId {
+    const { type, waitMs, isCleanup, isCancelled } = call;
     assert(waitMs === undefined ? type !== 'sleep' : waitMs >= 0, 'waitMs must be a number >= 0');
-    const occurrence = this.#occurrences.get(name) ?? 0;
-    this.#occurrences.set(name, occurrence + 1);
-    const id: WorkflowCallId = occurrence === 0 ? { type, name } : { type, name, occurrence };
-    if (this.#cancelled !== undefined && (isWait(id) || type === 'child')) this.ended({ kind: 'done' });
-    if (this.#end !== undefined) return id;
-    const call = this.#register({ id, waitMs, workflow, compensates, phase: 'new', failures: 0 });
-    if (type === 'receive' || type === 'child') this.#inbox.listen(call);
-    if (compensates === true) this.#toUndo.push(call);
+    const id = this.#calls.nextId(call);
+    const isFirstFormat = this.#cancelled?.kind === 'cancelled';
+    if (isFirstFormat && isCleanup !== true && (isWait(id) || type === 'child')) this.#drop();
+    if (this.#isFrozen) return id;
+    const isOver = this.#end !== undefined || (this.#cancelled !== undefined && !isFirstFormat);
+    if (isCleanup !== true && (isOver || isCancelled === true))
+      this.#rejections.push({ kind: 'reject', call: id, error: this.#cancelled?.error });
+    else this.#calls.add(id, call);
     return id;
   }
 
-  /** Reports that the function has returned or thrown. */
-  ended(outcome: WorkflowOutcome<E>): void {
-    this.#end ??= outcome;
+  /** Cancels one call of the function, unless it has ended. */
+  cancel(id: WorkflowCallId): void {
+    const call = this.#calls.get(id);
+    if (call !== undefined) this.#calls.cancel(call, undefined);
   }
 
-  /** Call this whenever the function is blocked, which is when no promise callback is left to run. */
+  /** Reports whether the function has a use for the outcome of a call. A receive takes a signal only while it has. */
+  setAwaited(id: WorkflowCallId, isAwaited: boolean): void {
+    const call = this.#calls.get(id);
+    if (call === undefined) return;
+    call.isAwaited = isAwaited;
+    this.#calls.review(call);
+  }
+
+  /**
+   * Reports that the function has returned or thrown.
+   *
+   * @param defect Makes the run stuck instead of failing it, unless it is cancelled.
+   */
+  ended(outcome: WorkflowOutcome<E>, defect?: WorkflowDefect<E>): void {
+    if (this.#end !== undefined) return;
+    this.#end = outcome;
+    this.#endDefect = defect;
+    this.#cancelAll();
+  }
+
+  /** Reports that the function cannot continue. The run is stuck, unless it is cancelled afterwards. */
+  broke(defect: WorkflowDefect<E>): void {
+    if (this.#isFrozen) return;
+    this.#defect = defect;
+    this.#isFrozen = true;
+  }
+
+  /**
+   * Call this whenever the function is blocked, which is when no promise callback is left to run, and no entry is being
+   * written.
+   */
   next(nowMs: number): WorkflowProgress<E> {
     assert(Number.isFinite(nowMs), 'nowMs must be a finite number');
-    const effects: WorkflowEffect<E>[] = [];
-    while (this.isReplaying && effects.length === 0 && this.#stuck === undefined) {
-      const entry = this.#entries[this.#position]!;
-      this.#entries[this.#position++] = undefined;
-      this.#apply(entry, effects);
-    }
-    if (this.#stuck !== undefined) return this.#stuck;
-    if (effects.length === 0 && !this.#isTurning) this.#decide(nowMs, effects);
+    let effects = this.#takeRejections();
+    while (effects.length === 0 && this.isReplaying && this.#stuck === undefined) effects = this.#apply(this.#shift());
+    if (effects.length === 0 && this.#stuck === undefined) effects = this.#decide(nowMs);
     return effects.length > 0 ? { kind: 'effects', effects } : this.#rest();
   }
 
-  #register(call: Call): Call {
-    this.#calls.set(workflowCallKey(call.id), call);
-    this.#open.add(call);
-    this.#new.add(call);
-    return call;
+  #shift(): WorkflowEntry<E> {
+    const entry = this.#entries[this.#index++]!;
+    this.#applied++;
+    if (!this.isReplaying) {
+      this.#entries = [];
+      this.#index = 0;
+    }
+    return entry;
   }
 
-  #move(call: Call, phase: Call['phase'], untilMs?: number): void {
-    this.#new.delete(call);
-    this.#busy.delete(call);
-    if (call.timer !== undefined) this.#timers.remove(call.timer);
-    call.phase = phase;
-    call.timer = untilMs === undefined ? undefined : { dueAt: untilMs, gone: false, call };
-    if (call.timer !== undefined) this.#timers.add(call.timer);
-    if (phase === 'new') this.#new.add(call);
-    else if (phase === 'busy') this.#busy.add(call);
-    else if (phase === 'over') {
-      this.#open.delete(call);
-      this.#abandonedChildren.delete(call);
-      if (call.id.type === 'receive' || call.id.type === 'child') this.#inbox.forget(call);
+  #takeRejections(): WorkflowEffect<E>[] {
+    const rejections = this.#rejections;
+    this.#rejections = [];
+    if (rejections.length === 0 || this.#isFrozen) return [];
+    return ++this.#rejectionRounds <= REJECTIONS_MAX ? rejections : [];
+  }
+
+  #cancelAll(includesCleanup = false): void {
+    for (const call of this.#calls.open.values())
+      if (includesCleanup || call.isCleanup !== true) this.#calls.cancel(call, this.#cancelled?.error);
+  }
+
+  /** Gives up on the function of a cancelled run, so that the run can be compensated. */
+  #drop(): void {
+    this.#isFrozen = true;
+    this.#defect = undefined;
+    this.#end ??= { kind: 'failed', error: this.#cancelled!.error };
+    this.#cancelAll(true);
+  }
+
+  #apply(entry: WorkflowEntry<E>): WorkflowEffect<E>[] {
+    if (this.#cancelled === undefined && this.#end === undefined) this.#rejectionRounds = 0;
+    if ('call' in entry) return this.#applyToCall(entry);
+    switch (entry.kind) {
+      case 'cancelling':
+      case 'cancelled':
+        return this.#applyCancellation(entry);
+      case 'stuck':
+        this.#agenda.inbox.consume(entry.message);
+        return [];
+      case 'returned':
+        if (this.#end?.kind !== 'done') return this.#mismatch('the end of the function');
+        this.#closed = { kind: 'returned' };
+        for (const call of this.#calls.open.values()) this.#calls.review(call);
+        return [];
+      case 'aborted':
+        if (this.#cancelled !== undefined && this.#end === undefined) this.#drop();
+        if (this.#failure === undefined) return this.#mismatch('the failure of the run');
+        this.#closed = { kind: 'aborted', error: entry.error };
+        return [];
+      default:
+        return this.#mismatch(`the unknown kind "${(entry as WorkflowEntry).kind}"`);
     }
   }
 
-  #apply(entry: WorkflowEntry<E>, effects: WorkflowEffect<E>[]): void {
-    if ('call' in entry) this.#applyToCall(entry, effects);
-    else if (entry.kind === 'cancelled') {
-      this.#isTurning = false;
-      this.#cancelled = entry;
-      const outcome = { kind: 'failed', error: entry.error } as const;
-      for (const call of this.#open) {
-        if (this.#end === undefined) effects.push({ kind: 'deliver', call: call.id, outcome });
-        const isRunning = call.phase === 'busy' && !isWait(call.id) && call.id.type !== 'child';
-        if (isRunning) effects.push({ kind: 'interrupt', call: call.id, error: entry.error });
-        this.#abandon(call);
-      }
-    } else if (entry.kind === 'aborted' && this.#failure !== undefined) {
-      this.#isTurning = false;
-      this.#aborted = entry;
-      for (const call of this.#open) this.#abandon(call);
-    } else this.#mismatch(entry.kind === 'aborted' ? 'the failure of the run' : `the unknown kind "${entry.kind}"`);
+  #applyCancellation(entry: { readonly kind: string; readonly error: E }): WorkflowEffect<E>[] {
+    this.#cancelled = entry;
+    const isLost = this.#end === undefined && this.#calls.open.size === 0;
+    if (this.#isFrozen || isLost) this.#drop();
+    else this.#cancelAll(entry.kind === 'cancelled');
+    if (entry.kind === 'cancelling' || this.#end !== undefined) return [];
+    return Array.from(this.#calls.open.values(), (call) => {
+      call.isRejected = true;
+      return { kind: 'reject', call: call.id, error: entry.error };
+    });
   }
 
-  #abandon(call: Call): void {
-    call.isAbandoned = true;
-    if (call.id.type === 'child' && !this.#abandonedChildren.has(call)) this.#abandonedChildren.set(call, false);
+  #applyToCall(entry: WorkflowCallEntry<E>): WorkflowEffect<E>[] {
+    const call = this.#calls.get(entry.call) ?? this.#recordedCompensation(entry.call);
+    if (entry.kind === 'running') {
+      // That of a transaction can follow its outcome.
+      if (call !== undefined) call.isAnnounced = true;
+      else if (!this.#calls.wasMade(entry.call)) return this.#mismatch(describeWorkflowCall(entry.call));
+      return [];
+    }
+    if (call === undefined) return this.#mismatch(describeWorkflowCall(entry.call));
+    switch (entry.kind) {
+      case 'waiting':
+        call.workflow = entry.workflow;
+        this.#calls.move(call, 'waiting', entry.untilMs);
+        return [];
+      case 'retry':
+        this.#applyRetry(call, entry);
+        return [];
+      case 'done':
+      case 'failed':
+      case 'abandoned':
+        return this.#applyOutcome(call, entry);
+      default:
+        return this.#mismatch(`the unknown kind "${(entry as WorkflowEntry).kind}"`);
+    }
   }
 
-  #applyToCall(entry: WorkflowCallEntry<E>, effects: WorkflowEffect<E>[]): void {
-    const call = this.#calls.get(workflowCallKey(entry.call)) ?? this.#recordedCompensation(entry.call);
-    if (call !== undefined && entry.kind === 'running') {
-      call.isAnnounced = true;
-    } else if (call === undefined || call.phase === 'over') {
-      this.#mismatch(describeWorkflowCall(entry.call));
-    } else if (entry.kind === 'waiting') {
-      call.workflow = entry.workflow;
-      this.#move(call, 'waiting', entry.untilMs);
-    } else if (entry.kind === 'retry') {
-      if (entry.untilMs === undefined && call.phase === 'busy')
-        this.#stuck = { kind: 'stuck', why: `${describeWorkflowCall(call.id)} keeps failing`, error: entry.error };
-      call.isAnnounced = false;
-      call.failures = entry.untilMs === undefined ? 0 : call.failures + 1;
-      this.#move(call, entry.untilMs === undefined ? 'new' : 'waiting', entry.untilMs);
-    } else if (entry.kind === 'done' || entry.kind === 'failed') {
-      if (entry.message !== undefined) this.#inbox.consume(entry.message);
-      this.#move(call, 'over');
-      if (call.compensates === true) call.outcome = entry;
-      if (this.#end === undefined && call.isAbandoned !== true)
-        effects.push({ kind: 'deliver', call: call.id, outcome: entry });
-    } else this.#mismatch(`the unknown kind "${(entry as WorkflowEntry).kind}"`);
+  #applyRetry(call: Call<E>, { untilMs, atMs, error, isDeferred }: WorkflowCallEntry<E> & { kind: 'retry' }): void {
+    call.isAnnounced = false;
+    if (untilMs === undefined) {
+      if (call.phase === 'busy') this.#stuck = { why: `${describeWorkflowCall(call.id)} keeps failing`, error };
+      call.failures = 0;
+      call.deferredMs = 0;
+    } else if (isDeferred === true) call.deferredMs += untilMs - atMs;
+    else call.failures++;
+    this.#calls.move(call, untilMs === undefined ? 'new' : 'waiting', untilMs);
   }
 
-  #recordedCompensation(id: WorkflowCallId): Call | undefined {
-    if (id.type !== 'compensation' || this.#aborted === undefined) return undefined;
-    const next = this.#nextCompensation();
+  #applyOutcome(
+    call: Call<E>,
+    entry: WorkflowCallEntry<E> & { kind: 'done' | 'failed' | 'abandoned' },
+  ): WorkflowEffect<E>[] {
+    const { id, cancellation } = call;
+    if (entry.message !== undefined) this.#agenda.inbox.consume(entry.message);
+    if (id.type === 'step' || id.type === 'transaction') this.#steppedAtMs = entry.atMs;
+    if (call.compensates === true) call.outcome = entry;
+    this.#calls.move(call, 'over');
+    if (this.#isFrozen || call.isRejected === true || id.type === 'compensation') return [];
+    // Work that has succeeded in spite of its cancellation returns its result, which the function may need to undo it.
+    const isRejected = cancellation !== undefined && (entry.kind === 'failed' || isWait(id));
+    if (entry.kind === 'abandoned' || isRejected) return [{ kind: 'reject', call: id, error: cancellation?.error }];
+    return [{ kind: 'deliver', call: id, outcome: entry }];
+  }
+
+  #recordedCompensation(id: WorkflowCallId): Call<E> | undefined {
+    if (id.type !== 'compensation' || this.#closed?.kind !== 'aborted') return undefined;
+    const next = this.#calls.nextCompensation();
     return next !== undefined && workflowCallKey(next.id) === workflowCallKey(id) ? next : undefined;
   }
 
-  /** Returns the compensation that is in progress, or else begins the next. */
-  #nextCompensation(): Call | undefined {
-    for (let undone = this.#toUndo.at(-1); undone !== undefined; undone = this.#toUndo.at(-1)) {
-      const { outcome } = undone;
-      // A step can take effect without an entry. A transaction cannot, and a child that fails compensates itself.
-      const isUncertain = undone.id.type === 'step' && !(outcome?.kind === 'failed' && outcome.isRefused === true);
-      if (outcome?.kind === 'done' || isUncertain) {
-        const id = { ...undone.id, type: 'compensation' } as const;
-        const call = this.#calls.get(workflowCallKey(id)) ?? this.#register({ id, phase: 'new', failures: 0 });
-        if (call.phase !== 'over') return call;
-      }
-      this.#toUndo.pop();
-    }
-    return undefined;
-  }
-
-  #mismatch(recorded: string): void {
-    const pending = [...this.#open].filter(({ isAbandoned }) => isAbandoned !== true);
+  #mismatch(recorded: string): [] {
+    const pending = [...this.#calls.open.values()].filter(({ cancellation }) => cancellation === undefined);
     const names = pending.slice(-SHOWN_MAX).map(({ id }) => describeWorkflowCall(id));
     if (pending.length > SHOWN_MAX) names.push(`${pending.length - SHOWN_MAX} more`);
-    let code = names.length > 0 ? `is at ${names.join(', ')}` : 'awaits something that is not a workflow call';
-    if (this.#end !== undefined && (this.#aborted === undefined || names.length === 0))
-      code = this.#failure === undefined ? 'has returned' : 'has thrown';
-    const why = `the journal does not match the code: entry ${this.#position} is ${recorded}, but the function ${code}`;
-    this.#stuck = { kind: 'stuck', why, ...(this.#end?.kind === 'failed' && { error: this.#end.error }) };
+    let code = this.#cancelled === undefined ? FOREIGN_AWAIT : 'has been cancelled';
+    if (names.length > 0) code = `is at ${names.join(', ')}`;
+    else if (this.#end !== undefined) code = this.#end.kind === 'done' ? 'has returned' : 'has thrown';
+    const why = `the journal does not match the code: entry ${this.#applied} is ${recorded}, but the function ${code}`;
+    this.#stuck = this.#defect ?? { why, ...(this.#end?.kind === 'failed' && { error: this.#end.error }) };
+    return [];
   }
 
   /** Why the run will be compensated, once its function has ended. A function cannot overrule a cancellation. */
@@ -297,97 +329,73 @@ export class WorkflowReplay<E = unknown> {
     return this.#cancelled ?? (this.#end.kind === 'failed' ? this.#end : undefined);
   }
 
-  #decide(nowMs: number, effects: WorkflowEffect<E>[]): void {
-    const cancellation =
-      this.#end === undefined && this.#cancelled === undefined ? this.#inbox.cancellation : undefined;
-    const turn = cancellation ?? (this.#aborted === undefined ? this.#failure : undefined);
-    if (turn !== undefined) {
-      this.#isTurning = true;
-      const kind = cancellation === undefined ? 'aborted' : 'cancelled';
-      effects.push({ kind: 'record', entry: { kind, error: turn.error, atMs: nowMs } });
-      return;
+  /** Decides what happens next, once the function has seen the whole journal. */
+  #decide(nowMs: number): WorkflowEffect<E>[] {
+    const calls = this.#calls;
+    const isOpen = this.#cancelled === undefined && this.#closed === undefined;
+    const cancel = isOpen ? this.#agenda.inbox.cancellation : undefined;
+    const cancelling = (): WorkflowEffect<E>[] => [
+      { kind: 'record', entry: { kind: 'cancelling', error: cancel!.message.error, atMs: nowMs } },
+    ];
+    const defect = this.#defect ?? (isOpen ? this.#endDefect : undefined);
+    if (cancel !== undefined) {
+      if (defect !== undefined || this.#applied === 0 || cancel.message.atMs <= this.#steppedAtMs) return cancelling();
     }
-    const record = (call: Call, event: WorkflowCallEvent<E> & { readonly message?: number }): void => {
-      this.#move(call, 'busy');
-      effects.push({ kind: 'record', entry: { ...event, call: call.id, atMs: nowMs } });
-    };
-    this.#cancelChildren(effects);
-    // A timeout that is overdue comes before a later message, as it would have if a worker had been running.
-    const isLate = ({ timer }: Call, sentAtMs: number): boolean =>
-      timer !== undefined && timer.dueAt < sentAtMs && timer.dueAt <= this.#inboxAsOfMs;
-    const isReady = (call: Call, sentAtMs: number): boolean =>
-      call.id.type === 'child'
-        ? call.phase === 'waiting' && (this.#end === undefined || call.isAbandoned === true)
-        : call.phase !== 'busy' && this.#isWanted(call) && !isLate(call, sentAtMs);
-    for (const [call, message, position] of this.#inbox.match(isReady)) {
-      const outcome = message.kind === 'result' ? message.outcome : ({ kind: 'done', value: message.value } as const);
-      record(call, { ...outcome, message: position });
-    }
-    for (
-      let timer = this.#nextTimer;
-      timer !== undefined && timer.dueAt <= this.#inboxAsOfMs;
-      timer = this.#nextTimer
-    ) {
-      if (isWait(timer.call.id)) record(timer.call, { kind: 'done' });
-      else this.#move(timer.call, 'new');
-    }
-    if (this.#aborted !== undefined && this.#busy.size + this.#abandonedChildren.size === 0) this.#nextCompensation();
-    for (const call of this.#new) {
-      const { id, waitMs } = call;
-      // A step or a child that was called without `await` still starts after the function has returned.
-      if (call.isAbandoned === true || (isWait(id) && this.#end !== undefined)) this.#new.delete(call);
-      else if (isWait(id)) record(call, { kind: 'waiting', ...(waitMs !== undefined && { untilMs: nowMs + waitMs }) });
-      else effects.push(this.#start(call));
-    }
+    this.#stuck = defect;
+    if (defect !== undefined) return [];
+    if (this.#cancelled !== undefined && this.#rejectionRounds > REJECTIONS_MAX && calls.open.size === 0) this.#drop();
+    const turn = this.#reportedDefect(nowMs) ?? this.#closing(nowMs);
+    if (turn !== undefined) return [{ kind: 'record', entry: turn }];
+    // The function reacts to these before any event, so that no signal goes to a receive that it is about to give up.
+    const stops = calls.stop(nowMs, this.#closed?.kind === 'returned');
+    if (stops.length > 0) return stops;
+    if (this.#closed?.kind === 'aborted' && calls.open.size === 0) calls.nextCompensation();
+    const events = this.#agenda.take(nowMs, cancel);
+    const effects = (events ?? []).flatMap((event) => this.#effectOf(event, nowMs) ?? []);
+    if (cancel === undefined) return [...calls.start(nowMs), ...effects];
+    if (events === undefined || effects.length > 0 || this.#end !== undefined) return effects;
+    return events.length > 0 ? this.#decide(nowMs) : cancelling();
   }
 
-  #cancelChildren(effects: WorkflowEffect<E>[]): void {
-    for (const [call, isCancelled] of this.#abandonedChildren) {
-      if (isCancelled || call.phase === 'busy') continue;
-      effects.push({ kind: 'cancel', call: call.id, workflow: call.workflow! });
-      // A child without an entry exists only if an earlier activation crashed after starting it.
-      if (call.phase === 'new') this.#move(call, 'over');
-      else this.#abandonedChildren.set(call, true);
+  #reportedDefect(nowMs: number): WorkflowEntry<E> | undefined {
+    const { defect, cancellation } = this.#agenda.inbox;
+    if (defect === undefined || cancellation !== undefined) return undefined;
+    this.#stuck = { why: defect.message.why, error: defect.message.error };
+    return { kind: 'stuck', message: defect.position, atMs: nowMs };
+  }
+
+  /** Returns the entry that confirms the end of the function, if it needs one. */
+  #closing(nowMs: number): WorkflowEntry<E> | undefined {
+    if (this.#end === undefined || this.#closed !== undefined) return undefined;
+    const failure = this.#failure;
+    if (failure !== undefined) return { kind: 'aborted', error: failure.error, atMs: nowMs };
+    return this.#calls.open.size > 0 ? { kind: 'returned', atMs: nowMs } : undefined;
+  }
+
+  #effectOf(event: AgendaEvent<E>, atMs: number): WorkflowEffect<E> | undefined {
+    if (event.kind === 'attempt')
+      return event.entry === undefined ? { kind: 'commit', call: event.id } : { kind: 'record', entry: event.entry };
+    const call = event.call.id;
+    if (event.kind === 'timer') {
+      if (isWait(call)) return { kind: 'record', entry: { kind: 'done', call, atMs } };
+      this.#calls.move(event.call, 'new');
+      return undefined;
     }
-  }
-
-  #start(call: Call): WorkflowEffect<E> {
-    this.#move(call, 'busy');
-    if (call.id.type === 'child') return { kind: 'spawn', call: call.id, workflow: call.workflow! };
-    const undone = call.id.type === 'compensation' ? this.#toUndo.at(-1)!.outcome : undefined;
-    return {
-      kind: 'run',
-      call: call.id,
-      attempt: call.failures + 1,
-      ...(call.isAnnounced === true && { isAnnounced: true }),
-      ...(undone?.kind === 'done' && { result: undone.value }),
-    };
-  }
-
-  /** Whether anything depends on the outcome of a call. */
-  #isWanted({ id, isAbandoned }: Call): boolean {
-    return id.type === 'compensation' || (this.#end === undefined && isAbandoned !== true);
-  }
-
-  get #nextTimer(): Timer | undefined {
-    for (let timer = this.#timers.earliest; timer !== undefined; timer = this.#timers.earliest) {
-      if (this.#isWanted(timer.call)) return timer;
-      this.#move(timer.call, 'waiting');
-    }
-    return undefined;
+    this.#calls.skipStart(event.call);
+    const { message, position } = event.letter;
+    const outcome = message.kind === 'result' ? message.outcome : ({ kind: 'done', value: message.value } as const);
+    const entry = { ...outcome, call, atMs, message: position };
+    const isAbandoned = entry.kind === 'failed' && event.call.cancellation !== undefined;
+    return { kind: 'record', entry: isAbandoned ? { ...entry, kind: 'abandoned' } : entry };
   }
 
   #rest(): WorkflowProgress<E> {
-    if (this.#isTurning) return { kind: 'busy', untilMs: undefined };
-    const untilMs = this.#nextTimer?.dueAt;
-    if (this.#busy.size > 0) return { kind: 'busy', untilMs };
-    if (this.#end === undefined) {
-      for (const call of this.#open) if (this.#isWanted(call)) return { kind: 'waiting', untilMs };
-      return { kind: 'stuck', why: 'the function awaits something that is not a workflow call' };
-    }
-    if (this.#aborted === undefined) return { kind: 'finished', outcome: this.#end, isCancelled: false };
-    if (this.#toUndo.length + this.#abandonedChildren.size > 0) return { kind: 'waiting', untilMs };
-    const outcome = { kind: 'failed', error: this.#aborted.error } as const;
+    if (this.#stuck !== undefined) return { kind: 'stuck', ...this.#stuck };
+    const { untilMs } = this.#agenda;
+    if (this.#calls.open.size > 0) return { kind: this.#calls.busy > 0 ? 'busy' : 'waiting', untilMs };
+    if (this.#end === undefined) return { kind: 'stuck', why: `the function ${FOREIGN_AWAIT}` };
+    if (this.#closed?.kind !== 'aborted') return { kind: 'finished', outcome: this.#end, isCancelled: false };
+    const outcome = { kind: 'failed', error: this.#closed.error } as const;
     return { kind: 'finished', outcome, isCancelled: this.#cancelled !== undefined };
   }
 }

@@ -95,6 +95,15 @@ export const isTableUnusable = (error: unknown): boolean =>
 /** Whether the driver's error comes from the server, rather than from a broken connection. */
 export const isServerError = (error: unknown): boolean => typeof Object(error).sqlState === 'string';
 
+/** A full disk or table, a shutdown, or a killed connection. */
+const OUTAGES = new Set<unknown>([1021, 1053, 1114, 1927]);
+
+/** Classifies an error that the application's own statement may have thrown. `fatal` means that the connection broke. */
+export function faultOf(error: unknown): 'conflict' | 'outage' | undefined {
+  if (isConflict(error)) return 'conflict';
+  return OUTAGES.has(errnoOf(error)) || Object(error).fatal === true ? 'outage' : undefined;
+}
+
 /** If the driver's error has rolled back the whole transaction, returns the error for its later statements. */
 export function abortedBy(error: unknown): EngineError | undefined {
   if (!CONFLICTS.has(Object(error).errno)) return undefined;

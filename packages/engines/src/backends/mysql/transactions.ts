@@ -22,7 +22,7 @@ import { scoped, TransactionScope } from '../sql/transaction-scope.ts';
 import { type MysqlCallbackClient, type MysqlClient, type MysqlPromiseClient, queryOf } from './client.ts';
 import { queryWithin } from './driver/in-transaction.ts';
 import { watchOpenTransactions } from './driver/open-transactions.ts';
-import { abortedBy, isMissingSavepoint, isReadOnly, translatingErrors } from './errors.ts';
+import { abortedBy, faultOf, isMissingSavepoint, isReadOnly, translatingErrors } from './errors.ts';
 import type { MysqlExpiry } from './expiry.ts';
 import { bytes, INSERT, NEXT_VERSION, sharedLock } from './expressions.ts';
 import { recordIn } from './records.ts';
@@ -71,6 +71,7 @@ export interface TransactionOptions {
 }
 
 export class MysqlTransactions implements Transactions<MysqlClient> {
+  readonly faultOf: typeof faultOf = faultOf;
   readonly #client: MysqlClient;
   readonly #env: EngineEnv;
   readonly #warnings: Warnings;

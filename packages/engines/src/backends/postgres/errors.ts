@@ -62,6 +62,19 @@ export function isRepeatable(error: unknown): boolean {
   return [SERIALIZATION_FAILURE, DEADLOCK, UNKNOWN_PREPARED_STATEMENT, IN_FAILED_TRANSACTION].includes(code as string);
 }
 
+/** Connection errors, exhausted resources and shutdowns. */
+const OUTAGE = /^(?:08|53|57P)/;
+/** What `pg` and postgres.js report for a connection that has closed. */
+const CLOSED = /^Connection terminated|\bCONNECTION_CLOSED\b/;
+
+/** Classifies an error that the application's own statement may have thrown. */
+export function faultOf(error: unknown): 'conflict' | 'outage' | undefined {
+  const state = sqlStateOf(error);
+  if (state === SERIALIZATION_FAILURE || state === DEADLOCK) return 'conflict';
+  const isOutage = state === undefined ? isNotQueryable(error) || CLOSED.test(messageOf(error)) : OUTAGE.test(state);
+  return isOutage ? 'outage' : undefined;
+}
+
 const reasonOfConflict = (error: unknown): EngineErrorReason | undefined =>
   codeOf(error) === SERIALIZATION_FAILURE ? 'serialization-failure' : undefined;
 

@@ -18,7 +18,7 @@ import { isInTransaction, queryWithin } from './driver/in-transaction.ts';
 import { isPgliteDatabase, withPglite } from './driver/pglite.ts';
 import { type PostgresJs, withPostgresJs } from './driver/postgres-js-transaction.ts';
 import { expectCommitted } from './driver/rows.ts';
-import { isInFailedTransaction, isNotQueryable, isReadOnly, translatingErrors } from './errors.ts';
+import { faultOf, isInFailedTransaction, isNotQueryable, isReadOnly, translatingErrors } from './errors.ts';
 import { TRANSACTION_START } from './expressions.ts';
 import type { PostgresRecords } from './records.ts';
 
@@ -56,6 +56,7 @@ export interface TransactionOptions {
 }
 
 export class PostgresTransactions implements Transactions<PostgresClient> {
+  readonly faultOf: typeof faultOf = faultOf;
   readonly #client: PostgresClient;
   readonly #env: EngineEnv;
   readonly #warnings: Warnings;

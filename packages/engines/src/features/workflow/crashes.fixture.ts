@@ -12,7 +12,7 @@ import type { JournalStore } from '../../ports/journal-store.ts';
 import { sleep } from '../../runtime/async/time.ts';
 import type { WorkflowRunInfo } from './run-info.ts';
 import type { WorkflowAttempt, WorkflowScope } from './scope.ts';
-import { type Entry, keyOf, type RunData } from './storage/format.ts';
+import { type Entry, type RunData, stepKeyOf } from './storage/format.ts';
 
 const TTL_MS = 600;
 const TIMEOUT_MS = 400;
@@ -68,6 +68,8 @@ class Simulation {
   readonly #started = new Map<string, number>();
   readonly #recorded = new Set<string>();
   readonly #undone: string[] = [];
+  /** By step key, the run's id and the step's name. */
+  readonly #names = new Map<string, string>();
   #outages = 0;
   #tokens = 0;
 
@@ -111,7 +113,7 @@ class Simulation {
         const run: RunData = JSON.parse((await queues.get(queue, [id]))[0]!.data);
         for (const entry of JSON.parse(record) as Entry[])
           if (entry.kind === 'done' && entry.call.type === 'step')
-            this.#recorded.add(keyOf(queue.split('/')[1]!, run.id, entry.call));
+            this.#recorded.add(stepKeyOf(queue.split('/')[1]!, run, entry.call));
       }
       const node = nodes[this.#dice.below(nodes.length)]!;
       if (this.#isFaulty && this.#dice.below(12) === 0 && this.#outages++ < OUTAGES_MAX)
@@ -148,7 +150,15 @@ class Simulation {
       return { key, token: ++this.#tokens };
     };
     const step = async (wf: WorkflowScope, name: string): Promise<string> => {
-      const { key, token } = await wf.step(name, work, { compensate: ({ undoes }) => void this.#undone.push(undoes) });
+      const named = (attempt: WorkflowAttempt): ReturnType<typeof work> => {
+        this.#names.set(attempt.key, `${wf.id} ${name}`);
+        return work(attempt);
+      };
+      const compensate = ({ undoes }: { undoes: string }): void => {
+        this.#names.set(undoes, `${wf.id} ${name}`);
+        this.#undone.push(undoes);
+      };
+      const { key, token } = await wf.step(name, named, { compensate });
       this.#deliver(key, token);
       return name;
     };
@@ -221,11 +231,9 @@ class Simulation {
     ).toEqual([completed, completed, 'failed', 'cancelled']);
     for (const id of RUNS) {
       const own = (keys: Iterable<string>): string[] =>
-        [...new Set(keys)].filter((key) => key.startsWith(`orders/${id}/`));
+        [...new Set(keys)].map((key) => this.#names.get(key)!).filter((name) => name.startsWith(`${id} `));
       const undone = own(this.#undone);
-      const order = ['right', 'left', 'first']
-        .map((name) => `orders/${id}/${name}`)
-        .filter((key) => undone.includes(key));
+      const order = ['right', 'left', 'first'].map((name) => `${id} ${name}`).filter((key) => undone.includes(key));
       expect(undone, `the order of the compensations of run ${id}`).toEqual(
         id === FAILING || id === CANCELLED ? order : [],
       );

@@ -158,7 +158,8 @@ describe('signals and timeouts', () => {
       await pass(1000);
       await waits.signal('1', 'end');
       await waits.result('1', { waitMaxMs: 2000 });
-      expect(seen).toEqual([undefined, undefined, undefined]);
+      await waits.replay(['1']);
+      expect(seen).toEqual([undefined, undefined]);
     }));
 
   test('a signal that is posted while the run is being suspended wakes it', () =>
@@ -201,6 +202,7 @@ describe('concurrency in the function', () => {
       nested.work();
       await nested.start('1');
       await nested.result('1');
+      await nested.replay(['1']);
       expect(orders).toEqual(Array(2).fill(['10', '10', '10', '20', '30', '40']));
     }));
 
@@ -219,6 +221,7 @@ describe('concurrency in the function', () => {
       race.work();
       await race.start('1');
       await race.result('1');
+      await race.replay(['1']);
       expect(winners).toEqual(['fast', 'fast']);
     }));
 
@@ -376,7 +379,7 @@ describe('long histories', () => {
       });
     }));
 
-  test('a parent of 256 children that finish one by one is replayed only a few times', () =>
+  test('a parent of 256 children that finish one by one is not replayed', () =>
     simulated(async ({ shared, open, pass }) => {
       let replays = 0;
       const child = open().shared.workflow('child', (wf, n: number) => wf.step('work', () => pass(10).then(() => n)));
@@ -388,6 +391,6 @@ describe('long histories', () => {
       parent.work();
       await parent.start('1');
       expect(await parent.result('1')).toEqual([...Array(256).keys()]);
-      expect(replays).toBeLessThan(4);
+      expect(replays).toBe(1);
     }));
 });

@@ -4,34 +4,63 @@ import type { TypedCoordinator } from '../../api/typed-coordinator.ts';
 import type { WorkflowScope } from './scope.ts';
 import { DAY, simulated, untilAborted } from './workflow.fixture.ts';
 
-test('a receive behind the loser of a race gets one warning', () =>
-  simulated(async ({ shared, pass, warnings }) => {
-    const reminders = shared.workflow('reminders', async (wf) => {
-      for (let round = 0; round < 3; round++) await Promise.race([wf.receive('payment'), wf.sleep('wait', 1000)]);
+test('a rejection that the function leaves unhandled is reported, and ends no process', () =>
+  simulated(async ({ shared, warnings }) => {
+    const orders = shared.workflow('orders', async (wf) => {
+      const fail = async (message: string): Promise<never> => {
+        await wf.sleep('first', 1000);
+        throw new Error(message);
+      };
+      const awaitedLate = fail('handled');
+      void fail('forgotten');
+      await wf.sleep('second', 5000);
+      await awaitedLate.catch(() => {});
     });
-    reminders.work();
-    await reminders.start('1');
-    await pass(5000);
-    expect(warnings).toEqual([expect.stringContaining('calls receive "payment" while an earlier one is still')]);
+    orders.work();
+    await orders.start('1');
+    await orders.result('1');
+    expect(warnings).toEqual([expect.stringContaining('left a rejection unhandled: forgotten')]);
   }));
 
-test('a reused promise, a timeout and receives that begin together get no warning', () =>
-  simulated(async ({ shared, pass, warnings }) => {
-    const reminders = shared.workflow('reminders', async (wf) => {
-      let rounds = 0;
-      const payment = wf.receive('payment');
-      while (!(await Promise.race([payment, wf.sleep('wait', 2000)]))) rounds++;
-      while (!(await wf.receive('approval', { timeoutMs: 2000 }))) rounds++;
-      return [rounds, ...(await Promise.all([wf.receive('vote'), wf.receive('vote')]))];
-    });
-    reminders.work();
-    await reminders.start('1');
-    for (const name of ['payment', 'approval', 'vote', 'vote']) {
-      await pass(5000);
-      await reminders.signal('1', name);
-    }
-    expect([await reminders.result('1'), warnings]).toEqual([[4, true, true], []]);
+test('a TypeError of a step fails the run, as that of a failed fetch() must', () =>
+  simulated(async ({ shared }) => {
+    const orders = shared.workflow('orders', (wf) => wf.step('a', () => Promise.reject(new TypeError('fetch failed'))));
+    orders.work();
+    await orders.start('1');
+    await expect(orders.result('1')).rejects.toMatchObject({ reason: 'run-failed' });
   }));
+
+test('a run whose function has raced a timer of its own continues after a fix', () =>
+  simulated(async ({ shared, pass }) => {
+    const faulty = shared.workflow('reviews', (wf) => Promise.race([wf.receive('verdict'), pass(3000)]));
+    const worker = faulty.work();
+    await faulty.start('1');
+    await expect(faulty.result('1')).rejects.toThrow('is stuck: the function awaits something that is not');
+    await worker.stop();
+    shared.workflow('reviews', (wf) => wf.receive('verdict')).work();
+    await faulty.redrive('1');
+    await faulty.signal('1', 'verdict', 'fine');
+    expect(await faulty.result('1')).toBe('fine');
+  }));
+
+test.each<[string, (wf: WorkflowScope, total: number) => unknown, string | undefined]>([
+  ['returns the same', (_, total) => ({ total, at: new Date(0) }), undefined],
+  ['returns another result', (_, total) => ({ total }), 'returns another result'],
+  ['throws', () => Promise.reject(new Error('no price')), 'throws: no price'],
+  ['has a defect', (_, total) => (total as never as { a: { b: 1 } }).a.b, 'threw a TypeError'],
+  ['makes another call', (wf) => wf.sleep('more', 1), 'makes further calls'],
+])('replay() compares a completed run with code that %s', (_, end, error) =>
+  simulated(async ({ shared }) => {
+    const define = (last: typeof end) =>
+      shared.workflow('orders', async (wf) => last(wf, await wf.step('quote', () => 20)));
+    const orders = define((_wf, total) => ({ total, at: new Date(0) }));
+    orders.work();
+    await orders.start('1');
+    await orders.result('1');
+    const { mismatches } = await define(end).replay([JSON.parse(JSON.stringify(await orders.history('1')))]);
+    expect(mismatches).toEqual(error === undefined ? [] : [{ id: '1', error: expect.stringContaining(error) }]);
+  }),
+);
 
 test('a run that is terminated during a step is not reported as stuck', () =>
   simulated(async ({ shared, pass, warnings }) => {

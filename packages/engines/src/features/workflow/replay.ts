@@ -1,10 +1,12 @@
 /** Checks code against the journal of a run. No step runs, and nothing is written. */
 
-import { WITHOUT_CODEC } from '../../runtime/values/values.ts';
-import { describeDefect, FunctionHost } from './execution/function-host.ts';
+import type { StoredQueueJob } from '../../ports/queue-store.ts';
+import { isSameValue } from '../../runtime/values/compare.ts';
+import { type Values, WITHOUT_CODEC } from '../../runtime/values/values.ts';
+import { describeDefect, FunctionHost, isDelivery } from './execution/function-host.ts';
 import type { Definition } from './options.ts';
-import { type Entry, FORMAT } from './storage/format.ts';
-import { unpackItem } from './storage/records.ts';
+import { type Entry, FORMAT, type Outcome, type RunData, runDataOf } from './storage/format.ts';
+import { packItem, unpackItem } from './storage/records.ts';
 
 /** Everything that a replay of one run needs, as plain JSON. Keep it as a test fixture. It contains the run's data. */
 export interface WorkflowHistory {
@@ -18,32 +20,60 @@ export interface WorkflowHistory {
   readonly input?: unknown;
   /** The entries, in order. */
   readonly journal: readonly unknown[];
+  /** What the function returned, if the run has completed. The journal says if it has failed or was cancelled. */
+  readonly end?: unknown;
 }
 
 /** The result of {@link Workflow.replay}. */
 export interface WorkflowReplayReport {
   /** The number of runs that were replayed. */
   readonly checked: number;
-  /** The runs that this code could not continue. */
+  /** The runs that this code could not continue, or would end in another way. */
   readonly mismatches: readonly { readonly id: string; readonly error: string }[];
 }
 
-/** Returns why the run could not continue, or undefined if it could. */
+/** @param entries The journal of the job. */
+export function historyOf(values: Values, job: StoredQueueJob, entries: readonly Entry[]): WorkflowHistory {
+  const { format, id, version, input } = runDataOf(values, job, 'decode') as RunData;
+  // A `running` entry only informs people.
+  const journal = entries.filter(({ kind }) => kind !== 'running').map((entry) => packItem(WITHOUT_CODEC, entry));
+  const end = job.state === 'completed' && packItem(WITHOUT_CODEC, { kind: 'done', value: values.decode(job.result) });
+  return WITHOUT_CODEC.pack({ format, id, version, input, journal, ...(end && { end }) }, ['input']);
+}
+
+/** Returns why the run could not continue or would end in another way, or undefined if the code matches. */
 export async function mismatchOf(definition: Definition, history: WorkflowHistory): Promise<string | undefined> {
-  const { format, id, version, input, journal } = WITHOUT_CODEC.unpack(structuredClone(history), ['input']);
+  const { format, id, version, input, journal, end } = WITHOUT_CODEC.unpack(structuredClone(history), ['input']);
   if (format > FORMAT) return 'it was written by a newer release of Quorate';
   const run = definition.functions.get(version);
   if (run === undefined) return `it has version ${version}, which is neither the current version nor in before`;
-  const host = new FunctionHost();
-  host.kernel.recorded(journal.map((entry) => unpackItem(WITHOUT_CODEC, entry as Entry, 'decode')));
+  const entries = journal.map((entry) => unpackItem(WITHOUT_CODEC, entry as Entry, 'decode'));
+  const host = new FunctionHost(definition.context.env);
+  host.kernel.recorded(entries);
   await host.start(run, { id, input });
-  while (host.defect === undefined) {
-    const isLast = !host.kernel.isReplaying;
+  for (;;) {
     const progress = host.kernel.next(0);
     if (progress.kind === 'stuck') return describeDefect(progress);
-    const deliveries = progress.kind === 'effects' ? progress.effects.filter((each) => each.kind === 'deliver') : [];
-    if (isLast || (deliveries.length === 0 && !host.kernel.isReplaying)) return undefined;
+    const deliveries = progress.kind === 'effects' ? progress.effects.filter(isDelivery) : [];
+    if (deliveries.length === 0) break;
     await host.deliver(deliveries);
   }
-  return describeDefect(host.defect);
+  if (end !== undefined) return compareResults(unpackItem(WITHOUT_CODEC, end as Outcome, 'decode'), host.kernel.end);
+  return compareFailures(entries, host.kernel.end);
+}
+
+function compareResults(recorded: Outcome, replayed: Outcome | undefined): string | undefined {
+  if (replayed === undefined) return 'the run has completed, but the function makes further calls';
+  if (replayed.kind === 'failed') return `the run has completed, but the function throws: ${replayed.error.message}`;
+  const isSame = recorded.kind === 'done' && isSameValue(recorded.value, replayed.value);
+  return isSame ? undefined : 'the run has completed, but the function returns another result';
+}
+
+/** Messages may be reworded, so only the names of the errors must agree. A cancelled function may end in any way. */
+function compareFailures(entries: readonly Entry[], replayed: Outcome | undefined): string | undefined {
+  const turn = entries.find(({ kind }) => kind === 'cancelling' || kind === 'cancelled' || kind === 'aborted');
+  if (turn?.kind !== 'aborted' || replayed?.kind !== 'failed' || replayed.error.name === turn.error.name)
+    return undefined;
+  const { name, message } = replayed.error;
+  return `the run has failed with ${turn.error.name}, but the function throws ${name}: ${message}`;
 }

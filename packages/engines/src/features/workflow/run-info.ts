@@ -80,7 +80,7 @@ export interface WorkflowStepInfo {
   readonly type: WorkflowCallType;
   /** The name of the call. A compensation has that of the call which it undoes. */
   readonly name: string;
-  /** `abandoned` means that the run has ended, or was cancelled, before this call had an outcome. */
+  /** `abandoned` means that the call was cancelled: by `cancel()`, by `wf.race()`, or by the end of the function. */
   readonly state: 'running' | 'waiting' | 'retrying' | 'done' | 'timed-out' | 'failed' | 'abandoned';
   /** When it began. */
   readonly startedAt: Date;
@@ -165,7 +165,8 @@ export function timelineOf(
   };
   for (const entry of journal) {
     if (!('call' in entry)) {
-      abandonOpen();
+      // In the first format, a call that was given up has no entry for that.
+      if (entry.kind === 'cancelled' || entry.kind === 'aborted') abandonOpen();
       continue;
     }
     const { call, atMs } = entry;
@@ -175,10 +176,12 @@ export function timelineOf(
     if (step.finishedAt !== undefined) continue;
     received.add(entry.message);
     step.dueAt = 'untilMs' in entry && entry.untilMs !== undefined ? new Date(entry.untilMs) : undefined;
-    if ('error' in entry) step.failures = [...step.failures, { at: new Date(atMs), error: entry.error }];
+    if ('error' in entry && entry.error !== undefined)
+      step.failures = [...step.failures, { at: new Date(atMs), error: entry.error }];
     if (entry.kind === 'waiting' && entry.workflow)
       step.child = { workflow: entry.workflow, id: keyOf(workflow, id, call) };
-    if (entry.kind === 'done' || entry.kind === 'failed') step.finishedAt = new Date(atMs);
+    if (entry.kind === 'done' || entry.kind === 'failed' || entry.kind === 'abandoned')
+      step.finishedAt = new Date(atMs);
     if (entry.kind === 'done') step.result = entry.value;
     const isTimeout = entry.kind === 'done' && call.type === 'receive' && entry.message === undefined;
     step.state = isTimeout ? 'timed-out' : entry.kind === 'retry' ? 'retrying' : entry.kind;

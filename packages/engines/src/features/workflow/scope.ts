@@ -5,11 +5,11 @@ import type { QueueJobOptions } from '../queue/options.ts';
 
 /** One attempt of a step. */
 export interface WorkflowAttempt {
-  /** An idempotency key for other services. It is the same in every attempt of this step, and unique to it. */
+  /** An idempotency key for other services, of 32 hexadecimal digits. Only the attempts of this step have it. */
   readonly key: string;
-  /** The number of this attempt, from 1. An attempt that a crash or a shutdown interrupted does not count. */
+  /** The number of this attempt, from 1. One that a crash, a shutdown or an outage has ended does not count. */
   readonly attempt: number;
-  /** Aborts on cancellation, on shutdown, after `runMaxMs`, and when the worker has lost the run. */
+  /** Aborts when the step is cancelled, on shutdown, after `runMaxMs`, and when the worker has lost the run. */
   readonly signal: AbortSignal;
 }
 
@@ -46,27 +46,39 @@ export interface WorkflowReference<I = unknown, R = unknown> {
   result(id: string): Promise<R>;
 }
 
+/** The options of every call. */
+export interface WorkflowCallOptions {
+  /**
+   * Lets the call go ahead although the run was cancelled, its function has ended, or its part of a race has lost. Set
+   * it on the calls in `catch` and `finally` blocks. Default false.
+   */
+  readonly cleanup?: boolean | undefined;
+}
+
 /** Options of {@link WorkflowScope.step}. */
-export interface WorkflowStepOptions<T = unknown> extends WorkflowAttemptOptions {
+export interface WorkflowStepOptions<T = unknown> extends WorkflowCallOptions, WorkflowAttemptOptions {
   /** Undoes the step if the run fails or is cancelled. It may be called for a step that has had no effect. */
   readonly compensate?: ((undo: WorkflowUndo<T>) => unknown) | undefined;
 }
 
 /** Options of {@link WorkflowScope.transaction}. */
-export interface WorkflowTransactionOptions<Tx = never, T = unknown> extends WorkflowAttemptOptions {
+export interface WorkflowTransactionOptions<Tx = never, T = unknown>
+  extends WorkflowCallOptions,
+    WorkflowAttemptOptions {
   /** Undoes a committed transaction if the run fails or is cancelled. It also takes effect exactly once. */
   readonly compensate?: ((tx: Tx, undo: WorkflowUndo<T> & { readonly result: T }) => unknown) | undefined;
 }
 
 /** Options of {@link WorkflowScope.child}. */
 export interface WorkflowChildOptions<T = unknown>
-  extends Pick<QueueJobOptions, 'key' | 'keyConcurrentMax' | 'priority' | 'delayMs'> {
+  extends WorkflowCallOptions,
+    Pick<QueueJobOptions, 'key' | 'keyConcurrentMax' | 'priority' | 'delayMs'> {
   /** Undoes a completed child if this run fails or is cancelled. A child that fails compensates its own steps. */
   readonly compensate?: ((undo: WorkflowUndo<T> & { readonly result: T }) => unknown) | undefined;
 }
 
 /** Options of {@link WorkflowScope.receive}. */
-export interface WorkflowReceiveOptions {
+export interface WorkflowReceiveOptions extends WorkflowCallOptions {
   /** Resolves with undefined if no signal has arrived after this many milliseconds. Unlimited by default. */
   readonly timeoutMs?: number | undefined;
 }
@@ -97,10 +109,13 @@ export interface WorkflowScope<Tx = never> {
     work: (tx: Tx, attempt: WorkflowAttempt) => T | PromiseLike<T>,
     options?: WorkflowTransactionOptions<Tx, StoredValue<T>>,
   ): Promise<StoredValue<T>>;
-  /** Waits for `ms` milliseconds. The run uses no memory and no worker meanwhile. */
-  sleep(name: string, ms: number): Promise<void>;
+  /** Waits for `ms` milliseconds. The run uses no worker meanwhile. */
+  sleep(name: string, ms: number, options?: WorkflowCallOptions): Promise<void>;
   /** Waits for the next signal with this name, and returns its value. A signal that arrived earlier is kept. */
-  receive<T = unknown>(name: string, options?: { readonly timeoutMs?: undefined }): Promise<StoredValue<T>>;
+  receive<T = unknown>(
+    name: string,
+    options?: WorkflowCallOptions & { readonly timeoutMs?: undefined },
+  ): Promise<StoredValue<T>>;
   /** Waits for the next signal with this name, and returns its value, or undefined after `timeoutMs`. */
   receive<T = unknown>(name: string, options: WorkflowReceiveOptions): Promise<StoredValue<T> | undefined>;
   /**
@@ -112,7 +127,22 @@ export interface WorkflowScope<Tx = never> {
     input: NoInfer<I>,
     options?: WorkflowChildOptions<R>,
   ): Promise<R>;
+  /**
+   * Settles like the first of its members, and cancels the others. A member is the promise of a call, or a function
+   * that makes its calls through the `wf` that it is passed.
+   *
+   * @example
+   * const quote = await wf.race([wf.step('ask supplier', ask), wf.sleep('patience', 5000)]);
+   */
+  race<const Members extends readonly (AnyPromise | ((wf: WorkflowScope<Tx>) => unknown))[]>(
+    members: Members,
+  ): Promise<ResultOf<Members[number]>>;
 }
+
+/** With `Promise<unknown>`, TypeScript would infer `unknown` for the result of a `then()`. */
+type AnyPromise = Pick<Promise<unknown>, typeof Symbol.toStringTag>;
+
+type ResultOf<Member> = Member extends (wf: never) => infer Result ? Awaited<Result> : Awaited<Member>;
 
 /** The code of a workflow. `I` is the type of its input, and `R` that of its result. */
 export type WorkflowFunction<I = unknown, R = unknown, Tx = never> = (wf: WorkflowScope<Tx>, input: I) => Promise<R>;

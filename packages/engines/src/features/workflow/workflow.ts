@@ -1,8 +1,7 @@
-import type { NewQueueJob } from '../../ports/queue-store.ts';
+import type { NewQueueJob, StoredQueueJob } from '../../ports/queue-store.ts';
 import type { Context } from '../../runtime/context.ts';
 import { invalid, shown } from '../../runtime/errors/engine-error.ts';
 import { checkKnown, checkName, type Names } from '../../runtime/validation/arguments.ts';
-import { WITHOUT_CODEC } from '../../runtime/values/values.ts';
 import type { QueueWorker } from '../queue/worker.ts';
 import { startWorker } from './execution/worker.ts';
 import {
@@ -12,19 +11,10 @@ import {
   type WorkflowStartOptions,
   type WorkflowWorkOptions,
 } from './options.ts';
-import { mismatchOf, type WorkflowHistory, type WorkflowReplayReport } from './replay.ts';
+import { historyOf, mismatchOf, type WorkflowHistory, type WorkflowReplayReport } from './replay.ts';
 import { WorkflowRuns } from './runs.ts';
 import type { WorkflowFunction } from './scope.ts';
-import {
-  type Entry,
-  type RunData,
-  type RunLimits,
-  runDataOf,
-  runJob,
-  storable,
-  storedLimits,
-} from './storage/format.ts';
-import { packItem } from './storage/records.ts';
+import { type Entry, type RunLimits, runJob, storable, storedLimits } from './storage/format.ts';
 
 const RUN_OPTIONS: Names<Omit<WorkflowStartOptions, 'tx'>> = {
   delayMs: true,
@@ -144,10 +134,8 @@ export class Workflow<I = unknown, R = unknown, Tx = never> extends WorkflowRuns
         for (const job of page) if (seen.size < seen.add(job.id).size) yield await this.#historyOf(job);
   }
 
-  async #historyOf(job: { readonly id: string; readonly data: string }): Promise<WorkflowHistory> {
-    const { format, id, version, input } = runDataOf(this.#definition.context.values, job, 'decode') as RunData;
+  async #historyOf(job: StoredQueueJob): Promise<WorkflowHistory> {
     const { items } = await this.store.readAll<Entry>(job.id, 'journal', Number.POSITIVE_INFINITY, 'decode');
-    const journal = items.filter(({ kind }) => kind !== 'running').map((entry) => packItem(WITHOUT_CODEC, entry));
-    return WITHOUT_CODEC.pack({ format, id, version, input, journal }, ['input']);
+    return historyOf(this.#definition.context.values, job, items);
   }
 }

@@ -17,16 +17,18 @@ export function pauseNote(env: EngineEnv, deadline: Instant): string {
   return env.clock.monotonic() - deadline > PAUSED_MS ? '; this process was paused during that time' : '';
 }
 
+const NO_RESPONSE = 'the server is not responding, or the client has no free connection';
+
 /** Rejects with `timed-out` unless `call` settles in time. The call is not cancelled, so the outcome is `unknown`. */
 export function withTimeout<T>(
   env: EngineEnv,
   timeoutMs: number,
   what: string,
   call: () => Promise<T>,
-  why = 'the server is not responding, or the client has no free connection',
+  why?: string,
 ): Promise<T> {
   return withPlainTimeout(env, timeoutMs, call, (deadline) => {
-    const message = `${what}: no response within ${timeoutMs} ms: ${why}${pauseNote(env, deadline)}`;
-    return new EngineError('timed-out', message);
+    const message = `${what}: no response within ${timeoutMs} ms: ${why ?? NO_RESPONSE}${pauseNote(env, deadline)}`;
+    return new EngineError('timed-out', message, { reason: why === undefined ? 'no-response' : undefined });
   });
 }

@@ -15,6 +15,17 @@ export const isOutage = (error: unknown): error is EngineError =>
 /** Whether a request failed because of a burst or a full pool in this process, which says nothing about the server. */
 export const isOverload = (error: unknown): boolean => isOutage(error) && error.reason === 'overloaded';
 
+/**
+ * Whether the application's work has failed because the backend is full or unreachable. A wait that has timed out, and
+ * a discovered service that is down, are not the backend's fault.
+ */
+export function isBackendDown(error: unknown): boolean {
+  if (!isInstance(EngineError, error)) return false;
+  const { code, reason } = error;
+  if (code === 'unavailable') return reason !== 'no-instances' && reason !== 'circuit-open';
+  return reason === 'no-space' || (code === 'timed-out' && (reason === 'no-response' || reason === 'overloaded'));
+}
+
 const CAUSES_MAX = 4;
 
 /** Also inspects causes, because Node.js and many packages wrap the reason of a signal in an `AbortError`. */

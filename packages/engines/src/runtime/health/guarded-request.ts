@@ -190,7 +190,7 @@ export class GuardedRequest<T> {
     const paused = this.#repeats > 0 ? '; this process was paused during that time' : '';
     const waitedMs = this.#steps === STEPS ? timeoutMs : Math.round((this.#steps * timeoutMs) / STEPS);
     const error = new EngineError('timed-out', `${what}: no response within ${waitedMs} ms: ${why}${paused}`, {
-      reason: isOverloaded ? 'overloaded' : undefined,
+      reason: isOverloaded ? 'overloaded' : 'no-response',
       outcome: this.#sentAt === undefined ? 'not-applied' : 'unknown',
     });
     if (!isOverloaded && !this.#isResponding(now)) this.#scope.availability.failed(this.#ticket, error, now);

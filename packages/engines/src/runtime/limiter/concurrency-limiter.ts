@@ -136,6 +136,7 @@ export class ConcurrencyLimiter {
     for (const signal of signals) signal?.throwIfAborted();
     const why = isShed ? `an earlier one failed: ${timeouts.error.message}` : 'earlier requests are still waiting';
     throw new EngineError('timed-out', `${what}: not sent, because ${why}`, {
+      reason: 'no-response',
       outcome: 'not-applied',
       cause: timeouts?.error,
     });

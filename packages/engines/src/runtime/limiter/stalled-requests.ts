@@ -50,7 +50,7 @@ export class StalledRequests {
       const timer = after(this.#env, WAIT_MAX_MS, () => {
         this.#waiting.delete(request);
         const message = `request for ${name}: not sent, because an earlier one still occupies a connection: a table or row may be locked`;
-        reject(new EngineError('timed-out', message, { outcome: 'not-applied' }));
+        reject(new EngineError('timed-out', message, { reason: 'no-response', outcome: 'not-applied' }));
       });
       this.#waiting.set(request, () => {
         timer[Symbol.dispose]();

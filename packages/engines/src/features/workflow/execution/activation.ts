@@ -1,50 +1,52 @@
 /**
- * One claim of a run: loads its journal, replays its function, and drives the kernel until the run waits, finishes or
- * is stuck. One level-triggered loop looks at the state and does the next thing.
+ * One claim of a run: resumes or replays its function, and drives the kernel until the run waits, finishes or is stuck.
+ * One level-triggered loop looks at the state and does the next thing.
  */
 import { WakeableWait } from '@quorate/env/async';
 import { offAbort, onAbort, reasonOf } from '@quorate/patterns/base';
-import { type WorkflowEffect, type WorkflowProgress, workflowCallKey } from '@quorate/patterns/transactions';
+import {
+  type WorkflowCallId,
+  type WorkflowEffect,
+  type WorkflowProgress,
+  workflowCallKey,
+} from '@quorate/patterns/transactions';
 import type { QueueOutcome } from '../../../ports/queue-store.ts';
 import { isTooLarge, LARGE_BYTES } from '../../../runtime/errors/classify.ts';
-import { EngineError, invalid, isEngineError, truncate } from '../../../runtime/errors/engine-error.ts';
-import { type ErrorDetails, errorDetailsOf, errorFromDetails } from '../../../runtime/errors/error-details.ts';
+import { EngineError, isEngineError } from '../../../runtime/errors/engine-error.ts';
+import { type ErrorDetails, errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import { microtasksDrained } from '../../../runtime/process/microtasks.ts';
-import { Operation } from '../../../runtime/tracing/operation.ts';
 import { clampDuration } from '../../../runtime/validation/arguments.ts';
 import { isCodecFailure } from '../../../runtime/values/values.ts';
 import { type HeldJob, RELEASE } from '../../queue/attempt.ts';
-import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue/new-jobs.ts';
 import type { Definition } from '../options.ts';
 import type { WorkflowFunction } from '../scope.ts';
-import { failureText, type RunData, type RunFailure } from '../storage/format.ts';
+import type { CallEntry, Entry, RunData } from '../storage/format.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
-import { Children } from './children.ts';
-import { type Defect, describeDefect, FunctionHost, type Task } from './function-host.ts';
-import { type ClaimedRun, claimLost, Journal, Terminated } from './journal.ts';
-import { StepAttempt } from './steps.ts';
+import { Children, checkChild, KeyDeadlock, type ParentRun } from './children.ts';
+import { finishedOutcome, reportDefect, stuckOutcome, warnOfLeftovers } from './endings.ts';
+import {
+  cancellationOf,
+  type Defect,
+  type Delivery,
+  FunctionHost,
+  isDelivery,
+  type StepRequest,
+  type Task,
+} from './function-host.ts';
+import { claimLost, Journal, type Reservation, Terminated } from './journal.ts';
+import type { RunCache } from './run-cache.ts';
+import { StepAttempt, type StepRun } from './steps.ts';
 
-const END = new Operation('workflow.end');
-const STUCK = new Operation('workflow.stuck');
-
-/**
- * Resuming a run costs time in proportion to its journal. So a run stays in memory for this long per entry before it is
- * suspended, which bounds how often a parent of many children is replayed.
- */
-const LINGER_PER_ENTRY_MS = 0.2;
-const LINGER_MIN_MS = 10;
-const LINGER_MAX_MS = 1000;
-const POLLS_PER_LINGER = 8;
 /** A parent checks its children this often, in case one has ended without a message. */
 const CHILD_CHECK_MS = 86_400_000;
 /** A replay lets other work run after this many outcomes. */
 const DELIVERIES_PER_SLICE = 200;
-const ERROR_MAX_LENGTH = 2000;
 
 /** What the activations of one worker share. */
 export interface WorkerState {
   readonly definition: Definition;
   readonly store: RunStore;
+  readonly cache: RunCache;
   readonly ttlMs: number;
   readonly pollMs: number;
   /** Aborts when the worker stops claiming. Its runs then start no further step, and go back to the queue. */
@@ -54,32 +56,34 @@ export interface WorkerState {
 type Effect = WorkflowEffect<ErrorDetails>;
 type Progress<Kind> = WorkflowProgress<ErrorDetails> & { readonly kind: Kind };
 
-export class Activation implements ClaimedRun {
+export class Activation implements StepRun, ParentRun {
   readonly definition: Definition;
   readonly store: RunStore;
   readonly id: string;
   readonly jobId: string;
   readonly claimId: string;
   readonly ttlMs: number;
+  readonly data: RunData;
   isOver = false;
+  journal!: Journal;
+  #host!: FunctionHost;
   readonly #worker: WorkerState;
   readonly #claim: HeldJob;
-  readonly #data: RunData;
-  readonly #host: FunctionHost;
-  readonly #journal: Journal;
   readonly #children: Children;
   readonly #pause: WakeableWait;
   readonly #steps = new Map<string, StepAttempt>();
+  /** The transactions that are waiting for their place in the journal, in the order of their `commit` effects. */
+  readonly #commits: ((reservation: Promise<Reservation>) => void)[] = [];
   /** The number of steps, writes and messages in flight. */
   #inFlight = 0;
-  /** Set if one of them has failed, or the claim has ended. */
+  /** The number of entries and transactions that are being written. The kernel must see them before it decides. */
+  #writes = 0;
+  /** Set if any of that has failed, or the claim has ended. */
   #failure: { readonly error: unknown } | undefined;
   /** Set once the run must start nothing more. The claim ends with it when nothing is in flight. */
   #halt: (() => QueueOutcome) | undefined;
-  /** When the run last did something, on the monotonic clock. */
-  #activeAt = 0;
-  /** Set once a child has been started or cancelled. It may have ended before, and then sends no message. */
-  #hasAddressedChild = false;
+  /** How many records of the inbox the run had read when it was suspended, if that is known. */
+  #seenBefore: number = Number.POSITIVE_INFINITY;
   #deliveries = 0;
 
   constructor(worker: WorkerState, claim: HeldJob, data: RunData) {
@@ -89,13 +93,15 @@ export class Activation implements ClaimedRun {
     this.jobId = claim.job.id;
     this.claimId = claim.claimId;
     this.ttlMs = worker.ttlMs;
+    this.data = data;
     this.#worker = worker;
     this.#claim = claim;
-    this.#data = data;
     this.#pause = new WakeableWait(this.definition.context.env);
-    this.#host = new FunctionHost((task, name) => this.#check(task, name), this.#wake);
-    this.#journal = new Journal(this, this.#host.kernel);
-    this.#children = new Children(this, this.#journal);
+    this.#children = new Children(this);
+  }
+
+  get orderedKey(): string | undefined {
+    return this.data.isOrdered && this.#claim.job.key;
   }
 
   /** Never rejects. Resolves with undefined if the claim should be left to expire. */
@@ -103,7 +109,7 @@ export class Activation implements ClaimedRun {
     const { context } = this.definition;
     const { listeners } = context.state(RunStores);
     const onMessage = (): void => {
-      this.#journal.isStale = true;
+      if (this.journal !== undefined) this.journal.isStale = true;
       this.#wake();
     };
     const onDrain = { handleEvent: this.#wake };
@@ -112,17 +118,19 @@ export class Activation implements ClaimedRun {
     this.#claim.onInterrupt = (kind, reason) => this.#interrupt(kind === 'shutdown', reason);
     try {
       await context.serverClock.refresh();
-      await this.#journal.load();
-      if (this.#journal.usage > 1) return this.#oversized();
-      this.#activeAt = context.env.clock.monotonic();
-      await this.#host.start(run, context.values.unpack(this.#data, ['input']));
+      const isResumed = await this.#resume();
+      if (!isResumed) await this.#load();
+      if (this.journal.usage > 1) return this.#oversized();
+      this.#host.onDefect = this.#wake;
+      if (!isResumed) await this.#host.start(run, context.values.unpack(this.data, ['input']));
       return await this.#loop();
     } catch (error) {
       if (error instanceof Terminated) return { kind: 'fail', error: 'terminate() has not finished: call it again' };
       // The reason for a cancellation is a refusal too, and must not pass for that of an oversized write.
       if (this.#claim.interruption === 'cancelled') return RELEASE;
       const isHandedBack = this.#failure?.error === error || context.shutdown.closing.aborted;
-      if (isTooLarge(error, LARGE_BYTES) || isCodecFailure(error) || !(isHandedBack || isEngineError(error)))
+      const isLasting = isTooLarge(error, LARGE_BYTES) || isCodecFailure(error) || error instanceof KeyDeadlock;
+      if (isLasting || !(isHandedBack || isEngineError(error)))
         return this.#stuck({ why: reasonOf(error), error: errorDetailsOf(error) });
       return this.#claim.interruption === 'lost' ? undefined : RELEASE;
     } finally {
@@ -138,65 +146,100 @@ export class Activation implements ClaimedRun {
   }
 
   prepareTransaction(hasConflicted: boolean): Promise<void> {
-    return this.#journal.persist(() => this.#claim.prepareTransaction(hasConflicted));
+    return this.journal.persist(() => this.#claim.prepareTransaction(hasConflicted));
+  }
+
+  append(entry: Entry): Promise<void> {
+    const written = this.journal.append(entry);
+    this.#writes++;
+    this.#track(written, () => this.#writes--);
+    return written;
+  }
+
+  attempted(entry: CallEntry): void {
+    this.#host.kernel.attempted(entry);
+  }
+
+  reserve(call: WorkflowCallId): Promise<Reservation> {
+    if (this.isOver) return Promise.reject(claimLost());
+    this.#host.kernel.committing(call, this.#nowMs);
+    this.#wake();
+    return new Promise((resolve) => this.#commits.push(resolve));
   }
 
   readonly #wake = (): void => this.#pause.wake();
 
+  get #nowMs(): number {
+    return Math.floor(this.definition.context.serverClock.now());
+  }
+
+  /** Continues with the function that this worker has kept, if it still matches what is stored. */
+  async #resume(): Promise<boolean> {
+    const kept = this.#worker.cache.take(this.jobId);
+    if (kept?.data !== this.#claim.job.data) return false;
+    this.#host = kept.host;
+    this.journal = kept.journal;
+    this.#seenBefore = kept.journal.seen;
+    return kept.journal.resume(this);
+  }
+
+  #load(): Promise<void> {
+    const { definition, store } = this;
+    this.#host = new FunctionHost(definition.context.env, checkerOf(definition, store));
+    this.journal = new Journal(this, this.#host.kernel);
+    return this.journal.load();
+  }
+
   /** @param isGraceful Whether the steps that still succeed are recorded. */
   #interrupt(isGraceful: boolean, reason: unknown): void {
     if (isGraceful) this.#halt ??= () => RELEASE;
-    else this.isOver = true;
+    else {
+      this.isOver = true;
+      for (const resolve of this.#commits.splice(0)) resolve(Promise.reject(claimLost()));
+    }
     for (const step of this.#steps.values()) step.interrupt('stopped', reason ?? claimLost());
     if (!isGraceful && reason !== undefined) this.#failure ??= { error: reason };
     this.#wake();
   }
 
-  #check({ type, child }: Task, name: string): void {
-    const { backend, warnings } = this.definition.context;
-    if (type === 'receive' && this.#host.kernel.isReceiving(name)) {
-      // Whether anything still awaits the earlier promise cannot be known, so this is not a defect.
-      const message = `run ${this.id} of workflow ${this.definition.name} calls receive "${name}" while an earlier one is still waiting, and that one takes the next signal even if it has lost a Promise.race: use timeoutMs, or reuse its promise`;
-      warnings.once('QUORATE_WORKFLOW', message, { key: `receive ${this.definition.name}/${name}` });
-    }
-    if (child !== undefined) this.#children.check(child, this.#data.isOrdered && this.#claim.job.key);
-    const isAsync = backend.transactions !== undefined && this.store.port.appendWithin !== undefined;
-    if (type === 'transaction' && !isAsync && backend.syncTransactions === undefined)
-      throw new EngineError('unsupported', `${backend.name} has no transactions: use wf.step()`);
-  }
-
   async #loop(): Promise<QueueOutcome> {
-    const { env, serverClock } = this.definition.context;
-    for (;;) {
+    const { kernel } = this.#host;
+    // One read between two decisions is enough. More would let a stream of signals hold up the run.
+    for (let hasRefreshed = false; ; ) {
       if (this.#failure !== undefined) throw this.#failure.error;
-      if (this.#host.defect !== undefined) return this.#stuck(this.#host.defect);
-      const progress = this.#host.kernel.next(Math.floor(serverClock.now()));
-      if (progress.kind === 'effects') {
-        const turn = this.#perform(progress.effects);
-        if (turn !== undefined) await turn;
-        this.#activeAt = env.clock.monotonic();
-      } else if (progress.kind === 'stuck') return this.#stuck(progress);
-      else if (this.#journal.isStale && progress.kind !== 'finished' && this.#halt === undefined) await this.#refresh();
-      else if (this.#inFlight > 0) await this.#waitUntil('untilMs' in progress ? progress.untilMs : undefined);
-      else if (progress.kind === 'finished') return this.#finish(progress);
-      else if (this.#halt !== undefined) return this.#halt();
-      else if (await this.#linger(progress.untilMs)) return this.#suspend(progress.untilMs);
+      if (this.#writes > 0) await this.#pause.until(Infinity);
+      else if (this.journal.isStale && !hasRefreshed) {
+        await this.journal.refresh();
+        // The rest of the inbox has not been read, so no event can be put in order.
+        if (this.journal.usage > 1) return this.#oversized();
+        hasRefreshed = true;
+      } else {
+        hasRefreshed = false;
+        const isIdle = this.#inFlight === 0 && !kernel.hasAttempts;
+        const outcome = await this.#advance(kernel.next(this.#nowMs), isIdle);
+        if (outcome !== undefined) return outcome;
+      }
     }
   }
 
-  async #refresh(): Promise<void> {
-    await this.#journal.refresh();
+  /** Returns an outcome if the claim should end. */
+  #advance(
+    progress: WorkflowProgress<ErrorDetails>,
+    isIdle: boolean,
+  ): QueueOutcome | Promise<QueueOutcome | undefined> | undefined {
+    if (progress.kind === 'stuck') return this.#stuck(progress);
+    if (progress.kind === 'finished') return isIdle ? this.#finish(progress) : this.#waitUntil(undefined);
+    const deliveries = progress.kind === 'effects' ? progress.effects.filter(isDelivery) : [];
+    if (deliveries.length > 0) return this.#deliver(deliveries);
     this.#checkLimits();
+    if (this.#halt !== undefined && isIdle) return this.#halt();
+    if (progress.kind === 'effects') return void this.#act(progress.effects);
+    if (progress.untilMs !== undefined && progress.untilMs <= this.#nowMs) this.journal.isStale = true;
+    if (this.journal.isStale) return undefined;
+    return isIdle && progress.kind === 'waiting' ? this.#suspend(progress.untilMs) : this.#waitUntil(progress.untilMs);
   }
 
-  /** Returns a promise if the function has a turn. */
-  #perform(effects: readonly Effect[]): Promise<void> | undefined {
-    const deliveries = effects.filter((effect) => effect.kind === 'deliver');
-    if (deliveries.length < effects.length) this.#act(effects);
-    return deliveries.length === 0 ? undefined : this.#deliver(deliveries);
-  }
-
-  async #deliver(deliveries: readonly (Effect & { readonly kind: 'deliver' })[]): Promise<void> {
+  async #deliver(deliveries: readonly Delivery[]): Promise<undefined> {
     const { context, name } = this.definition;
     if (++this.#deliveries % DELIVERIES_PER_SLICE === 0)
       await context.handlers.run(
@@ -209,25 +252,45 @@ export class Activation implements ClaimedRun {
   }
 
   #act(effects: readonly Effect[]): void {
-    this.#checkLimits();
     if (this.#worker.draining.aborted && effects.some(({ kind }) => kind === 'run')) this.#halt ??= () => RELEASE;
     const spawns = [];
     for (const effect of effects) {
-      if (effect.kind === 'interrupt')
-        this.#steps.get(workflowCallKey(effect.call))?.interrupt('cancelled', errorFromDetails(effect.error));
-      else if (this.#halt !== undefined) continue;
-      else if (effect.kind === 'record') this.#track(this.#journal.append(effect.entry));
+      if (effect.kind === 'record') void this.append(effect.entry);
+      else if (effect.kind === 'commit') this.#commits.shift()!(this.#reserveNow());
+      else if (effect.kind === 'interrupt') {
+        const step = this.#steps.get(workflowCallKey(effect.call));
+        step?.interrupt('cancelled', cancellationOf(effect.call, effect.error));
+        if (effect.isDetached) step?.detach();
+      } else if (this.#halt !== undefined) continue;
       else if (effect.kind === 'cancel') this.#track(this.#children.cancel(effect));
-      else if (effect.kind === 'spawn') spawns.push({ call: effect.call, spec: this.#host.taskOf(effect.call).child! });
-      else if (effect.kind === 'run') {
-        const key = workflowCallKey(effect.call);
-        const step = new StepAttempt(this, this.#journal, this.#host.taskOf(effect.call), effect);
-        this.#steps.set(key, step);
-        this.#track(step.run(), () => this.#steps.get(key) === step && this.#steps.delete(key));
-      }
+      else if (effect.kind === 'spawn') spawns.push({ ...effect, spec: this.#host.taskOf(effect.call).child! });
+      else if (effect.kind === 'run') this.#attempt(effect);
     }
-    this.#hasAddressedChild ||= effects.some(({ kind }) => kind === 'spawn' || kind === 'cancel');
     if (spawns.length > 0) this.#track(this.#children.start(spawns));
+  }
+
+  #attempt(request: StepRequest): void {
+    const key = workflowCallKey(request.call);
+    const task = this.#host.taskOf(request.call);
+    const step = new StepAttempt(this, task, request);
+    this.#steps.set(key, step);
+    this.#track(
+      task.inContext!(() => step.run()),
+      () => this.#steps.get(key) === step && this.#steps.delete(key),
+    );
+  }
+
+  async #reserveNow(): Promise<Reservation> {
+    this.#writes++;
+    const reservation = await this.journal.reserve();
+    const { end } = reservation;
+    // The callers end each reservation once.
+    reservation.end = () => {
+      end();
+      this.#writes--;
+      this.#wake();
+    };
+    return reservation;
   }
 
   #track(work: Promise<unknown>, onEnd?: () => void): void {
@@ -245,8 +308,8 @@ export class Activation implements ClaimedRun {
 
   #checkLimits(): void {
     const { context, name } = this.definition;
-    if (this.#journal.usage > 1) this.#halt ??= () => this.#oversized();
-    else if (this.#journal.usage > 0.5) {
+    if (this.journal.usage > 1) this.#halt ??= () => this.#oversized();
+    else if (this.journal.usage > 0.5) {
       const message = `run ${this.id} of workflow ${name} has used half of its ${this.#limit}: split it into child workflows, or return smaller results`;
       context.warnings.once('QUORATE_WORKFLOW', message, { key: `limit ${name}/${this.id}` });
     }
@@ -254,7 +317,7 @@ export class Activation implements ClaimedRun {
 
   get #limit(): string {
     const { entriesMax, sizeMaxBytes } = this.definition;
-    const isCount = this.#journal.count / entriesMax >= this.#journal.sizeBytes / sizeMaxBytes;
+    const isCount = this.journal.count / entriesMax >= this.journal.sizeBytes / sizeMaxBytes;
     return isCount ? `entriesMax of ${entriesMax}` : `sizeMaxBytes of ${sizeMaxBytes}`;
   }
 
@@ -268,63 +331,64 @@ export class Activation implements ClaimedRun {
    * Waits for a change. Messages from other processes are noticed by polling, at multiples of the interval, so that the
    * runs of a worker share one request.
    */
-  async #waitUntil(untilMs: number | undefined, pollMs: number = this.#worker.pollMs): Promise<void> {
+  async #waitUntil(untilMs: number | undefined): Promise<undefined> {
     const { env, serverClock } = this.definition.context;
+    const { pollMs } = this.#worker;
     const now = env.clock.monotonic();
     const dueAt = untilMs === undefined ? Infinity : now + Math.ceil(untilMs - serverClock.now());
-    const at = this.#halt === undefined ? Math.min(dueAt, (Math.floor(now / pollMs) + 1) * pollMs) : Infinity;
+    const at = this.#halt === undefined ? Math.min(dueAt, (Math.floor(now / pollMs) + 1) * pollMs) : dueAt;
     if (at > now) await this.#pause.until(at);
     if (env.clock.monotonic() < at) return;
-    this.#journal.isStale = true;
-    for (const step of this.#steps.values()) {
-      const announced = step.announce(pollMs);
-      if (announced !== undefined) this.#track(announced);
-    }
-  }
-
-  /** Returns true if the run should be suspended now. */
-  async #linger(untilMs: number | undefined): Promise<boolean> {
-    const { env, serverClock } = this.definition.context;
-    const lingerMs = Math.min(LINGER_MAX_MS, this.#journal.count * LINGER_PER_ENTRY_MS);
-    const isDueSoon = untilMs !== undefined && untilMs - serverClock.now() <= Math.max(lingerMs, LINGER_MIN_MS);
-    const isRecent = lingerMs >= LINGER_MIN_MS && env.clock.monotonic() - this.#activeAt < lingerMs;
-    if (this.#worker.draining.aborted || !(isDueSoon || isRecent)) return true;
-    await this.#waitUntil(untilMs, Math.max(LINGER_MIN_MS, Math.ceil(lingerMs / POLLS_PER_LINGER)));
-    return false;
+    this.journal.isStale = true;
+    for (const step of this.#steps.values()) step.announce(pollMs);
   }
 
   async #suspend(untilMs: number = Number.POSITIVE_INFINITY): Promise<QueueOutcome> {
-    const { children } = this.#host.kernel;
-    if (this.#hasAddressedChild || !this.#journal.hasWritten) await this.#children.reconcile(children);
-    const leftMs = Math.max(0, Math.ceil(untilMs - this.definition.context.serverClock.now()));
-    const delayMs = clampDuration(Math.min(leftMs, children.length > 0 ? CHILD_CHECK_MS : Infinity));
-    return { kind: 'release', delayMs, yieldsSlot: true, inboxSeen: this.#journal.seen };
+    const { definition, store, journal, jobId } = this;
+    const host = this.#host;
+    const { cache } = this.#worker;
+    host.onDefect = defectReporter({ definition, store, cache }, jobId, journal.count);
+    // A claim that has brought nothing new may be the one that was scheduled to check all children.
+    const all = journal.hasWritten || journal.seen > this.#seenBefore ? undefined : host.kernel.children;
+    await this.#children.reconcile((call) => host.kernel.isOpen(call), all);
+    const follows = await journal.suspend();
+    cache.add(jobId, { data: this.#claim.job.data, host, journal });
+    const leftMs = Math.max(0, Math.ceil(untilMs - definition.context.serverClock.now()));
+    const delayMs = clampDuration(Math.min(leftMs, host.kernel.hasChildren ? CHILD_CHECK_MS : Infinity));
+    return { kind: 'release', delayMs, yieldsSlot: true, inboxSeen: journal.seen, follows };
   }
 
-  async #finish({ outcome, isCancelled }: Progress<'finished'>): Promise<QueueOutcome> {
-    const { context, name } = this.definition;
-    if (this.#data.parent !== undefined) await this.#children.report(this.#data.parent, outcome);
-    const error = outcome.kind === 'failed' ? outcome.error : undefined;
-    if (END.isObserved) {
-      const call = { engine: context.backend.name, name, id: this.id, isInterrupted: isCancelled };
-      END.begin(call)(error && errorFromDetails(error));
-    }
-    if (outcome.kind === 'done')
-      return { kind: 'complete', result: context.values.encodeResult('the result', outcome.value, JOB_MAX_BYTES) };
-    if (!isCancelled) {
-      const message = `run ${this.id} of workflow ${name} has failed: ${outcome.error.message}`;
-      context.warnings.once('QUORATE_WORKFLOW', message, { key: `failed ${name} ${outcome.error.message}`, error });
-    }
-    const failure: RunFailure = { state: isCancelled ? 'cancelled' : 'failed', error: outcome.error };
-    return { kind: 'complete', result: failureText(context.values, failure), isAbandoned: true };
+  async #finish(finished: Progress<'finished'>): Promise<QueueOutcome> {
+    const follows = await this.journal.finish();
+    if (this.data.parent !== undefined) await this.#children.report(this.data.parent, finished.outcome);
+    warnOfLeftovers(this, this.#host);
+    return { ...finishedOutcome(this, finished), follows };
   }
 
-  #stuck({ why, error }: Defect): QueueOutcome {
-    const { context, name } = this.definition;
-    const text = truncate(describeDefect({ why, error }), ERROR_MAX_LENGTH);
-    const message = `run ${this.id} of workflow ${name} is stuck until it is redriven: ${text}`;
-    context.warnings.emit('QUORATE_WORKFLOW', message, error);
-    if (STUCK.isObserved) STUCK.begin({ engine: context.backend.name, name, id: this.id })(invalid(message));
-    return { kind: 'fail', error: context.values.encodeText(text) };
+  #stuck(defect: Defect): QueueOutcome {
+    return stuckOutcome(this, defect);
   }
+}
+
+/** Returns a function that throws if a task is impossible here. */
+function checkerOf({ context }: Definition, store: RunStore): (task: Task) => void {
+  const { backend } = context;
+  const isAsync = backend.transactions !== undefined && store.port.appendWithin !== undefined;
+  return ({ type, child }) => {
+    if (child !== undefined) checkChild(context, child);
+    if (type === 'transaction' && !isAsync && backend.syncTransactions === undefined)
+      throw new EngineError('unsupported', `${backend.name} has no transactions: use wf.step()`);
+  };
+}
+
+/** A function that acts while its run is waiting has awaited something else, such as a timer. */
+function defectReporter(
+  worker: Pick<WorkerState, 'definition' | 'store' | 'cache'>,
+  jobId: string,
+  position: number,
+): (defect: Defect) => void {
+  return (defect) => {
+    worker.cache.take(jobId);
+    reportDefect(worker, jobId, position, defect);
+  };
 }

@@ -1,9 +1,12 @@
 /** Starts and cancels the children of a run, and reports the run's own end to its parent. All of it can be repeated. */
-import type { WorkflowCallId } from '@quorate/patterns/transactions';
-import type { NewQueueJob } from '../../../ports/queue-store.ts';
-import { invalid } from '../../../runtime/errors/engine-error.ts';
+import { describeWorkflowCall, type WorkflowCallId, workflowCallKey } from '@quorate/patterns/transactions';
+import type { NewQueueJob, StoredQueueJob } from '../../../ports/queue-store.ts';
+import type { Context } from '../../../runtime/context.ts';
+import { errorDetailsOf } from '../../../runtime/errors/error-details.ts';
 import {
   cancelMessage,
+  childTokenOf,
+  type Entry,
   jobIdOf,
   keyOf,
   type Message,
@@ -14,89 +17,185 @@ import {
   runJob,
 } from '../storage/format.ts';
 import { type RunStore, RunStores } from '../storage/run-store.ts';
-import type { ChildSpec } from './function-host.ts';
 import type { ClaimedRun, Journal } from './journal.ts';
+import type { ChildSpec } from './workflow-scope.ts';
 
 export interface Child {
   readonly call: WorkflowCallId;
   readonly workflow: string;
 }
 
+interface NewChild extends Child {
+  readonly spec: ChildSpec;
+  readonly isCancelled: boolean;
+}
+
+/** What children need of the run that starts them. */
+export interface ParentRun extends ClaimedRun {
+  readonly data: RunData;
+  /** Its key, if that has only one slot. */
+  readonly orderedKey: string | undefined;
+  readonly journal: Journal;
+  append(entry: Entry): Promise<void>;
+}
+
+/** A child would wait for a key that is not released before the child has ended. */
+export class KeyDeadlock extends Error {}
+
 /** The limits of the children that one request starts. */
 const JOBS_MAX = 1000;
 const LENGTH_MAX = 2 ** 21;
+/** Bounds the inputs and results that a check holds in memory. */
+const CHECKED_AT_ONCE = 100;
+/** A child that is created only to be cancelled must not begin before its message has arrived. */
+const HELD_MS = 365 * 86_400_000;
+
+/** Throws if the options of a child are invalid. */
+export function checkChild(context: Context<unknown>, { workflow, options }: ChildSpec): void {
+  if (Object.keys(options).length > 0) runJob(context, workflow, { id: '', version: 1, token: '' }, options);
+}
 
 export class Children {
-  readonly #run: ClaimedRun;
-  readonly #journal: Journal;
+  readonly #run: ParentRun;
+  /** The children that were started or cancelled under this claim. They may have ended before, and then send nothing. */
+  readonly #addressed = new Map<string, Child>();
+  /** By workflow and key, the id of the run that holds it: this one or an ancestor. */
+  #holders: Promise<Map<string, string>> | undefined;
 
-  constructor(run: ClaimedRun, journal: Journal) {
+  constructor(run: ParentRun) {
     this.#run = run;
-    this.#journal = journal;
-  }
-
-  /** @param orderedKey The key of this run, if it has only one slot. */
-  check({ workflow, options }: ChildSpec, orderedKey: string | undefined): void {
-    if (orderedKey !== undefined && options.key === orderedKey && workflow === this.#run.definition.name)
-      throw invalid('a child with the key of its parent would wait for the parent forever: use another key');
-    if (Object.keys(options).length > 0)
-      runJob(this.#run.definition.context, workflow, { id: '', version: 1 }, options);
   }
 
   /** Each child is recorded only once it exists, so a crash in between starts it again. */
-  async start(children: readonly { readonly call: WorkflowCallId; readonly spec: ChildSpec }[]): Promise<void> {
-    const { definition, id } = this.#run;
-    const { context, name } = definition;
-    for (const [workflow, group] of groupBy(children, ({ spec }) => spec.workflow)) {
+  async start(children: readonly NewChild[]): Promise<void> {
+    const wanted = children.filter((child) => !child.isCancelled || this.#mayExist(child));
+    await this.#checkKeys(children);
+    const isWanted = new Set(wanted);
+    for (const child of children) if (!isWanted.has(child)) void this.#record('abandoned', child);
+    for (const [workflow, group] of groupByWorkflow(wanted)) {
       for (let next = 0; next < group.length; ) {
-        const [first, jobs] = [next, [] as NewQueueJob[]];
+        const first = next;
+        const jobs: NewQueueJob[] = [];
         for (let length = 0; next < group.length && jobs.length < JOBS_MAX && length < LENGTH_MAX; next++) {
-          const { call, spec } = group[next]!;
-          const parent = { workflow: name, id, call };
-          const data = { id: keyOf(name, id, call), version: spec.version, input: spec.input, parent };
-          jobs.push(runJob(context, workflow, data, spec.options));
+          jobs.push(this.#jobOf(group[next]!));
           length += jobs.at(-1)!.data.length;
         }
-        if (this.#run.isOver) return;
-        await this.#journal.persist(() => this.#storeOf(workflow).jobQueue.addJobs(jobs));
-        const atMs = this.#nowMs;
-        const started = group.slice(first, next);
-        await Promise.all(started.map(({ call }) => this.#journal.append({ kind: 'waiting', call, workflow, atMs })));
+        await this.#add(workflow, group.slice(first, next), jobs);
       }
     }
   }
 
-  cancel({ call, workflow }: Child): Promise<unknown> {
-    const id = this.#idOf(call);
-    return this.#post(workflow, id, cancelMessage(workflow, id, this.#nowMs));
+  /** @param child If it `isDetached`, the run does not wait for its end. */
+  async cancel(child: Child & { readonly isDetached: boolean }): Promise<void> {
+    const id = this.#idOf(child.call);
+    await this.#post(child.workflow, id, cancelMessage(child.workflow, id, this.#nowMs));
+    if (child.isDetached) await this.#record('abandoned', child);
+    else this.#addressed.set(workflowCallKey(child.call), child);
   }
 
   /**
    * Looks for children that have ended without a message: their id was in use, or an operator has cancelled or deleted
    * their job. It sends those messages itself.
+   *
+   * @param isOpen Whether the run is still waiting for a child.
+   * @param all The children to check. By default, those that were started or cancelled under this claim.
    */
-  async reconcile(children: readonly Child[]): Promise<void> {
-    const { values } = this.#run.definition.context;
-    for (const [workflow, group] of groupBy(children, (child) => child.workflow)) {
-      const jobIds = group.map(({ call }) => jobIdOf(workflow, this.#idOf(call)));
-      const jobs = await this.#journal.persist(() => this.#storeOf(workflow).jobs(jobIds));
-      const posts = group.map(({ call }, index) => {
-        const [id, job] = [this.#idOf(call), jobs.get(jobIds[index]!)];
-        const error = { name: 'Error', code: 'not-found', message: `run ${id} of workflow ${workflow} was deleted` };
-        const outcome: Outcome | undefined = job
-          ? outcomeOf(values, workflow, id, job, 'decode')
-          : { kind: 'failed', error };
-        return (
-          outcome && this.#post(this.#run.definition.name, this.#run.id, resultMessage(call, outcome, this.#nowMs))
-        );
-      });
-      await Promise.all(posts);
-    }
+  async reconcile(isOpen: (call: WorkflowCallId) => boolean, all?: readonly Child[]): Promise<void> {
+    const children = all ?? [...this.#addressed.values()].filter(({ call }) => isOpen(call));
+    for (const [workflow, group] of groupByWorkflow(children))
+      for (let start = 0; start < group.length; start += CHECKED_AT_ONCE)
+        await this.#check(workflow, group.slice(start, start + CHECKED_AT_ONCE));
   }
 
   /** The message goes first. If the run then fails to finish, its replay has the same outcome. */
   report({ workflow, id, call }: NonNullable<RunData['parent']>, outcome: Outcome): Promise<unknown> {
     return this.#post(workflow, id, resultMessage(call, outcome, this.#nowMs));
+  }
+
+  /**
+   * A request of an earlier worker may still create such a child. It is therefore created in any case, and then
+   * cancelled. The first format did not announce its children.
+   */
+  #mayExist({ call, workflow }: Child): boolean {
+    return this.#run.data.token === undefined || this.#run.journal.hasAnnounced(workflow, this.#idOf(call));
+  }
+
+  #jobOf({ call, spec, isCancelled }: NewChild): NewQueueJob {
+    const { definition, id, data } = this.#run;
+    const parent = { workflow: definition.name, id, call };
+    const { version, limits, input } = spec;
+    const child = { id: this.#idOf(call), version, limits, input, parent, token: childTokenOf(data, call) };
+    return runJob(definition.context, spec.workflow, child, isCancelled ? { delayMs: HELD_MS } : spec.options);
+  }
+
+  async #add(workflow: string, children: readonly Child[], jobs: readonly NewQueueJob[]): Promise<void> {
+    const { journal } = this.#run;
+    await journal.announce(children.map(({ call }) => ({ workflow, id: this.#idOf(call) })));
+    if (this.#run.isOver) return;
+    const mismatches = await journal.persist(() => this.#storeOf(workflow).start(jobs));
+    const refusals = children.map(({ call }, index) => {
+      const mismatch = mismatches[index];
+      return mismatch && this.#postResult(call, { kind: 'failed', error: errorDetailsOf(mismatch) });
+    });
+    await Promise.all(refusals);
+    for (const child of children) this.#addressed.set(workflowCallKey(child.call), child);
+    await Promise.all(children.map((child) => this.#record('waiting', child)));
+  }
+
+  #record(kind: 'waiting' | 'abandoned', { call, workflow }: Child): Promise<void> {
+    const atMs = this.#nowMs;
+    return this.#run.append(kind === 'waiting' ? { kind, call, workflow, atMs } : { kind, call, atMs });
+  }
+
+  async #check(workflow: string, children: readonly Child[]): Promise<void> {
+    const jobIds = children.map(({ call }) => jobIdOf(workflow, this.#idOf(call)));
+    const jobs = await this.#jobs(workflow, jobIds);
+    const posts = children.map((child, index) => {
+      const outcome = this.#outcomeOf(child, jobs.get(jobIds[index]!));
+      return outcome && this.#postResult(child.call, outcome);
+    });
+    await Promise.all(posts);
+  }
+
+  #outcomeOf({ call, workflow }: Child, job: StoredQueueJob | undefined): Outcome | undefined {
+    const id = this.#idOf(call);
+    const failed = (code: string, what: string): Outcome => ({
+      kind: 'failed',
+      error: { name: 'Error', code, message: `run ${id} of workflow ${workflow} ${what}` },
+    });
+    if (job === undefined) return failed('not-found', 'was deleted');
+    const { parent, token } = JSON.parse(job.data) as RunData;
+    const expected = childTokenOf(this.#run.data, call);
+    if (parent !== undefined && expected !== undefined && token !== expected)
+      return failed('mismatch', 'is the child of an earlier run with the same id: use another id, or lower its keepMs');
+    return outcomeOf(this.#run.definition.context.values, workflow, id, job, 'decode');
+  }
+
+  async #checkKeys(children: readonly NewChild[]): Promise<void> {
+    for (const { call, spec, isCancelled } of children) {
+      const { key } = spec.options;
+      if (key === undefined || isCancelled) continue;
+      this.#holders ??= this.#findHolders();
+      const holder = (await this.#holders).get(`${spec.workflow}/${key}`);
+      if (holder !== undefined)
+        throw new KeyDeadlock(
+          `${describeWorkflowCall(call)} would wait for the parent forever, because run ${holder} of workflow ${spec.workflow} holds its key ${JSON.stringify(key)}: use another key`,
+        );
+    }
+  }
+
+  async #findHolders(): Promise<Map<string, string>> {
+    const { definition, id, data, orderedKey } = this.#run;
+    const holders = new Map<string, string>();
+    if (orderedKey !== undefined) holders.set(`${definition.name}/${orderedKey}`, id);
+    for (let { parent } = data; parent !== undefined; ) {
+      const [job] = (await this.#jobs(parent.workflow, [jobIdOf(parent.workflow, parent.id)])).values();
+      if (job === undefined || job.state === 'completed' || job.state === 'cancelled') break;
+      const ancestor = JSON.parse(job.data) as RunData;
+      if (ancestor.isOrdered) holders.set(`${parent.workflow}/${job.key}`, parent.id);
+      parent = ancestor.parent;
+    }
+    return holders;
   }
 
   get #nowMs(): number {
@@ -111,16 +210,24 @@ export class Children {
     return this.#run.definition.context.state(RunStores).of(workflow);
   }
 
+  #jobs(workflow: string, jobIds: readonly string[]): Promise<Map<string, StoredQueueJob>> {
+    return this.#run.journal.persist(() => this.#storeOf(workflow).jobs(jobIds));
+  }
+
+  #postResult(call: WorkflowCallId, outcome: Outcome): Promise<unknown> {
+    return this.#post(this.#run.definition.name, this.#run.id, resultMessage(call, outcome, this.#nowMs));
+  }
+
   #post(workflow: string, id: string, message: Message): Promise<unknown> {
-    return this.#journal.persist(() => this.#storeOf(workflow).post(jobIdOf(workflow, id), message));
+    return this.#run.journal.persist(() => this.#storeOf(workflow).post(jobIdOf(workflow, id), message));
   }
 }
 
-function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): Map<string, T[]> {
+function groupByWorkflow<T extends Child>(children: readonly T[]): Map<string, T[]> {
   const groups = new Map<string, T[]>();
-  for (const item of items) {
-    if (!groups.has(keyOf(item))) groups.set(keyOf(item), []);
-    groups.get(keyOf(item))!.push(item);
+  for (const child of children) {
+    if (!groups.has(child.workflow)) groups.set(child.workflow, []);
+    groups.get(child.workflow)!.push(child);
   }
   return groups;
 }

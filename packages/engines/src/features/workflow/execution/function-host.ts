@@ -9,193 +9,257 @@ import {
   describeWorkflowCall,
   type WorkflowCall,
   type WorkflowCallId,
+  type WorkflowDefect,
+  type WorkflowEffect,
   WorkflowReplay,
-  workflowCallKey,
 } from '@quorate/patterns/transactions';
-import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import type { EngineEnv } from '../../../runtime/async/time.ts';
+import { invalid, nameOf, shown } from '../../../runtime/errors/engine-error.ts';
 import { type ErrorDetails, errorDetailsOf, errorFromDetails } from '../../../runtime/errors/error-details.ts';
+import { awaitOutcome } from '../../../runtime/handlers/outcome.ts';
+import { inThisAsyncContext } from '../../../runtime/process/async-context.ts';
 import { microtasksDrained } from '../../../runtime/process/microtasks.ts';
-import {
-  checkFrom,
-  checkFunction,
-  checkKnown,
-  checkName,
-  clampDuration,
-} from '../../../runtime/validation/arguments.ts';
-import { ATTEMPT_OPTIONS, checkAttempts } from '../options.ts';
-import type { WorkflowAttemptOptions, WorkflowChildOptions, WorkflowFunction, WorkflowScope } from '../scope.ts';
+import { checkName } from '../../../runtime/validation/arguments.ts';
+import type { WorkflowFunction } from '../scope.ts';
 import { type Outcome, type RunData, storable } from '../storage/format.ts';
-
-const STEP_OPTIONS = { ...ATTEMPT_OPTIONS, compensate: true } as const;
-const CHILD_OPTIONS = { key: true, keyConcurrentMax: true, priority: true, delayMs: true, compensate: true } as const;
-
-type Callback = (...parameters: unknown[]) => unknown;
+import { follow, watchCombinators } from './call-promises.ts';
+import { PromiseOwner, watchPromises } from './rejections.ts';
+import { type Branch, type CallArguments, type ScopeTarget, scopeOf } from './workflow-scope.ts';
 
 /** What the driver needs to perform a call, and to compensate it. */
-export interface Task {
+export interface Task extends CallArguments {
   readonly type: WorkflowCall['type'];
-  readonly work?: Callback;
-  readonly compensate?: Callback | undefined;
-  readonly attempts?: WorkflowAttemptOptions;
-  readonly child?: ChildSpec;
-}
-
-export interface ChildSpec {
-  readonly workflow: string;
-  readonly version: number;
-  readonly input: unknown;
-  readonly options: Omit<WorkflowChildOptions, 'compensate'>;
+  /** Calls a function in the async context of the call. Set if the call has a callback. */
+  readonly inContext: ((run: () => Promise<void>) => Promise<void>) | undefined;
 }
 
 interface Pending {
+  readonly id: WorkflowCallId;
+  readonly task: Task;
+  readonly promise: Promise<unknown>;
+  readonly branch: Branch | undefined;
+  /** False once the function has cancelled it, or has let it lose a race. */
+  isWanted: boolean;
   resolve(value: unknown): void;
   reject(error: unknown): void;
 }
 
 /** A defect of the function. It stops the run, which can continue once the code has been fixed. */
-export interface Defect {
-  readonly why: string;
-  readonly error?: ErrorDetails | undefined;
-}
+export type Defect = WorkflowDefect<ErrorDetails>;
+
+/** One attempt of a task, as the kernel asks for it. */
+export type StepRequest = WorkflowEffect<ErrorDetails> & { readonly kind: 'run' };
+
+export type Delivery = WorkflowEffect<ErrorDetails> & { readonly kind: 'deliver' | 'reject' };
+
+export const isDelivery = (effect: WorkflowEffect<ErrorDetails>): effect is Delivery =>
+  effect.kind === 'deliver' || effect.kind === 'reject';
 
 /** Describes a defect, with the message of the error behind it. */
 export const describeDefect = ({ why, error }: Defect): string =>
   error === undefined || why.includes(error.message) ? why : `${why}: ${error.message}`;
 
+/** Returns the error of a cancelled call. `error` is set if its whole run was cancelled. */
+export function cancellationOf(call: WorkflowCallId, error: ErrorDetails | undefined): Error {
+  const message = `${describeWorkflowCall(call)} was cancelled, because it has lost a race or its function has ended`;
+  return errorFromDetails(error ?? { name: 'AbortError', code: 'cancelled', message });
+}
+
+/** These errors show a mistake in the code, and say nothing about the work of the run. */
+const MISTAKES: readonly string[] = ['TypeError', 'ReferenceError'];
+const FOREIGN_AWAIT = 'the function awaits something that is not a workflow call';
+
 const taskKey = ({ name, occurrence = 0 }: WorkflowCallId): string => `${occurrence} ${name}`;
 const ignore = (): void => {};
+const never = (): Promise<never> => new Promise(ignore);
+const invoke = (run: () => Promise<void>): Promise<void> => run();
 
-export class FunctionHost {
+/** The turns of different runs overlap, and share the watchers. */
+let turns = 0;
+let unwatch: (() => void)[] = [];
+
+export class FunctionHost implements ScopeTarget {
   readonly kernel: WorkflowReplay<ErrorDetails> = new WorkflowReplay();
-  defect: Defect | undefined;
+  /** Called when the function misbehaves, which can also happen while its run is waiting. */
+  onDefect: (defect: Defect) => void = ignore;
+  /** A step or a child that the function had not awaited when it returned. */
+  leftBehind: WorkflowCallId | undefined;
+  readonly #env: EngineEnv;
+  readonly #check: (task: Task) => void;
   readonly #pending = new Map<string, Pending>();
-  readonly #tasks = new Map<string, Task>();
-  readonly #check: (task: Task, name: string) => void;
-  readonly #onDefect: () => void;
+  /** The tasks of the calls that have ended, and have a compensation. */
+  readonly #undoable = new Map<string, Task>();
+  /** The errors that calls have thrown into the function, and whether each is that of a cancellation. */
+  readonly #thrown = new WeakMap<object, boolean>();
+  readonly #owner = new PromiseOwner((error) => this.#thrown.get(error as object) === true);
+  /** It takes effect after the turn, so that it does not depend on the number of promise callbacks before it. */
+  #end: { readonly outcome: Outcome; readonly defect?: Defect | undefined } | undefined;
   #isInTurn = false;
 
   /** @param check Throws if a task is impossible here. */
-  constructor(check: (task: Task, name: string) => void = ignore, onDefect: () => void = ignore) {
+  constructor(env: EngineEnv, check: (task: Task) => void = ignore) {
+    this.#env = env;
     this.#check = check;
-    this.#onDefect = onDefect;
+  }
+
+  /** The errors of the function's rejected promises that nothing has handled, apart from cancellations. */
+  get unhandled(): unknown[] {
+    return [...this.#owner.unhandled.values()];
   }
 
   start(run: WorkflowFunction<never, unknown, unknown>, { id, input }: Pick<RunData, 'id' | 'input'>): Promise<void> {
     return this.#turn(() => {
-      new Promise((resolve) => resolve(run(this.#scope(id), input as never))).then(
-        (value) => this.#end(() => ({ kind: 'done', value: storable('the result of the workflow', value) })),
-        (error) => this.#end(() => ({ kind: 'failed', error: errorDetailsOf(error) })),
-      );
+      new Promise((resolve) => resolve(run(scopeOf(id, this), input as never)))
+        .then((value) => this.#checked(() => awaitOutcome(this.#env, 'the workflow', value)))
+        .then(
+          (value) => this.#checked(() => this.#returned(value)),
+          (error) => this.#threw(error),
+        );
     });
   }
 
   /** Settles the promises of calls, and resolves when the function is blocked again. */
-  deliver(deliveries: readonly { readonly call: WorkflowCallId; readonly outcome: Outcome }[]): Promise<void> {
+  deliver(deliveries: readonly Delivery[]): Promise<void> {
     return this.#turn(() => {
-      for (const { call, outcome } of deliveries) {
-        const key = workflowCallKey(call);
-        const { resolve, reject } = this.#pending.get(key)!;
-        this.#pending.delete(key);
-        const task = this.#tasks.get(taskKey(call));
-        if (outcome.kind === 'failed') reject(errorFromDetails(outcome.error));
-        // The compensation gets the original, which the function must not be able to change.
-        else resolve(task?.compensate === undefined ? outcome.value : storable('the result', outcome.value));
-        if (task?.compensate === undefined) this.#tasks.delete(taskKey(call));
-      }
+      for (const delivery of deliveries) this.#settle(delivery);
     });
   }
 
   /** Returns the task of a call, or for a compensation that of the call which it undoes. */
   taskOf(call: WorkflowCallId): Task {
-    return this.#tasks.get(taskKey(call))!;
+    const key = taskKey(call);
+    return this.#pending.get(key)?.task ?? this.#undoable.get(key)!;
+  }
+
+  call(type: Task['type'], name: string, branch: Branch | undefined, validate: () => CallArguments): Promise<never> {
+    let task: Task;
+    try {
+      checkName(name, `the name of a ${type}`);
+      if (!this.#isInTurn)
+        throw invalid(
+          `${describeWorkflowCall({ type, name })} was called inside a step, or after awaiting something that is not a workflow call: call it from the workflow function`,
+        );
+      const parsed = validate();
+      task = { type, ...parsed, inContext: (parsed.work ?? parsed.compensate) && inThisAsyncContext(invoke) };
+      if (type === 'receive') this.#checkReceive(name);
+      this.#check(task);
+    } catch (error) {
+      return this.refuse(`wf.${type}(${shown(name)})`, error);
+    }
+    return this.#register(name, task, branch) as Promise<never>;
+  }
+
+  refuse(what: string, error: unknown): Promise<never> {
+    this.#break(this.#isInTurn ? `${what}: ${reasonOf(error)}` : reasonOf(error), error);
+    // A step must end, so that it releases what it holds. The function itself is dropped.
+    return follow(this.#isInTurn ? never() : Promise.reject(error), { cancel: ignore });
+  }
+
+  /** An async function that has lost a race cannot be told from one that is still needed, so neither gets a signal. */
+  #checkReceive(name: string): void {
+    if (this.#owner.losers > 0 && !this.kernel.isReplaying && this.kernel.isReceiving(name))
+      throw invalid(
+        'an earlier receive would take its signal, and may belong to an async function that has lost a Promise.race: use wf.race(), which cancels its losers',
+      );
+  }
+
+  #register(name: string, task: Task, branch: Branch | undefined): Promise<unknown> {
+    const { type, waitMs, child, compensate, isCleanup } = task;
+    const id = this.kernel.call({
+      type,
+      name,
+      waitMs,
+      workflow: child?.workflow,
+      compensates: compensate !== undefined,
+      isCleanup,
+      isCancelled: branch?.isCancelled,
+    });
+    let resolve!: Pending['resolve'];
+    let reject!: Pending['reject'];
+    const promise = new Promise((onResolved, onRejected) => {
+      resolve = onResolved;
+      reject = onRejected;
+    });
+    const pending: Pending = { id, task, promise, branch, isWanted: branch?.isCancelled !== true, resolve, reject };
+    this.#pending.set(taskKey(id), pending);
+    if (!isCleanup) branch?.add(promise);
+    return follow(promise, {
+      setAwaited: (isAwaited) => {
+        pending.isWanted = isAwaited;
+        this.kernel.setAwaited(id, isAwaited);
+      },
+      cancel: () => {
+        pending.isWanted = false;
+        this.kernel.cancel(id);
+      },
+    });
+  }
+
+  #settle(delivery: Delivery): void {
+    const key = taskKey(delivery.call);
+    const { task, promise, branch, resolve, reject } = this.#pending.get(key)!;
+    this.#pending.delete(key);
+    branch?.delete(promise);
+    if (task.compensate !== undefined) this.#undoable.set(key, task);
+    if (delivery.kind === 'reject') reject(this.#toThrow(cancellationOf(delivery.call, delivery.error), true));
+    else if (delivery.outcome.kind === 'failed') reject(this.#toThrow(errorFromDetails(delivery.outcome.error), false));
+    else if (task.compensate === undefined) resolve(delivery.outcome.value);
+    // The compensation gets the original, which the function must not be able to change.
+    else resolve(storable('the result', delivery.outcome.value));
+  }
+
+  #toThrow(error: Error, isCancellation: boolean): Error {
+    this.#thrown.set(error, isCancellation);
+    return error;
   }
 
   async #turn(begin: () => void): Promise<void> {
+    if (turns++ === 0) unwatch = [watchPromises(), watchCombinators()];
     this.#isInTurn = true;
-    begin();
-    await microtasksDrained();
-    this.#isInTurn = false;
-  }
-
-  #fail(why: string, error?: unknown): void {
-    this.defect ??= { why, error: error === undefined ? undefined : errorDetailsOf(error) };
-    this.#onDefect();
-  }
-
-  #end(outcome: () => Outcome): void {
     try {
-      if (this.#isInTurn) this.kernel.ended(outcome());
-      else this.#fail('the function awaits something that is not a workflow call');
+      this.#owner.run(begin);
+      await microtasksDrained();
+    } finally {
+      this.#isInTurn = false;
+      if (--turns === 0) for (const stop of unwatch) stop();
+    }
+    if (this.#end === undefined || this.kernel.end !== undefined) return;
+    if (this.#end.outcome.kind === 'done') this.leftBehind = this.#findUnawaited();
+    this.kernel.ended(this.#end.outcome, this.#end.defect);
+  }
+
+  #findUnawaited(): WorkflowCallId | undefined {
+    for (const { id, task, isWanted } of this.#pending.values())
+      if (isWanted && !task.isCleanup && (task.work ?? task.child) !== undefined) return id;
+    return undefined;
+  }
+
+  /** The work has been done, so a result that cannot be stored is no reason to compensate it. */
+  #checked(check: () => unknown): unknown {
+    try {
+      return check();
     } catch (error) {
-      // The work has been done, so a result that cannot be stored is no reason to compensate it.
-      this.#fail(reasonOf(error), error);
+      this.#break(reasonOf(error), error);
+      return never();
     }
   }
 
-  /** @param prepare Validates the arguments. An invalid call is a defect, because it fails in every replay. */
-  #call(type: Task['type'], name: string, prepare: () => Omit<Task, 'type'> & { waitMs?: number }): Promise<never> {
-    const promise = new Promise<unknown>((resolve, reject) => {
-      try {
-        checkName(name, `the name of a ${type}`);
-        if (!this.#isInTurn)
-          throw invalid(
-            `${describeWorkflowCall({ type, name })} was called inside a step, or after awaiting something that is not a workflow call: call it from the workflow function`,
-          );
-        const task = { type, ...prepare() };
-        if (task.compensate !== undefined) checkFunction('compensate', task.compensate);
-        this.#check(task, name);
-        const { waitMs, child, compensate } = task;
-        const call = this.kernel.call({ type, name, waitMs, workflow: child?.workflow, compensates: !!compensate });
-        this.#pending.set(workflowCallKey(call), { resolve, reject });
-        this.#tasks.set(taskKey(call), task);
-      } catch (error) {
-        this.#fail(this.#isInTurn ? `wf.${type}(${shown(name)}): ${reasonOf(error)}` : reasonOf(error), error);
-        // A step must end, so that it releases what it holds. The function itself is dropped.
-        if (!this.#isInTurn) reject(error);
-      }
-    });
-    // The loser of a race has no handler.
-    promise.catch(ignore);
-    return promise as Promise<never>;
+  #returned(value: unknown): void {
+    if (this.#isInTurn) this.#end = { outcome: { kind: 'done', value: storable('the result of the workflow', value) } };
+    else this.#break(FOREIGN_AWAIT);
   }
 
-  /** Its methods are bound, so that the function can destructure it. */
-  #scope(id: string): WorkflowScope<unknown> {
-    const step =
-      (type: 'step' | 'transaction') =>
-      (name: string, work: unknown, options: WorkflowAttemptOptions & { compensate?: unknown } = {}): Promise<never> =>
-        this.#call(type, name, () => {
-          checkFunction('work', work);
-          checkKnown('options', options, STEP_OPTIONS);
-          return {
-            work: work as Callback,
-            compensate: options.compensate as Callback,
-            attempts: checkAttempts(options),
-          };
-        });
-    return {
-      id,
-      step: step('step'),
-      transaction: step('transaction'),
-      sleep: (name, ms) => this.#call('sleep', name, () => ({ waitMs: durationOf('ms', ms) })),
-      receive: (name: string, options: { readonly timeoutMs?: number | undefined } = {}) =>
-        this.#call('receive', name, () => {
-          checkKnown('options', options, { timeoutMs: true });
-          return options.timeoutMs === undefined ? {} : { waitMs: durationOf('timeoutMs', options.timeoutMs) };
-        }),
-      child: (name, workflow, input, options = {}) =>
-        this.#call('child', name, () => {
-          if (typeof workflow?.start !== 'function')
-            throw invalid(`the workflow must come from shared.workflow(), and is ${shown(workflow)}`);
-          checkKnown('options', options, CHILD_OPTIONS);
-          const { compensate, ...rest } = options;
-          const { name, version } = workflow;
-          const child = { workflow: name, version, input: storable('the input', input), options: rest };
-          return { child, compensate: compensate as Callback };
-        }),
-    };
+  #threw(thrown: unknown): void {
+    const error = errorDetailsOf(thrown);
+    const isMistake = MISTAKES.includes(nameOf(thrown)) && !this.#thrown.has(thrown as object);
+    const defect = isMistake ? { why: `the function threw a ${nameOf(thrown)}`, error } : undefined;
+    if (this.#isInTurn) this.#end = { outcome: { kind: 'failed', error }, defect };
+    else this.#break(FOREIGN_AWAIT, thrown);
+  }
+
+  #break(why: string, error?: unknown): void {
+    const defect = { why, error: error === undefined ? undefined : errorDetailsOf(error) };
+    this.kernel.broke(defect);
+    this.onDefect(defect);
   }
 }
-
-/** A negative duration is a deadline that has passed. */
-const durationOf = (what: string, ms: number): number => (ms < 0 ? 0 : clampDuration(checkFrom(what, ms, 0)));

@@ -1,36 +1,38 @@
 /** Runs the attempts of a run's steps, transactions and compensations, and records how each has ended. */
 import { after } from '@quorate/env/async';
-import { fieldOf, Instant, reasonOf } from '@quorate/patterns/base';
+import { Instant } from '@quorate/patterns/base';
 import { describeWorkflowCall, type WorkflowCallEvent, type WorkflowCallId } from '@quorate/patterns/transactions';
-import { backoff, retry } from '../../../runtime/async/retry.ts';
-import { isQuorateError } from '../../../runtime/errors/classify.ts';
-import { EngineError, isEngineError } from '../../../runtime/errors/engine-error.ts';
-import { type ErrorDetails, errorDetailsOf } from '../../../runtime/errors/error-details.ts';
-import { decideRetry } from '../../../runtime/errors/retry-decision.ts';
+import { retry } from '../../../runtime/async/retry.ts';
+import { EngineError } from '../../../runtime/errors/engine-error.ts';
+import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
 import type { HandlerRun, Invoke } from '../../../runtime/handlers/handlers.ts';
 import { awaitOutcome } from '../../../runtime/handlers/outcome.ts';
 import { acquireTransactionSlot } from '../../../runtime/limiter/transaction-slots.ts';
 import { Operation, type OperationCall } from '../../../runtime/tracing/operation.ts';
-import { checkFrom, clampDuration } from '../../../runtime/validation/arguments.ts';
+import { clampDuration } from '../../../runtime/validation/arguments.ts';
 import { callSynchronously } from '../../transactions/sync-stores.ts';
-import { type Entry, keyOf, storable } from '../storage/format.ts';
-import type { Task } from './function-host.ts';
-import { type ClaimedRun, claimLost, type Journal, type Reservation } from './journal.ts';
+import { type CallEntry, type Entry, keyOf, type RunData, stepKeyOf, storable } from '../storage/format.ts';
+import type { StepRequest, Task } from './function-host.ts';
+import { type ClaimedRun, claimLost, type Reservation } from './journal.ts';
+import { eventAfter, isConflict } from './step-failure.ts';
 
 const STEP = new Operation('workflow.step');
 
-const ATTEMPTS_MAX = 3;
-/** With their delays, these span about an hour. */
-const COMPENSATION_ATTEMPTS_MAX = 20;
 const RUN_MAX_MS = 900_000;
+/** After this many conflicts in a row, a transaction waits before it is repeated. */
 const CONFLICTS_MAX = 10;
+/** How long a run whose function has returned waits for a cancelled step that nothing awaits. */
+const DETACHED_MS = 5000;
 
-export interface StepRequest {
-  readonly call: WorkflowCallId;
-  readonly attempt: number;
-  /** For a compensation, the result of the call that it undoes. */
-  readonly result?: unknown;
-  readonly isAnnounced?: true;
+/** What an attempt needs of its run. */
+export interface StepRun extends ClaimedRun {
+  readonly data: RunData;
+  /** Writes an entry now. */
+  append(entry: Entry): Promise<void>;
+  /** Writes the outcome of an attempt, after those of earlier events. */
+  attempted(entry: CallEntry): void;
+  /** Waits until the earlier events have been written, and then lets a transaction write its entry. */
+  reserve(call: WorkflowCallId): Promise<Reservation>;
 }
 
 /**
@@ -43,8 +45,7 @@ type Interruption = 'timeout' | 'cancelled' | 'stopped';
 export class StepAttempt implements HandlerRun {
   readonly feature = 'workflow';
   readonly asyncContext = 'current';
-  readonly #run: ClaimedRun;
-  readonly #journal: Journal;
+  readonly #run: StepRun;
   readonly #task: Task;
   readonly #request: StepRequest;
   readonly #startedAt: Instant;
@@ -53,12 +54,13 @@ export class StepAttempt implements HandlerRun {
   #controller: AbortController | undefined;
   /** Held from just before a transaction writes its entry until its outcome is known. */
   #reservation: Reservation | undefined;
+  /** Ends the attempt with an error after a time, whatever its callback does. Set while that is running. */
+  #limit: ((ms: number, errorOf: () => unknown) => void) | undefined;
   #hasEnded = false;
   #isAnnounced = false;
 
-  constructor(run: ClaimedRun, journal: Journal, task: Task, request: StepRequest) {
+  constructor(run: StepRun, task: Task, request: StepRequest) {
     this.#run = run;
-    this.#journal = journal;
     this.#task = task;
     this.#request = request;
     this.#startedAt = run.definition.context.env.clock.monotonic();
@@ -78,18 +80,23 @@ export class StepAttempt implements HandlerRun {
     this.#controller?.abort(this.#interruption.reason);
   }
 
+  /** Stops waiting for a cancelled attempt soon, in case it ignores its signal. */
+  detach(): void {
+    this.#limit?.(DETACHED_MS, () => this.#interruption!.reason);
+  }
+
   /**
    * Makes an attempt visible in the timeline once it has run for `afterMs`. A repeat after a crash writes nothing,
    * because any write makes the store forget the run's crashes.
    */
-  announce(afterMs: number): Promise<void> | undefined {
+  announce(afterMs: number): void {
     const tookMs = this.#run.definition.context.env.clock.monotonic() - this.#startedAt;
-    if (tookMs < afterMs || this.#hasEnded || this.#isAnnounced || this.#request.isAnnounced) return undefined;
+    if (tookMs < afterMs || this.#hasEnded || this.#isAnnounced || this.#request.isAnnounced) return;
     this.#isAnnounced = true;
-    return this.#journal.append(this.#entry({ kind: 'running' }));
+    void this.#run.append(this.#entry({ kind: 'running' }));
   }
 
-  /** Resolves when the outcome is durable, or needs no entry. Rejects only if the journal cannot be written. */
+  /** Resolves when the run has the outcome, or it needs no entry. Rejects only if the journal cannot be written. */
   async run(): Promise<void> {
     try {
       const ending = await this.#timed().then(
@@ -99,10 +106,10 @@ export class StepAttempt implements HandlerRun {
       this.#hasEnded = true;
       const reservation = this.#reservation;
       if ('value' in ending)
-        await (reservation ? reservation.confirm() : this.#journal.append(this.#done(ending.value)));
+        await (reservation ? reservation.confirm() : this.#run.attempted(this.#done(ending.value)));
       else if (this.#interruption?.kind === 'stopped' && reservation?.isUsed !== true) return;
       else if (reservation !== undefined) await reservation.resolve(this.#failure(ending.error));
-      else await this.#journal.append(this.#failure(ending.error));
+      else this.#run.attempted(this.#failure(ending.error));
     } finally {
       this.#reservation?.end();
     }
@@ -130,21 +137,30 @@ export class StepAttempt implements HandlerRun {
     const { context } = this.#run.definition;
     const work = (): Promise<unknown> =>
       new Promise((resolve, reject) => {
-        const timer = after(context.env, this.#runMaxMs, () => {
-          const message = `${this.#description} ran for longer than its runMaxMs of ${this.#runMaxMs} ms`;
-          const error = new EngineError('timed-out', message);
-          this.interrupt('timeout', error);
-          reject(error);
-        });
-        Promise.resolve(context.handlers.run(this, (invoke) => this.#perform(invoke)))
-          .then(resolve, reject)
-          .finally(() => timer[Symbol.dispose]());
+        const timers: Disposable[] = [];
+        this.#limit = (ms, errorOf) => {
+          timers.push(after(context.env, ms, () => onEnd(reject, errorOf())));
+        };
+        const onEnd = (settle: (value: unknown) => void, value: unknown): void => {
+          this.#limit = undefined;
+          for (const timer of timers.splice(0)) timer[Symbol.dispose]();
+          settle(value);
+        };
+        this.#limit(this.#runMaxMs, () => this.#timeOut());
+        Promise.resolve(context.handlers.run(this, (invoke) => this.#perform(invoke))).then(
+          (value) => onEnd(resolve, value),
+          (error: unknown) => onEnd(reject, error),
+        );
       });
     if (!STEP.isObserved) return work();
     const { call, attempt } = this.#request;
     const traced: OperationCall<'workflow.step'> = {
-      ...{ engine: context.backend.name, name: this.name, id: this.#run.id },
-      ...{ step: call.name, type: call.type, attempt },
+      engine: context.backend.name,
+      name: this.name,
+      id: this.#run.id,
+      step: call.name,
+      type: call.type,
+      attempt,
     };
     return STEP.trace(traced, () =>
       work().catch((error: unknown) => {
@@ -152,6 +168,13 @@ export class StepAttempt implements HandlerRun {
         throw error;
       }),
     );
+  }
+
+  #timeOut(): EngineError {
+    const message = `${this.#description} ran for longer than its runMaxMs of ${this.#runMaxMs} ms`;
+    const error = new EngineError('timed-out', message);
+    this.interrupt('timeout', error);
+    return error;
   }
 
   async #perform(invoke: Invoke): Promise<unknown> {
@@ -169,14 +192,23 @@ export class StepAttempt implements HandlerRun {
 
   #view(): object {
     const { call, attempt, result } = this.#request;
-    const [key, signal] = [keyOf(this.name, this.#run.id, call), (): AbortSignal => this.#signal];
+    const { data } = this.#run;
+    const signal = (): AbortSignal => this.#signal;
     return {
       attempt,
-      ...(this.#isCompensation ? { key: `${key}~undo`, undoes: key, result: storable('the result', result) } : { key }),
+      key: stepKeyOf(this.name, data, call),
+      ...(this.#isCompensation && { undoes: this.#undone, result: storable('the result', result) }),
       get signal() {
         return signal();
       },
     };
+  }
+
+  /** The key of the step that a compensation undoes, or the id of the child. */
+  get #undone(): string {
+    const { type } = this.#task;
+    const call = { ...this.#request.call, type };
+    return type === 'child' ? keyOf(this.name, this.#run.id, call) : stepKeyOf(this.name, this.#run.data, call);
   }
 
   /** Returns the value to record. One that cannot be stored is a permanent failure, because a retry would repeat it. */
@@ -199,7 +231,8 @@ export class StepAttempt implements HandlerRun {
       }, this.#signal);
     }
     using slot = await acquireTransactionSlot(env, backend.meters?.pool, Instant.add(this.#startedAt, this.#runMaxMs));
-    if (slot === undefined) throw new EngineError('timed-out', 'no connection became free for the transaction');
+    if (slot === undefined)
+      throw new EngineError('timed-out', 'no connection became free for the transaction', { reason: 'overloaded' });
     if (this.#interruption !== undefined) throw this.#interruption.reason;
     const attempt = async (tx: unknown): Promise<void> => {
       const value = this.#checked(
@@ -220,17 +253,17 @@ export class StepAttempt implements HandlerRun {
     });
   }
 
-  /** At `repeatable read`, a message that arrives during the transaction makes it conflict. That uses no attempt. */
+  /** A conflict can also come from a message that arrives during the transaction, at `repeatable read`. */
   #repeats(error: unknown, conflicts: number): boolean {
-    const isConflict = isEngineError(error) && error.reason === 'serialization-failure';
-    if (!isConflict || this.#interruption !== undefined || conflicts > CONFLICTS_MAX) return false;
+    if (this.#interruption !== undefined || conflicts > CONFLICTS_MAX || !isConflict(this.#run.definition, error))
+      return false;
     this.#reservation?.end();
     this.#reservation = undefined;
     return true;
   }
 
   async #reserve(): Promise<Reservation> {
-    const reservation = await this.#journal.reserve();
+    const reservation = await this.#run.reserve(this.#request.call);
     if (this.#hasEnded) {
       // The attempt has timed out, and its failure has been recorded.
       reservation.end();
@@ -240,48 +273,21 @@ export class StepAttempt implements HandlerRun {
     return reservation;
   }
 
-  #entry(event: WorkflowCallEvent<ErrorDetails>): Entry {
+  #entry(event: WorkflowCallEvent<ErrorDetails>): CallEntry {
     const { env, serverClock } = this.#run.definition.context;
     const tookMs = Math.round(env.clock.monotonic() - this.#startedAt);
-    return { ...event, call: this.#request.call, atMs: Math.round(serverClock.now()), tookMs };
+    return { ...event, call: this.#request.call, atMs: Math.floor(serverClock.now()), tookMs };
   }
 
-  #done(value: unknown): Entry {
+  #done(value: unknown): CallEntry {
     return this.#entry({ kind: 'done', value });
   }
 
-  #failure(thrown: unknown): Entry {
-    const { context, attempts } = this.#run.definition;
-    const { attempt } = this.#request;
-    const attemptsMax = this.#task.attempts?.attemptsMax ?? attempts.attemptsMax ?? ATTEMPTS_MAX;
-    const decision = decideRetry(thrown, {
-      hasAttemptsLeft:
-        this.#interruption?.kind !== 'cancelled' &&
-        attempt < (this.#isCompensation ? COMPENSATION_ATTEMPTS_MAX : attemptsMax),
-      delayMs: () => this.#delayMs(thrown),
-    });
-    const error = errorDetailsOf(thrown);
-    if (decision.kind === 'retry') {
-      const message = `${this.#description} failed in run ${this.#run.id} and will be retried: ${reasonOf(thrown)}`;
-      context.warnings.once('QUORATE_WORKFLOW', message, { key: `${this.#description} ${error.message}`, error });
-      return this.#entry({ kind: 'retry', error, untilMs: Math.floor(context.serverClock.now() + decision.delayMs) });
-    }
-    if (this.#isCompensation) return this.#entry({ kind: 'retry', error });
-    // The outcome of a Quorate call says nothing about what the step did before that call.
-    const isRefused = decision.reason === 'permanent' && fieldOf(thrown, 'outcome') === 'not-applied';
-    return this.#entry({ kind: 'failed', error, ...(isRefused && !isQuorateError(thrown) && { isRefused }) });
-  }
-
-  #delayMs(error: unknown): number {
-    const { context, attempts } = this.#run.definition;
-    const { attempt } = this.#request;
-    const retryDelayMs = this.#task.attempts?.retryDelayMs ?? attempts.retryDelayMs;
-    try {
-      if (retryDelayMs !== undefined) return clampDuration(checkFrom('its result', retryDelayMs(attempt, error), 0));
-    } catch (problem) {
-      const message = `retryDelayMs of ${this.#description} failed, so the default delay is used: ${reasonOf(problem)}`;
-      context.warnings.once('QUORATE_WORKFLOW', message, { key: `delay ${this.#description}` });
-    }
-    return backoff(context.env, { baseMs: 1000, capMs: 300_000, jitter: { kind: 'around', part: 0.25 } })(attempt);
+  #failure(thrown: unknown): CallEntry {
+    const { definition, id: runId } = this.#run;
+    const isCancelled = this.#interruption?.kind === 'cancelled';
+    return this.#entry(
+      eventAfter({ definition, runId, task: this.#task, request: this.#request, isCancelled }, thrown),
+    );
   }
 }

@@ -11,6 +11,7 @@ import { FORMAT, type RunData } from '../storage/format.ts';
 import type { RunStore } from '../storage/run-store.ts';
 import { relay } from '../storage/signal-relay.ts';
 import { Activation, type WorkerState } from './activation.ts';
+import { RunCache } from './run-cache.ts';
 
 const OPTIONS: Names<WorkflowWorkOptions> = {
   concurrentMax: true,
@@ -40,7 +41,8 @@ function runWorker(definition: Definition, store: RunStore, options: WorkflowWor
   const { context, name } = definition;
   const { concurrentMax, ttlMs = 10_000, pollMs, keepMs } = options;
   const draining = new AbortController();
-  const state: WorkerState = { definition, store, ttlMs, pollMs: pollMs ?? 1000, draining: draining.signal };
+  const cache = new RunCache();
+  const state: WorkerState = { definition, store, cache, ttlMs, pollMs: pollMs ?? 1000, draining: draining.signal };
 
   const putOff = ({ id, format }: RunData): QueueOutcome => {
     const message = `run ${id} of workflow ${name} needs a newer release of Quorate, and is left to other workers: upgrade this process`;
@@ -80,6 +82,7 @@ function runWorker(definition: Definition, store: RunStore, options: WorkflowWor
     offAbort(context.shutdown.draining, onDrain);
     draining.abort();
     await Promise.all(workers.map((worker) => worker.stop()));
+    cache.clear();
   };
   const stopWhenEmpty: QueueWorker['stopWhenEmpty'] = async (emptyOptions) => {
     try {

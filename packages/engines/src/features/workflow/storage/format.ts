@@ -5,11 +5,19 @@
  * A completed job has the function's result. A cancelled job has a {@link RunFailure}, unless it was terminated. A dead
  * letter is a stuck run.
  */
-import type { WorkflowCallId, WorkflowEntry, WorkflowMessage, WorkflowOutcome } from '@quorate/patterns/transactions';
+import type {
+  WorkflowCallEntry,
+  WorkflowCallId,
+  WorkflowEntry,
+  WorkflowMessage,
+  WorkflowOutcome,
+} from '@quorate/patterns/transactions';
 import { workflowCallKey } from '@quorate/patterns/transactions';
 import type { NewQueueJob, StoredQueueJob } from '../../../ports/queue-store.ts';
 import type { Context } from '../../../runtime/context.ts';
 import type { ErrorDetails } from '../../../runtime/errors/error-details.ts';
+import { fingerprintOf } from '../../../runtime/fingerprint.ts';
+import { randomId } from '../../../runtime/random-id.ts';
 import { storedCopy } from '../../../runtime/values/format.ts';
 import { checkSize } from '../../../runtime/values/size.ts';
 import { type Reading, readableError, type Values } from '../../../runtime/values/values.ts';
@@ -18,17 +26,16 @@ import { VALUE_MAX_BYTES as JOB_MAX_BYTES, newJob } from '../../queue/new-jobs.t
 import type { QueueJobOptions } from '../../queue/options.ts';
 
 /** A worker leaves a run with a later format to a newer release. */
-export const FORMAT = 1;
+export const FORMAT = 2;
 
 /** The limit of an input, a result or a signal, as JSON. */
 export const VALUE_MAX_BYTES: number = 2 ** 19;
 
 export type Entry = WorkflowEntry<ErrorDetails>;
-/** `isTransactional` is set if it was sent in a transaction, so that it may reach the inbox after later messages. */
-export type Signal = Extract<WorkflowMessage<ErrorDetails>, { kind: 'signal' }> & { readonly isTransactional?: true };
+export type Signal = Extract<WorkflowMessage<ErrorDetails>, { kind: 'signal' }>;
+export type CallEntry = WorkflowCallEntry<ErrorDetails>;
 export type Message =
-  | Signal
-  | Exclude<WorkflowMessage<ErrorDetails>, { kind: 'signal' }>
+  | WorkflowMessage<ErrorDetails>
   | { readonly kind: 'terminate'; readonly id: string; readonly atMs: number };
 export type Cancellation = Extract<Message, { kind: 'cancel' }>;
 export type Outcome = WorkflowOutcome<ErrorDetails>;
@@ -76,6 +83,8 @@ export interface RunData {
   readonly input?: unknown;
   /** Unless they are the defaults. They apply to senders that do not have the workflow's options. */
   readonly limits?: RunLimits | undefined;
+  /** Tells it from other runs that have had its id. Missing in the first format. */
+  readonly token?: string | undefined;
   /** Set if it has a key with one slot. */
   readonly isOrdered?: true | undefined;
   /** The run that waits for this one, and its call. */
@@ -101,20 +110,30 @@ export function runJob(
   { delayMs, runAt, priority, key, keyConcurrentMax }: QueueJobOptions,
 ): NewQueueJob {
   const isOrdered = key !== undefined && (keyConcurrentMax ?? 1) === 1;
-  const data: RunData = { format: FORMAT, ...run, ...(isOrdered && { isOrdered }) };
+  const data: RunData = { format: FORMAT, ...run, token: run.token ?? randomId(env), ...(isOrdered && { isOrdered }) };
   const text = checkSize('the input', JSON.stringify(values.pack(data, ['input'])), JOB_MAX_BYTES);
   const job = newJob(env, text, { delayMs, runAt, priority, key, keyConcurrentMax });
   return { ...job, id: jobIdOf(workflow, run.id), isNamed: true, version: run.version };
 }
 
 /**
- * The idempotency key of a step, and the id of a child's run. No two calls have the same, because neither the first
- * segment nor the last can contain a slash.
+ * The id of a child's run, and in the first format the key of a step. No two calls have the same, because neither the
+ * first segment nor the last can contain a slash.
  */
 export function keyOf(workflow: string, id: string, { name, occurrence }: WorkflowCallId): string {
   const segment = name.replace(/[%/~]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase()}`);
   return `${workflow}/${id}/${segment}${occurrence === undefined ? '' : `~${occurrence + 1}`}`;
 }
+
+/** The idempotency key of a step or a compensation: 32 hexadecimal digits, unless the run has the first format. */
+export function stepKeyOf(workflow: string, { id, token }: RunData, call: WorkflowCallId): string {
+  if (token === undefined) return `${keyOf(workflow, id, call)}${call.type === 'compensation' ? '~undo' : ''}`;
+  return fingerprintOf([JSON.stringify([token, workflowCallKey(call)])]).slice(0, 32);
+}
+
+/** It is not random, so that a child keeps the keys of its steps if a failover makes its parent start it again. */
+export const childTokenOf = (parent: RunData, call: WorkflowCallId): string | undefined =>
+  parent.token && stepKeyOf('', parent, call);
 
 /** Returns a value as it will be after it has been stored. */
 export const storable = (what: string, value: unknown): unknown =>

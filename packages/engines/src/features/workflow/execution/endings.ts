@@ -1,0 +1,76 @@
+/** Turns the end of a run into the outcome of its job, and reports it in warnings and traces. */
+import { reasonOf } from '@quorate/patterns/base';
+import { describeWorkflowCall } from '@quorate/patterns/transactions';
+import type { QueueOutcome } from '../../../ports/queue-store.ts';
+import { invalid, truncate } from '../../../runtime/errors/engine-error.ts';
+import { errorDetailsOf, errorFromDetails } from '../../../runtime/errors/error-details.ts';
+import { Operation } from '../../../runtime/tracing/operation.ts';
+import { VALUE_MAX_BYTES as JOB_MAX_BYTES } from '../../queue/new-jobs.ts';
+import { failureText, type Outcome, type RunFailure } from '../storage/format.ts';
+import { type Defect, describeDefect, type FunctionHost } from './function-host.ts';
+import type { ClaimedRun } from './journal.ts';
+
+const END = new Operation('workflow.end');
+const STUCK = new Operation('workflow.stuck');
+
+const ERROR_MAX_LENGTH = 2000;
+
+type Run = Pick<ClaimedRun, 'definition' | 'id'>;
+
+export function finishedOutcome(
+  { definition: { context, name }, id }: Run,
+  { outcome, isCancelled }: { readonly outcome: Outcome; readonly isCancelled: boolean },
+): QueueOutcome & { readonly kind: 'complete' } {
+  const error = outcome.kind === 'failed' ? outcome.error : undefined;
+  if (END.isObserved) {
+    const call = { engine: context.backend.name, name, id, isInterrupted: isCancelled };
+    END.begin(call)(error && errorFromDetails(error));
+  }
+  if (outcome.kind === 'done')
+    return { kind: 'complete', result: context.values.encodeResult('the result', outcome.value, JOB_MAX_BYTES) };
+  if (!isCancelled) {
+    const message = `run ${id} of workflow ${name} has failed: ${outcome.error.message}`;
+    context.warnings.once('QUORATE_WORKFLOW', message, { key: `failed ${name} ${outcome.error.message}`, error });
+  }
+  const failure: RunFailure = { state: isCancelled ? 'cancelled' : 'failed', error: outcome.error };
+  return { kind: 'complete', result: failureText(context.values, failure), isAbandoned: true };
+}
+
+export function stuckOutcome({ definition: { context, name }, id }: Run, defect: Defect): QueueOutcome {
+  const text = truncate(describeDefect(defect), ERROR_MAX_LENGTH);
+  const message = `run ${id} of workflow ${name} is stuck until it is redriven: ${text}`;
+  context.warnings.emit('QUORATE_WORKFLOW', message, defect.error);
+  if (STUCK.isObserved) STUCK.begin({ engine: context.backend.name, name, id })(invalid(message));
+  return { kind: 'fail', error: context.values.encodeText(text) };
+}
+
+/** Reports what the function of a finished run has not awaited. Before its end, it still might have. */
+export function warnOfLeftovers({ definition: { context, name }, id }: Run, host: FunctionHost): void {
+  const run = `run ${id} of workflow ${name}`;
+  const call = host.leftBehind;
+  if (call !== undefined) {
+    const message = `${run} returned without awaiting ${describeWorkflowCall(call)}, which was cancelled: await it if it must happen`;
+    context.warnings.once('QUORATE_WORKFLOW', message, { key: `unawaited ${name} ${call.name}` });
+  }
+  for (const error of host.unhandled.slice(0, 1)) {
+    const message = `${run} left a rejection unhandled: ${reasonOf(error)}`;
+    context.warnings.once('QUORATE_WORKFLOW', message, { key: `unhandled ${name} ${reasonOf(error)}`, error });
+  }
+}
+
+/**
+ * Sends a waiting run a message that makes it stuck, on whichever worker claims it. If that fails, the next replay
+ * finds the defect again.
+ *
+ * @param position Identifies the state of the run, so that the reports of several workers count as one.
+ */
+export function reportDefect(
+  { definition: { context }, store }: Pick<ClaimedRun, 'definition' | 'store'>,
+  jobId: string,
+  position: number,
+  { why, error = errorDetailsOf(invalid(why)) }: Defect,
+): void {
+  if (context.shutdown.closing.aborted) return;
+  const atMs = Math.round(context.serverClock.now());
+  store.post(jobId, { kind: 'defect', id: `defect ${position}`, why, error, atMs }).catch(() => {});
+}

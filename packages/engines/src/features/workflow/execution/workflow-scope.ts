@@ -1,0 +1,169 @@
+/** Builds the `wf` of a workflow function. It validates the arguments of calls, and passes them on as tasks. */
+import type { WorkflowCall } from '@quorate/patterns/transactions';
+import { invalid, shown } from '../../../runtime/errors/engine-error.ts';
+import { checkFrom, checkFunction, checkKnown, clampDuration } from '../../../runtime/validation/arguments.ts';
+import { ATTEMPT_OPTIONS, checkAttempts } from '../options.ts';
+import type { WorkflowAttemptOptions, WorkflowCallOptions, WorkflowChildOptions, WorkflowScope } from '../scope.ts';
+import { type RunLimits, storable } from '../storage/format.ts';
+import { cancelPromise, follow, isCancellable, raceOf } from './call-promises.ts';
+
+const CALL_OPTIONS = { cleanup: true } as const;
+const RECEIVE_OPTIONS = { ...CALL_OPTIONS, timeoutMs: true } as const;
+const STEP_OPTIONS = { ...CALL_OPTIONS, ...ATTEMPT_OPTIONS, compensate: true } as const;
+const CHILD_OPTIONS = {
+  ...CALL_OPTIONS,
+  key: true,
+  keyConcurrentMax: true,
+  priority: true,
+  delayMs: true,
+  compensate: true,
+} as const;
+
+type Callback = (...parameters: unknown[]) => unknown;
+
+/** The validated arguments of a call. */
+export interface CallArguments {
+  readonly isCleanup: boolean;
+  readonly waitMs?: number | undefined;
+  readonly work?: Callback;
+  readonly compensate?: Callback | undefined;
+  readonly attempts?: WorkflowAttemptOptions;
+  readonly child?: ChildSpec;
+}
+
+export interface ChildSpec {
+  readonly workflow: string;
+  readonly version: number;
+  readonly limits: RunLimits | undefined;
+  readonly input: unknown;
+  readonly options: Omit<WorkflowChildOptions, 'compensate' | 'cleanup'>;
+}
+
+/** A function that was passed to `wf.race()`. */
+export class Branch {
+  readonly #parent: Branch | undefined;
+  /** Its calls that have not ended, including those of the branches within it. */
+  readonly #calls = new Set<Promise<unknown>>();
+  #isCancelled = false;
+
+  constructor(parent: Branch | undefined) {
+    this.#parent = parent;
+  }
+
+  get isCancelled(): boolean {
+    return this.#isCancelled || this.#parent?.isCancelled === true;
+  }
+
+  add(call: Promise<unknown>): void {
+    this.#calls.add(call);
+    this.#parent?.add(call);
+  }
+
+  delete(call: Promise<unknown>): void {
+    this.#calls.delete(call);
+    this.#parent?.delete(call);
+  }
+
+  cancel(): void {
+    this.#isCancelled = true;
+    for (const call of this.#calls) cancelPromise(call);
+  }
+}
+
+/** Where the calls go. An invalid one is a defect, because it fails in every replay. */
+export interface ScopeTarget {
+  /** @param validate Throws if the arguments are invalid. */
+  call(
+    type: WorkflowCall['type'],
+    name: string,
+    branch: Branch | undefined,
+    validate: () => CallArguments,
+  ): Promise<never>;
+  /** Reports an invalid call, and returns the promise for it. */
+  refuse(what: string, error: unknown): Promise<never>;
+}
+
+/** Its methods are bound, so that the function can destructure it. */
+export function scopeOf(id: string, target: ScopeTarget, branch?: Branch): WorkflowScope<unknown> {
+  const step =
+    (type: 'step' | 'transaction') =>
+    (
+      name: string,
+      work: unknown,
+      options: WorkflowAttemptOptions & WorkflowCallOptions & { compensate?: unknown } = {},
+    ): Promise<never> =>
+      target.call(type, name, branch, () => {
+        checkFunction('work', work);
+        return {
+          isCleanup: isCleanup(options, STEP_OPTIONS),
+          work: work as Callback,
+          compensate: compensationOf(options.compensate),
+          attempts: checkAttempts(options),
+        };
+      });
+  return {
+    id,
+    step: step('step'),
+    transaction: step('transaction'),
+    sleep: (name, ms, options = {}) =>
+      target.call('sleep', name, branch, () => ({
+        isCleanup: isCleanup(options, CALL_OPTIONS),
+        waitMs: durationOf('ms', ms),
+      })),
+    receive: (name: string, options: WorkflowCallOptions & { readonly timeoutMs?: number | undefined } = {}) =>
+      target.call('receive', name, branch, () => ({
+        isCleanup: isCleanup(options, RECEIVE_OPTIONS),
+        waitMs: options.timeoutMs === undefined ? undefined : durationOf('timeoutMs', options.timeoutMs),
+      })),
+    child: (name, workflow, input, options = {}) =>
+      target.call('child', name, branch, () => {
+        if (typeof workflow?.start !== 'function')
+          throw invalid(`the workflow must come from shared.workflow(), and is ${shown(workflow)}`);
+        const call = { isCleanup: isCleanup(options, CHILD_OPTIONS), compensate: compensationOf(options.compensate) };
+        const { compensate: _compensate, cleanup: _cleanup, ...rest } = options;
+        const { name, version, limits } = workflow as typeof workflow & { readonly limits?: RunLimits };
+        return {
+          ...call,
+          child: { workflow: name, version, limits, input: storable('the input', input), options: rest },
+        };
+      }),
+    race: (members) => {
+      try {
+        checkMembers(members);
+      } catch (error) {
+        return target.refuse('wf.race()', error);
+      }
+      const promises = members.map((member) => {
+        if (typeof member !== 'function') return member as Promise<unknown>;
+        const own = new Branch(branch);
+        return follow(new Promise((resolve) => resolve(member(scopeOf(id, target, own)))), own);
+      });
+      return raceOf(promises, () => promises.forEach(cancelPromise)) as Promise<never>;
+    },
+  };
+}
+
+function checkMembers(members: unknown): void {
+  if (!Array.isArray(members) || members.length === 0)
+    throw invalid(`it takes an array that is not empty, not ${shown(members)}`);
+  const index = members.findIndex((each) => (typeof each === 'function' ? each.length === 0 : !isCancellable(each)));
+  if (index >= 0)
+    throw invalid(
+      `member ${index} could not be cancelled: pass the promise of a wf call, or a function that makes its calls through its parameter, such as (wf) => approve(wf)`,
+    );
+}
+
+function isCleanup(options: WorkflowCallOptions, known: Readonly<Record<string, true>>): boolean {
+  checkKnown('options', options, known);
+  const { cleanup = false } = options;
+  if (typeof cleanup !== 'boolean') throw invalid(`cleanup must be true or false, not ${shown(cleanup)}`);
+  return cleanup;
+}
+
+function compensationOf(compensate: unknown): Callback | undefined {
+  if (compensate !== undefined) checkFunction('compensate', compensate);
+  return compensate as Callback | undefined;
+}
+
+/** A negative duration is a deadline that has passed. */
+const durationOf = (what: string, ms: number): number => (ms < 0 ? 0 : clampDuration(checkFrom(what, ms, 0)));

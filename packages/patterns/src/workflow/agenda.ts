@@ -1,0 +1,146 @@
+/**
+ * Puts what has happened to a run in order: messages, deadlines and the ends of attempts. On a tie they come in that
+ * order. An event is released only when no earlier one can still turn up in the inbox.
+ */
+import type { Call } from './call.ts';
+import { compareLetters, type Letter, WorkflowInbox } from './inbox.ts';
+import type { WorkflowCallEntry, WorkflowCallId } from './journal.ts';
+import { SortedList } from './sorted-list.ts';
+
+interface Timer<E> {
+  readonly kind: 'timer';
+  readonly atMs: number;
+  readonly call: Call<E>;
+}
+
+/** An attempt that has ended. One without an entry wants to write that itself. */
+interface Attempt<E> {
+  readonly kind: 'attempt';
+  readonly atMs: number;
+  readonly id: WorkflowCallId;
+  readonly entry: WorkflowCallEntry<E> | undefined;
+  readonly sequence: number;
+}
+
+interface Arrival<E> {
+  readonly kind: 'message';
+  readonly atMs: number;
+  readonly letter: Letter<E>;
+}
+
+type Candidate<E> = Timer<E> | Attempt<E> | Arrival<E>;
+
+export type AgendaEvent<E> = Timer<E> | Attempt<E> | (Arrival<E> & { readonly call: Call<E> });
+
+const isSignal = <E>(event: Candidate<E>): boolean =>
+  event.kind === 'message' && event.letter.message.kind === 'signal';
+
+export class Agenda<E> {
+  readonly inbox: WorkflowInbox<E> = new WorkflowInbox();
+  /** The inbox had no further messages at this time. */
+  asOfMs: number = Number.NEGATIVE_INFINITY;
+  readonly #timers = new SortedList<Timer<E>>((a, b) => a.atMs - b.atMs || a.call.sequence - b.call.sequence);
+  readonly #timerOf = new Map<Call<E>, Timer<E>>();
+  readonly #attempts = new SortedList<Attempt<E>>((a, b) => a.sequence - b.sequence);
+  #attemptCount = 0;
+
+  get hasAttempts(): boolean {
+    return this.#attempts.first !== undefined;
+  }
+
+  /** When the inbox must be read for the next event to be released. */
+  get untilMs(): number | undefined {
+    const atMs = Math.min(this.#timers.first?.atMs ?? Infinity, this.#attempts.first?.atMs ?? Infinity);
+    return atMs === Infinity ? undefined : atMs;
+  }
+
+  /** Starts or stops the timer of a call, and its wait for a message, after its state has changed. */
+  update(call: Call<E>): void {
+    const { id, phase, untilMs } = call;
+    // A receive that nothing awaits is paused with its timeout. If it is awaited again, the earlier event still wins.
+    const isActive = call.cancellation === undefined && (id.type !== 'receive' || call.isAwaited);
+    if (id.type === 'receive') this.inbox.listen(call, isActive && phase !== 'over');
+    else if (id.type === 'child') this.inbox.listen(call, phase === 'waiting');
+    this.#stopTimer(call);
+    if (!isActive || untilMs === undefined) return;
+    const timer = { kind: 'timer', atMs: untilMs, call } as const;
+    this.#timerOf.set(call, timer);
+    this.#timers.add(timer);
+  }
+
+  addAttempt(id: WorkflowCallId, atMs: number, entry?: WorkflowCallEntry<E>): void {
+    this.#attempts.add({ kind: 'attempt', atMs, id, entry, sequence: this.#attemptCount++ });
+  }
+
+  /**
+   * Removes and returns the next events that can be recorded together, because the function's reaction to one cannot
+   * come between them. Returns undefined if the next event needs a fresh read of the inbox.
+   *
+   * @param cancel A cancellation that has not taken effect. Only earlier events are returned.
+   */
+  take(nowMs: number, cancel: Letter<E, 'cancel'> | undefined): AgendaEvent<E>[] | undefined {
+    const events: AgendaEvent<E>[] = [];
+    for (let event = this.#earliest(nowMs); event !== undefined; event = this.#earliest(nowMs)) {
+      if (cancel !== undefined && !this.#precedes(event, cancel)) break;
+      if (!this.#isCertain(event)) return events.length > 0 ? events : undefined;
+      if (events.length > 0 && !this.#mayFollow(event, events[0]!)) break;
+      events.push(this.#remove(event));
+      if (this.#isSolitary(event)) break;
+    }
+    return events;
+  }
+
+  #earliest(nowMs: number): Candidate<E> | undefined {
+    const letter = this.inbox.next;
+    const timer = this.#timers.first;
+    const attempt = this.#attempts.first;
+    let event: Candidate<E> | undefined = letter && { kind: 'message', atMs: letter.message.atMs, letter };
+    const isDue = timer !== undefined && timer.atMs <= Math.max(nowMs, this.asOfMs);
+    if (isDue && (event === undefined || timer.atMs < event.atMs)) event = timer;
+    return attempt !== undefined && (event === undefined || attempt.atMs < event.atMs) ? attempt : event;
+  }
+
+  #precedes(event: Candidate<E>, cancel: Letter<E, 'cancel'>): boolean {
+    return event.kind === 'message' ? compareLetters(event.letter, cancel) < 0 : event.atMs < cancel.message.atMs;
+  }
+
+  #isCertain({ kind, atMs }: Candidate<E>): boolean {
+    return kind === 'message' || atMs <= this.asOfMs || (kind === 'attempt' && this.inbox.listeners === 0);
+  }
+
+  /**
+   * A signal would be lost if an event beside it ended the wait of its receive. A retry or a commit starts work that
+   * such an event may cancel.
+   */
+  #isSolitary(event: Candidate<E>): boolean {
+    if (event.kind === 'timer') return event.call.id.type !== 'sleep' && event.call.id.type !== 'receive';
+    return event.kind === 'attempt' ? event.entry === undefined : isSignal(event);
+  }
+
+  /** After the first event, the function may ask for a signal that is older than this one. */
+  #mayFollow(event: Candidate<E>, first: Candidate<E>): boolean {
+    const signalMs = this.inbox.firstSignal?.message.atMs ?? Infinity;
+    return !this.#isSolitary(event) && (event.atMs <= first.atMs || event.atMs < signalMs);
+  }
+
+  #remove(event: Candidate<E>): AgendaEvent<E> {
+    if (event.kind === 'message') {
+      const call = this.inbox.take(event.letter);
+      this.#stopTimer(call);
+      return { ...event, call };
+    }
+    if (event.kind === 'attempt') this.#attempts.delete(event);
+    else {
+      this.#stopTimer(event.call);
+      if (event.call.id.type === 'receive') this.inbox.listen(event.call, false);
+    }
+    return event;
+  }
+
+  #stopTimer(call: Call<E>): void {
+    const timer = this.#timerOf.get(call);
+    if (timer === undefined) return;
+    this.#timerOf.delete(call);
+    this.#timers.delete(timer);
+  }
+}

@@ -1,0 +1,49 @@
+/** The state of one call of a workflow function, or of one compensation. */
+import type { WorkflowCall, WorkflowCallEntry, WorkflowCallId } from './journal.ts';
+
+export interface Call<E> extends Pick<WorkflowCall, 'waitMs' | 'compensates' | 'isCleanup'> {
+  readonly id: WorkflowCallId;
+  /** Its place among the calls of the run. */
+  readonly sequence: number;
+  workflow?: string | undefined;
+  /** `new`: it has not begun. `busy`: the driver is working on it. `waiting`: for a time or a message. */
+  phase: 'new' | 'busy' | 'waiting' | 'over';
+  /** The deadline of a call that is waiting. */
+  untilMs?: number | undefined;
+  failures: number;
+  deferredMs: number;
+  /** False while the function has no use for the outcome, as after a lost race. */
+  isAwaited: boolean;
+  isAnnounced?: boolean;
+  /** Set once it has been cancelled. `error` is set if the whole run was. */
+  cancellation?: { readonly error: E | undefined };
+  /** Whether the driver has been told to stop its attempt or its child. */
+  isInterrupted?: boolean;
+  /** Whether its promise was rejected before it had ended, as the first format did. */
+  isRejected?: boolean;
+  /** The entry that ended it, if it has a compensation. */
+  outcome?: WorkflowCallEntry<E>;
+}
+
+export const isWait = ({ type }: WorkflowCallId): boolean => type === 'sleep' || type === 'receive';
+
+export const newCall = <E>(id: WorkflowCallId, sequence: number, call: Partial<WorkflowCall> = {}): Call<E> => ({
+  id,
+  sequence,
+  waitMs: call.waitMs,
+  workflow: call.workflow,
+  compensates: call.compensates,
+  isCleanup: call.isCleanup,
+  phase: 'new',
+  untilMs: undefined,
+  failures: 0,
+  deferredMs: 0,
+  isAwaited: true,
+});
+
+/** Whether an aborted run must undo the call. */
+export function needsUndo<E>({ id, outcome }: Call<E>): boolean {
+  if (outcome?.kind === 'done') return true;
+  // A step can take effect without an entry. A transaction cannot, and a child that fails compensates itself.
+  return id.type === 'step' && !(outcome !== undefined && 'isRefused' in outcome && outcome.isRefused === true);
+}

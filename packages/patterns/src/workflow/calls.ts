@@ -1,0 +1,147 @@
+/** The calls of a run: their phases, what each needs from the driver, and the order of their compensations. */
+import type { Agenda } from './agenda.ts';
+import { type Call, isWait, needsUndo, newCall } from './call.ts';
+import type { WorkflowEffect } from './effects.ts';
+import { type WorkflowCall, type WorkflowCallId, workflowCallKey } from './journal.ts';
+
+export class Calls<E> {
+  /** The calls that are not over, in their order, by key. */
+  readonly open: Map<string, Call<E>> = new Map();
+  /** The number of calls on which the driver is working. */
+  busy = 0;
+  /** The number of children among the open calls. */
+  children = 0;
+  readonly #agenda: Agenda<E>;
+  readonly #occurrences = new Map<string, number>();
+  /** The calls that may have to be started, and those that may have to be stopped. */
+  readonly #toStart = new Set<Call<E>>();
+  readonly #toStop = new Set<Call<E>>();
+  /** The calls that remain to be compensated. The last goes first. */
+  readonly #toUndo: Call<E>[] = [];
+  #compensation: Call<E> | undefined;
+  #count = 0;
+
+  constructor(agenda: Agenda<E>) {
+    this.#agenda = agenda;
+  }
+
+  nextId({ type, name }: WorkflowCall): WorkflowCallId {
+    const occurrence = this.#occurrences.get(name) ?? 0;
+    this.#occurrences.set(name, occurrence + 1);
+    return occurrence === 0 ? { type, name } : { type, name, occurrence };
+  }
+
+  wasMade({ name, occurrence = 0 }: WorkflowCallId): boolean {
+    return occurrence < (this.#occurrences.get(name) ?? 0);
+  }
+
+  add(id: WorkflowCallId, options?: WorkflowCall): Call<E> {
+    const call = newCall<E>(id, this.#count++, options);
+    this.open.set(workflowCallKey(id), call);
+    if (id.type === 'child') this.children++;
+    if (call.compensates === true) this.#toUndo.push(call);
+    this.review(call);
+    return call;
+  }
+
+  get(id: WorkflowCallId): Call<E> | undefined {
+    return this.open.get(workflowCallKey(id));
+  }
+
+  move(call: Call<E>, phase: Call<E>['phase'], untilMs?: number): void {
+    this.busy += Number(phase === 'busy') - Number(call.phase === 'busy');
+    call.phase = phase;
+    call.untilMs = untilMs;
+    if (phase === 'over') this.open.delete(workflowCallKey(call.id));
+    if (phase === 'over' && call.id.type === 'child') this.children--;
+    this.review(call);
+  }
+
+  cancel(call: Call<E>, error: E | undefined): void {
+    if (call.id.type === 'compensation') return;
+    call.cancellation ??= { error };
+    this.review(call);
+  }
+
+  /** Call this after any change of a call. */
+  review(call: Call<E>): void {
+    this.#agenda.update(call);
+    if (call.phase === 'new' && call.cancellation === undefined) this.#toStart.add(call);
+    else this.#toStart.delete(call);
+    if (call.phase !== 'over' && call.cancellation !== undefined) this.#toStop.add(call);
+    else this.#toStop.delete(call);
+  }
+
+  /** Notes that a wait is getting its outcome before it has begun. */
+  skipStart(call: Call<E>): void {
+    this.#toStart.delete(call);
+  }
+
+  /** Returns the compensation that is in progress, or else begins the next. */
+  nextCompensation(): Call<E> | undefined {
+    if (this.#compensation?.phase === 'over') {
+      this.#compensation = undefined;
+      this.#toUndo.pop();
+    }
+    while (this.#compensation === undefined && this.#toUndo.length > 0) {
+      const undone = this.#toUndo.at(-1)!;
+      if (needsUndo(undone)) this.#compensation = this.add({ ...undone.id, type: 'compensation' });
+      else this.#toUndo.pop();
+    }
+    return this.#compensation;
+  }
+
+  /** Returns the effects that start the new calls. */
+  start(nowMs: number): WorkflowEffect<E>[] {
+    const effects = Array.from(this.#toStart, (call) => this.#start(call, nowMs));
+    this.#toStart.clear();
+    return effects;
+  }
+
+  /**
+   * Returns the effects that stop the cancelled calls.
+   *
+   * @param hasReturned Whether the function has returned, so that no compensation has to wait for them.
+   */
+  stop(nowMs: number, hasReturned: boolean): WorkflowEffect<E>[] {
+    if (this.#toStop.size === 0) return [];
+    const effects = [...this.#toStop].flatMap((call) => this.#stop(call, nowMs, hasReturned && !call.isAwaited) ?? []);
+    this.#toStop.clear();
+    return effects;
+  }
+
+  #start(call: Call<E>, nowMs: number): WorkflowEffect<E> {
+    const { id, waitMs } = call;
+    if (isWait(id)) {
+      const deadline = waitMs === undefined ? undefined : { untilMs: nowMs + waitMs };
+      return { kind: 'record', entry: { kind: 'waiting', ...deadline, call: id, atMs: nowMs } };
+    }
+    this.move(call, 'busy');
+    if (id.type === 'child') return { kind: 'spawn', call: id, workflow: call.workflow!, isCancelled: false };
+    const undone = id.type === 'compensation' ? this.#toUndo.at(-1)!.outcome : undefined;
+    return {
+      kind: 'run',
+      call: id,
+      attempt: call.failures + 1,
+      deferredMs: call.deferredMs,
+      ...(call.isAnnounced === true && { isAnnounced: true }),
+      ...(undone?.kind === 'done' && { result: undone.value }),
+    };
+  }
+
+  #stop(call: Call<E>, nowMs: number, isDetached: boolean): WorkflowEffect<E> | undefined {
+    const { id, phase, cancellation } = call;
+    if (id.type !== 'child' && phase !== 'busy')
+      return { kind: 'record', entry: { kind: 'abandoned', call: id, atMs: nowMs } };
+    // A child that is being started is cancelled once it has its entry.
+    if ((id.type === 'child' && phase === 'busy') || (call.isInterrupted === true && !isDetached)) return undefined;
+    if (phase === 'new') {
+      this.move(call, 'busy');
+      return { kind: 'spawn', call: id, workflow: call.workflow!, isCancelled: true };
+    }
+    call.isInterrupted = true;
+    if (id.type !== 'child') return { kind: 'interrupt', call: id, error: cancellation!.error, isDetached };
+    if (isDetached) this.move(call, 'busy');
+    return { kind: 'cancel', call: id, workflow: call.workflow!, isDetached };
+  }
+}
